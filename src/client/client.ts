@@ -186,12 +186,21 @@ export class Client {
    * Resolves when the renderer of the daemon that responded last has processed everything up to a revision, or after
    * `timeoutMs` on its clock. Isn't retried on other endpoints, because they render the files of other hosts.
    */
-  async renderWait(revision: number, timeoutMs: number, key: Buffer): Promise<RenderWaitResponse> {
+  async renderWait(
+    revision: number,
+    timeoutMs: number,
+    key: Buffer,
+    includesEarlier = false,
+  ): Promise<RenderWaitResponse> {
     const { RenderService } = await import('../proto/generated/render.js');
     const connection = await this.#pool.readyAt(this.#pool.current, this.#pool.options.requestTimeoutMs);
     // The client waits longer than the daemon, so that the daemon can report what is still pending.
     const options = { timeoutMs: timeoutMs + this.#pool.options.requestTimeoutMs };
-    return await connection.unary(RenderService.wait, { revision, timeoutMs, key, reveal: true }, options);
+    return await connection.unary(
+      RenderService.wait,
+      { revision, timeoutMs, key, reveal: true, includesEarlier },
+      options,
+    );
   }
 
   /** Has the daemon at the current endpoint render its files with proposed keys, and run their checks. Never retried. */

@@ -128,6 +128,7 @@ export enum Reason_Code {
   NONDETERMINISTIC = 105,
   KEYS_DELETED = 106,
   OTHER_WRITER = 107,
+  EDIT_OVERWRITTEN = 108,
   KEYS_UNUSED = 110,
   KEYS_ABSENT = 111,
   KEYS_RETAINED = 112,
@@ -709,6 +710,8 @@ export interface RenderWaitRequest {
   key: Buffer;
   /** Asks for errors that aren't redacted. Ignored if `reveal` would be refused in a RenderWhyRequest. */
   reveal: boolean;
+  /** Waits for the files of earlier revisions too. By default, only those count that this revision has affected. */
+  includesEarlier: boolean;
 }
 
 export interface RenderWaitResponse {
@@ -4781,7 +4784,7 @@ export const CommandStatus: MessageFns<CommandStatus> = {
 };
 
 function createBaseRenderWaitRequest(): RenderWaitRequest {
-  return { revision: 0, timeoutMs: 0, key: EMPTY, reveal: false };
+  return { revision: 0, timeoutMs: 0, key: EMPTY, reveal: false, includesEarlier: false };
 }
 
 export const RenderWaitRequest: MessageFns<RenderWaitRequest> = {
@@ -4797,6 +4800,9 @@ export const RenderWaitRequest: MessageFns<RenderWaitRequest> = {
     }
     if (message.reveal !== false) {
       writer.uint32(32).bool(message.reveal);
+    }
+    if (message.includesEarlier !== false) {
+      writer.uint32(40).bool(message.includesEarlier);
     }
     return writer;
   },
@@ -4838,6 +4844,12 @@ export const RenderWaitRequest: MessageFns<RenderWaitRequest> = {
             message.reveal = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 40) throw wrongWireType(tag);
+
+            message.includesEarlier = reader.bool();
+            continue;
+          }
         }
         reader.skip(tag);
       }
@@ -4857,6 +4869,7 @@ export const RenderWaitRequest: MessageFns<RenderWaitRequest> = {
     message.timeoutMs = object.timeoutMs ?? 0;
     message.key = object.key ?? EMPTY;
     message.reveal = object.reveal ?? false;
+    message.includesEarlier = object.includesEarlier ?? false;
     return message;
   },
 };

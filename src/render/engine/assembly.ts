@@ -4,17 +4,18 @@ import type { History, Mirror } from '../backends/index.js';
 import type { ReservedDirectory } from '../confdir/index.js';
 import { Activator } from './commands/activator.js';
 import { Checker } from './commands/checker.js';
+import { skippingMissingPrograms } from './commands/output.js';
 import { Definitions } from './config/definitions.js';
 import { Expansion, type KnownItem } from './config/expansion.js';
 import type { Templates } from './config/templates.js';
-import { Evaluator } from './controller/evaluator.js';
 import { Pauses } from './controller/pauses.js';
+import type { FileVersion } from './core/record.js';
 import type { RenderDeps } from './deps.js';
+import { Evaluator } from './desired/evaluator.js';
 import { Backups } from './disk/backups.js';
 import { FileWriter } from './disk/file-writer.js';
 import { Journals } from './disk/journal.js';
-import type { Version } from './disk/record.js';
-import { Records, type StoredRecord } from './disk/records.js';
+import { type ReadonlyRecord, Records } from './disk/records.js';
 import { StateDirectory } from './disk/state-directory.js';
 import type { Definition } from './file/definition.js';
 import { ManagedFile } from './file/managed-file.js';
@@ -51,7 +52,7 @@ export type Assembly = ReturnType<typeof assemble>;
 
 /** Creates the parts that a daemon, a one-shot run and a preview have in common. Each declares what it uses of them. */
 export function assemble(deps: RenderDeps, settings: AssemblySettings) {
-  const { files, clock, random, log, accounts, services, slots } = deps;
+  const { files, clock, random, log, accounts, services, slots, verifyInSandbox } = deps;
   const {
     mode,
     templates,
@@ -64,7 +65,6 @@ export function assemble(deps: RenderDeps, settings: AssemblySettings) {
     onActivity,
   } = settings;
   const options = { ...DEFAULT_OPTIONS, ...settings.options };
-  const { skipsUnavailable } = options;
 
   const sensitivity = new Sensitivity(deps.isWorldReadable, settings.redactions);
   const reporter = new Reporter({ clock, log, sensitivity, mode, options, onEvent, onActivity });
@@ -76,20 +76,20 @@ export function assemble(deps: RenderDeps, settings: AssemblySettings) {
   const backups = new Backups(files, stateDirectory);
   const writer = new FileWriter({ files, backups, random, log });
 
-  const limited = (): RunCommand => {
+  const limited = (run: RunCommand): RunCommand => {
     const limit = pLimit(MAX_COMMANDS);
-    return (...command) => limit(() => deps.run(...command));
+    return (...command) => limit(() => run(...command));
   };
-  const commandDeps = { clock, log, sensitivity, reporter, skipsUnavailable, stopping };
-  const checker = new Checker({ ...commandDeps, services, runCheck: limited(), runVerify: limited() });
-  const activator = new Activator({ ...commandDeps, run: limited(), services, stopped });
+  const check = options.skipsUnavailable ? skippingMissingPrograms(deps.run) : deps.run;
+  const commandDeps = { clock, log, sensitivity, reporter, services, stopping };
+  const checker = new Checker({ ...commandDeps, runCheck: limited(check), runVerify: limited(check) });
+  const activator = new Activator({ ...commandDeps, run: limited(deps.run), stopped });
   const hasStateDirectory = stateDirectory !== undefined;
   const evaluator = new Evaluator({
     files,
     accounts,
     clock,
     log,
-    writer,
     pauses,
     sensitivity,
     reporter,
@@ -115,18 +115,18 @@ export function assemble(deps: RenderDeps, settings: AssemblySettings) {
     sensitivity,
     history,
     stopping,
-    distrustsEmptyStore: mode === 'daemon',
+    distrustsEmptyStore: mode === 'daemon' || (mode === 'preview' && hasStateDirectory),
     acceptsSource: options.acceptSource,
     registeredKeys: settings.registeredKeys ?? (() => new Set<string>()),
     onRendered: (durationMs: number) => reporter.meters.observe('render', durationMs),
   };
   const createFile = (
     definition: Definition,
-    record: StoredRecord = records.of(definition.resource.dest),
+    record: ReadonlyRecord = records.of(definition.resource.dest),
   ): ManagedFile => new ManagedFile(definition, record, fileDeps);
 
   return {
-    ...{ files, clock, random, log, slots, mode, options, stopping },
+    ...{ files, accounts, clock, random, log, slots, verifyInSandbox, mode, options, stopping },
     ...{ sensitivity, reporter, directory, records, journals, pauses, backups, writer },
     ...{ checker, activator, evaluator, definitions, expansion, createFile },
   };
@@ -137,7 +137,7 @@ async function knownItems(records: Records, journals: Journals): Promise<readonl
     dest,
     item: value.item,
     scope: scopeOfFile(value.applied),
-    isUnfinished: value.dueReload !== undefined,
+    isUnfinished: value.loaded?.is === 'Outdated',
   }));
   const begun = journals.entries.map(({ dest, item, before, after }) => ({
     dest,
@@ -151,6 +151,6 @@ async function knownItems(records: Records, journals: Journals): Promise<readonl
 }
 
 /** The scope of a removal isn't that of the file which the item had. */
-function scopeOfFile(version: Version | undefined): string | undefined {
+function scopeOfFile(version: FileVersion | undefined): string | undefined {
   return version?.sha256 === '' ? undefined : version?.scope;
 }

@@ -1,5 +1,6 @@
 import type { Clock, Log, Memory, Random } from '../../lib/io/index.js';
 import type { RunCommand } from '../../lib/subprocess/index.js';
+import type { Resource } from '../confdir/index.js';
 import type { Services } from '../service/index.js';
 import type { Resolver, TemplateDisk, TemplateEngine } from '../template/index.js';
 import type { RolloutSlots } from './controller/rollout-slots.js';
@@ -25,6 +26,17 @@ export interface RenderDeps {
   readonly services: Services;
   /** Undefined if other hosts can't be asked, as in a one-shot run: rollouts then have no effect. */
   readonly slots?: RolloutSlots | undefined;
+  /**
+   * Runs the verify commands of files as if they had these contents, without a change to the host. An undefined content
+   * removes the file. `failed` only if the commands pass there with the files that are in place; `unavailable` if they
+   * don't, or if there is no sandbox. Never rejects.
+   */
+  readonly verifyInSandbox?:
+    | ((
+        files: readonly { readonly resource: Resource; readonly content: Buffer | undefined }[],
+        signal: AbortSignal,
+      ) => Promise<'passed' | 'failed' | 'unavailable'>)
+    | undefined;
   readonly env: Readonly<Record<string, string | undefined>>;
   /**
    * Returns the template language for a file extension such as `.hbs`, loaded on first use; undefined if there is

@@ -4,16 +4,17 @@ import type { Dependencies } from '../template/index.js';
 import { type Assembly, assemble } from './assembly.js';
 import type { Expanded } from './config/expansion.js';
 import type { Templates } from './config/templates.js';
-import { type Reason, reasonOf } from './core/reasons.js';
+import type { Reason } from './core/reasons.js';
 import { stateOf } from './core/status.js';
 import type { RenderDeps } from './deps.js';
-import { type Observed, reasonToKeep } from './disk/observe.js';
+import type { Evaluation } from './desired/evaluator.js';
+import type { Observed } from './disk/observe.js';
 import { StoredRecord } from './disk/records.js';
 import { StateDirectory } from './disk/state-directory.js';
 import type { Definition } from './file/definition.js';
 import type { ManagedFile } from './file/managed-file.js';
-import type { Desired } from './file/replacement.js';
 import type { Activity } from './status/events.js';
+import { describeReason } from './status/messages.js';
 
 export interface DryRunSettings {
   readonly templates: Templates;
@@ -37,7 +38,7 @@ export interface PreviewFile {
   readonly blocked: Reason | undefined;
   /** Why the file can't be rendered or compared; undefined if it can. */
   readonly failure: Reason | undefined;
-  /** Warnings about keys that the template has skipped. */
+  /** The warnings that the daemon would have, such as about keys that the template has skipped. */
   readonly warnings: readonly string[];
   /** The keys that the render looked up; undefined if it failed before that. */
   readonly dependencies: Dependencies | undefined;
@@ -47,13 +48,6 @@ export interface PreviewFile {
   readonly isPrivate: boolean;
   /** Whether the content is shown only on explicit request. The error is already redacted. */
   readonly isSensitive: boolean;
-}
-
-interface Examined {
-  readonly desired?: Desired;
-  readonly observed?: Observed;
-  /** What has ended the examination early. */
-  readonly reason?: Reason;
 }
 
 /** Evaluates files at one revision of the keys as a daemon would, and stops there: nothing is written or recorded. */
@@ -89,28 +83,24 @@ export class DryRun {
   /** Never rejects. With `disk`, the destination is inspected too. */
   async preview(resource: Resource, disk: boolean): Promise<PreviewFile> {
     const { definitions, pauses, sensitivity, createFile } = this.#parts;
-    const { template, error, errorPosition } = await definitions.template(resource);
-    const definition = { resource, template, templateError: error, isEditedOffline: false };
+    const { template, error, errorPosition, digest = '' } = await definitions.template(resource);
+    const definition = { resource, template, templateError: error, templateDigest: digest };
     const file = createFile(definition);
-    let blocked: Reason | undefined = pauses.reason(resource.dest);
-    let examined = await this.#examine(file, disk);
-    if (examined.desired === undefined && isGuard(examined.reason) && !resource.absent) {
-      blocked ??= examined.reason;
+    const evaluation = await this.#evaluate(file, disk);
+    let { desired, observed, reason } = evaluation;
+    const blocked = pauses.reason(resource.dest) ?? (isGuard(reason) ? reason : undefined);
+    if (desired === undefined && isGuard(reason) && !resource.absent) {
       // A guard such as `min_entries` blocks the file, but its content is still worth showing. If rendering fails
       // without the guard, the guard's reason is the better message.
-      const unguarded = await this.#examine(
+      const unguarded = await this.#evaluate(
         this.#unrecorded({ ...definition, resource: { ...resource, minEntries: 0 } }),
         disk,
       );
-      if (unguarded.desired !== undefined) examined = unguarded;
+      if (unguarded.desired !== undefined) ({ desired, observed, reason } = unguarded);
     }
-    const { desired, observed, reason } = examined;
-    const kept =
-      resource.absent && observed?.file !== undefined
-        ? reasonToKeep(file.record.value, observed.file)
-        : undefined;
-    if (kept !== undefined) blocked ??= { code: 'NotPruned', detail: kept };
-    if (isGuard(reason)) blocked ??= reason;
+    const warnings = [...evaluation.warnings.values()].flatMap((warning) =>
+      warning === undefined || warning.code === 'KeysSkipped' ? [] : describeReason(warning, resource.dest),
+    );
     const failure = isGuard(reason) ? undefined : reason;
     return {
       resource,
@@ -120,7 +110,7 @@ export class DryRun {
         failure?.code === 'TemplateFailed' && template === undefined
           ? { ...failure, position: errorPosition }
           : failure,
-      warnings: desired?.warnings ?? [],
+      warnings: [...(desired?.warnings ?? []), ...warnings],
       dependencies: file.renderer.dependencies,
       observed,
       isPrivate: file.renderer.inputs.isPrivate || observed === undefined,
@@ -133,18 +123,9 @@ export class DryRun {
     this.#parts.reporter.activity({ type: 'files', count });
   }
 
-  async #examine(file: ManagedFile, disk: boolean): Promise<Examined> {
-    const { evaluator } = this.#parts;
-    let examined: Examined = {};
-    try {
-      await file.record.load();
-      const desired = await evaluator.render(file, this.#keys, false);
-      examined = { desired };
-      await evaluator.validate(file.resource, desired);
-      return disk ? { desired, observed: await evaluator.observe(file) } : examined;
-    } catch (error) {
-      return { ...examined, reason: reasonOf(error) };
-    }
+  #evaluate(file: ManagedFile, disk: boolean): Promise<Evaluation> {
+    const snapshot = { keys: this.#keys, outages: [] };
+    return this.#parts.evaluator.evaluate(file, { snapshot, hasKeyChange: false, isRenderOnly: !disk });
   }
 
   /** A file as if confetd had never seen it. */

@@ -6,12 +6,14 @@ import { Templates } from './config/templates.js';
 import { Controller } from './controller/controller.js';
 import { groupKeyOf } from './controller/members.js';
 import { type OrderedFile, orderOf } from './core/order.js';
-import { type State, stateOf } from './core/status.js';
+import { reasonOfFile, type StateName, stateOf } from './core/status.js';
 import type { RenderDeps } from './deps.js';
 import type { ManagedFile } from './file/managed-file.js';
 import type { RenderOptions } from './options.js';
 import type { Activity, RenderEvent } from './status/events.js';
+import { editBeforeLoad, factsOf } from './status/file-status.js';
 import { describeReason } from './status/messages.js';
+import type { Schedule } from './status/reports.js';
 
 export interface OnceSettings {
   /** CONFDIR/templates; undefined if the resources don't come from a CONFDIR. */
@@ -32,7 +34,7 @@ export interface OnceFile {
   readonly resource: string;
   readonly dest: string;
   /** `Pending` if the run was ended early. */
-  readonly state: State;
+  readonly state: StateName;
   readonly written: boolean;
   /** '' on success. */
   readonly error: string;
@@ -96,11 +98,11 @@ export async function renderOnce(
     deferred,
   );
   // The service may have been restarted since an earlier run.
-  await Promise.all([...controller.serviceGroups].map((group) => group.reviewNotInForce()));
+  await Promise.all([...controller.serviceGroups].map((group) => group.recheckNotInForce()));
   const managed = [...controller.files];
-  for (const file of managed) if (file.isPruned) await definitions.prune(file.dest);
+  for (const file of managed) if (controller.isPruned(file)) await definitions.prune(file.dest);
 
-  const files = managed.map(summarize);
+  const files = managed.map((file) => summarize(file, controller.scheduleOf(file)));
   const hasProblems = expanded.errors.length > 0 || (parts.options.strict && expanded.warnings.length > 0);
   return {
     ok: !hasProblems && files.every(({ state }) => state === 'UpToDate'),
@@ -125,7 +127,7 @@ async function reconcileInOrder(
       if (file.reason?.code === 'CheckFailed') failed.set(file, writes);
       else failed.delete(file);
     }
-    writes += batch.filter(({ history }) => history.entries[0]?.written).length;
+    writes += batch.filter(({ finished }) => finished?.swappedAtMs !== undefined).length;
   };
   // A check may have lacked a file that was written after it. Each round but the last has to write another one.
   const repeatChecks = async (group?: string): Promise<void> => {
@@ -165,15 +167,19 @@ function orderedFile(resource: Resource): OrderedFile {
   };
 }
 
-function summarize({ resource: { name, dest }, reason: own, reloadFailure, history }: ManagedFile): OnceFile {
-  // A file whose reload has failed is in place, but not in use.
-  const reason = own ?? reloadFailure;
+function summarize(file: ManagedFile, schedule: Schedule): OnceFile {
+  const { name, dest } = file.resource;
+  const facts = factsOf(file, schedule);
+  const reason = reasonOfFile({
+    ...facts,
+    edit: file.reason === undefined ? editBeforeLoad(file, facts) : facts.edit,
+  });
   const error = reason === undefined ? '' : describeReason(reason, dest);
   return {
     resource: name,
     dest,
     state: stateOf(reason),
-    written: history.entries[0]?.written === true,
+    written: file.written !== undefined,
     error,
   };
 }

@@ -9,10 +9,7 @@ export interface RenderOptions {
   /** Whether `written` events carry diffs, and the lines shown around a change. */
   readonly diffs: boolean;
   readonly diffContext: number;
-  /**
-   * Skips a check whose program isn't installed, and a reload that fails, with a message. This is for samples, which
-   * have to work on a machine without the services that they configure.
-   */
+  /** Skips a check whose program isn't installed. This is for samples, which have to work without their services. */
   readonly skipsUnavailable: boolean;
   /** Replaces files that are blocked because of their source. */
   readonly acceptSource: boolean;

@@ -19,14 +19,13 @@ import { Loader } from './config/loader.js';
 import { type ConfdCopy, SavedConfiguration } from './config/saved-configuration.js';
 import { Templates } from './config/templates.js';
 import { Controller } from './controller/controller.js';
-import { findEdited } from './controller/drift-scan.js';
 import { groupKeyOf } from './controller/members.js';
 import type { ReloadGroup } from './controller/reload-group.js';
 import { TimerQueue } from './controller/timer-queue.js';
 import { stateOf } from './core/status.js';
 import type { RenderDeps } from './deps.js';
 import type { KeySnapshot } from './desired/snapshot.js';
-import { DUE } from './disk/record.js';
+import { scan } from './file/destination.js';
 import type { Trigger } from './file/dirty.js';
 import type { ManagedFile } from './file/managed-file.js';
 import type { Range } from './keys/changes.js';
@@ -36,8 +35,9 @@ import type { RenderOptions } from './options.js';
 import { originsOf } from './sensitive/origins.js';
 import { Redactions } from './sensitive/redactions.js';
 import type { RenderEvent } from './status/events.js';
+import { factsOf } from './status/file-status.js';
 import { Progress } from './status/progress.js';
-import type { FileOutcome } from './status/reports.js';
+import type { FileReport } from './status/reports.js';
 import { awaitsReloads, type RenderSummary, summaryText } from './status/summary.js';
 import { readFileTexts } from './status/texts.js';
 import { why } from './status/why.js';
@@ -59,7 +59,7 @@ export interface RendererSettings {
 }
 
 /**
- * How often services are asked whether they run, and files with `on_drift = "report"` whether they were edited. There is
+ * How often services are asked whether they run or were reloaded, and files with `on_drift = "report"` whether they were edited. There is
  * no timer without either. The exit of another parent's process causes no event, and neither does an edit on a network mount.
  */
 const POLL_INTERVAL_MS = 5_000;
@@ -199,33 +199,32 @@ export class Renderer {
 
   /** Compares every destination now. Resolves once that has ended. */
   async resync(): Promise<void> {
-    this.#controller.markDirty([...this.#controller.files], { trigger: 'resync' }, () => true);
+    const files = [...this.#controller.files];
+    this.#controller.markDirty(files, { trigger: 'resync' }, files);
     await this.idle();
   }
 
   /** Resolves once nothing is being loaded or reconciled. */
   async idle(): Promise<void> {
-    while (!this.#loader.isIdle || !this.#controller.isIdle)
-      await Promise.all([this.#loader.idle(), this.#controller.idle()]);
+    while (!this.#loader.isIdle || !this.#controller.isIdle || this.#poll !== undefined)
+      await Promise.all([this.#loader.idle(), this.#controller.idle(), this.#poll]);
   }
 
-  /** Marks the files dirty that were edited or removed by others, so that later responses take them into account. */
-  async checkDrift(files: Iterable<ManagedFile> = this.#controller.files): Promise<void> {
-    const edited = await findEdited(files, this.#deps);
-    this.#controller.markDirty(edited, { trigger: 'resync', range: this.#now() });
+  /** Looks at all destinations, so that later responses take edits into account. It repairs none: see {@link resync}. */
+  checkDrift(): Promise<void> {
+    return scan([...this.#controller.files], this.#deps);
   }
 
   /** Asks all services whether they run, so that later responses are true now. Concurrent callers share one check. */
   async checkHealth(): Promise<void> {
     const { reporter, options } = this.#parts;
-    // The services of the samples aren't expected to be running.
-    if (options.syncOnly || options.skipsUnavailable) return;
+    if (options.syncOnly) return;
     this.#healthCheck ??= Promise.all(
       [...this.#controller.serviceGroups].map(async (group) => {
         if (await group.checkHealth()) reporter.onHealthChanged(group);
-        for (const file of await group.reviewNotInForce()) {
+        for (const file of await group.recheckNotInForce()) {
           reporter.onInForce(file);
-          if (file.isPruned) this.#loader.prune(file.dest, () => file.isPruned);
+          this.#forgetIfPruned(file);
         }
       }),
     ).finally(() => {
@@ -284,14 +283,22 @@ export class Renderer {
   }
 
   /**
-   * Resolves when everything affected by changes up to `revision` has been applied or has failed, or after
-   * `timeoutMs`. Configuration errors count as failures if the affected files may read `key`; '' stands for any key.
+   * Resolves when the files that `revision` affects, or with `includesEarlier` all files up to it, have been applied or
+   * have failed, or after `timeoutMs`. Configuration errors count as failures if the affected files may read `key`; '' stands for any key.
    * With `reveal`, the problems aren't redacted. The notices may concern other changes, and always are.
    */
-  async wait(revision: number, timeoutMs: number, key = '', reveal = false): Promise<RenderWaitResponse> {
+  async wait(
+    revision: number,
+    timeoutMs: number,
+    key = '',
+    reveal = false,
+    includesEarlier = false,
+  ): Promise<RenderWaitResponse> {
     const done = new AbortController();
     void this.#feed.catchUp(revision, done.signal);
-    const waited = await this.#progress.wait(revision, timeoutMs, key).finally(() => done.abort());
+    const waited = await this.#progress
+      .wait({ revision, timeoutMs, key, includesEarlier })
+      .finally(() => done.abort());
     return reveal ? { ...waited, problems: this.#redactions.reveal(waited.problems) } : waited;
   }
 
@@ -330,15 +337,9 @@ export class Renderer {
       file.awaitsRevision || file.reason?.code === 'KeysMissing' || retaining.has(file.dest);
     const files = this.#named(dest).filter((file) => dest !== '' || isGuarded(file));
     const guarded = files.filter(isGuarded).map((file) => file.dest);
-    await mapConcurrently(files, CONCURRENCY, async (file) => {
-      const group = this.#controller.groupOf(file);
-      await group?.exclusively(async () => {
-        await file.record.load();
-        file.guard.accept();
-        file.renderer.clearStamp();
-        if (dest !== '') group.accept(file);
-      });
-    });
+    await mapConcurrently(files, CONCURRENCY, async (file) =>
+      this.#controller.groupOf(file)?.accept(file, dest !== ''),
+    );
     this.#retention.accept(dest === '' ? retaining : new Set(guarded));
     this.#tryAgain(files, 'accept');
     await Promise.all([
@@ -350,23 +351,16 @@ export class Renderer {
 
   /**
    * Tries a destination again now, or all that have failed if `dest` is '', even if the service has rejected the same
-   * contents. A service that has crashed is started. Returns the destinations that are tried. Fails with `not_found`.
+   * contents. A destination that is named is reloaded in any case. A service that has crashed is started. Returns the destinations that are tried. Fails with `not_found`.
    */
   retry(dest: string): readonly string[] {
-    const hasCrashed = (file: ManagedFile): boolean =>
-      this.#controller.groupOf(file)?.health?.status === 'crashed';
-    const files = this.#named(dest).filter(
-      (file) =>
-        dest !== '' ||
-        stateOf(file.reason) === 'Failed' ||
-        (file.record.value.dueReload ?? file.notInForce) !== undefined ||
-        hasCrashed(file),
-    );
-    for (const file of files) {
-      if (hasCrashed(file) || file.notInForce !== undefined)
-        file.record.update({ dueReload: file.record.value.dueReload ?? DUE });
-      file.resetReload();
-    }
+    const controller = this.#controller;
+    const needsReload = (file: ManagedFile): boolean => {
+      const { crash, dueReload } = factsOf(file, controller.scheduleOf(file));
+      return dest !== '' || (crash ?? dueReload ?? file.notInForce) !== undefined;
+    };
+    const files = this.#named(dest).filter((file) => needsReload(file) || stateOf(file.reason) === 'Failed');
+    for (const file of files.filter(needsReload)) controller.groupOf(file)?.requestReload(file);
     this.#tryAgain(files, 'retry');
     return files.map((file) => file.dest);
   }
@@ -382,7 +376,7 @@ export class Renderer {
     const timer = this.#deps.clock.schedule(reloadTimeoutMs, () => this.#stopped.abort());
     await this.#feed.close();
     await this.idle();
-    await Promise.all([this.#retention.idle(), this.#parts.pauses.idle(), this.#poll]);
+    await Promise.all([this.#retention.idle(), this.#parts.pauses.idle()]);
     timer.cancel();
     this.#progress.close();
   }
@@ -464,22 +458,30 @@ export class Renderer {
       this.#after('templates', QUIET_PERIOD_MS, () => void this.#loadChangedTemplates());
   }
 
-  #onReconciled(outcomes: readonly FileOutcome[], reloaded: readonly string[]): void {
-    this.#progress.onReconciled(outcomes);
+  #onReconciled(files: readonly FileReport[], reloaded: readonly string[]): void {
+    this.#progress.onReconciled(files);
+    const finished = files.filter(({ result }) => result.type !== 'deferred').map(({ file }) => file);
     // Files that lose their expired keys after a render need another one, which callers wait for as well.
-    const changed = this.#retention.review(outcomes.map(({ file }) => file.dest));
+    const changed = this.#retention.review(finished.map(({ dest }) => dest));
     this.#controller.markDirty(this.#filesAt(changed), { range: this.#now() });
-    for (const file of new Set([...outcomes.map((outcome) => outcome.file), ...this.#filesAt(reloaded)]))
-      if (file.isPruned) this.#loader.prune(file.dest, () => file.isPruned);
+    for (const file of new Set([...finished, ...this.#filesAt(reloaded)])) this.#forgetIfPruned(file);
     this.#schedulePoll();
     this.#progress.update();
+  }
+
+  #forgetIfPruned(file: ManagedFile): void {
+    const isPruned = (): boolean => this.#controller.isPruned(file);
+    if (isPruned()) this.#loader.prune(file.dest, isPruned);
   }
 
   #onSlotAvailable(rollout: string): void {
     const waiting = [...this.#controller.serviceGroups]
       .filter(({ members }) => members.resources.some((resource) => resource.rollout?.name === rollout))
       .flatMap(({ members }) =>
-        [...members].filter(({ reason }) => reason !== undefined && stateOf(reason) !== 'Failed'),
+        [...members].filter(
+          ({ deferral, reason = deferral }) =>
+            deferral !== undefined || !['UpToDate', 'Failed'].includes(stateOf(reason)),
+        ),
       );
     this.#controller.markDirty(waiting, { trigger: 'retry' });
   }
@@ -492,7 +494,6 @@ export class Renderer {
 
   /** Until their next reconcile has ended, the files are pending, also for callers that wait. */
   #tryAgain(files: readonly ManagedFile[], trigger: Trigger): void {
-    for (const file of files) file.setPending();
     this.#controller.markDirty(files, { trigger, request: 'retry', range: this.#now() });
   }
 
@@ -506,16 +507,33 @@ export class Renderer {
   }
 
   #schedulePoll(): void {
-    const { files, serviceGroups } = this.#controller;
-    if (
-      this.#timers.dueAtMs(TIMERS.poll) !== undefined ||
-      files.reportingDrift.size + serviceGroups.size === 0
-    )
-      return;
+    const { files, polledGroups } = this.#controller;
+    const isNeeded = files.reportingDrift.size + polledGroups.size > 0;
+    if (!isNeeded || this.#timers.dueAtMs(TIMERS.poll) !== undefined) return;
     this.#after('poll', POLL_INTERVAL_MS, () => {
       this.#schedulePoll();
-      this.#poll = Promise.all([this.checkDrift(files.reportingDrift), this.checkHealth()]);
+      this.#poll ??= Promise.all([
+        this.#pollEdits(),
+        this.checkHealth().then(() => this.#controller.poll()),
+      ]).finally(() => {
+        this.#poll = undefined;
+      });
     });
+  }
+
+  /** Reconciles the files with `on_drift = "report"` whose last result doesn't say what is on disk. */
+  async #pollEdits(): Promise<void> {
+    const controller = this.#controller;
+    const files = [...controller.files.reportingDrift];
+    await scan(files, this.#deps);
+    const isStale = (file: ManagedFile): boolean => {
+      const { result, edit } = factsOf(file, controller.scheduleOf(file));
+      return (
+        !file.isDirty &&
+        (result === undefined ? edit !== undefined : result.code === 'Modified' && edit === undefined)
+      );
+    };
+    controller.markDirty(files.filter(isStale), { trigger: 'resync', range: this.#now() });
   }
 
   #scheduleEndOfPause(): void {

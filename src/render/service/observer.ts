@@ -1,8 +1,10 @@
 import type { StartInspector } from './check/inspector.js';
 import { CrashLoopDetector } from './crash-loop.js';
 import type { Host, ProcessInfo } from './host.js';
+import { seesWorkers } from './old-workers.js';
 import { findMainProcess, type NotRunning, type ProcessLookup } from './process/find.js';
 import { findOwningUnit, findUnit } from './process/systemd.js';
+import { processKey } from './process/tree.js';
 import type { Health, ServiceSpec } from './types.js';
 
 /** Follows the main process of one service over time, to know its unit and whether it keeps crashing. */
@@ -58,11 +60,11 @@ export class ServiceObserver {
   async health(spec: ServiceSpec, lastMain: ProcessInfo | undefined, signal: AbortSignal): Promise<Health> {
     const { current } = this.#crashes;
     if (spec.pidFile === undefined && current !== undefined && (await this.#isAlive(current)))
-      return this.#runningHealth(current);
+      return this.#runningHealth(spec, current);
     const lookup = await this.observe(spec, lastMain, signal);
     switch (lookup.state) {
       case 'running':
-        return this.#runningHealth(lookup.main);
+        return this.#runningHealth(spec, lookup.main);
       case 'oneshot':
         return this.#crashLoopHealth() ?? { status: 'running', reason: `${lookup.unit.name} is active` };
       case 'unknown':
@@ -78,8 +80,17 @@ export class ServiceObserver {
     this.#crashes.reset();
   }
 
-  #runningHealth({ pid }: ProcessInfo): Health {
-    return this.#crashLoopHealth() ?? { status: 'running', reason: `process ${pid}` };
+  async #runningHealth(spec: ServiceSpec, main: ProcessInfo): Promise<Health> {
+    const children = seesWorkers(spec) ? await this.#host.processes.children(main.pid) : [];
+    // Old workers exit at any time after a reload, so only the newest one counts.
+    const [newest] = children
+      .filter(({ program }) => program === main.program)
+      .sort((a, b) => b.started - a.started || b.pid - a.pid);
+    const generation = [main, newest ?? []].flat().map(processKey).join();
+    return {
+      ...(this.#crashLoopHealth() ?? { status: 'running', reason: `process ${main.pid}` }),
+      generation,
+    };
   }
 
   #crashLoopHealth(): Health | undefined {

@@ -262,6 +262,11 @@ export interface Health {
   readonly status: 'running' | 'stopped' | 'crashed' | 'unknown';
   /** A message for the operator, such as `nginx.service is failed`. It never quotes the service or its files. */
   readonly reason: string;
+  /**
+   * Identifies the main process, and its current workers if a reload replaces those. So it differs after anybody has
+   * started the service, or has reloaded one with workers. Undefined unless it has a process.
+   */
+  readonly generation?: string | undefined;
 }
 
 /** What a change would mean for a service. */

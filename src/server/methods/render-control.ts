@@ -40,7 +40,13 @@ export interface RenderControl {
    * (which must be positive) with `timedOut`. `key` is the key that the caller has changed, '' for any. With `reveal`, the
    * errors aren't redacted.
    */
-  wait(revision: number, timeoutMs: number, key: string, reveal?: boolean): Promise<RenderWaitResponse>;
+  wait(
+    revision: number,
+    timeoutMs: number,
+    key: string,
+    reveal?: boolean,
+    includesEarlier?: boolean,
+  ): Promise<RenderWaitResponse>;
   /** Shows how files would change if keys had other values. */
   preview(request: RenderPreviewRequest): Promise<RenderPreviewResponse>;
   /** Also runs the services' checks on those files, in a sandbox. One check runs at a time. */

@@ -53,11 +53,11 @@ export function renderMethods(
     wait: authorizer.method({
       permission: 'user',
       check: ({ revision, timeoutMs }) => checkNotNegative('revision and timeout_ms', revision, timeoutMs),
-      run: async ({ revision, timeoutMs, key, reveal }, principal, caller) => {
+      run: async ({ revision, timeoutMs, key, reveal, includesEarlier }, principal, caller) => {
         const limitMs = Math.min(timeoutMs || DEFAULT_WAIT_MS, MAX_WAIT_MS);
         const viewer = { ...(await identify(principal, caller)), asksForSecrets: reveal };
         const isRevealed = maySee(viewer, 'secrets', WHOLE_HOST);
-        const result = await render.wait(revision, limitMs, byteText(key), isRevealed);
+        const result = await render.wait(revision, limitMs, byteText(key), isRevealed, includesEarlier);
         if (seesAllQuotes(viewer) || result.problems.length + result.notices.length === 0) return result;
         return (await redactorFor(viewer)).wait(result, (await render.status()).hooks);
       },

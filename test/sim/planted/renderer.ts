@@ -1,10 +1,10 @@
 import { Reconcile } from '../../../src/render/engine/controller/reconcile.js';
 import { ReloadGroup } from '../../../src/render/engine/controller/reload-group.js';
 import { Transaction } from '../../../src/render/engine/controller/transaction.js';
+import type { FileVersion } from '../../../src/render/engine/core/record.js';
 import { FileWriter } from '../../../src/render/engine/disk/file-writer.js';
 import { Journals } from '../../../src/render/engine/disk/journal.js';
-import type { Version } from '../../../src/render/engine/disk/record.js';
-import { Outcomes } from '../../../src/render/engine/status/outcomes.js';
+import { Waits } from '../../../src/render/engine/status/waits.js';
 import { wrap } from '../wrap.js';
 import type { PlantedBug } from './planted-bug.js';
 
@@ -15,7 +15,7 @@ const journalAfterRename: PlantedBug = {
   ...OF_RENDERER,
   name: 'write the journal after the rename',
   plant: () => {
-    const saves = new WeakMap<Version, () => Promise<void>>();
+    const saves = new WeakMap<FileVersion, () => Promise<void>>();
     const undo = [
       wrap(
         Journals.prototype,
@@ -42,7 +42,7 @@ const journalAfterRename: PlantedBug = {
   },
 };
 
-/** The change is recorded as done as soon as the files have been swapped. */
+/** The journal is deleted as soon as the files have been swapped. */
 const endJournalEarly: PlantedBug = {
   ...OF_RENDERER,
   name: 'delete the journal before the reload',
@@ -54,8 +54,7 @@ const endJournalEarly: PlantedBug = {
         async function (this: Transaction, replacements, onSwapped) {
           const failures = await swap.call(this, replacements, onSwapped);
           if (failures.size > 0) return failures;
-          for (const { file } of replacements) this.commit(file.dest);
-          await this.end();
+          await this.end(new Map());
           return failures;
         },
     ),
@@ -104,7 +103,7 @@ const skipReloadAfterRollback: PlantedBug = {
 };
 
 /** Without rule 2 of `core/batch.ts`, a certificate and its key block each other. */
-const skipJointAttempt: PlantedBug = {
+const skipCombinedAttempt: PlantedBug = {
   ...OF_RENDERER,
   name: 'never try failed files together',
   plant: () =>
@@ -113,7 +112,7 @@ const skipJointAttempt: PlantedBug = {
       'end',
       (end) =>
         function (this: Reconcile, results, retries) {
-          if (retries.isJointDue) Object.assign(retries, { isJointDue: false });
+          if (retries.isCombinedDue) Object.assign(retries, { isCombinedDue: false });
           return end.call(this, results, retries);
         },
     ),
@@ -130,11 +129,11 @@ const hideFailureFromWait: PlantedBug = {
   name: 'hide a failure from those who wait',
   plant: () =>
     wrap(
-      Outcomes.prototype,
-      'record',
-      (record) =>
-        function (this: Outcomes, outcome) {
-          record.call(this, { ...outcome, reason: undefined });
+      Waits.prototype,
+      'wait',
+      (wait) =>
+        async function (this: Waits, request) {
+          return { ...(await wait.call(this, request)), problems: [] };
         },
     ),
 };
@@ -151,7 +150,7 @@ export const RENDERER_BUGS: readonly PlantedBug[] = [
   ignoreFailedSwap,
   skipDirectorySync,
   skipReloadAfterRollback,
-  skipJointAttempt,
+  skipCombinedAttempt,
   ignoreHealth,
   hideFailureFromWait,
   keepStagedFile,

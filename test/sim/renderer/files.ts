@@ -195,6 +195,9 @@ export class SimulatedFiles implements RenderFiles {
     diskFaults.count++;
     diskFaults.lastAtMs = clock.monotonicMs();
     if (name === 'read' || name === 'stat') diskFaults.unreadable.add(dirname(path));
+    const file = this.#world.destinations.find(({ dest }) => dest === path);
+    if (file !== undefined && ['read', 'stat', 'resolve'].includes(name))
+      this.#world.checks.reloads.onUnreadable(file);
     this.#world.count('failed file operations');
     if (code === 'ETIMEDOUT') await this.#process.delay(this.#dice.pick([0, HANG_TIMEOUT_MS]));
     throw systemError(code, `${name} '${path}'`);

@@ -37,7 +37,8 @@ export class Program {
   stateSinceMs = Number.NEGATIVE_INFINITY;
   fault: (typeof PROGRAM_FAULTS)[number] | undefined;
   readonly #world: World;
-  #loads = 0;
+  /** How often it has accepted its files. */
+  loads = 0;
 
   constructor(world: World, { name, kind }: ProgramConfig) {
     const dice = world.fork();
@@ -75,10 +76,10 @@ export class Program {
     this.#world.trace.add(this.name, `loads ${texts.join(' | ')}`);
     for (const file of files) file.load(file.text);
     this.#become('running');
-    const load = ++this.#loads;
+    const load = ++this.loads;
     if (this.kind === 'service' && texts.some((text) => hasDefect(text, '!late'))) {
       this.#world.clock.schedule(LATE_CRASH_MS, () => {
-        if (load === this.#loads) this.crash();
+        if (load === this.loads) this.crash();
       });
     }
     return true;

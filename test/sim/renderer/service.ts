@@ -45,9 +45,13 @@ export class SimulatedService implements Service {
     return this.#process.call('health', async () => {
       this.#world.checks.rates.onOperation();
       await this.#process.delay();
-      const { state, fault } = this.#program;
+      const { state, fault, loads } = this.#program;
       const status = state === 'running' && fault === 'unreachable' ? 'unknown' : state;
-      return { status, reason: `it is ${status}` };
+      return {
+        status,
+        reason: `it is ${status}`,
+        generation: status === 'running' ? String(loads) : undefined,
+      };
     });
   }
 

@@ -32,14 +32,15 @@ export interface ChangedFile {
 
 /**
  * Waits, for at most `timeoutMs`, until the daemon's renderer has processed everything up to a revision, and shows
- * progress on a terminal. `key` is the changed key; empty if there may be several.
+ * progress on a terminal. `key` is the changed key; empty if there may be several. Without one, the files of earlier
+ * revisions are waited for too.
  * @throws `unimplemented` if the server has no renderer.
  */
 export async function awaitRender(
   invocation: Invocation,
   revision: number,
   timeoutMs: number,
-  key: Buffer = Buffer.alloc(0),
+  key?: Buffer,
 ): Promise<RenderWaitResponse> {
   const { clock } = invocation.deps;
   const client = await invocation.client();
@@ -60,7 +61,12 @@ export async function awaitRender(
     for (;;) {
       const remainingMs = Math.max(1, Math.round(deadlineMs - clock.monotonicMs()));
       const requestedMs = Math.min(remainingMs, MAX_CALL_MS);
-      const response = await client.renderWait(revision, requestedMs, key);
+      const response = await client.renderWait(
+        revision,
+        requestedMs,
+        key ?? Buffer.alloc(0),
+        key === undefined,
+      );
       // A daemon that is shutting down returns early; retrying immediately would be a busy loop.
       const returnedEarly =
         deadlineMs - clock.monotonicMs() > remainingMs - requestedMs + EARLY_RETURN_TOLERANCE_MS;

@@ -59,10 +59,10 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
       const { renderer, hooks } = await session();
       return renderer.summary(withHooks(renderer.status(), hooks.reports()));
     },
-    wait: async (revision, timeoutMs, key, reveal) => {
+    wait: async (revision, timeoutMs, key, reveal, includesEarlier) => {
       const { renderer, hooks } = await refreshedSession();
       const results = await Promise.all([
-        renderer.wait(revision, timeoutMs, key, reveal),
+        renderer.wait(revision, timeoutMs, key, reveal, includesEarlier),
         withDeadline(deps.clock, timeoutMs, undefined, (signal) => hooks.wait(revision, key, signal)),
       ]);
       return withHookOutcomes(...results);

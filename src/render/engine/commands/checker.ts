@@ -1,6 +1,6 @@
-import { ConfetdError, messageOf } from '../../../lib/index.js';
+import { assert, ConfetdError, messageOf } from '../../../lib/index.js';
 import type { Clock, Log } from '../../../lib/io/index.js';
-import type { CommandResult, CommandSpec, RunCommand } from '../../../lib/subprocess/index.js';
+import type { CommandResult, CommandSpec, Exit, RunCommand } from '../../../lib/subprocess/index.js';
 import {
   commandText,
   commandTitle,
@@ -11,15 +11,17 @@ import {
 import { goQuote } from '../../../lib/text/index.js';
 import { checkUserOf, type Resource } from '../../confdir/index.js';
 import { type CheckContext, type CommandSubject, runForFiles, type Services } from '../../service/index.js';
-import { type Reason, ReasonError } from '../core/reasons.js';
-import type { CommandRecord } from '../disk/record.js';
+import { type Reason, reasonOf } from '../core/reasons.js';
+import type { CommandRecord, RecordUpdate } from '../core/record.js';
 import type { ManagedFile } from '../file/managed-file.js';
 import type { Redact } from '../sensitive/redactions.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
-import { describeSkip } from '../status/messages.js';
 import type { Reporter } from '../status/reporter.js';
 import { aboutDestination, diagnostics, type Examined, firstPosition } from './diagnostics.js';
-import { lastLines, missingProgram, redactOutput } from './output.js';
+import { lastLines, redactOutput, skippedProgram } from './output.js';
+
+/** Like one with {{.dest}}, a command with "$CONFETD_DEST" verifies a single file. */
+const PER_FILE = /CONFETD_(SRC|DEST)/;
 
 export interface CheckerDeps {
   readonly runCheck: RunCommand;
@@ -29,8 +31,6 @@ export interface CheckerDeps {
   readonly log: Log;
   readonly sensitivity: Sensitivity;
   readonly reporter: Reporter;
-  /** See `RenderOptions`. */
-  readonly skipsUnavailable: boolean;
   /** Cancels the commands. */
   readonly stopping: AbortSignal;
 }
@@ -47,7 +47,10 @@ export interface SwappedFile<File = ManagedFile> {
 /** The reason why files have to be rolled back, and the command that has found it. */
 export interface VerifyFailure {
   readonly reason: Extract<Reason, { code: 'VerifyFailed' }>;
-  readonly command: string;
+  readonly text: string;
+  readonly command: VerifyCommand<ManagedFile>;
+  /** The files that it was run for. */
+  readonly files: readonly ManagedFile[];
 }
 
 /** Runs the commands that examine new files: `check_cmd` before the swap, and `verify_cmd` after it. */
@@ -60,85 +63,106 @@ export class Checker {
     this.#deps = deps;
   }
 
-  /** Checks the staged file at `path`. Fails with the reason `CheckFailed`, which names the destination instead. */
+  /** Checks the staged file at `path`. The `failure` names the destination instead. Fails if the check can't be run. */
   async check(
     file: ManagedFile,
     path: string,
     content: Buffer,
     revision: number,
     resource = file.resource,
-  ): Promise<void> {
-    const { sensitivity, reporter, skipsUnavailable } = this.#deps;
-    const { record } = file;
+  ): Promise<{ readonly command: CommandRecord; readonly failure: Reason | undefined }> {
+    const { sensitivity, reporter } = this.#deps;
     const { checkCmd, checkTimeoutMs, dest, mainFileHint } = resource;
-    if (checkCmd === undefined) return;
+    assert(checkCmd !== undefined, `${dest} has no check`);
     if (hasSrcPlaceholder(checkCmd)) assertNoForeignSyntax(path, resource);
     const context = await this.#context([file], resource, checkUserOf(resource, checkCmd));
-    const [result, check] = await this.#run('check', checkCmd, checkTimeoutMs, [file], {
+    const [result, command] = await this.#run('check', checkCmd, checkTimeoutMs, [file], {
       staged: path,
       context,
       revision,
     });
-    const program = skipsUnavailable ? missingProgram(result.exit, result.output) : undefined;
-    if (program !== undefined) {
-      // Reported once, not for every change.
-      if (record.value.check?.skipped?.program !== program)
-        reporter.emit({
-          type: 'skipped',
-          kind: 'check',
-          dests: [dest],
-          reason: describeSkip(result.exit, program),
-        });
-      record.update({ check: { ...check, ok: true, skipped: { program } } });
-      return;
-    }
-    record.update({ check });
-    if (result.ok) return;
+    const program = skippedProgram(result);
+    // Reported once, not for every change.
+    if (program !== undefined && skippedProgram(file.record.value.check) !== program)
+      reporter.emit({ type: 'skipped', dests: [dest], reason: `${program} is not installed` });
+    if (result.ok) return { command, failure: undefined };
     const redact = sensitivity.outputRedactor([resource]);
-    throw new ReasonError(checkFailure(result, { path, dest, content }, mainFileHint, redact));
+    return { command, failure: checkFailure(result, { path, dest, content }, mainFileHint, redact) };
   }
 
   /** Runs each verify command of the files once, up to the first that fails. */
-  async verify(swapped: readonly SwappedFile[]): Promise<VerifyFailure | undefined> {
-    const { sensitivity, skipsUnavailable } = this.#deps;
-    const all = swapped.map(({ file }) => file);
-    for (const { command, timeoutMs, revision, files, isOfGroup, resource, user } of verifyCommands(
-      swapped,
-    )) {
-      const subject = isOfGroup ? all : files;
-      let context: CheckContext | undefined;
-      try {
-        context = await this.#context(files, resource, user);
-      } catch (error) {
-        const exit = { type: 'notStarted', program: 'the check', error: messageOf(error) } as const;
-        return {
-          reason: { code: 'VerifyFailed', exit, output: '', rolledBack: false },
-          command: commandText(command),
-        };
-      }
-      const [{ ok, exit, output }, verify] = await this.#run('verify', command, timeoutMs, subject, {
-        revision,
-        context,
-      });
-      const program = skipsUnavailable ? missingProgram(exit, output) : undefined;
-      for (const { record } of files)
-        record.update({
-          verify: program === undefined ? verify : { ...verify, ok: true, skipped: { program } },
-        });
-      if (ok || program !== undefined) continue;
-      const shown = lastLines(
-        redactOutput(
-          output,
-          subject.map(({ resource }) => resource),
-          sensitivity,
-        ),
-      );
-      return {
-        reason: { code: 'VerifyFailed', exit, output: shown, rolledBack: false },
-        command: commandText(command),
-      };
+  async verify(
+    swapped: readonly SwappedFile[],
+  ): Promise<{ readonly updates: readonly RecordUpdate[]; readonly failure: VerifyFailure | undefined }> {
+    const updates: RecordUpdate[] = [];
+    for (const command of verifyCommands(swapped)) {
+      const files = command.isOfGroup ? swapped.map(({ file }) => file) : command.files;
+      const failure = await this.#verify(command, files, updates);
+      if (failure !== undefined) return { updates, failure };
     }
-    return undefined;
+    return { updates, failure: undefined };
+  }
+
+  /** Runs a verify command that has failed again after the rollback. One for a file that is gone counts as passed. */
+  async repeat(
+    { command, files, text }: VerifyFailure,
+    isRemoved: (dest: string) => boolean,
+  ): Promise<boolean> {
+    const { dest } = command.resource;
+    if (isRemoved(dest) && (text.includes(dest) || PER_FILE.test(text))) return true;
+    return (await this.#verify(command, files, [])) === undefined;
+  }
+
+  /** Runs all that would examine files if they were new, on their destinations. Returns the failures by destination. */
+  async checkInPlace(
+    inPlace: readonly SwappedFile[],
+  ): Promise<{ readonly updates: readonly RecordUpdate[]; readonly failures: ReadonlyMap<string, Reason> }> {
+    const updates: RecordUpdate[] = [];
+    const failures = new Map<string, Reason>();
+    for (const { file, resource = file.resource, revision } of inPlace) {
+      const { dest, checkCmd, jointVerifyCmd, service } = resource;
+      if (service === undefined || checkCmd === undefined || jointVerifyCmd !== undefined) continue;
+      const { command, failure } = await this.check(file, dest, Buffer.alloc(0), revision, resource).catch(
+        (error: unknown) => ({ command: undefined, failure: reasonOf(error) }),
+      );
+      updates.push({ dest, type: 'Ran', kind: 'check', command });
+      if (failure !== undefined) failures.set(dest, failure);
+    }
+    for (const command of verifyCommands(inPlace)) {
+      const { reason } = (await this.#verify(command, command.files, updates)) ?? {};
+      if (reason === undefined) continue;
+      const { exit, output } = reason;
+      for (const { dest } of command.files)
+        failures.set(dest, { code: 'CheckFailed', exit, output, isLocated: false });
+    }
+    return { updates, failures };
+  }
+
+  async #verify(
+    command: VerifyCommand<ManagedFile>,
+    files: readonly ManagedFile[],
+    updates: RecordUpdate[],
+  ): Promise<VerifyFailure | undefined> {
+    const { timeoutMs, revision, resource, user } = command;
+    const failure = (exit: Exit, output: string): VerifyFailure => ({
+      reason: { code: 'VerifyFailed', exit, output, rolledBack: false },
+      text: commandText(command.command),
+      command,
+      files,
+    });
+    let context: CheckContext | undefined;
+    try {
+      context = await this.#context(command.files, resource, user);
+    } catch (error) {
+      return failure({ type: 'notStarted', program: 'the check', error: messageOf(error) }, '');
+    }
+    const [{ ok, exit, output }, ran] = await this.#run('verify', command.command, timeoutMs, files, {
+      revision,
+      context,
+    });
+    for (const { dest } of command.files) updates.push({ dest, type: 'Ran', kind: 'verify', command: ran });
+    const resources = files.map((file) => file.resource);
+    return ok ? undefined : failure(exit, lastLines(redactOutput(output, resources, this.#deps.sensitivity)));
   }
 
   /**
@@ -208,7 +232,6 @@ export class Checker {
         ok,
         exit,
         detail: '',
-        skipped: undefined,
         durationMs,
         command: commandTitle(shown),
         revision,
@@ -258,8 +281,7 @@ export function verifyCommands<File extends { readonly resource: Resource }>(
       if (spec === undefined) continue;
       const command = substituteDest(spec, dest);
       const isOfGroup = groupName !== undefined;
-      // Like one with {{.dest}}, a command with "$CONFETD_DEST" verifies a single file.
-      const isPerFile = !isOfGroup && /CONFETD_(SRC|DEST)/.test(commandText(command));
+      const isPerFile = !isOfGroup && PER_FILE.test(commandText(command));
       const user = checkUserOf(resource, spec);
       const id = JSON.stringify([command, user, isPerFile ? dest : '']);
       const shared = found.get(id) ?? {

@@ -1,4 +1,4 @@
-import type { Exit } from '../../../lib/subprocess/index.js';
+import type { Exit, RunCommand } from '../../../lib/subprocess/index.js';
 import type { Resource } from '../../confdir/index.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
 import { firstPosition } from './diagnostics.js';
@@ -37,4 +37,20 @@ export function missingProgram(exit: Exit, output: string): string | undefined {
   // Shells report `sh: 1: nginx: not found` or `bash: line 1: nginx: command not found`.
   if (exit.type !== 'exited' || exit.code !== 127) return undefined;
   return /(\S+): (?:command )?not found/.exec(output)?.[1] ?? 'its program';
+}
+
+/** Returns a runner for which a command has succeeded if its program isn't installed. */
+export function skippingMissingPrograms(run: RunCommand): RunCommand {
+  return async (...command) => {
+    const result = await run(...command);
+    const program = missingProgram(result.exit, result.output);
+    return program === undefined ? result : { ...result, ok: true, exit: { type: 'notFound', program } };
+  };
+}
+
+/** The program of a command that {@link skippingMissingPrograms} has skipped; undefined if it has run. */
+export function skippedProgram(
+  run: { readonly ok: boolean; readonly exit: Exit | undefined } | undefined,
+): string | undefined {
+  return run?.ok === true && run.exit?.type === 'notFound' ? run.exit.program : undefined;
 }

@@ -112,9 +112,9 @@ export class Definitions {
   }
 
   async #define(resource: Resource, errors: ConfigErrorList): Promise<Definition> {
-    const { templates, records, sensitivity } = this.#deps;
+    const { records, sensitivity } = this.#deps;
     await sensitivity.assess(resource);
-    const { template, error } = await this.template(resource);
+    const { template, error, digest = '' } = await this.template(resource);
     if (error !== undefined) errors.add(error, resource, resource.srcPath);
     // Evaluating the file tries again, and reports the failure.
     await records
@@ -125,7 +125,7 @@ export class Definitions {
       resource,
       template,
       templateError: template === undefined ? error : undefined,
-      isEditedOffline: templates.isEditedOffline(resource),
+      templateDigest: digest,
     };
   }
 

@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import { dirname, extname } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { ConfetdError, type ErrorPosition, messageOf, positionOf } from '../../../lib/index.js';
@@ -11,12 +12,15 @@ import { readTexts, type TemplateTexts, TextDisk } from './saved-templates.js';
 export interface Usable {
   /** The newest version, or the last valid one if that has an error. */
   readonly template?: Template | undefined;
+  /** Identifies the texts of that version. */
+  readonly digest?: string | undefined;
   readonly error?: string | undefined;
   readonly errorPosition?: ErrorPosition | undefined;
 }
 
 interface Kept {
   readonly template: Template;
+  readonly digest: string;
   /** Versions of its files; empty if it was compiled from saved copies. */
   readonly versions: readonly string[];
   /** The file has no bytes. */
@@ -40,8 +44,6 @@ export class Templates {
   /** The versions of each template's files when it was last compiled, whether or not that succeeded. */
   readonly #attempted = new Map<string, ReadonlyMap<string, string>>();
   readonly #copies = new Map<string, Copy>();
-  /** Templates that were changed while confetd was stopped. */
-  readonly #editedOffline = new Set<string>();
 
   constructor(directory: string | undefined, deps: TemplateDeps) {
     this.#directory = directory;
@@ -54,7 +56,7 @@ export class Templates {
     const id = templateId(spec);
     const kept = this.#kept.get(id);
     if (kept !== undefined && isDeepStrictEqual(kept.versions, await this.#versions(kept.template.files))) {
-      return { template: kept.template };
+      return { template: kept.template, digest: kept.digest };
     }
     try {
       const engine = await this.#deps.engine(extname(path));
@@ -68,20 +70,20 @@ export class Templates {
       const before = await this.#versionsByFile(kept?.template.files ?? [path]);
       if (before.get(path) === 'missing') throw new ConfetdError('template', `Missing template: ${path}`);
       const template = await engine.compile(path, this.#directory ?? dirname(path), { delimiters });
-      const content = (await this.#deps.files.read(path))?.content;
-      const isEmpty = content?.length === 0;
+      const texts = await readTexts(template.files, this.#deps.files, new Map());
+      const isEmpty = texts.get(path) === '';
       if (isEmpty && this.#hadText(spec)) {
         throw new ConfetdError(
           'template',
           `${path}: the template has become empty, perhaps because the disk was full when it was saved: restore it, or write a comment into it to render an empty file`,
         );
       }
-      if (kept === undefined && (await this.#differsFromCopy(id))) this.#editedOffline.add(id);
       const versions = template.files.map((file) => before.get(file));
       const now = await this.#versions(template.files);
       const known = versions.map((version, at) => version ?? now[at] ?? '');
-      this.#kept.set(id, { template, versions: known, isEmpty });
-      return { template };
+      const digest = digestOf(texts);
+      this.#kept.set(id, { template, digest, versions: known, isEmpty });
+      return { template, digest };
     } catch (error) {
       return { error: messageOf(error), errorPosition: positionOf(error) };
     }
@@ -95,10 +97,11 @@ export class Templates {
     const kept = this.#kept.get(id);
     if (template !== undefined && kept !== undefined) {
       this.#attempted.set(id, new Map(template.files.map((file, at) => [file, kept.versions[at] ?? ''])));
-      return { template };
+      return { template, digest: kept.digest };
     }
     this.#attempted.set(id, before);
-    return { template: kept?.template ?? (await this.#fromCopy(spec)), ...failure };
+    const fallback = kept?.template ?? (await this.#fromCopy(spec));
+    return { ...failure, template: fallback, digest: this.#kept.get(id)?.digest };
   }
 
   /** The files of these templates, or of all, that have changed since {@link usable} was last called for them. */
@@ -119,11 +122,6 @@ export class Templates {
       if (now !== undefined && Math.abs(clock.wallMs() - now.changedAtMs) < QUIET_PERIOD_MS) return true;
     }
     return false;
-  }
-
-  /** Whether the template was changed while confetd was stopped. */
-  isEditedOffline(spec: TemplateSpec): boolean {
-    return this.#editedOffline.has(templateId(spec));
   }
 
   /** Sets the copies saved before a restart, for templates that have an error now. */
@@ -153,12 +151,6 @@ export class Templates {
       for (const id of known.keys()) if (!ids.has(id)) known.delete(id);
   }
 
-  async #differsFromCopy(id: string): Promise<boolean> {
-    const saved = this.#copies.get(id)?.texts;
-    if (saved === undefined) return false;
-    return !isDeepStrictEqual(saved, await readTexts([...saved.keys()], this.#deps.files, new Map()));
-  }
-
   async #fromCopy(spec: TemplateSpec): Promise<Template | undefined> {
     const { srcPath: path, delimiters } = spec;
     const id = templateId(spec);
@@ -168,7 +160,12 @@ export class Templates {
       const engine = await this.#deps.engine(extname(path), new TextDisk(copy.texts));
       const template = await engine?.compile(path, this.#directory ?? dirname(path), { delimiters });
       if (template === undefined) return undefined;
-      this.#kept.set(id, { template, versions: [], isEmpty: copy.texts.get(path) === '' });
+      this.#kept.set(id, {
+        template,
+        digest: digestOf(copy.texts),
+        versions: [],
+        isEmpty: copy.texts.get(path) === '',
+      });
       this.#copies.set(id, { template, texts: copy.texts });
       return template;
     } catch {
@@ -192,4 +189,8 @@ export class Templates {
   #versions(files: readonly string[]): Promise<readonly string[]> {
     return Promise.all(files.map((file) => this.#deps.files.version(file)));
   }
+}
+
+function digestOf(texts: TemplateTexts): string {
+  return hash('sha256', JSON.stringify([...texts.values()])).slice(0, 16);
 }

@@ -1,33 +1,30 @@
-import { isDeepStrictEqual } from 'node:util';
 import { backoffMs } from '../../../lib/index.js';
 import { sleep } from '../../../lib/io/index.js';
 import type { DefinitionUpdate } from '../config/definitions.js';
 import { RETRY_BACKOFF } from '../core/batch.js';
-import { stateOf } from '../core/status.js';
 import { hasSameKeys } from '../desired/visible-keys.js';
-import type { Definition } from '../file/definition.js';
+import { type Definition, isRedefined } from '../file/definition.js';
 import type { Dirty, Trigger } from '../file/dirty.js';
 import { FileSet } from '../file/file-set.js';
 import type { ManagedFile } from '../file/managed-file.js';
 import type { KeysChanged, Range } from '../keys/changes.js';
 import { KeyIndex } from '../keys/key-index.js';
 import { selectorOf } from '../keys/selector.js';
-import { missedChange } from '../status/missed-change.js';
-import type { FileOutcome, FileReport, GroupReport, Schedule } from '../status/reports.js';
-import { PRIORITIES, type Priority, SLICE } from './backlog.js';
+import type { FileReport, GroupReport, Schedule } from '../status/reports.js';
 import { groupKeyOf } from './members.js';
 import { ReloadGroup, type ReloadGroupDeps } from './reload-group.js';
 import { TimerQueue } from './timer-queue.js';
+import { SLICE } from './work-queue.js';
 
-export interface ControllerDeps extends Omit<ReloadGroupDeps, 'index'> {
+export type ControllerDeps = Omit<ReloadGroupDeps, 'index'> & {
   readonly createFile: (definition: Definition) => ManagedFile;
   /** Brings the templates of a group's files up to date before they are evaluated. Must not reject. */
   readonly beforeReconcile?: (group: ReloadGroup) => Promise<void>;
   /** The update of items that a group has to wait for; undefined if its items match the keys. Must not reject. */
   readonly pendingItems?: (group: ReloadGroup) => Promise<void> | undefined;
   /** Must not throw. */
-  readonly onReconciled: (outcomes: readonly FileOutcome[], reloaded: readonly string[]) => void;
-}
+  readonly onReconciled: (files: readonly FileReport[], reloaded: readonly string[]) => void;
+};
 
 /** A group that asks for this many reconciles in a row without a delay gets one, so that it can't occupy the thread. */
 const MAX_CHAINED = 100;
@@ -52,10 +49,11 @@ export class Controller {
   /** Those files, by the keys that their new definitions can see. Callers that wait for such a key wait for them. */
   readonly #awaitingRedefinition = new KeyIndex<ManagedFile>();
   readonly #running = new Map<ReloadGroup, Promise<void>>();
-  /** Groups between the start of a reconcile and the conclusion of its results. */
+  /** Groups between the start of a reconcile and the recording of its results. */
   readonly #busy = new Set<ReloadGroup>();
-  /** Groups that wait for a slice of their backlog, and the loop that hands those out. */
-  readonly #backlogged = { change: new Set<ReloadGroup>(), routine: new Set<ReloadGroup>() };
+  /** Groups that wait for their turn, because they are many: those with dirty files, and those with only a scan. */
+  readonly #waiting = { dirty: new Set<ReloadGroup>(), scan: new Set<ReloadGroup>() };
+  readonly #polled = new Set<ReloadGroup>();
   #draining: Promise<void> | undefined;
   readonly #timers: TimerQueue<Task>;
   readonly #chained = new WeakMap<ReloadGroup, number>();
@@ -75,6 +73,11 @@ export class Controller {
     return this.#serviceGroups;
   }
 
+  /** The groups that may need a `poll`. */
+  get polledGroups(): ReadonlySet<ReloadGroup> {
+    return this.#polled;
+  }
+
   groupOf(file: ManagedFile): ReloadGroup | undefined {
     return this.#groupOf.get(file);
   }
@@ -82,8 +85,9 @@ export class Controller {
   scheduleOf(file: ManagedFile): Schedule {
     const group = this.#groupOf.get(file);
     return {
-      isDebouncing:
-        this.#timers.isDebouncing(file) || (group !== undefined && this.#timers.isDebouncing(group)),
+      isDebouncing: this.#timers.isDebouncing(group?.members.groupedWith(file) ?? file),
+      deferral: group?.deferralOf(file),
+      dueReload: group?.dueReloadOf(file),
       retryAtMs:
         this.#deps.mode === 'daemon' ? (this.#timers.dueAtMs(file) ?? group?.retryAtMs(file)) : undefined,
       health: group?.health,
@@ -91,13 +95,34 @@ export class Controller {
     };
   }
 
+  /** The definition that a file gets once its group is idle; undefined if it keeps its own. */
+  nextDefinitionOf(file: ManagedFile): Definition | undefined {
+    const group = this.#groupOf.get(file);
+    return group && this.#redefinitions.get(group)?.get(file);
+  }
+
+  /** Whether a file's item is gone, and nothing is left to do for the file. */
+  isPruned(file: ManagedFile): boolean {
+    return this.#groupOf.get(file)?.isPruned(file) === true;
+  }
+
+  /** Polls the groups that need it, and starts those whose reload turns out to be due. Never rejects. */
+  async poll(): Promise<void> {
+    for (const group of [...this.#polled]) {
+      if (group.needsPolling) await group.poll();
+      else this.#polled.delete(group);
+      this.#start(group);
+    }
+  }
+
   /** Adds, redefines and removes files. Callers that wait for a revision in `range` wait for them too. */
   update(update: DefinitionUpdate, range: Range | undefined): void {
     const known = new Set(update.changed.flatMap(({ resource }) => this.files.get(resource.dest) ?? []));
+    const files = this.define(update);
     this.markDirty(
-      this.define(update),
+      files,
       { trigger: 'configuration', range },
-      (file) => !known.has(file) && this.#seemsCurrent(file),
+      this.#seemingCurrent(files.filter((file) => !known.has(file))),
     );
   }
 
@@ -126,7 +151,7 @@ export class Controller {
       if (known !== undefined || owner !== key) redefine(file, definition);
       return file;
     });
-    for (const group of touched) this.#redefine(group, files.length > SLICE ? 'change' : undefined);
+    for (const group of touched) this.#redefine(group, files.length > SLICE);
     return files;
   }
 
@@ -142,23 +167,20 @@ export class Controller {
   onKeysChanged(keys: KeysChanged): void {
     const { names, range } = keys;
     if (names === undefined) {
-      this.markDirty([...this.files], { trigger: 'keys', range }, (file) => this.#seemsCurrent(file));
+      this.markDirty([...this.files], { trigger: 'keys', range }, this.#seemingCurrent([...this.files]));
       return;
     }
     const now: ManagedFile[] = [];
     for (const [file, candidates] of this.files.candidates(names)) {
       const isAffected = file.onKeysChanged(keys, candidates);
       const { wait } = file.resource;
-      const group = this.#groupOf.get(file);
       if (isAffected) this.files.updatePending(file);
-      if (isAffected && wait !== undefined && !file.history.isEmpty) {
-        // The files of an atomic group change together, so they wait as one.
-        const isAtomic = group?.members.isAtomic === true;
-        // Whatever starts a reconcile before then must not leave this file at an older revision than the others.
-        if (isAtomic) group.defer(file);
-        this.#timers.debounce(isAtomic ? group : file, wait, {
+      if (isAffected && wait !== undefined && file.finished !== undefined) {
+        // The files of a [[group]] change together, so they wait as one.
+        const grouped = this.#groupOf.get(file)?.members.groupedWith(file);
+        this.#timers.debounce(grouped ?? file, wait, {
           type: 'dirty',
-          files: isAtomic ? group.members : [file],
+          files: grouped ?? [file],
           trigger: 'change',
         });
       } else if (isAffected || file.awaitsRevision) now.push(file);
@@ -167,28 +189,28 @@ export class Controller {
     this.markDirty([...this.#awaitingRedefinition.lookup(names).keys()], { range });
   }
 
-  /** If there are many files, those for which `isRoutine` is true don't delay the others. */
-  markDirty(
-    files: readonly ManagedFile[],
-    dirty: Dirty,
-    isRoutine: (file: ManagedFile) => boolean = () => false,
-  ): void {
+  /** If there are many files, those of them that are `expected` to be up to date are only scanned, and delay no others. */
+  markDirty(files: readonly ManagedFile[], dirty: Dirty, expected: readonly ManagedFile[] = []): void {
     // A one-shot run has nothing else to do meanwhile.
     const isBulk = files.length > SLICE && this.#deps.mode === 'daemon';
-    const routine = new Set(isBulk ? files.filter(isRoutine) : []);
-    const backlogOfOthers = isBulk && files.length - routine.size > SLICE ? 'change' : undefined;
+    // A [[group]] is never evaluated in parts.
+    const scanned = new Set(
+      isBulk ? expected.filter(({ resource }) => resource.groupName === undefined) : [],
+    );
+    const areMany = isBulk && files.length - scanned.size > SLICE;
     for (const file of files) {
       const group = this.#groupOf.get(file);
       // It was removed while it waited.
       if (group === undefined) continue;
       file.markDirty(dirty);
       this.files.updatePending(file);
-      group.enqueue(file, routine.has(file) ? 'routine' : backlogOfOthers);
-      this.#start(group);
+      if (scanned.has(file)) group.queue.scan(file);
+      else group.queue.add(file);
+      this.#start(group, areMany);
     }
   }
 
-  /** Resolves once no group is running or has a backlog. */
+  /** Resolves once no group is running or waits for its turn. */
   async idle(): Promise<void> {
     while (!this.isIdle) await Promise.all([this.#draining, ...this.#running.values()]);
   }
@@ -202,19 +224,27 @@ export class Controller {
     this.#timers.close();
   }
 
-  /** Whether nothing suggests that a file differs from its record. If its keys are missing, their snapshot decides. */
-  #seemsCurrent({ resource, record, guard }: ManagedFile): boolean {
+  /** The files that probably match their records. If a file's keys are missing, their snapshot decides. */
+  #seemingCurrent(files: readonly ManagedFile[]): readonly ManagedFile[] {
     const { covers, snapshot } = this.#deps;
-    const { applied } = record.value;
-    if (!covers(resource.subtrees)) return true;
-    if (applied === undefined || resource.absent || guard.isEdited) return false;
-    return hasSameKeys(resource, applied, snapshot().keys);
+    const current: ManagedFile[] = [];
+    const doubtful: ManagedFile[] = [];
+    for (const file of files.length > SLICE ? files : []) {
+      const { resource, record, definition } = file;
+      const { applied } = record.value;
+      if (!covers(resource.subtrees)) current.push(file);
+      else if (applied !== undefined && !resource.absent && !isRedefined(definition, applied))
+        (hasSameKeys(resource, applied, snapshot().keys) ? current : doubtful).push(file);
+    }
+    // Revisions single out nothing if the source has none per key, or if all keys were put again.
+    return doubtful.length > SLICE ? [...doubtful, ...current] : current;
   }
 
   #join(file: ManagedFile, key: string): ReloadGroup {
     const group = this.#groups.get(key) ?? new ReloadGroup(key, this.#groupDeps);
     this.#groups.set(key, group);
     if (file.resource.service !== undefined) this.#serviceGroups.add(group);
+    if (file.resource.service !== undefined) this.#polled.add(group);
     this.#groupOf.set(file, group);
     this.files.add(file);
     group.add(file);
@@ -222,7 +252,7 @@ export class Controller {
   }
 
   /** Applies the redefinitions of a group, if it is idle. */
-  #redefine(group: ReloadGroup, backlog?: Priority): void {
+  #redefine(group: ReloadGroup, areMany = false): void {
     const redefinitions = group.isIdle && !this.#busy.has(group) ? this.#redefinitions.get(group) : undefined;
     if (redefinitions === undefined) return;
     this.#redefinitions.delete(group);
@@ -238,23 +268,43 @@ export class Controller {
       }
       if (definition !== file.definition) file.redefine(definition);
       const next = this.#join(file, groupKeyOf(definition.resource));
-      next.enqueue(file, backlog);
-      this.#start(next);
+      next.queue.add(file);
+      this.#start(next, areMany);
     }
-    this.#start(group);
+    this.#start(group, areMany);
   }
 
-  #start(group: ReloadGroup): void {
+  /** `isOneOfMany`: the group waits for its turn, so that small changes can overtake it. */
+  #start(group: ReloadGroup, isOneOfMany = false): void {
     if (this.#running.has(group) || this.#deps.stopping.aborted) return;
-    if (group.hasWork) this.#running.set(group, this.#run(group));
-    else if (group.backlogged.length > 0) {
-      for (const priority of group.backlogged) this.#backlogged[priority].add(group);
+    if (group.hasWork && !isOneOfMany) this.#running.set(group, this.#run(group));
+    else if (group.hasWork || group.queue.isScanning) {
+      this.#waiting[group.hasWork ? 'dirty' : 'scan'].add(group);
       this.#draining ??= this.#drain();
-    } else if (group.members.size === 0 && group.isIdle) {
+    } else if (group.members.size === 0 && group.isIdle && this.#groups.get(group.key) === group) {
       this.#groups.delete(group.key);
-      this.#serviceGroups.delete(group);
-      this.#timers.delete(group);
+      for (const groups of [this.#serviceGroups, this.#polled, this.#timers]) groups.delete(group);
     }
+  }
+
+  /** Starts groups with a slice of files in each turn of the event loop, so that keys and requests are served in between. */
+  async #drain(): Promise<void> {
+    const { clock, stopping } = this.#deps;
+    const { dirty, scan } = this.#waiting;
+    await Promise.resolve();
+    while (dirty.size + scan.size > 0 && !stopping.aborted) {
+      for (const groups of [dirty, scan]) {
+        let budget = SLICE;
+        for (const group of groups) {
+          if (budget <= 0) break;
+          groups.delete(group);
+          budget -= Math.max(1, group.members.size);
+          if (!this.#running.has(group)) this.#running.set(group, this.#run(group));
+        }
+      }
+      await clock.yield();
+    }
+    this.#draining = undefined;
   }
 
   async #run(group: ReloadGroup): Promise<void> {
@@ -263,18 +313,17 @@ export class Controller {
     await Promise.resolve();
     await beforeReconcile?.(group);
     const report = await group.exclusively(() => this.#reconcile(group));
-    const outcomes = report === undefined ? [] : this.#conclude(group, report);
+    if (report !== undefined) this.#finish(group, report);
     this.#busy.delete(group);
     if (mode !== 'daemon' && report?.wakeAtMs !== undefined && report.files.some(isSplayed)) {
       await sleep(clock, report.wakeAtMs - clock.monotonicMs(), stopping);
       group.wake();
     }
     this.#running.delete(group);
+    if (group.needsPolling) this.#polled.add(group);
     this.#redefine(group);
-    // Small changes don't starve the backlog.
-    if (group.hasWork) for (const priority of group.backlogged) group.admit(priority, SLICE);
     this.#start(group);
-    this.#deps.onReconciled(outcomes, report?.reloads.flatMap(({ dests }) => dests) ?? []);
+    this.#deps.onReconciled(report?.files ?? [], report?.reloads.flatMap(({ dests }) => dests) ?? []);
   }
 
   async #reconcile(group: ReloadGroup): Promise<GroupReport | undefined> {
@@ -282,33 +331,11 @@ export class Controller {
     // Keys can change at any await, so none may come between the last check and the start of the reconcile.
     for (let update = pendingItems?.(group); update !== undefined; update = pendingItems?.(group))
       await update;
-    if (!group.hasWork || stopping.aborted) return undefined;
+    if (!(group.hasWork || group.queue.isScanning) || stopping.aborted) return undefined;
     // A stalled group only finishes its journal, so its files keep their retries.
     if (group.isIdle) for (const file of group.candidates) this.#timers.delete(file);
     this.#busy.add(group);
     return group.reconcile();
-  }
-
-  /** Lets in a slice of the backlogs in each turn of the event loop, so that keys and requests are served in between. */
-  async #drain(): Promise<void> {
-    await Promise.resolve();
-    const { change, routine } = this.#backlogged;
-    while (change.size + routine.size > 0 && !this.#deps.stopping.aborted) {
-      for (const priority of PRIORITIES) this.#admitSlice(priority);
-      await this.#deps.clock.yield();
-    }
-    this.#draining = undefined;
-  }
-
-  #admitSlice(priority: Priority): void {
-    const groups = this.#backlogged[priority];
-    let budget = SLICE;
-    for (const group of groups) {
-      if (budget <= 0) break;
-      groups.delete(group);
-      budget -= group.admit(priority, budget);
-      if (group.hasWork) this.#start(group);
-    }
   }
 
   #onDue(tasks: readonly Task[]): void {
@@ -325,36 +352,30 @@ export class Controller {
     for (const [trigger, files] of byTrigger) this.markDirty(files, trigger === 'change' ? {} : { trigger });
   }
 
-  /** Records the results of a reconcile with its files, and sets the timers that follow from them. */
-  #conclude(group: ReloadGroup, report: GroupReport): readonly FileOutcome[] {
-    const { random, reporter, sensitivity } = this.#deps;
-    const { wakeAtMs, beganAtMs } = report;
-    this.#schedule(group, wakeAtMs);
-
+  /** Hands the results of a reconcile to its files, and sets the timers that follow from them. */
+  #finish(group: ReloadGroup, report: GroupReport): void {
+    const { clock, random, reporter, snapshot } = this.#deps;
+    this.#schedule(group, report.wakeAtMs);
     // Files that have failed together are retried together.
     const jitter = random.float();
-    const outcomes = report.files.flatMap((one) => {
-      const { file, result, replacement } = one;
-      if (replacement !== undefined)
-        file.history.recordChange(
-          replacement.observed.file?.content,
-          replacement.desired.content,
-          sensitivity.isSensitive(file.resource),
-          one.revision,
-        );
-      if (one.dirty !== undefined) file.release(result.type === 'deferred');
+    for (const one of report.files) {
+      const { file, replacement, ...outcome } = one;
+      file.finish(outcome, replacement?.desired.content);
       this.files.updatePending(file);
-      if (result.type !== 'deferred') return this.#concludeFile(one, beganAtMs, jitter);
-      // A failure stays in sight while only its retry waits.
-      const isRetry =
-        stateOf(file.reason) === 'Failed' &&
-        one.dirty?.trigger !== 'change' &&
-        one.dirty?.trigger !== 'configuration';
-      if (one.dirty !== undefined && !isRetry) file.setPending(result.reason, one.isUsable);
-      return [];
-    });
-    reporter.onReconciled(group, report, outcomes);
-    return outcomes;
+      const delayMs = outcome.result.type === 'deferred' ? undefined : this.#retryDelayMs(one, jitter);
+      if (delayMs !== undefined)
+        this.#timers.set(file, clock.monotonicMs() + delayMs, {
+          type: 'dirty',
+          files: [file],
+          trigger: 'retry',
+        });
+    }
+    reporter.onReconciled(
+      group,
+      report,
+      (file) => this.scheduleOf(file).retryAtMs,
+      () => snapshot().keys,
+    );
   }
 
   #schedule(group: ReloadGroup, wakeAtMs: number | undefined): void {
@@ -370,59 +391,6 @@ export class Controller {
       });
   }
 
-  #concludeFile(report: FileReport, beganAtMs: number, jitter: number): FileOutcome {
-    const { clock, snapshot } = this.#deps;
-    const { file, result, dirty, replacement, revision, swappedAtMs, isUsable } = report;
-    const { history } = file;
-    const reason = 'reason' in result ? result.reason : undefined;
-    const isFirst = history.isEmpty;
-    const isNew = !isDeepStrictEqual(history.entries[0]?.reason, reason) || dirty?.request === 'retry';
-    if (reason !== undefined)
-      file.condition = { is: 'Outdated', reason, revision: file.condition.revision, isUsable };
-    else if (dirty !== undefined) {
-      file.condition = { is: 'UpToDate', revision };
-      file.guard.onUpToDate(revision);
-    }
-    if (swappedAtMs !== undefined && file.resource.service !== undefined)
-      file.loadedContent = replacement?.desired.content;
-
-    const nowMs = clock.monotonicMs();
-    const delayMs = this.#retryDelayMs(report, jitter);
-    if (delayMs !== undefined)
-      this.#timers.set(file, nowMs + delayMs, { type: 'dirty', files: [file], trigger: 'retry' });
-    const { retryAtMs } = this.scheduleOf(file);
-
-    // A file that has only been recovered has yet to be compared with its keys.
-    if (dirty !== undefined || !isFirst) {
-      const hasFailed = stateOf(reason) === 'Failed';
-      if (hasFailed) history.totals.failures++;
-      const { trigger = 'retry', cause } = dirty ?? {};
-      const entry = {
-        at: clock.wallMs(),
-        durationMs: nowMs - beganAtMs,
-        trigger,
-        revision,
-        written: swappedAtMs !== undefined,
-        reason,
-      };
-      history.record(
-        entry,
-        cause,
-        cause ??
-          (isFirst && hasFailed
-            ? missedChange(file.resource, file.record.value, file.renderer.dependencies, snapshot().keys)
-            : undefined),
-      );
-    }
-    return {
-      ...report,
-      reason,
-      isFirst,
-      isNew,
-      retryInMs: retryAtMs === undefined ? undefined : retryAtMs - nowMs,
-    };
-  }
-
   #retryDelayMs({ file, result }: FileReport, jitter: number): number | undefined {
     if (result.type !== 'failed') {
       this.#failures.delete(file);
@@ -432,7 +400,7 @@ export class Controller {
     this.#failures.set(file, failures + 1);
     return file.renderer.hasTimedOut
       ? undefined
-      : backoffMs(failures, RETRY_BACKOFF, { float: () => jitter });
+      : Math.max(result.retryInMs ?? 0, backoffMs(failures, RETRY_BACKOFF, { float: () => jitter }));
   }
 }
 

@@ -12,12 +12,19 @@ export function groupKeyOf({ dest, service, reloadCmd, groupName }: Resource): s
     : `reload ${JSON.stringify(substituteDest(reloadCmd, dest))}`;
 }
 
+/** See `FileDiff.unit`. */
+export function unitOf({ dest, groupName }: Resource): string {
+  return groupName === undefined ? dest : `group ${groupName}`;
+}
+
 /** The files of a reload group, indexed so that a reconcile needn't visit those that it doesn't concern. */
 export class Members {
   readonly #byDest = new Map<string, ManagedFile>();
   /** By the name in conf.d. The items of a `for_each` have the same settings. */
   readonly #byResource = new Map<string, Set<ManagedFile>>();
-  readonly #dueReloads = new Set<ManagedFile>();
+  readonly #byGroupName = new Map<string, Set<ManagedFile>>();
+  readonly #unloaded = new Set<ManagedFile>();
+  readonly #touched = new Set<ManagedFile>();
   readonly #notInForce = new Set<ManagedFile>();
   #reloadedAt = Number.NEGATIVE_INFINITY;
 
@@ -34,13 +41,14 @@ export class Members {
     return [...this.#byResource.values()].flatMap(([first]) => first?.resource ?? []);
   }
 
-  get isAtomic(): boolean {
-    return this.resources.some(({ groupName }) => groupName !== undefined);
+  /** The files whose applied content isn't known to be loaded. Only their reload can be due. */
+  get unloaded(): ReadonlySet<ManagedFile> {
+    return this.#unloaded;
   }
 
-  /** The files that are in place, but that the service has yet to load. */
-  get dueReloads(): ReadonlySet<ManagedFile> {
-    return this.#dueReloads;
+  /** The files that are known to be loaded only for as long as the generation lasts, since they were written to. */
+  get touched(): ReadonlySet<ManagedFile> {
+    return this.#touched;
   }
 
   /** The files that the service has loaded, but doesn't run with. */
@@ -57,6 +65,11 @@ export class Members {
     return this.#byDest.get(dest);
   }
 
+  /** The files of a file's `[[group]]`, always as the same object; undefined if it is in none. */
+  groupedWith({ resource: { groupName } }: ManagedFile): ReadonlySet<ManagedFile> | undefined {
+    return groupName === undefined ? undefined : this.#byGroupName.get(groupName);
+  }
+
   /** Whether any file has been applied: of this `for_each`, or of all resources. */
   hasApplied(forEach?: string): boolean {
     const files = forEach === undefined ? this : (this.#byResource.get(forEach) ?? []);
@@ -66,36 +79,39 @@ export class Members {
 
   /** The file must not be redefined while it is a member. */
   add(file: ManagedFile, wallMs: number): void {
-    const name = nameOf(file.resource);
     this.#byDest.set(file.dest, file);
-    this.#byResource.set(name, (this.#byResource.get(name) ?? new Set()).add(file));
+    for (const [index, name] of this.#indexesOf(file))
+      index.set(name, (index.get(name) ?? new Set()).add(file));
     this.refresh(file, wallMs);
   }
 
   delete(file: ManagedFile): void {
-    const name = nameOf(file.resource);
     this.#byDest.delete(file.dest);
-    this.#dueReloads.delete(file);
-    this.#notInForce.delete(file);
-    const siblings = this.#byResource.get(name);
-    siblings?.delete(file);
-    if (siblings?.size === 0) this.#byResource.delete(name);
+    for (const files of [this.#unloaded, this.#touched, this.#notInForce]) files.delete(file);
+    for (const [index, name] of this.#indexesOf(file)) {
+      index.get(name)?.delete(file);
+      if (index.get(name)?.size === 0) index.delete(name);
+    }
   }
 
-  /** Must be called after the record of a file has changed. Drops a due reload that nothing could run. */
+  /** Must be called after the record of a file has changed. */
   refresh(file: ManagedFile, wallMs: number): void {
-    const { record, resource } = file;
-    if (reloaderOf(resource) === undefined) record.update({ dueReload: undefined });
-    if (record.value.dueReload === undefined) this.#dueReloads.delete(file);
-    else this.#dueReloads.add(file);
-    if (file.notInForce === undefined) this.#notInForce.delete(file);
-    else this.#notInForce.add(file);
+    const { record, resource, destination } = file;
+    const loaded = reloaderOf(resource) === undefined ? undefined : record.value.loaded;
+    const include = (files: Set<ManagedFile>, isIncluded: boolean): unknown =>
+      isIncluded ? files.add(file) : files.delete(file);
+    include(this.#unloaded, loaded !== undefined && loaded.is !== 'Known');
+    include(this.#touched, loaded?.is === 'Known' && loaded.stat !== (destination.disk ?? loaded).stat);
+    include(this.#notInForce, file.notInForce !== undefined);
     // A reload in the future means that the wall clock was set back, and it may not reach that time for days.
     const times = [this.#reloadedAt, record.value.reload?.at ?? Number.NEGATIVE_INFINITY];
     this.#reloadedAt = Math.max(...times.filter((at) => at <= wallMs));
   }
-}
 
-function nameOf({ name, item }: Resource): string {
-  return item?.of ?? name;
+  #indexesOf({
+    resource: { name, item, groupName },
+  }: ManagedFile): readonly [Map<string, Set<ManagedFile>>, string][] {
+    const byResource: [Map<string, Set<ManagedFile>>, string] = [this.#byResource, item?.of ?? name];
+    return groupName === undefined ? [byResource] : [byResource, [this.#byGroupName, groupName]];
+  }
 }

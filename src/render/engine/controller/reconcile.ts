@@ -1,108 +1,119 @@
+import { isDeepStrictEqual } from 'node:util';
 import { assert } from '../../../lib/index.js';
 import { type Clock, unlessAborted } from '../../../lib/io/index.js';
 import { describeExit } from '../../../lib/subprocess/index.js';
 import { inRole, type Resource, type Rollout } from '../../confdir/index.js';
-import type { Activated, ActivationRequest, Activator, Reloader } from '../commands/activator.js';
-import type { Checker } from '../commands/checker.js';
+import type { ServiceSpec } from '../../service/index.js';
+import {
+  type Activated,
+  type ActivationRequest,
+  type Activator,
+  type Reloader,
+  titleOf,
+} from '../commands/activator.js';
+import type { Checker, SwappedFile, VerifyFailure } from '../commands/checker.js';
 import type { Retries } from '../core/batch.js';
-import { type Reason, ReasonError, reasonOf } from '../core/reasons.js';
-import type { Event, State, Work } from '../core/state.js';
-import { stateOf } from '../core/status.js';
-import type { Policy } from '../core/types.js';
-import { type Change, destsOf, type Result } from '../core/types.js';
+import { type Reason, ReasonError } from '../core/reasons.js';
+import type { RecordUpdate } from '../core/record.js';
+import { failureOfChange, type Reload } from '../core/reload.js';
+import type { Event, Phase, Work } from '../core/state.js';
+import { destsOf, type FileDiff, type Policy, type Result } from '../core/types.js';
+import type { RenderDeps } from '../deps.js';
 import type { KeySnapshot } from '../desired/snapshot.js';
-import type { RenderFiles } from '../disk/files.js';
-import { readDestination } from '../disk/observe.js';
-import { DUE } from '../disk/record.js';
-import type { Records } from '../disk/records.js';
+import { type ObserveDeps, readDestination } from '../disk/observe.js';
+import type { ReadonlyRecord } from '../disk/records.js';
+import { refreshAll } from '../file/destination.js';
+import type { Dirty } from '../file/dirty.js';
 import { type ManagedFile, reloaderOf } from '../file/managed-file.js';
 import type { Replacement } from '../file/replacement.js';
 import type { Mode, RenderOptions } from '../options.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
 import type { Reporter } from '../status/reporter.js';
-import type { ReloadReport } from '../status/reports.js';
+import type { FileReport } from '../status/reports.js';
 import { activationWarning } from '../status/service-reasons.js';
-import type { Evaluator } from './evaluator.js';
-import { groupKeyOf, type Members } from './members.js';
+import type { Evaluated } from './evaluate-all.js';
+import { groupKeyOf, type Members, unitOf } from './members.js';
 import type { Pauses } from './pauses.js';
 import { slotFailure, slotRequest, swapWithinMs } from './rollout.js';
-import type { RolloutSlots } from './rollout-slots.js';
-import { failuresOf, isLoadAssumed, loadedContent, type Transaction } from './transaction.js';
+import { appliedContent, failuresOf, isLoadAssumed, type Transaction } from './transaction.js';
+import { SLICE } from './work-queue.js';
 
-export interface ReconcileDeps {
-  readonly files: RenderFiles;
+export interface ReconcileDeps extends ObserveDeps, Pick<RenderDeps, 'slots' | 'verifyInSandbox'> {
   readonly clock: Clock;
-  readonly slots: RolloutSlots | undefined;
-  readonly records: Records;
+  readonly records: { of(dest: string): ReadonlyRecord };
   readonly pauses: Pauses;
   readonly sensitivity: Sensitivity;
-  readonly evaluator: Evaluator;
   readonly checker: Checker;
   readonly activator: Activator;
   readonly reporter: Reporter;
   readonly mode: Mode;
   readonly options: Pick<RenderOptions, 'syncOnly'>;
-  /** See `Policy.defersReload`. By default, no group does. */
+  /** Whether more files of a group follow in a one-shot run, so that its reload has to wait for them. */
   readonly defersReload?: (group: string) => boolean;
   readonly stopping: AbortSignal;
 }
 
-/** The states that have an effect, apart from Planning, which needs the dirty files of the group. */
-export type Effect = Exclude<State, { is: 'Idle' | 'Stalled' | 'Planning' }>;
+/** What a reconcile needs of its reload group. */
+export interface ReconciledGroup {
+  readonly key: string;
+  readonly members: Members;
+  dueReloads(): readonly ManagedFile[];
+  /** Asks the service for its generation. `reloadedAt`: the end of a reload that isn't recorded yet. */
+  readGeneration(reloader?: Reloader, reloadedAt?: number): Promise<string>;
+  /** Records something durably in the middle of an effect. Never rejects. */
+  writeAhead(updates: readonly RecordUpdate[]): Promise<void>;
+  /** Saves all records that have changed, and returns the failures. */
+  save(): Promise<ReadonlyMap<string, Reason>>;
+}
 
-/** Runs the effects of one reconcile. `core/step.ts` chooses each from the event with which the last has ended. */
+/** The states that have an effect, apart from Planning, which needs the dirty files of the group. */
+export type Effect = Exclude<Phase, { is: 'Idle' | 'Stalled' | 'Planning' }>;
+
+/**
+ * Runs the effects of one reconcile. `core/step.ts` chooses each from the event with which the last has ended. An
+ * effect returns what it has observed, and changes no record itself.
+ */
 export class Reconcile {
-  readonly #key: string;
+  readonly #group: ReconciledGroup;
   readonly #members: Members;
   readonly #transaction: Transaction;
   readonly #deps: ReconcileDeps;
-  /** The files that differ, and the keys that they were rendered from. */
-  readonly replacements = new Map<string, Replacement>();
+  /** What Planning has found, and the keys that it has used. */
+  #evaluated: Pick<Evaluated, 'replacements' | 'usable'> = { replacements: new Map(), usable: new Set() };
   #snapshot: KeySnapshot | undefined;
-  /** Clock.monotonicMs() of each swap. */
-  readonly swappedAtMs = new Map<string, number>();
-  readonly reloads: ReloadReport[] = [];
-  /** The records that couldn't be saved. */
-  readonly unsaved = new Map<string, Reason>();
-  /** The files whose records may have changed. */
-  readonly #affected = new Set<ManagedFile>();
   #conflicts: ReadonlyMap<string, string> = new Map();
+  /** The files that have passed their check, and Clock.monotonicMs() of each swap. */
+  readonly #checked = new Set<string>();
+  readonly #swappedAtMs = new Map<string, number>();
+  #verifyFailure: VerifyFailure | undefined;
+  /** The command whose failure leads to a rollback. */
+  #failedCommand: { readonly command: string; readonly outcome: string } | undefined;
   /** The rollout whose slot this host holds, and the changes that it is for. */
   #slot: { readonly rollout: string; readonly dests: readonly string[] } | undefined;
   #hasNotified = false;
-  /** The command whose failure leads to a rollback. */
-  #failedCommand: { readonly command: string; readonly outcome: string } | undefined;
+  /** The reloads to report. If a service's files are rolled back, their own reason says what has happened. */
+  readonly reloads: Reload[] = [];
 
-  constructor(key: string, members: Members, transaction: Transaction, deps: ReconcileDeps) {
-    this.#key = key;
-    this.#members = members;
+  constructor(transaction: Transaction, deps: ReconcileDeps, group: ReconciledGroup) {
+    this.#group = group;
+    this.#members = group.members;
     this.#transaction = transaction;
     this.#deps = deps;
   }
 
-  /** Returns the event that ends Planning, for files that were evaluated with these keys. */
-  planned(
-    files: readonly ManagedFile[],
-    evaluations: readonly (Replacement | Result)[],
-    snapshot: KeySnapshot,
-    isForced: boolean,
-  ): Event {
+  /** Takes over what Planning has found with these keys, and returns the settings for it. */
+  plan(evaluated: Evaluated, snapshot: KeySnapshot): Policy {
+    this.#evaluated = evaluated;
     this.#snapshot = snapshot;
-    for (const one of evaluations) if ('change' in one) this.replacements.set(one.file.dest, one);
-    this.#markAffected(files);
-    return {
-      type: 'Planned',
-      policy: this.#policy(),
-      files: evaluations.map((one) => ('change' in one ? one.change : one)),
-      isReloadDue: this.#dueReloads().some((file) => !file.isReloadExhausted),
-      isForced,
-    };
+    return this.#policy();
   }
 
-  async run(state: Effect, retries: Retries): Promise<Event> {
+  async run(state: Effect): Promise<Event> {
     switch (state.is) {
       case 'Recovering':
         return this.#recover();
+      case 'Sandboxing':
+        return this.#unlessStopping(() => this.#sandbox(state.work));
       case 'Preparing':
         return this.#unlessStopping(() => this.#prepare(state.work));
       case 'Admitting':
@@ -110,8 +121,7 @@ export class Reconcile {
       case 'Staging':
         return this.#unlessStopping(() => this.#stage(state.work));
       case 'Journaling':
-        await this.#transaction.begin(this.#replacementsOf(state.work));
-        return { type: 'Journaled' };
+        return this.#journal(state.work);
       case 'Swapping':
         return this.#swap(state.work);
       case 'Verifying':
@@ -119,38 +129,42 @@ export class Reconcile {
       case 'Activating':
         return this.#activate(state.work);
       case 'RollingBack':
-        return this.#rollBack(state.dests);
+        return this.#rollBack(state.dests, state.work);
+      case 'Diagnosing':
+        return this.#unlessStopping(() => this.#diagnose());
       case 'Reloading':
-        // If the reload ends confetd, the next process must know what was rejected.
-        this.#updateRecords(state.work.results, retries);
         return this.#reload(state.isRollback);
-      case 'Recording':
-        return this.#record(state.work, retries, state.keepsJournal);
+      case 'Checking':
+        return this.#unlessStopping(() => this.#check(state.work));
+      case 'Recording': {
+        const failures = await this.#group.save();
+        if (!state.keepsJournal) await this.#transaction.end(failures);
+        return { type: 'Recorded', failures };
+      }
     }
   }
 
-  /** Must be called with the outcome, even if the group has stalled. */
+  /** Must be called with the results, even if the group has stalled. */
   async end(results: readonly Result[], retries: Retries): Promise<void> {
     const { checker, slots, stopping } = this.#deps;
     await this.#transaction.discard();
-    const written = new Set(results.filter(({ type }) => type === 'written').map(({ dest }) => dest));
-    await checker.cleanUp(this.#affected, ({ dest }) => !written.has(dest));
-    this.#updateRecords(results, retries);
-    this.#markAffected(this.#affected);
+    const written = new Set(destsOf(results.filter(({ type }) => type === 'written')));
+    const dests = new Set([...this.#evaluated.replacements.keys(), ...this.#transaction.entries.keys()]);
+    await checker.cleanUp(this.#filesAt(dests), ({ dest }) => !written.has(dest));
     // If the journal is left for the next process, so is the slot.
     if (this.#slot === undefined || (stopping.aborted && this.#transaction.hasJournal)) return;
-    const dests = new Set(this.#slot.dests);
+    const slotted = new Set(this.#slot.dests);
     const [reload] = this.reloads;
     const warning = reload && activationWarning(reload.reloader, reload.result);
     // A change that has failed halts the rollout even if it is about to be tried with other files.
     // The host that has halted a rollout still gets a slot for that attempt.
     const own = results
-      .filter(({ dest }) => dests.has(dest))
+      .filter(({ dest }) => slotted.has(dest))
       .map((result): Result => {
-        const suspect = retries.isJointDue ? retries.suspects.get(result.dest) : undefined;
+        const file = this.#members.get(result.dest);
+        const failed = retries.isCombinedDue && file ? retries.failed.get(unitOf(file.resource)) : undefined;
         // Nothing shows that a file which isn't in force is safe for the other hosts.
-        const notInForce = result.type === 'written' ? this.#members.get(result.dest)?.notInForce : undefined;
-        const reason = suspect?.reason ?? notInForce;
+        const reason = failed?.reason ?? (result.type === 'written' ? file?.notInForce : undefined);
         return reason === undefined ? result : { dest: result.dest, type: 'failed', reason };
       });
     void slots?.release(
@@ -159,55 +173,90 @@ export class Reconcile {
     );
   }
 
+  reportOf(file: ManagedFile, result: Result, dirty: Dirty | undefined): FileReport {
+    const replacement = this.#evaluated.replacements.get(file.dest);
+    const entry = this.#transaction.entries.get(file.dest);
+    // It stays even if its record can't be saved.
+    const isWritten =
+      entry !== undefined &&
+      file.record.value.applied?.sha256 === entry.after.sha256 &&
+      (result.type === 'written' || (result.type === 'failed' && result.reason.code === 'StateFailed'));
+    const wasTried = result.type === 'failedInBatch' ? result.wasTried : result.type === 'failed';
+    const isKept = replacement?.observed.file !== undefined && !wasTried;
+    const isBroken = result.type === 'failed' && result.reason.code === 'CheckFailed';
+    return {
+      file,
+      replacement,
+      result,
+      dirty,
+      revision: this.#snapshot?.keys.revision ?? 0,
+      swappedAtMs: isWritten ? this.#swappedAtMs.get(file.dest) : undefined,
+      endedAtMs: this.#deps.clock.monotonicMs(),
+      isUsable:
+        isKept ||
+        isWritten ||
+        (this.#evaluated.usable.has(file) && !isBroken) ||
+        (dirty === undefined && file.isUsable),
+    };
+  }
+
   async #recover(): Promise<Event> {
     const { records, pauses } = this.#deps;
     const entries = [...this.#transaction.entries.values()];
     await Promise.all(entries.map(({ dest }) => records.of(dest).load()));
-    const files = entries.flatMap(({ dest }) => this.#members.get(dest) ?? []);
-    const isRegrouped = files.some(({ resource }) => !this.#owns(resource));
+    const files = this.#filesAt(destsOf(entries));
+    const isRegrouped = files.some(({ resource }) => groupKeyOf(resource) !== this.#group.key);
     const isResumable =
       files.length === entries.length &&
       !isRegrouped &&
       files.every(({ dest }) => pauses.reason(dest) === undefined);
     const isComplete = isResumable && (await this.#transaction.isSwapped());
+    const isExhausted = isComplete && files.some((file) => file.isReloadExhausted);
 
     // The service may have read any of the files. A damaged journal doesn't even say which they were.
-    const unknown =
-      entries.length > 0
-        ? []
-        : [...this.#members].map(({ dest, resource }) => ({ dest, item: resource.item }));
-    for (const { dest, item } of [...entries, ...unknown]) {
-      const record = records.of(dest);
-      record.update({ item, dueReload: record.value.dueReload ?? DUE });
-    }
-    if (isComplete)
-      for (const file of files) if (file.record.value.dueReload?.interruptions === 0) file.beginReload();
-    const isExhausted = isComplete && files.some((file) => file.isReloadExhausted);
-    // The previous version gets attempts of its own.
-    if (isExhausted)
-      for (const { dest, restoreOnFailure } of entries)
-        if (restoreOnFailure) this.#members.get(dest)?.resetReload();
-    this.#markAffected(entries.length > 0 ? files : this.#members);
-
+    const unknown = entries.length > 0 ? [] : [...this.#members];
+    const updates = [
+      // The previous version gets attempts of its own.
+      ...entries.map(
+        ({ dest, item, restoreOnFailure }): RecordUpdate => ({
+          dest,
+          type: 'Outdated',
+          item,
+          isReset: isExhausted && restoreOnFailure,
+        }),
+      ),
+      ...unknown.map(({ dest, resource }): RecordUpdate => ({ dest, type: 'Outdated', item: resource.item })),
+      // The first reload of a change isn't counted before it begins.
+      ...files
+        .filter(({ outdated }) => isComplete && !isExhausted && (outdated?.interruptions ?? 0) === 0)
+        .map(({ dest }): RecordUpdate => ({ dest, type: 'Reloading' })),
+    ];
     const rollout = this.#rollout();
     if (rollout !== undefined) this.#slot = { rollout: rollout.name, dests: destsOf(entries) };
-    const policy = this.#policy();
-    const changes = entries.map(
-      ({ dest, digest, restoreOnFailure }): Change => ({
+    const changes = entries.map(({ dest, digest, after, item, previous, restoreOnFailure }): FileDiff => {
+      const resource = this.#members.get(dest)?.resource;
+      return {
         type: 'change',
         dest,
+        unit: resource === undefined ? dest : unitOf(resource),
         digest,
+        update: { dest, type: 'Applied', version: after, item, isCreated: previous === undefined },
         restoreOnFailure,
-        hasJointCheck: false,
-      }),
-    );
-    return {
-      type: 'Recovered',
-      policy: { ...policy, reloads: policy.reloads && !isRegrouped },
-      changes,
-      isComplete,
-      isExhausted,
-    };
+        hasCombinedCheck: false,
+      };
+    });
+    const policy = this.#policy();
+    const reload = isRegrouped ? 'later' : policy.reload;
+    return { type: 'Recovered', policy: { ...policy, reload }, changes, isComplete, isExhausted, updates };
+  }
+
+  async #sandbox(work: Work): Promise<Event> {
+    const { verifyInSandbox, stopping } = this.#deps;
+    const files = this.#replacementsOf(work).map(({ resource, desired: { content } }) => ({
+      resource,
+      content,
+    }));
+    return { type: 'Sandboxed', verdict: (await verifyInSandbox?.(files, stopping)) ?? 'unavailable' };
   }
 
   async #prepare(work: Work): Promise<Event> {
@@ -217,7 +266,7 @@ export class Reconcile {
       dest: file.dest,
       role: resource.role,
       allowsRestart: resource.allowsRestart,
-      before: spec && loadedContent(file, observed.file),
+      before: spec && appliedContent(file, observed.file),
       isBeforeAssumed: isLoadAssumed(file),
       after: desired.content,
     }));
@@ -227,7 +276,7 @@ export class Reconcile {
   }
 
   async #admit(work: Work): Promise<Event> {
-    const { clock, slots, evaluator, stopping } = this.#deps;
+    const { clock, slots, stopping } = this.#deps;
     const replacements = this.#replacementsOf(work);
     const rollout = this.#rollout();
     const spec = rollout && this.#reloader(replacements).spec;
@@ -253,29 +302,27 @@ export class Reconcile {
         retryInMs: decision.retryMs,
       };
     this.#slot = { rollout: rollout.name, dests: destsOf(work.changes) };
-
-    // Templates that print the revision print that of the rollout, on all hosts. A file that is only repaired keeps its own.
-    const { revision = 0 } = decision ?? {};
-    const newest = snapshot.keys.revision;
-    for (const replacement of revision === 0 || revision >= newest ? [] : replacements)
-      if (replacement.desired.version.revision === newest)
-        this.replacements.set(
-          replacement.file.dest,
-          await evaluator.renumber(replacement, snapshot, revision),
-        );
     return { type: 'Admitted', deadlineMs };
   }
 
   async #stage(work: Work): Promise<Event> {
     const { pauses, sensitivity, options } = this.#deps;
+    const updates: RecordUpdate[] = [];
     const failures = await failuresOf(this.#replacementsOf(work), async (replacement) => {
-      const { file, resource } = replacement;
-      const { dest } = file;
-      if (file.reason !== undefined && stateOf(file.reason) === 'Pending') file.setPending();
-      const isJoint = resource.jointVerifyCmd !== undefined && work.changes.length > 1;
+      const { resource } = replacement;
+      const { dest } = resource;
+      const isCombined = resource.jointVerifyCmd !== undefined && work.changes.length > 1;
       // The last check says nothing about this version.
-      if (isJoint) file.record.update({ check: undefined });
-      await this.#transaction.stage(replacement, !isJoint && !options.syncOnly);
+      if (isCombined) updates.push({ dest, type: 'Ran', kind: 'check', command: undefined });
+      await this.#transaction.stage(
+        replacement,
+        isCombined || options.syncOnly
+          ? undefined
+          : (command) => {
+              updates.push({ dest, type: 'Ran', kind: 'check', command });
+              this.#checked.add(dest);
+            },
+      );
       // The check may have taken long.
       const pause = pauses.reason(dest);
       if (pause !== undefined) throw new ReasonError(pause);
@@ -284,17 +331,25 @@ export class Reconcile {
       const detail = sensitivity.outputRedactor([resource])(conflict);
       throw new ReasonError({ code: 'ServiceConflict', service: work.policy.service ?? '', detail });
     });
-    return { type: 'Staged', failures };
+    return { type: 'Staged', failures, updates };
+  }
+
+  async #journal(work: Work): Promise<Event> {
+    // Otherwise the interruptions of an earlier reload would count against this one.
+    const interrupted = this.#filesAt(destsOf(work.changes)).filter(
+      ({ outdated }) => outdated?.interruptions,
+    );
+    await this.#group.writeAhead(interrupted.map(({ dest }) => ({ dest, type: 'Outdated', isReset: true })));
+    await this.#transaction.begin(this.#replacementsOf(work));
+    return { type: 'Journaled' };
   }
 
   async #swap(work: Work): Promise<Event> {
     const { clock, reporter } = this.#deps;
     const failures = await this.#transaction.swap(this.#replacementsOf(work), (replacement) => {
       const atMs = clock.monotonicMs();
-      this.swappedAtMs.set(replacement.file.dest, atMs);
-      replacement.file.drift.onReplaced(atMs);
-      reporter.warn(replacement.file, 'drift', replacement.file.drift.warning(atMs));
-      reporter.onSwapped(replacement);
+      this.#swappedAtMs.set(replacement.file.dest, atMs);
+      reporter.onSwapped(replacement, atMs);
       // The event of a service's file also says what the service did with it.
       if (work.policy.service === undefined) reporter.onWritten(replacement, atMs, undefined);
     });
@@ -303,154 +358,198 @@ export class Reconcile {
 
   async #verify(work: Work): Promise<Event> {
     const { checker, options, stopping } = this.#deps;
-    const swapped = await Promise.all(
-      this.#filesOf(work).map(async (file) => ({
-        file,
-        resource: await this.#inRole(file),
-        revision: this.#transaction.entries.get(file.dest)?.after.revision ?? 0,
-        // After a restart, it isn't known whether the file was checked.
-        isChecked: this.replacements.has(file.dest) && file.record.value.check !== undefined,
-      })),
-    );
-    const failure = options.syncOnly ? undefined : await checker.verify(swapped);
-    if (failure === undefined) return { type: 'Verified', failure };
+    if (options.syncOnly) return { type: 'Verified', failure: undefined };
+    const { updates, failure } = await checker.verify(await this.#inPlace(destsOf(work.changes)));
+    if (failure === undefined) return { type: 'Verified', failure, updates };
     if (stopping.aborted) return { type: 'Cancelled' };
-    this.#failedCommand = { command: failure.command, outcome: describeExit(failure.reason.exit) };
-    return { type: 'Verified', failure: failure.reason };
+    this.#verifyFailure = failure;
+    this.#failedCommand = { command: failure.text, outcome: describeExit(failure.reason.exit) };
+    return { type: 'Verified', failure: failure.reason, updates };
+  }
+
+  async #diagnose(): Promise<Event> {
+    const failure = this.#verifyFailure;
+    // The rollback may have ended in a later reconcile.
+    if (failure === undefined) throw new Error('the command that has failed is no longer known');
+    const isRemoved = (dest: string): boolean => this.#transaction.entries.get(dest)?.previous === undefined;
+    const hasPassed = await this.#deps.checker.repeat(failure, isRemoved);
+    return { type: 'Verified', failure: hasPassed ? undefined : failure.reason };
+  }
+
+  async #check({ unchecked }: Work): Promise<Event> {
+    return {
+      type: 'Checked',
+      ...(await this.#deps.checker.checkInPlace(await this.#inPlace(destsOf(unchecked)))),
+    };
   }
 
   async #activate(work: Work): Promise<Event> {
     const changes = new Map(work.changes.map((change) => [change.dest, change]));
-    const reloader = this.#reloader(work.changes.flatMap(({ dest }) => this.replacements.get(dest) ?? []));
-    const all = new Set([...this.#filesOf(work), ...this.#dueReloads()]);
-    const isResumed = [...all].some(({ record }) => record.value.dueReload !== undefined);
+    const reloader = this.#reloader(this.#replacementsOf(work));
+    const due = this.#group.dueReloads();
+    const all = new Set([...this.#filesAt(changes.keys()), ...due]);
     const files = await Promise.all(
       [...all].map((file) => this.#activated(file, reloader, changes.get(file.dest))),
     );
-    return this.#notify({ reloader, files, purpose: 'change', isResumed, isRepeated: isResumed });
+    const isResumed = due.some(({ outdated }) => outdated !== undefined);
+    return this.#notify({ reloader, files, purpose: 'change', isResumed }, due);
   }
 
-  async #rollBack(dests: readonly string[]): Promise<Event> {
+  async #rollBack(dests: readonly string[], { isNotified, policy }: Work): Promise<Event> {
     const { pauses, reporter } = this.#deps;
-    await this.#transaction.rollBack(dests, (dest) => pauses.reason(dest) !== undefined);
-    // A rollback that drops an edit makes a reload due. If one follows now, it must include the file, or it is repeated.
-    this.#markAffected(dests.flatMap((dest) => this.#members.get(dest) ?? []));
+    const files = this.#filesAt(dests);
+    await this.#transaction
+      .rollBack(dests, (dest) => pauses.reason(dest) !== undefined)
+      .finally(() => {
+        for (const { destination } of files) destination.invalidate();
+      });
     if (this.#failedCommand !== undefined) reporter.emit({ type: 'restored', dests, ...this.#failedCommand });
-    return { type: 'RolledBack' };
+    const updates = dests.flatMap((dest): RecordUpdate[] => {
+      const { before: version, item, digest = '' } = this.#transaction.entries.get(dest) ?? {};
+      return [{ dest, type: 'Restored', version, item, digest, isNotified }];
+    });
+    if (isNotified || policy.reload === 'never') return { type: 'RolledBack', updates };
+    // Somebody else may have reloaded the service while the new files were in place.
+    await refreshAll(files, this.#deps);
+    const generation = await this.#group.readGeneration();
+    for (const {
+      dest,
+      destination: { disk },
+    } of files)
+      if (disk !== undefined) updates.push({ dest, type: 'Observed', disk, generation, isRestored: true });
+    return { type: 'RolledBack', updates };
   }
 
   async #reload(isRollback: boolean): Promise<Event> {
-    const due = this.#dueReloads();
-    if (due.every((file) => file.isReloadExhausted))
-      return { type: 'Activated', activation: { result: { type: 'accepted' }, beganAtMs: undefined } };
+    const due = this.#group.dueReloads();
     const reloader = this.#reloader([]);
     const files = await Promise.all(due.map((file) => this.#activated(file, reloader, undefined)));
-    const isRestored = isRollback || due.every(({ record }) => record.value.rejection !== undefined);
+    const isRestored = isRollback || due.every(({ outdated }) => outdated?.rolledBack);
     const isResumed = !isRollback || !this.#hasNotified;
-    const isRepeated = !isRollback || this.swappedAtMs.size === 0;
-    return this.#notify({
-      reloader,
-      files,
-      purpose: isRestored ? 'rollback' : 'change',
-      isResumed,
-      isRepeated,
-    });
+    return this.#notify({ reloader, files, purpose: isRestored ? 'rollback' : 'change', isResumed }, due);
   }
 
-  async #notify(request: ActivationRequest): Promise<Event> {
-    const files = request.files.map(({ file }) => file);
+  /** Runs a reload between two observations of the files that it loads. `due` are those that wait for one. */
+  async #notify(request: Omit<ActivationRequest, 'onRestart'>, due: readonly ManagedFile[]): Promise<Event> {
+    const { activator } = this.#deps;
+    const { reloader, files } = request;
+    const named = new Set(files.map(({ file }) => file));
+    const others = this.#alsoLoaded(reloader.spec).filter((file) => !named.has(file));
+    const observed = [...named, ...others];
+    // The reload may end confetd, so its repetitions must be counted before it.
+    await this.#group.writeAhead(due.map(({ dest }) => ({ dest, type: 'Reloading' })));
+    await refreshAll(observed, this.#deps);
+    const before = observed.map(({ destination }) => destination.disk);
+
     this.#hasNotified = true;
-    const { activation, report } = await this.#deps.activator
-      .activate(request)
-      .finally(() => this.#markAffected(files));
-    // If the service's files are rolled back, their own reason says what has happened.
-    const isRolledBack =
-      activation?.result.type !== 'accepted' &&
-      request.files.some(({ restoreOnFailure }) => restoreOnFailure);
-    if (report !== undefined && !(isRolledBack && report.isService && activation !== undefined))
-      this.reloads.push(report);
-    if (isRolledBack && report?.isService === false)
-      this.#failedCommand = { command: report.reloader, outcome: report.result.reason };
-    return activation === undefined ? { type: 'Cancelled' } : { type: 'Activated', activation };
+    // If confetd is killed before the service runs again, its next start completes the restart.
+    const onRestart = () => this.#group.writeAhead(files.map(({ dest }) => ({ dest, type: 'Restarting' })));
+    const reload = await activator.activate({ ...request, onRestart });
+    const failure = reload.isInterrupted ? undefined : failureOfChange(reload);
+    const isRolledBack = failure !== undefined && files.some(({ restoreOnFailure }) => restoreOnFailure);
+    if (!isRolledBack || !reload.isService) this.reloads.push(reload);
+    if (isRolledBack && !reload.isService)
+      this.#failedCommand = { command: reload.reloader, outcome: reload.result.reason };
+    if (reload.isInterrupted) return { type: 'Activated', reload };
+
+    const updates = files.map(
+      ({ file, dest, revision, restoreOnFailure }): RecordUpdate => ({
+        dest,
+        type: 'Reloaded',
+        reload,
+        revision,
+        command: titleOf(reloader, file.resource),
+        staysInPlace: !restoreOnFailure,
+      }),
+    );
+    if (failure !== undefined) return { type: 'Activated', reload, updates };
+    const generation = await this.#group.readGeneration(
+      reloader,
+      reload.isRuntimeUpdate ? undefined : reload.at,
+    );
+    await refreshAll(observed, this.#deps);
+    for (const [index, { dest, record, destination }] of observed.entries()) {
+      const isNamed = index < files.length;
+      if (!isNamed && (reload.isRuntimeUpdate || destination.disk === undefined)) continue;
+      const sha256 = isNamed ? files[index]?.sha256 : record.value.applied?.sha256;
+      const file = { sha256, before: before[index], after: destination.disk };
+      updates.push({ dest, type: 'Loaded', file, generation, mayTouch: !reload.isService });
+    }
+    return { type: 'Activated', reload, updates };
+  }
+
+  /**
+   * The files that a reload reads although it isn't for them, as far as that is worth recording. Without this, each one
+   * that has been touched would need a reload of its own. A `reload_cmd` may touch any, which only a scan finds.
+   */
+  #alsoLoaded(spec: ServiceSpec | undefined): readonly ManagedFile[] {
+    const members = this.#members;
+    const readsAll = Object.values(spec?.roles ?? {}).every(({ reload }) =>
+      isDeepStrictEqual(reload, spec?.reload),
+    );
+    if (!readsAll) return [];
+    const files = spec === undefined && members.size <= SLICE ? members : members.touched;
+    return [...files].filter(
+      ({ record: { value } }) => value.loaded?.is === 'Known' && value.applied !== undefined,
+    );
   }
 
   /** `change` is undefined for a file that is only reloaded. */
-  async #activated(file: ManagedFile, { spec }: Reloader, change: Change | undefined): Promise<Activated> {
-    const { dest, record } = file;
-    const replacement = change && this.replacements.get(dest);
+  async #activated(file: ManagedFile, { spec }: Reloader, change: FileDiff | undefined): Promise<Activated> {
+    const { dest, record, outdated } = file;
+    const { replacements } = this.#evaluated;
+    const replacement = change && replacements.get(dest);
     const version = change === undefined ? record.value.applied : this.#transaction.entries.get(dest)?.after;
     const common = {
       file,
       dest,
       role:
-        (this.replacements.has(dest) ? undefined : record.value.notInForce?.role) ??
+        (replacements.has(dest) ? undefined : record.value.notInForce?.role) ??
         (await this.#inRole(file)).role,
       allowsRestart: file.resource.allowsRestart,
       revision: version?.revision ?? 0,
+      sha256: version?.sha256,
       restoreOnFailure: change?.restoreOnFailure === true,
     };
     // A reload command doesn't receive the contents.
     if (spec === undefined) return { ...common, before: undefined, after: undefined };
-    if (replacement === undefined)
-      return {
-        ...common,
-        // For a rollback, the service has last loaded the rejected content.
-        before: this.swappedAtMs.has(dest) ? this.replacements.get(dest)?.desired.content : undefined,
-        after: (await readDestination(dest, this.#deps.files))?.content,
-      };
-    const before =
-      record.value.dueReload === undefined ? loadedContent(file, replacement.observed.file) : undefined;
-    const isNew = replacement.observed.file === undefined && !record.value.applied?.sha256;
+    if (replacement === undefined) {
+      const after = (await readDestination(dest, this.#deps.files))?.content;
+      // For a rollback, the service has last loaded the rejected content.
+      const rejected = this.#swappedAtMs.has(dest) ? replacements.get(dest)?.desired.content : undefined;
+      return { ...common, before: rejected, after };
+    }
     return {
       ...common,
-      before,
+      before: outdated === undefined ? appliedContent(file, replacement.observed.file) : undefined,
       isBeforeAssumed: isLoadAssumed(file),
-      isNew,
+      isNew: replacement.observed.file === undefined && !record.value.applied?.sha256,
       after: replacement.desired.content,
     };
   }
 
+  #inPlace(dests: readonly string[]): Promise<readonly SwappedFile[]> {
+    return Promise.all(
+      this.#filesAt(dests).map(async (file) => ({
+        file,
+        resource: await this.#inRole(file),
+        revision:
+          this.#transaction.entries.get(file.dest)?.after.revision ?? this.#snapshot?.keys.revision ?? 0,
+        isChecked: this.#checked.has(file.dest),
+      })),
+    );
+  }
+
   /** The resource of a file that is in place, with its role. A rollback has the role of the change. */
   async #inRole({ dest, resource }: ManagedFile): Promise<Resource> {
-    const planned = this.replacements.get(dest)?.resource;
+    const planned = this.#evaluated.replacements.get(dest)?.resource;
     if (planned !== undefined) return planned;
     const needsContent = resource.roles?.some(({ content }) => content !== undefined) === true;
     const inPlace = needsContent ? await readDestination(dest, this.#deps.files) : undefined;
     return inRole(resource, [inPlace?.content, this.#transaction.entries.get(dest)?.previous?.content]);
   }
 
-  async #record({ results, policy }: Work, retries: Retries, keepsJournal: boolean): Promise<Event> {
-    this.#updateRecords(results, retries);
-    for (const { dest, type } of policy.reloads && policy.defersReload ? results : [])
-      if (type === 'written') this.#deps.records.of(dest).update({ dueReload: DUE });
-    const save = ({ dest, record }: ManagedFile): Promise<unknown> =>
-      record.save().catch((error: unknown) => this.unsaved.set(dest, reasonOf(error)));
-    await Promise.all([...this.#affected].map(save));
-    if (!keepsJournal) await this.#transaction.end();
-    return { type: 'Recorded' };
-  }
-
-  /** Can be repeated. */
-  #updateRecords(results: readonly Result[], { suspects, rejections, rejectedAtMs }: Retries): void {
-    const { records, clock } = this.#deps;
-    for (const result of results) {
-      const { dest, type } = result;
-      const suspect = suspects.get(dest);
-      if (type === 'written') this.#transaction.commit(dest);
-      else if (type === 'suspect' && result.wasTried && suspect?.isRejected === true) {
-        const { digest, reason } = suspect;
-        const at = Math.round(clock.wallMs() - (clock.monotonicMs() - rejectedAtMs));
-        if (
-          records.of(dest).value.rejection?.count !== rejections ||
-          records.of(dest).value.rejection?.digest !== digest
-        )
-          records.of(dest).update({ rejection: { digest, reason, at, count: rejections } });
-      } else if (type !== 'deferred' && suspect?.isRejected !== true && this.replacements.has(dest))
-        records.of(dest).update({ rejection: undefined });
-    }
-  }
-
-  /** Work before the swap is dropped when confetd stops. */
+  /** Work that leaves the destinations alone is dropped when confetd stops. */
   async #unlessStopping(effect: () => Promise<Event>): Promise<Event> {
     const { stopping } = this.#deps;
     const event = stopping.aborted ? undefined : await effect();
@@ -458,14 +557,14 @@ export class Reconcile {
   }
 
   #policy(): Policy {
-    const { clock, mode, options } = this.#deps;
-    const { resources, isAtomic, reloadedAt } = this.#members;
+    const { clock, mode, options, defersReload } = this.#deps;
+    const { resources, reloadedAt } = this.#members;
     const intervals = resources.flatMap(({ minReloadIntervalMs }) => minReloadIntervalMs ?? []);
     const sinceMs = clock.wallMs() - reloadedAt;
+    const when = options.syncOnly || defersReload?.(this.#group.key) === true ? 'later' : 'now';
     return {
-      isAtomic,
-      reloads: !options.syncOnly && resources.some((resource) => reloaderOf(resource) !== undefined),
-      defersReload: this.#deps.defersReload?.(this.#key) === true,
+      reload: resources.some((resource) => reloaderOf(resource) !== undefined) ? when : 'never',
+      retries: mode === 'daemon',
       service: options.syncOnly ? undefined : resources[0]?.service?.name,
       minIntervalMs: intervals.length === 0 ? undefined : Math.max(...intervals),
       // A one-shot run has no later chance.
@@ -481,42 +580,20 @@ export class Reconcile {
 
   /** The probe of a file that changes takes precedence. */
   #reloader(replacements: readonly Replacement[]): Reloader {
+    const { key } = this.#group;
     const reloader = this.#deps.activator.reloaderOf([
       ...replacements.map(({ file }) => file.resource),
-      ...this.#members.resources.filter((resource) => this.#owns(resource)),
+      ...this.#members.resources.filter((resource) => groupKeyOf(resource) === key),
     ]);
-    assert(reloader !== undefined, `nothing reloads the group ${this.#key}`);
+    assert(reloader !== undefined, `nothing reloads the group ${key}`);
     return reloader;
   }
 
-  /** The reload of a paused file waits until it is resumed. */
-  #dueReloads(): readonly ManagedFile[] {
-    return [...this.#members.dueReloads].filter(
-      ({ dest, resource }) => this.#owns(resource) && this.#deps.pauses.reason(dest) === undefined,
-    );
-  }
-
-  /**
-   * False for a file that conf.d has moved elsewhere, and that is a member only until the journal is finished. It may
-   * join at any step of the recovery. Its reload is left to its new group, which may be reloading that service now.
-   */
-  #owns(resource: Resource): boolean {
-    return groupKeyOf(resource) === this.#key;
-  }
-
-  #markAffected(files: Iterable<ManagedFile>): void {
-    const wallMs = this.#deps.clock.wallMs();
-    for (const file of files) {
-      this.#affected.add(file);
-      this.#members.refresh(file, wallMs);
-    }
-  }
-
   #replacementsOf({ changes }: Work): readonly Replacement[] {
-    return changes.flatMap(({ dest }) => this.replacements.get(dest) ?? []);
+    return changes.flatMap(({ dest }) => this.#evaluated.replacements.get(dest) ?? []);
   }
 
-  #filesOf({ changes }: Work): readonly ManagedFile[] {
-    return changes.flatMap(({ dest }) => this.#members.get(dest) ?? []);
+  #filesAt(dests: Iterable<string>): readonly ManagedFile[] {
+    return [...dests].flatMap((dest) => this.#members.get(dest) ?? []);
   }
 }

@@ -1,64 +1,63 @@
 import { Mutex, messageOf } from '../../../lib/index.js';
 import type { Log, Random } from '../../../lib/io/index.js';
 import type { Health } from '../../service/index.js';
-import { dueBatch } from '../core/batch.js';
+import { type Batch, dueBatch, retryAtMs } from '../core/batch.js';
+import { afterObservation, isReloadDue } from '../core/loaded.js';
 import { type Reason, type ReloadLoop, reasonOf } from '../core/reasons.js';
-import type { Event, Group } from '../core/state.js';
-import { stateOf } from '../core/status.js';
-import { newGroup, step } from '../core/step.js';
-import type { Moment, Result } from '../core/types.js';
+import { type RecordUpdate, updated } from '../core/record.js';
+import type { Event, Group, Phase, Situation } from '../core/state.js';
+import { newGroup, resultWhileStalled, step, updatesOf } from '../core/step.js';
+import type { Result } from '../core/types.js';
 import type { KeySnapshot } from '../desired/snapshot.js';
+import type { Records } from '../disk/records.js';
+import { scan } from '../file/destination.js';
 import type { Dirty } from '../file/dirty.js';
-import type { FileSet } from '../file/file-set.js';
-import type { ManagedFile } from '../file/managed-file.js';
-import type { Replacement } from '../file/replacement.js';
+import { type ManagedFile, reloaderOf } from '../file/managed-file.js';
 import { describeReason } from '../status/messages.js';
-import type { FileReport, GroupReport } from '../status/reports.js';
-import { Backlog, PRIORITIES, type Priority, SLICE } from './backlog.js';
-import type { Evaluated } from './evaluator.js';
-import { Members } from './members.js';
+import type { GroupReport } from '../status/reports.js';
+import { type EvaluateDeps, evaluateAll } from './evaluate-all.js';
+import { groupKeyOf, Members, unitOf } from './members.js';
 import { Reconcile, type ReconcileDeps } from './reconcile.js';
 import { Transaction, type TransactionDeps } from './transaction.js';
+import { type Candidates, SLICE, WorkQueue } from './work-queue.js';
 
-export interface ReloadGroupDeps extends ReconcileDeps, Omit<TransactionDeps, keyof ReconcileDeps> {
-  readonly options: ReconcileDeps['options'] & TransactionDeps['options'];
-  readonly random: Random;
-  readonly log: Log;
-  readonly index: Pick<FileSet, 'beginEvaluation' | 'endEvaluation'>;
-  /** The current keys: the same object until they change. */
-  readonly snapshot: () => KeySnapshot;
-  /** Whether they include all keys of these subtrees. If not, a later snapshot will, and marks the files dirty. */
-  readonly covers: (subtrees: readonly string[]) => boolean;
-}
+export type ReloadGroupDeps = Omit<ReconcileDeps, 'records'> &
+  TransactionDeps &
+  EvaluateDeps & {
+    readonly records: Records;
+    readonly random: Random;
+    readonly log: Log;
+    /** The current keys: the same object until they change. */
+    readonly snapshot: () => KeySnapshot;
+    /** Whether they include all keys of these subtrees. If not, a later snapshot will, and marks the files dirty. */
+    readonly covers: (subtrees: readonly string[]) => boolean;
+  };
 
-/** The files that a reconcile has taken, and what their evaluation has found. */
-interface Taken {
-  readonly dirty: Map<ManagedFile, Dirty>;
-  readonly usable: Set<ManagedFile>;
-  revision: number;
-}
+const APPLYING: Reason = { code: 'Applying' };
 
 /**
- * Files that are reloaded together, and the executor of their state machine. One reconcile runs at a time. Files that
- * become dirty meanwhile are left to the next one, which renders only the newest revision.
+ * Files that are reloaded together, the executor of their state machine, and the only writer of their records. One
+ * reconcile runs at a time. Files that become dirty meanwhile are left to the next one, which renders only the newest
+ * revision.
  */
 export class ReloadGroup {
   readonly key: string;
   readonly members = new Members();
+  readonly queue = new WorkQueue<ManagedFile>();
   readonly #deps: ReloadGroupDeps;
   readonly #mutex = new Mutex();
   #group: Group;
   #transaction: Transaction;
-  /** Files that start a reconcile, and files that only join the next one. */
-  readonly #dirty = new Set<ManagedFile>();
-  readonly #deferred = new Set<ManagedFile>();
-  /** If one file of a change differs, many probably do. A routine comparison rarely finds more than a few. */
-  readonly #backlogs = { change: new Backlog<ManagedFile>(0), routine: new Backlog<ManagedFile>(SLICE) };
+  #wake: 'no' | 'yes' | 'accepted';
   /** Files that were dirty while the group was stalled. */
   readonly #stalled = new Set<ManagedFile>();
-  #wake: 'no' | 'yes' | 'accepted';
+  /** The destinations whose records have changed since they were last saved. */
+  readonly #unsaved = new Set<string>();
   /** Undefined if it hasn't been checked since the last reload. */
   #health: Health | undefined;
+  /** What the service has last shown of its generation, and the generation in which all files were last looked at. */
+  #processes = '';
+  #scannedGeneration: string | undefined;
 
   constructor(key: string, deps: ReloadGroupDeps) {
     const journal = deps.journals.take(key);
@@ -74,19 +73,14 @@ export class ReloadGroup {
     return this.#group.state.is === 'Idle';
   }
 
+  /** Whether a reconcile is due, apart from that of a scan. */
   get hasWork(): boolean {
-    const { change, routine } = this.#backlogs;
-    return this.#wake !== 'no' || this.#dirty.size + change.slice.size + routine.slice.size > 0;
-  }
-
-  /** The priorities of the files that wait to be admitted. */
-  get backlogged(): readonly Priority[] {
-    return PRIORITIES.filter((priority) => !this.#backlogs[priority].isEmpty);
+    return this.#wake !== 'no' || this.queue.hasDirty;
   }
 
   /** The files that the next reconcile would evaluate. */
   get candidates(): readonly ManagedFile[] {
-    return this.#candidates(dueBatch(this.#group.retries, this.#now()));
+    return [...this.#candidates(dueBatch(this.#group.retries, this.#now())).files];
   }
 
   get health(): Health | undefined {
@@ -97,16 +91,58 @@ export class ReloadGroup {
     return this.#group.loop.warning;
   }
 
+  /** See `Loaded`. It may be out of date. */
+  get generation(): string {
+    return `${this.#processes}@${this.members.reloadedAt}`;
+  }
+
+  /** Whether {@link poll} may find something that no event reports. A small group is scanned at each of its reloads. */
+  get needsPolling(): boolean {
+    const { resources, unloaded, size } = this.members;
+    if (this.#deps.options.syncOnly) return false;
+    if (resources.some(({ service }) => service !== undefined)) return true;
+    if ([...unloaded].some(({ record }) => record.value.loaded?.is === 'Unknown')) return true;
+    return (
+      size > SLICE && Number.isFinite(this.members.reloadedAt) && this.#scannedGeneration !== this.generation
+    );
+  }
+
+  /** Why a reconcile hasn't begun to replace a file that it has deferred; undefined if it hasn't, or has begun. */
+  deferralOf({ deferral }: ManagedFile): Reason | undefined {
+    const isWaiting = ['Idle', 'Planning', 'Preparing', 'Admitting', 'Recording'].includes(
+      this.#group.state.is,
+    );
+    return isWaiting ? deferral : undefined;
+  }
+
+  /** Why a file waits for a reload, going by all that has been observed, recorded or not; undefined if it doesn't. */
+  dueReloadOf({ resource, record, destination: { disk } }: ManagedFile): Reason | undefined {
+    if (reloaderOf(resource) === undefined || this.#deps.options.syncOnly) return undefined;
+    const { applied } = record.value;
+    const loaded =
+      applied && disk ? afterObservation(record.value, disk, this.generation) : record.value.loaded;
+    if (!isReloadDue({ applied, loaded }, disk)) return undefined;
+    return this.isIdle && this.#group.reload.retryAtMs > this.#deps.clock.monotonicMs()
+      ? { code: 'RateLimited' }
+      : APPLYING;
+  }
+
+  /** Whether a file's item is gone, and nothing is left to do for the file. */
+  isPruned(file: ManagedFile): boolean {
+    const isDone = file.finished !== undefined && file.reason === undefined && !file.isDirty;
+    return file.resource.absent && isDone && (this.dueReloadOf(file) ?? file.notInForce) === undefined;
+  }
+
   /** When the group itself tries a file again, in terms of Clock.monotonicMs(); undefined if it doesn't. */
   retryAtMs(file: ManagedFile): number | undefined {
     const { state, retries, reload } = this.#group;
-    if (state.is === 'Stalled') return state.outcome.wakeAtMs;
+    if (state.is === 'Stalled') return state.wakeAtMs;
     if (state.is !== 'Idle') return undefined;
-    if (this.#deferred.has(file) && stateOf(file.reason) === 'Pending') return state.outcome.wakeAtMs;
-    const isReloadDue = file.record.value.dueReload !== undefined && !file.isReloadExhausted;
+    if (file.deferral !== undefined && file.isSuperseded) return state.wakeAtMs;
+    const isDue = this.dueReloadOf(file) !== undefined && !file.isReloadExhausted;
     const atMs = Math.min(
-      retries.suspects.has(file.dest) ? retries.dueAtMs : Number.POSITIVE_INFINITY,
-      isReloadDue && Number.isFinite(reload.retryAtMs) ? reload.retryAtMs : Number.POSITIVE_INFINITY,
+      retryAtMs(retries, unitOf(file.resource)),
+      isDue && Number.isFinite(reload.retryAtMs) ? reload.retryAtMs : Number.POSITIVE_INFINITY,
     );
     return Number.isFinite(atMs) ? atMs : undefined;
   }
@@ -114,38 +150,16 @@ export class ReloadGroup {
   add(file: ManagedFile): void {
     this.members.add(file, this.#deps.clock.wallMs());
     // The service may run with files that it has never loaded. Finding that out needs no keys.
-    if (this.members.dueReloads.has(file)) this.wake();
+    if (this.members.unloaded.has(file)) this.wake();
   }
 
   delete(file: ManagedFile): void {
+    // The rest of its [[group]] may have been blocked by it.
+    for (const other of this.members.groupedWith(file) ?? [])
+      if (other.reason?.code === 'GroupBlocked' && other.reason.by === file.dest) this.queue.add(other);
     this.members.delete(file);
-    for (const files of [this.#dirty, this.#deferred, this.#stalled]) files.delete(file);
-    this.#deleteFromBacklogs(file);
-    // It may have been what has blocked the others.
-    if (this.#deferred.size > 0) this.wake();
-  }
-
-  /** With a `backlog`, the file waits until {@link admit} lets it in, so that smaller changes can overtake it. */
-  enqueue(file: ManagedFile, backlog?: Priority): void {
-    const { change, routine } = this.#backlogs;
-    if (backlog === undefined || this.#dirty.has(file)) {
-      this.#deleteFromBacklogs(file);
-      this.#dirty.add(file);
-    } else if (backlog === 'change') {
-      routine.delete(file);
-      change.add(file);
-    } else if (!change.has(file)) routine.add(file);
-  }
-
-  /** Makes a file part of the next reconcile, without starting one. */
-  defer(file: ManagedFile): void {
-    this.#deferred.add(file);
-  }
-
-  /** Admits a slice of about `limit` files of a backlog to the next reconcile, and returns their number. */
-  admit(priority: Priority, limit: number): number {
-    // The deferred files are evaluated with each slice, and must not outnumber it.
-    return this.#backlogs[priority].admit(Math.max(limit, this.#deferred.size));
+    this.queue.delete(file);
+    this.#stalled.delete(file);
   }
 
   /** Makes a reconcile due. */
@@ -153,14 +167,27 @@ export class ReloadGroup {
     if (this.#wake === 'no') this.#wake = 'yes';
   }
 
-  /** If the rollback of this file has stalled, the next reconcile tries to keep the new files instead. */
-  accept({ dest }: ManagedFile): void {
-    if (this.#transaction.entries.has(dest)) this.#wake = 'accepted';
-  }
-
   /** Runs a reconcile, or a task between two reconciles. */
   exclusively<T>(task: () => Promise<T>): Promise<T> {
     return this.#mutex.run(task);
+  }
+
+  /**
+   * Accepts the source for a file, which the caller has to save and mark dirty. With `keepsNewFiles`, a rollback of the
+   * file that has stalled is given up.
+   */
+  accept(file: ManagedFile, keepsNewFiles: boolean): Promise<void> {
+    return this.exclusively(async () => {
+      await file.record.load();
+      this.#write([{ dest: file.dest, type: 'Accepted' }]);
+      file.renderer.clearStamp();
+      if (keepsNewFiles && this.#transaction.entries.has(file.dest)) this.#wake = 'accepted';
+    });
+  }
+
+  /** Records that an operator asks for a reload, which the next reconcile runs. */
+  requestReload({ dest }: ManagedFile): void {
+    this.#write([{ dest, type: 'Outdated', isReset: true }]);
   }
 
   /** Asks the service whether it runs, unless it is being reloaded. Returns whether the answer has changed. */
@@ -177,17 +204,44 @@ export class ReloadGroup {
       [...this.members].some(({ record }) => record.value.service?.status === 'stopped');
     const isChanged = hasStarted || health.status !== (this.#health?.status ?? 'running');
     this.#health = health;
+    this.#processes = health.generation ?? '';
     return isChanged;
   }
 
   /** Asks the service about the files that aren't in force, unless it is being reloaded. Returns those that now are. */
-  async reviewNotInForce(): Promise<readonly ManagedFile[]> {
+  async recheckNotInForce(): Promise<readonly ManagedFile[]> {
     const files = [...this.members.notInForce];
     if (files.length === 0 || !this.isIdle) return [];
-    const inForce = await this.#deps.activator.review(files);
-    for (const file of inForce) this.members.refresh(file, this.#deps.clock.wallMs());
+    await this.#writeAhead(await this.#deps.activator.recheck(files));
     for (const file of files) this.#deps.reporter.onStillNotInForce(file);
-    return inForce;
+    return files.filter((file) => file.notInForce === undefined);
+  }
+
+  /**
+   * Looks at all files if the service has a new generation, and otherwise at those that it may not have loaded. Makes a
+   * reconcile due if that shows that a reload is. It leaves edits alone.
+   */
+  async poll(): Promise<void> {
+    const { generation, members } = this;
+    const files = generation === this.#scannedGeneration ? [...members.unloaded] : [...members];
+    for (let start = 0; start < files.length; start += SLICE) {
+      if (start > 0) await this.#deps.clock.yield();
+      const slice = files.slice(start, start + SLICE);
+      await scan(slice, this.#deps);
+      // A reconcile may have replaced the files meanwhile.
+      if (!this.isIdle || generation !== this.generation) return;
+      this.#write(
+        observationsOf(
+          slice.filter((file) => members.get(file.dest) === file),
+          generation,
+        ),
+      );
+    }
+    if (files.every(({ destination }) => destination.disk !== undefined))
+      this.#scannedGeneration = generation;
+    const { isReloadDue: isDue, nowMs } = this.#now();
+    // During a backoff, a timer is set already.
+    if (isDue && this.#group.reload.retryAtMs <= nowMs) this.wake();
   }
 
   /** Runs the state machine until it is idle or has stalled. Must be called within {@link exclusively}. */
@@ -195,34 +249,37 @@ export class ReloadGroup {
     const { clock, log } = this.#deps;
     const beganAtMs = clock.monotonicMs();
     const loopBefore = this.loop;
-    const reconcile = new Reconcile(this.key, this.members, this.#transaction, this.#deps);
-    const taken: Taken = { dirty: new Map(), usable: new Set(), revision: 0 };
+    const reconcile = new Reconcile(this.#transaction, this.#deps, {
+      key: this.key,
+      members: this.members,
+      dueReloads: () => this.#dueReloads(),
+      readGeneration: (...args) => this.#readGeneration(...args),
+      writeAhead: (updates) => this.#writeAhead(updates),
+      save: () => this.#save([...this.#unsaved]),
+    });
+    const taken = new Map<ManagedFile, Dirty>();
     let event: Event = { type: 'Start', isAccepted: this.#wake === 'accepted' };
     this.#wake = 'no';
     for (;;) {
+      const before = this.#group.state;
+      this.#write(event.updates ?? []);
       this.#group = step(this.#group, event, this.#now());
       const { state, retries } = this.#group;
+      this.#write(updatesOf(before, event, state));
       if (state.is === 'Idle' || state.is === 'Stalled') {
-        const { results, wakeAtMs } = state.outcome;
-        await reconcile.end(results, retries);
-        const files = this.#report(
-          reconcile,
-          taken,
-          results,
-          state.is === 'Stalled' ? state.cause : undefined,
-        );
+        await reconcile.end(state.results, retries);
+        const results = this.#resultsOf(state, taken);
         if (state.is === 'Idle') this.#transaction = new Transaction(this.key, undefined, this.#deps);
         return {
-          files,
+          files: [...results].map(([file, result]) => reconcile.reportOf(file, result, taken.get(file))),
           reloads: reconcile.reloads,
           loop: loopBefore ? undefined : this.loop,
           beganAtMs,
-          wakeAtMs,
+          wakeAtMs: state.wakeAtMs,
         };
       }
       if (this.#isNotifying) this.#health = undefined;
-      const effect =
-        state.is === 'Planning' ? this.#plan(reconcile, taken, state.retry) : reconcile.run(state, retries);
+      const effect = state.is === 'Planning' ? this.#plan(reconcile, taken, state.due) : reconcile.run(state);
       event = await effect.catch((error: unknown): Event => {
         log.debug(
           { group: this.key, state: state.is, error: messageOf(error) },
@@ -233,194 +290,175 @@ export class ReloadGroup {
     }
   }
 
+  /** Changes records in memory. Nothing else does. */
+  #write(updates: readonly RecordUpdate[]): void {
+    const { records, clock } = this.#deps;
+    for (const update of updates) {
+      const file = this.members.get(update.dest);
+      const record = records.of(update.dest);
+      // A file of a journal that is no longer declared keeps its due reload, in case it comes back.
+      record.set(updated(record.value, update, file === undefined ? '' : reloaderOf(file.resource)));
+      if (file !== undefined) this.members.refresh(file, clock.wallMs());
+      if (record.isUnsaved) this.#unsaved.add(update.dest);
+    }
+  }
+
+  /** Changes and saves records before a step that has to happen even if that fails. */
+  async #writeAhead(updates: readonly RecordUpdate[]): Promise<void> {
+    this.#write(updates);
+    for (const [dest, reason] of await this.#save(updates.map((update) => update.dest)))
+      this.#deps.log.warn({ dest }, `${describeReason(reason, dest)}: going on anyway`);
+  }
+
+  /** Returns the failures. The records of members are saved again with each reconcile until that succeeds. */
+  async #save(dests: readonly string[]): Promise<ReadonlyMap<string, Reason>> {
+    const failures = new Map<string, Reason>();
+    const save = async (dest: string): Promise<void> => {
+      const isKnown = this.members.get(dest) !== undefined || this.#transaction.entries.has(dest);
+      this.#unsaved.delete(dest);
+      if (!isKnown) return;
+      await this.#deps.records
+        .of(dest)
+        .save()
+        .catch((error: unknown) => {
+          this.#unsaved.add(dest);
+          failures.set(dest, reasonOf(error));
+        });
+    };
+    await Promise.all(dests.map(save));
+    return failures;
+  }
+
   get #isNotifying(): boolean {
     const { is } = this.#group.state;
     return is === 'Activating' || is === 'Reloading';
   }
 
-  #now(): Moment {
-    return { nowMs: this.#deps.clock.monotonicMs(), random: this.#deps.random.float() };
+  #now(): Situation {
+    const { clock, random } = this.#deps;
+    const isDue = this.#dueReloads().some((file) => !file.isReloadExhausted);
+    return { nowMs: clock.monotonicMs(), random: random.float(), isReloadDue: isDue };
   }
 
-  #candidates(retry: readonly string[]): readonly ManagedFile[] {
-    const retried = retry.flatMap((dest) => this.members.get(dest) ?? []);
-    const { change, routine } = this.#backlogs;
-    return [...new Set([...this.#deferred, ...this.#dirty, ...change.slice, ...routine.slice, ...retried])];
+  /**
+   * The reload of a paused file waits until it is resumed. A file that conf.d has moved elsewhere is a member only until
+   * the journal is finished, and its reload is left to its new group, which may be reloading that service now.
+   */
+  #dueReloads(): readonly ManagedFile[] {
+    return [...this.members.unloaded].filter(
+      ({ dest, resource, record, destination }) =>
+        isReloadDue(record.value, destination.disk) &&
+        groupKeyOf(resource) === this.key &&
+        this.#deps.pauses.reason(dest) === undefined,
+    );
   }
 
-  #admitAll(): void {
-    for (const priority of PRIORITIES) this.admit(priority, Number.POSITIVE_INFINITY);
+  async #readGeneration(
+    reloader = this.#deps.activator.reloaderOf(this.members.resources),
+    reloadedAt = this.members.reloadedAt,
+  ): Promise<string> {
+    if (reloader?.spec !== undefined && !this.#deps.options.syncOnly)
+      this.#processes = (await reloader.service.health()).generation ?? '';
+    return `${this.#processes}@${reloadedAt}`;
   }
 
-  #deleteFromBacklogs(file: ManagedFile): void {
-    for (const priority of PRIORITIES) this.#backlogs[priority].delete(file);
+  /** A file of a `[[group]]` brings along the others that aren't up to date, so that none stays at an older revision. */
+  #candidates(due: Batch | undefined): Candidates<ManagedFile> {
+    const { failed } = this.#group.retries;
+    const queued = this.queue.peek();
+    const dests = due?.units.flatMap((unit) => failed.get(unit)?.dests ?? []) ?? [];
+    const retried = new Set(dests.flatMap((dest) => this.members.get(dest) ?? []));
+    const files = new Set([...queued.files, ...retried]);
+    for (const grouped of new Set([...files].map((file) => this.members.groupedWith(file))))
+      for (const file of grouped ?? []) if (file.isDirty || file.reason !== undefined) files.add(file);
+    return { files, scanned: new Set([...queued.scanned].filter((file) => !retried.has(file))) };
   }
 
-  /** Removes the candidates from the queues. Maps each to the backlog that must withhold it if it differs, if any. */
-  #takeCandidates(retry: readonly string[]): ReadonlyMap<ManagedFile, Priority | undefined> {
-    const files = new Map<ManagedFile, Priority | undefined>();
-    const retried = retry.flatMap((dest) => this.members.get(dest) ?? []);
-    for (const file of [...this.#deferred, ...this.#dirty, ...retried]) {
-      this.#deleteFromBacklogs(file);
-      files.set(file, undefined);
-    }
-    this.#deferred.clear();
-    this.#dirty.clear();
-    for (const priority of PRIORITIES) {
-      const backlog = this.#backlogs[priority];
-      for (const file of backlog.take()) files.set(file, backlog.isEmpty ? undefined : priority);
-    }
-    return files;
-  }
-
-  /** Returns a file that differs to its backlog. It may have become dirty again during its evaluation. */
-  #withhold(file: ManagedFile, priority: Priority | undefined): void {
-    const { change, routine } = this.#backlogs;
-    if (this.#dirty.has(file)) return;
-    if (priority === 'change' || change.has(file)) {
-      routine.delete(file);
-      change.withhold(file);
-    } else routine.withhold(file);
-  }
-
-  /** Evaluates the dirty files, all with the same keys. */
-  async #plan(reconcile: Reconcile, taken: Taken, retry: readonly string[]): Promise<Event> {
+  /** Evaluates the candidates, all with the same keys, and observes the files whose reload may be due. */
+  async #plan(reconcile: Reconcile, taken: Map<ManagedFile, Dirty>, due: Batch | undefined): Promise<Event> {
     const { snapshot: currentKeys, covers, stopping } = this.#deps;
-    const { isAtomic, resources } = this.members;
-    if (isAtomic) this.#admitAll();
-    for (const dest of retry) this.members.get(dest)?.markDirty({ trigger: 'retry' });
-    const isCovered = !isAtomic || resources.every(({ subtrees }) => covers(subtrees));
-    const candidates = this.#takeCandidates(retry);
-    const files = [...candidates.keys()].filter(({ resource }) => isCovered && covers(resource.subtrees));
+    const { members, queue, generation } = this;
+    const { files: candidates, scanned } = this.#candidates(due);
+    const uncovered = new Set(members.resources.filter(({ subtrees }) => !covers(subtrees)).map(unitOf));
+    const retried = new Set(due?.units);
+    for (const file of candidates) {
+      const unit = unitOf(file.resource);
+      queue.delete(file);
+      if (retried.has(unit)) file.markDirty({ trigger: 'retry' });
+      if (covers(file.resource.subtrees) && !uncovered.has(unit)) taken.set(file, file.take());
+    }
 
     const snapshot = currentKeys();
-    taken.revision = snapshot.keys.revision;
-    const evaluations = await this.#evaluate(files, snapshot, taken);
+    const evaluated = await evaluateAll(taken, snapshot, members, this.#deps);
+    const others = [...members.unloaded].filter((file) => !evaluated.observed.has(file));
+    await scan(others, this.#deps);
     if (stopping.aborted) return { type: 'Cancelled' };
-    const replacements = evaluations.filter((one) => 'change' in one);
-    const withheld = new Set(
-      replacements.map(({ file }) => file).filter((file) => candidates.get(file) !== undefined),
-    );
-    for (const file of withheld) this.#withhold(file, candidates.get(file));
-    // The other candidates may belong to the same change, and so into the same reload.
-    if ([...withheld].some((file) => candidates.get(file) === 'change')) return { type: 'Cancelled' };
-    const planned = evaluations.filter((one) => !('change' in one && withheld.has(one.file)));
-    const isForced = [...taken.dirty.values()].some(({ request }) => request === 'retry');
-    return reconcile.planned(files, planned, snapshot, isForced);
-  }
-
-  async #evaluate(
-    files: readonly ManagedFile[],
-    snapshot: KeySnapshot,
-    taken: Taken,
-  ): Promise<readonly (Replacement | Result)[]> {
-    const { clock, evaluator, index, snapshot: currentKeys } = this.#deps;
-    const forEaches = new Set(files.flatMap(({ resource }) => resource.item?.of ?? []));
-    const established = new Set([...forEaches].filter((name) => this.members.hasApplied(name)));
-    for (const file of files) {
-      taken.dirty.set(file, file.take());
-      index.beginEvaluation(file);
-    }
-    const evaluate = async ([file, dirty]: [ManagedFile, Dirty]): Promise<Replacement | Result> => {
-      const isNewItem = established.has(file.resource.item?.of ?? '');
-      const evaluated: Evaluated = await evaluator.evaluate(file, dirty, snapshot, isNewItem);
-      const result = 'replacement' in evaluated ? undefined : evaluated.result;
-      file.onEvaluated(result && 'reason' in result ? result.reason : undefined);
-      index.endEvaluation(file);
-      // The reconcile may take long, and if a resync has found the difference, nothing else shows it until then.
-      if (result?.type !== 'unchanged' && file.reason === undefined) file.setPending();
-      // The source may have caught up meanwhile.
-      if (file.awaitsRevision && currentKeys() !== snapshot) this.enqueue(file);
-      if ('replacement' in evaluated) return evaluated.replacement;
-      if (evaluated.isUsable) taken.usable.add(file);
-      return evaluated.result;
-    };
-    const evaluations: Promise<Replacement | Result>[] = [];
-    for (const entry of taken.dirty) {
-      if (evaluations.length % SLICE === 0 && evaluations.length > 0) await clock.yield();
-      evaluations.push(evaluate(entry));
-    }
-    return Promise.all(evaluations);
-  }
-
-  /** Assigns the results to the files, and remembers those that the next reconcile has to include. */
-  #report(
-    reconcile: Reconcile,
-    taken: Taken,
-    results: readonly Result[],
-    stalledBy: Reason | undefined,
-  ): readonly FileReport[] {
-    const byFile = new Map<ManagedFile, Result>();
-    for (const file of taken.dirty.keys())
-      byFile.set(file, { dest: file.dest, type: 'deferred', reason: { code: 'Applying' } });
-    for (const result of results) {
-      const file = this.members.get(result.dest);
-      if (file !== undefined)
-        byFile.set(file, this.#finalResult(file, result, reconcile.unsaved.get(result.dest)));
-    }
-    // A file that was only reloaded has no result, so nothing else would try to save its record again.
-    for (const [dest, reason] of reconcile.unsaved) {
-      const file = this.members.get(dest);
-      if (file === undefined || byFile.has(file) || file.reason !== undefined) continue;
-      byFile.set(file, { dest, type: 'failed', reason });
-      taken.usable.add(file);
-    }
-    if (stalledBy !== undefined) this.#blockDirtyFiles(byFile, taken, stalledBy);
-    else {
-      for (const file of this.#stalled) this.enqueue(file);
-      this.#stalled.clear();
-    }
-    const { isAtomic } = this.members;
-    const written = new Set(results.filter(({ type }) => type === 'written').map(({ dest }) => dest));
-    return [...byFile].map(([file, result]) => {
-      const replacement = reconcile.replacements.get(file.dest);
-      const isWithheld =
-        replacement === undefined && PRIORITIES.some((priority) => this.#backlogs[priority].has(file));
-      // The files of an atomic group are part of each reconcile until all can be applied.
-      if ((result.type === 'deferred' && !isWithheld) || (isAtomic && 'reason' in result))
-        this.#deferred.add(file);
-      const isWritten = written.has(file.dest);
-      const isKept =
-        replacement?.observed.file !== undefined &&
-        (result.type !== 'suspect' ? result.type !== 'failed' : !result.wasTried);
-      return {
-        file,
-        result,
-        dirty: taken.dirty.get(file),
-        revision: taken.revision,
-        replacement,
-        swappedAtMs: isWritten ? reconcile.swappedAtMs.get(file.dest) : undefined,
-        isUsable: isKept || isWritten || taken.usable.has(file),
-      };
+    // The source may have caught up meanwhile.
+    if (currentKeys() !== snapshot) for (const file of taken.keys()) if (file.awaitsRevision) queue.add(file);
+    const findings = evaluated.findings.filter(({ dest, type }) => {
+      const file = members.get(dest);
+      const waits = file !== undefined && scanned.has(file) && (type === 'change' || type === 'unchecked');
+      if (waits) queue.onDiffers(file);
+      return !waits;
     });
+
+    // An earlier generation is safe for a file that hasn't been touched, and saves asking the service.
+    const observed = [...evaluated.observed].filter(({ resource }) => reloaderOf(resource) !== undefined);
+    const touched = new Set(observed.filter(isTouched));
+    if (touched.size > 0) await this.#readGeneration();
+    const updates = [
+      ...observationsOf([...observed.filter((file) => !touched.has(file)), ...others], generation),
+      ...observationsOf([...touched], this.generation),
+      ...evaluated.updates,
+    ];
+    const isForced = [...taken.values()].some(({ request }) => request === 'retry');
+    return {
+      type: 'Planned',
+      policy: reconcile.plan(evaluated, snapshot),
+      files: findings,
+      isForced,
+      updates,
+    };
   }
 
-  /** A file that is as desired isn't up to date before its record is saved, and its reload has been tried. */
-  #finalResult(file: ManagedFile, result: Result, unsaved: Reason | undefined): Result {
-    const { dest, record, reloadFailure } = file;
-    const hasFailed = reloadFailure !== undefined && reloadFailure.code !== 'NotInForce';
-    if (unsaved !== undefined && !('reason' in result)) return { dest, type: 'failed', reason: unsaved };
-    if (unsaved !== undefined) this.#deps.log.warn({ dest }, describeReason(unsaved, dest));
-    const isWaiting = record.value.dueReload !== undefined && !hasFailed && !this.#deps.options.syncOnly;
-    return isWaiting && result.type === 'unchanged'
-      ? { dest, type: 'deferred', reason: { code: 'RateLimited' } }
-      : result;
-  }
-
-  /** Callers that wait for the files of a stalled group learn why nothing happens. */
-  #blockDirtyFiles(results: Map<ManagedFile, Result>, taken: Taken, cause: Reason): void {
-    const { state } = this.#group;
-    const by = state.is === 'Stalled' && state.retry.is === 'RollingBack' ? state.retry.dests[0] : undefined;
-    const own = new Set(this.#transaction.entries.keys());
-    this.#admitAll();
-    const deferred = [...results].filter(([, { type }]) => type === 'deferred').map(([file]) => file);
-    for (const file of [...this.#takeCandidates([]).keys(), ...deferred]) {
-      const { dest } = file;
-      const reason: Reason = by === undefined || own.has(dest) ? cause : { code: 'GroupBlocked', by, cause };
-      if (!taken.dirty.has(file)) taken.dirty.set(file, file.take());
+  /** The result of each file that the reconcile has worked on. Queues those that the next one has to include. */
+  #resultsOf(
+    state: Extract<Phase, { is: 'Idle' | 'Stalled' }>,
+    taken: Map<ManagedFile, Dirty>,
+  ): ReadonlyMap<ManagedFile, Result> {
+    const { queue } = this;
+    const results = new Map<ManagedFile, Result>();
+    for (const file of taken.keys())
+      results.set(file, { dest: file.dest, type: 'deferred', reason: APPLYING });
+    for (const result of state.results) {
+      const file = this.members.get(result.dest);
+      if (file !== undefined) results.set(file, result);
+    }
+    for (const [file, { type }] of results) if (type === 'deferred') queue.defer(file);
+    if (state.is === 'Idle') {
+      for (const file of this.#stalled) queue.add(file);
+      this.#stalled.clear();
+      return results;
+    }
+    // Callers that wait for the files of a stalled group learn why nothing happens.
+    queue.endScan();
+    for (const file of queue.peek().files) {
+      queue.delete(file);
+      if (!taken.has(file)) taken.set(file, file.take());
       file.onSkipped();
-      results.set(file, { dest, type: 'skipped', reason });
+      results.set(file, resultWhileStalled(state, file.dest));
       this.#stalled.add(file);
     }
+    return results;
   }
+}
+
+function isTouched({ record: { value }, destination: { disk } }: ManagedFile): boolean {
+  return value.loaded === undefined || (value.loaded.is === 'Known' && value.loaded.stat !== disk?.stat);
+}
+
+function observationsOf(files: readonly ManagedFile[], generation: string): readonly RecordUpdate[] {
+  return files.flatMap(({ dest, destination: { disk } }): RecordUpdate[] =>
+    disk === undefined ? [] : [{ dest, type: 'Observed', disk, generation }],
+  );
 }

@@ -58,9 +58,8 @@ export function slotFailure(results: readonly Result[], unverified: Warning | un
 }
 
 /** The revision of the newest change of a key that the file was made from. Deletions before the start aren't known. */
-function newestChange({ dirty, file }: Replacement): number {
-  const keys = [...(dirty.cause?.keys ?? []), ...(file.history.cause?.keys ?? [])];
-  return Math.max(file.renderer.dependencies?.newest ?? 0, ...keys.map(({ revision }) => revision));
+function newestChange({ file }: Replacement): number {
+  return Math.max(file.renderer.dependencies?.newest ?? 0, file.changedRevision);
 }
 
 /** Counts the keys as the store does, which compares the numbers: it knows nothing of other layers or of clean names. */

@@ -1,15 +1,14 @@
 import pLimit, { type LimitFunction } from 'p-limit';
 import { messageOf } from '../../../lib/index.js';
-import type { Clock, Log } from '../../../lib/io/index.js';
+import type { Log } from '../../../lib/io/index.js';
 import type { Checker } from '../commands/checker.js';
-import { type Reason, reasonOf } from '../core/reasons.js';
+import { type Reason, ReasonError, reasonOf } from '../core/reasons.js';
+import type { CommandRecord } from '../core/record.js';
 import type { Backups } from '../disk/backups.js';
 import type { FileWriter, Staged } from '../disk/file-writer.js';
-import type { FileNow, RenderFiles } from '../disk/files.js';
+import type { FileNow } from '../disk/files.js';
 import type { Journal, JournalEntry, Journals } from '../disk/journal.js';
 import { fingerprintOf, sha256 } from '../disk/observe.js';
-import { DUE } from '../disk/record.js';
-import type { Records } from '../disk/records.js';
 import { type ManagedFile, reloaderOf } from '../file/managed-file.js';
 import type { Replacement } from '../file/replacement.js';
 import type { RenderOptions } from '../options.js';
@@ -18,27 +17,28 @@ import type { Reporter } from '../status/reporter.js';
 /** Checks of one group that run at the same time. Thousands of them must leave room for those of other groups. */
 const MAX_CHECKS = 16;
 
+type OnChecked = (command: CommandRecord) => void;
+
 export interface TransactionDeps {
-  readonly files: Pick<RenderFiles, 'version'>;
   readonly writer: FileWriter;
   readonly backups: Backups;
   readonly journals: Journals;
-  readonly records: Records;
   readonly checker: Pick<Checker, 'check'>;
   readonly reporter: Reporter;
-  readonly clock: Clock;
   readonly log: Log;
-  readonly options: Pick<RenderOptions, 'syncOnly' | 'keepStage'>;
+  readonly options: Pick<RenderOptions, 'keepStage'>;
 }
 
 /**
- * One change of a group's files on disk: stage, begin, swap, then commit or roll back each file, and end. After `begin`
+ * One change of a group's files on disk: stage, begin, swap, perhaps roll back, and end. After `begin`
  * it lasts until `end` succeeds, if necessary in the next process.
  */
 export class Transaction {
   readonly #deps: TransactionDeps;
   readonly #group: string;
   readonly #staged = new Map<string, Staged>();
+  /** By destination: the copies of the edits that the swap overwrites. */
+  readonly #edits = new Map<string, string>();
   #limit: LimitFunction | undefined;
   #entries = new Map<string, JournalEntry>();
   /** Set while the journal may exist on disk. */
@@ -61,16 +61,16 @@ export class Transaction {
     return this.#journal !== undefined;
   }
 
-  /** Writes a temporary file, checks it unless `isChecked` is false, and backs up the destination. */
-  async stage(replacement: Replacement, isChecked: boolean): Promise<void> {
+  /** Writes a temporary file, checks it if there is an `onChecked` for the result, and backs up the destination. */
+  async stage(replacement: Replacement, onChecked: OnChecked | undefined): Promise<void> {
     const { writer, backups, reporter } = this.#deps;
     const { file, resource, desired, observed } = replacement;
     const { dest } = file;
     const { content } = desired;
     if (content !== undefined) {
       const checked =
-        isChecked && resource.checkCmd !== undefined
-          ? await this.#limited(() => this.#check(replacement, content))
+        onChecked !== undefined && resource.checkCmd !== undefined
+          ? await this.#limited(() => this.#check(replacement, content, onChecked))
           : undefined;
       this.#staged.set(dest, checked ?? (await writer.stage(resource, observed, content)));
     }
@@ -78,6 +78,8 @@ export class Transaction {
     const original =
       file.record.value.applied === undefined ? await backups.keepOriginal(dest, observed.file) : undefined;
     if (original !== undefined) reporter.onTakeover(resource, original);
+    const edit = replacement.hasEdit ? await backups.keepEdit(dest, observed.file) : undefined;
+    if (edit !== undefined) this.#edits.set(dest, edit);
     await backups.rotate(dest, observed.file, resource.backup);
   }
 
@@ -85,12 +87,6 @@ export class Transaction {
   async begin(replacements: readonly Replacement[]): Promise<void> {
     this.#entries = new Map(replacements.map((replacement) => [replacement.file.dest, entryOf(replacement)]));
     if (!replacements.some(({ file }) => needsJournal(file))) return;
-    // Otherwise the interruptions of an earlier reload would count against this one.
-    const interrupted = replacements
-      .map(({ file }) => file)
-      .filter(({ record }) => record.value.dueReload?.interruptions);
-    for (const file of interrupted) file.resetReload();
-    await allEnded(interrupted.map(({ record }) => record.save()));
     this.#journal = { group: this.#group, entries: [...this.#entries.values()] };
     await this.#deps.journals.save(this.#journal);
   }
@@ -100,16 +96,18 @@ export class Transaction {
     replacements: readonly Replacement[],
     onSwapped: (replacement: Replacement) => void,
   ): Promise<ReadonlyMap<string, Reason>> {
-    const { files, writer } = this.#deps;
+    const { writer, reporter } = this.#deps;
     return failuresOf(replacements, async (replacement) => {
       const { file, observed } = replacement;
       const staged = this.#staged.get(file.dest);
-      await (staged === undefined ? writer.remove(observed.path) : writer.swap(staged));
+      await (staged === undefined ? writer.remove(observed.path) : writer.swap(staged)).finally(() =>
+        file.destination.invalidate(),
+      );
       this.#staged.delete(file.dest);
+      const path = this.#edits.get(file.dest);
+      reporter.warn(file, 'edit', path === undefined ? undefined : { code: 'EditOverwritten', path });
       onSwapped(replacement);
-      const version = files.version(observed.path);
-      await allEnded<unknown>([version, writer.sync(observed.path)]);
-      file.drift.version = await version;
+      await writer.sync(observed.path);
     });
   }
 
@@ -123,33 +121,17 @@ export class Transaction {
     return true;
   }
 
-  /** Records the new version of a file as applied. */
-  commit(dest: string): void {
-    const entry = this.#entries.get(dest);
-    if (entry === undefined) return;
-    const record = this.#deps.records.of(dest);
-    const made = record.value.made || entry.previous === undefined;
-    record.update({ applied: entry.after, item: entry.item, made, rejection: undefined });
-  }
-
   /** Restores as many of the files as possible, and fails unless that is all. An edit of a paused file stays. */
   async rollBack(dests: readonly string[], isPaused: (dest: string) => boolean): Promise<void> {
-    const { writer, records, log } = this.#deps;
-    const restore = async (entry: JournalEntry): Promise<void> => {
-      const { dest, previous, found } = entry;
-      const record = records.of(dest);
-      // After a crash, the record may have been saved although the journal is still there.
-      record.update({ applied: entry.before });
-      // The next process finds the due reload of a new item only if its record names the item.
-      record.update({ item: record.value.item ?? entry.item });
-      const wasReplaced = await writer.restore(entry, isPaused(dest)).catch((error: unknown) => {
-        log.error({ dest, error: messageOf(error) }, `the previous ${dest} can't be restored`);
+    const { writer, log } = this.#deps;
+    const restore = (entry: JournalEntry): Promise<void> =>
+      writer.restore(entry, isPaused(entry.dest)).catch((error: unknown) => {
+        log.error(
+          { dest: entry.dest, error: messageOf(error) },
+          `the previous ${entry.dest} can't be restored`,
+        );
         throw error;
       });
-      // The rollback has dropped an edit, which the service may have read at the reload of another file.
-      if (wasReplaced && fingerprintOf(previous) !== found)
-        record.update({ dueReload: record.value.dueReload ?? DUE });
-    };
     await allEnded(dests.flatMap((dest) => this.#entries.get(dest) ?? []).map(restore));
   }
 
@@ -159,12 +141,12 @@ export class Transaction {
     this.#staged.clear();
   }
 
-  /** Saves the records of the files, and then deletes the journal. Fails with `data_dir`, and can be repeated. */
-  async end(): Promise<void> {
-    const { records, journals } = this.#deps;
+  /** Deletes the journal, unless a record of its files is among the `unsaved` ones. Fails then, and can be repeated. */
+  async end(unsaved: ReadonlyMap<string, Reason>): Promise<void> {
     if (this.#journal === undefined) return;
-    await allEnded(this.#journal.entries.map(({ dest }) => records.of(dest).save()));
-    await journals.delete(this.#journal);
+    const [failure] = this.#journal.entries.flatMap(({ dest }) => unsaved.get(dest) ?? []);
+    if (failure !== undefined) throw new ReasonError(failure);
+    await this.#deps.journals.delete(this.#journal);
     this.#journal = undefined;
   }
 
@@ -177,13 +159,16 @@ export class Transaction {
   async #check(
     { file, resource, desired, observed }: Replacement,
     content: Buffer,
+    onChecked: OnChecked,
   ): Promise<Staged | undefined> {
     const { writer, checker, log, options } = this.#deps;
     const copy = await writer.copyForCheck(file.resource, observed, content);
     const staged = copy === undefined ? await writer.stage(file.resource, observed, content) : undefined;
     const path = copy?.path ?? staged?.temporary ?? '';
     try {
-      await checker.check(file, path, content, desired.revision, resource);
+      const { command, failure } = await checker.check(file, path, content, desired.revision, resource);
+      onChecked(command);
+      if (failure !== undefined) throw new ReasonError(failure);
     } catch (error) {
       if (options.keepStage) log.info({}, `Keeping staged file: ${path}`);
       else await (staged === undefined ? copy?.remove().catch(() => undefined) : writer.discard(staged));
@@ -214,12 +199,9 @@ export async function failuresOf(
   return failures;
 }
 
-/**
- * The content that the service of a file runs with; undefined if that isn't known. It isn't the file in place if
- * somebody has edited that: the service may never have read the edit.
- */
-export function loadedContent(
-  { record, loadedContent: last }: ManagedFile,
+/** The content of the applied version; undefined if somebody has replaced it, and this process hasn't written it. */
+export function appliedContent(
+  { record, appliedContent: last }: ManagedFile,
   inPlace: FileNow | undefined,
 ): Buffer | undefined {
   const { applied } = record.value;
@@ -230,24 +212,22 @@ export function loadedContent(
   );
 }
 
-/** Whether nothing has shown that the service has read its `loadedContent`. It may have been edited without a reload. */
+/** Whether nothing shows that the service runs with the applied content, so that no runtime update can start from it. */
 export function isLoadAssumed({ record }: ManagedFile): boolean {
-  const { applied, service } = record.value;
-  return (
-    applied === undefined || service === undefined || (service.restored ?? service).status === 'unverified'
-  );
+  const { applied, loaded, service } = record.value;
+  const isProven = service !== undefined && (service.restored ?? service).status !== 'unverified';
+  return applied === undefined || loaded?.is !== 'Known' || !isProven;
 }
 
 function entryOf({ file, change, desired, observed }: Replacement): JournalEntry {
-  const { dest, stageDir, inPlace, backup, item } = file.resource;
+  const { dest, stageDir, inPlace, item } = file.resource;
   const found = observed.file;
-  const content = file.loadedContent === undefined ? undefined : loadedContent(file, found);
+  const content = file.appliedContent && appliedContent(file, found);
   return {
     dest,
     path: observed.path,
     stageDir,
     inPlace,
-    backup,
     found: fingerprintOf(found),
     previous: found && {
       content: content ?? found.content,

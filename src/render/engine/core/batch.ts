@@ -1,229 +1,283 @@
 /**
- * Finds out which files of a group go together. A batch that fails doesn't tell which file is at fault, or whether one
- * is missing, so its files become *suspects*:
+ * Decides when failed changes are tried again. A batch consists of *units*: a `[[group]]`, or a single file. One that
+ * fails doesn't tell which unit is at fault, or whether one is missing. So:
  *
- * 1. New changes are tried without the suspects, so that a broken file delays no other.
- * 2. If they fail too, all suspects are tried together at once. That applies a certificate and its key.
- * 3. After that, a round of retries bisects the suspects, and then leaves out one at a time.
- * 4. Rounds are repeated, and from the second one on the backoff grows with each batch: the cause is then probably not
- *    in the files. A file that the service has rejected gets another round only after something else has changed.
+ * 1. New changes are tried without the failed units, so that a broken file delays no other.
+ * 2. If they fail too, all failed units are tried together at once. That applies a certificate and its key.
+ * 3. A batch that fails is followed by its halves, down to single units.
+ * 4. Content that has been found to be at fault returns to its destination only if something else has changed, or if
+ *    it passes in the sandbox. Other failures are repeated with a backoff.
  */
 import { type Backoff, backoffMs } from '../../../lib/index.js';
 import type { Reason } from './reasons.js';
-import type { Change, Failure, Moment } from './types.js';
+import type { Failure, FileDiff, Moment } from './types.js';
 
 export const RETRY_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 60_000 };
 /** Some services exit or drop their connections each time that they reject a configuration. */
 export const REJECTION_BACKOFF: Backoff = { initialMs: 60_000, maxMs: 3_600_000 };
-/** Limits of a round: its batches, and the suspects among which each is left out once. */
-const MAX_BATCHES = 64;
-const MAX_LEFT_OUT = 8;
+/** After files have been in place in vain, the group stays free for new changes this many times as long. */
+export const REST_FACTOR = 10;
+/** After this many failures in a row, nearly everything is broken: bisecting slows down, or ends if it is disruptive. */
+const MAX_FAST_FAILURES = 64;
 
 export interface Retries {
-  /** In the order in which they became suspects. */
-  readonly suspects: ReadonlyMap<string, Suspect>;
-  /** The suspects are never tried apart, because the group contains a `[[group]]`. */
-  readonly isAtomic: boolean;
-  /** All suspects are due together (rule 2). */
-  readonly isJointDue: boolean;
-  /** The rest of the round, and when its first batch is due. */
+  /** By unit, in the order in which they have failed. */
+  readonly failed: ReadonlyMap<string, FailedUnit>;
+  /** All failed units are due together (rule 2). */
+  readonly isCombinedDue: boolean;
+  /** In the order of their times. */
   readonly queue: readonly Batch[];
-  readonly dueAtMs: number;
-  /** The batches that the round has tried, and whether it has come to leaving out one suspect at a time. */
-  readonly tried: number;
-  readonly isBisected: boolean;
-  /** The batches that have failed in repeated rounds since the last progress. Undefined during the first round. */
-  readonly repeats: number | undefined;
-  /** Rejections since the last one of a new change, and the time of the latest. */
-  readonly rejections: number;
-  readonly rejectedAtMs: number;
+  /** Retries in a row that have failed. */
+  readonly failures: number;
+  /** Until then, nothing is retried merely because another file has changed. */
+  readonly restsUntilMs: number;
 }
 
-export interface Suspect {
+export interface FailedUnit {
+  readonly dests: readonly string[];
   readonly digest: string;
   /** The failure of the smallest batch that it was part of, which says the most about it, and the size of that batch. */
   readonly reason: Reason;
   readonly batchSize: number;
-  readonly isRejected: boolean;
+  /** How it is retried while nothing changes. */
+  readonly retry: 'inPlace' | 'inSandbox' | 'never';
+  /** Its last failure may have been an outage of the verification, which the next clear result ends. */
+  readonly isUndecided: boolean;
 }
 
-interface Batch {
-  readonly dests: readonly string[];
-  /** Whether its halves are tried if it fails. */
-  readonly splits: boolean;
+export interface Batch {
+  readonly units: readonly string[];
+  readonly dueAtMs: number;
+  /** Nothing has changed since its content has failed, so it has to pass in the sandbox first. */
+  readonly needsSandbox: boolean;
 }
 
 export const NO_RETRIES: Retries = {
-  suspects: new Map(),
-  isAtomic: false,
-  isJointDue: false,
+  failed: new Map(),
+  isCombinedDue: false,
   queue: [],
-  dueAtMs: Number.POSITIVE_INFINITY,
-  tried: 0,
-  isBisected: false,
-  repeats: undefined,
-  rejections: 0,
-  rejectedAtMs: Number.NEGATIVE_INFINITY,
+  failures: 0,
+  restsUntilMs: Number.NEGATIVE_INFINITY,
 };
 
 /** Changes that were tried together. */
-export interface Attempt {
-  readonly changes: readonly Change[];
-  readonly isRetry: boolean;
-  readonly isAtomic: boolean;
+export interface BatchAttempt {
+  readonly changes: readonly FileDiff[];
+  /** The batch that was retried; undefined for new changes. */
+  readonly batch: Batch | undefined;
+  readonly durationMs: number;
+  /** What the sandbox has said, if it was asked. Unless it has failed them, the files were then tried in place. */
+  readonly sandbox: 'passed' | 'failed' | 'unavailable' | undefined;
 }
 
-/** The suspects that are to be retried now. */
-export function dueBatch(
-  { suspects, isJointDue, queue, dueAtMs }: Retries,
-  { nowMs }: Moment,
-): readonly string[] {
-  if (isJointDue) return [...suspects.keys()];
-  return dueAtMs <= nowMs ? (queue[0]?.dests ?? []) : [];
+/** The batch that is to be retried now. */
+export function dueBatch({ failed, isCombinedDue, queue }: Retries, { nowMs }: Moment): Batch | undefined {
+  if (isCombinedDue) return { units: [...failed.keys()], dueAtMs: nowMs, needsSandbox: false };
+  return queue.find(({ dueAtMs }) => dueAtMs <= nowMs);
 }
 
-export function afterFailure(known: Retries, attempt: Attempt, failure: Failure, at: Moment): Retries {
-  const { changes, isRetry, isAtomic } = attempt;
-  const suspects = withSuspects(known.suspects, attempt, failure);
-  const rejections = isRetry ? known.rejections + 1 : 1;
+/** When a unit, or any, is retried next; Infinity if it isn't. */
+export function retryAtMs({ queue }: Retries, unit?: string): number {
+  const next = queue.find(({ units }) => unit === undefined || units.includes(unit));
+  return next?.dueAtMs ?? Number.POSITIVE_INFINITY;
+}
+
+/** The changes of each unit: their destinations, and a digest of all of them. */
+export function unitsOf(
+  changes: readonly FileDiff[],
+): ReadonlyMap<string, Pick<FailedUnit, 'dests' | 'digest'>> {
+  const digests = new Map<string, Map<string, string>>();
+  for (const { unit, dest, digest } of changes)
+    digests.set(unit, (digests.get(unit) ?? new Map()).set(dest, digest));
+  return new Map(
+    [...digests].map(([unit, own]) => [
+      unit,
+      { dests: [...own.keys()], digest: [...own.values()].sort().join() },
+    ]),
+  );
+}
+
+export function afterFailure(known: Retries, attempt: BatchAttempt, failure: Failure, at: Moment): Retries {
+  const { batch, sandbox } = attempt;
+  const { cause } = failure;
+  const failed = withFailed(known.failed, attempt, failure);
+  const tried = unitsOf(attempt.changes);
+  const endsOutage = cause !== 'unknown' && [...known.failed.values()].some(({ isUndecided }) => isUndecided);
+  const failures = batch === undefined || endsOutage ? 0 : known.failures + 1;
+
+  const jitter = { float: () => at.random };
+  const restMs = cause === 'command' ? 0 : REST_FACTOR * attempt.durationMs;
+  const repeatAtMs = at.nowMs + Math.max(restMs, backoffMs(failures, RETRY_BACKOFF, jitter));
+  const isBisecting = cause === 'content' && batch?.needsSandbox !== true;
+  const isSlow = failures >= MAX_FAST_FAILURES;
+  const dueAtMs = isBisecting
+    ? at.nowMs + Math.max(isSlow ? restMs : 0, backoffMs(0, RETRY_BACKOFF, jitter))
+    : repeatAtMs;
+  const restsUntilMs = cause === 'rejection' ? at.nowMs + backoffMs(failures, REJECTION_BACKOFF) : repeatAtMs;
   const retries = {
     ...known,
-    suspects,
-    isAtomic,
-    ...(failure.blame === 'rejection' && { rejections, rejectedAtMs: at.nowMs }),
+    failed,
+    failures,
+    isCombinedDue: batch === undefined && cause !== 'unknown' && failed.size > tried.size,
+    restsUntilMs: Math.max(
+      known.restsUntilMs,
+      sandbox === 'failed' || cause === 'command' ? 0 : restsUntilMs,
+    ),
   };
-  const tried = new Set(changes.map(({ dest }) => dest));
-  const halves = isAtomic ? [] : halvesOf([...suspects.keys()].filter((dest) => tried.has(dest)));
-  if (isRetry && !known.isJointDue) {
-    const [head, ...rest] = known.queue;
-    const queue = head?.splits === true ? [...rest, ...halves] : rest;
-    const repeats = known.repeats === undefined ? undefined : known.repeats + 1;
-    return schedule({ ...retries, queue, tried: known.tried + 1, repeats }, 'backoff', at);
-  }
-  if (!isRetry && suspects.size > changes.length) return { ...retries, isJointDue: true };
+  if (retries.isCombinedDue) return retries;
+  if (isSlow && cause === 'rejection') return withRepetitions({ ...retries, queue: [] }, repeatAtMs);
 
-  // A round that has begun keeps its place and its time, or a file that keeps changing would starve the others.
-  const begun = known.queue.filter(({ dests }) => dests.length < changes.length);
-  const queue = distinct([...begun, ...halves]).slice(0, MAX_BATCHES);
-  const next = schedule({ ...retries, ...newRound(queue), repeats: undefined }, 'backoff', at);
-  return begun.length === 0 ? next : { ...next, dueAtMs: Math.min(next.dueAtMs, known.dueAtMs) };
-}
-
-export function afterSuccess(known: Retries, { changes, isRetry }: Attempt, at: Moment): Retries {
-  if (known.suspects.size === 0) return known;
-  const dests = changes.map(({ dest }) => dest);
-  const remaining = forget(
-    isRetry ? { ...known, isJointDue: false, tried: known.tried + 1, repeats: undefined } : known,
-    dests,
-    at,
+  const needsSandbox = batch?.needsSandbox === true && cause === 'content';
+  const isDecided = ([unit = '', ...others]: readonly string[]): boolean =>
+    known.isCombinedDue &&
+    others.length === 0 &&
+    failed.get(unit)?.batchSize === 1 &&
+    known.failed.get(unit)?.retry !== 'inPlace';
+  const halves = halvesOf([...failed.keys()].filter((unit) => tried.has(unit)))
+    .filter((units) => !isDecided(units))
+    .map((units) => ({ units, dueAtMs, needsSandbox }));
+  // A new change doesn't delay the queue, or a file that keeps changing would starve the others.
+  const isPaced = (other: Batch): boolean =>
+    !known.isCombinedDue && other.needsSandbox === batch?.needsSandbox;
+  const others = withoutBatch(known.queue, attempt).map((other) =>
+    isPaced(other) ? { ...other, dueAtMs: Math.max(other.dueAtMs, dueAtMs) } : other,
   );
-  if (remaining.suspects.size === 0) return remaining;
-  // The suspects may have lacked what has just been applied.
-  const next = reconsider(remaining, at);
-  return isRetry ? schedule(next, 'now', at) : next;
+  const next = { ...retries, queue: [...others, ...halves] };
+  return withRepetitions(endsOutage ? afterOutage(next, dueAtMs) : next, repeatAtMs);
 }
 
-/** Drops files that are no longer suspects, whatever has become of them. */
-export function forget(known: Retries, dests: readonly string[], at: Moment): Retries {
-  if (!dests.some((dest) => known.suspects.has(dest))) return known;
-  const suspects = new Map(known.suspects);
-  for (const dest of dests) suspects.delete(dest);
-  if (suspects.size === 0) return NO_RETRIES;
-  const queue = distinct(
-    known.queue.map((batch) => ({ ...batch, dests: batch.dests.filter((dest) => suspects.has(dest)) })),
-  );
-  return queue.length > 0
-    ? { ...known, suspects, queue }
-    : schedule({ ...known, suspects, queue }, 'backoff', at);
+export function afterSuccess(known: Retries, attempt: BatchAttempt, at: Moment): Retries {
+  if (known.failed.size === 0) return known;
+  const retries = attempt.batch === undefined ? known : { ...known, isCombinedDue: false, failures: 0 };
+  const remaining = forget(retries, [...unitsOf(attempt.changes).keys()], at);
+  // The failed units may have lacked what has just been applied.
+  return reconsider(afterOutage(remaining, at.nowMs), at);
 }
 
-/** Adds the rejections of an earlier process, and gives rejected files another round if something has changed. */
-export function recall(known: Retries, changes: readonly Change[], isAtomic: boolean, at: Moment): Retries {
-  const recalled = changes.filter(
-    ({ dest, rejection }) => rejection !== undefined && !known.suspects.has(dest),
-  );
-  const isResumed = changes.some(({ request }) => request === 'resume');
-  if (recalled.length === 0) return isResumed ? reconsider(known, at) : known;
-
-  const suspects = new Map(known.suspects);
-  let { rejections, rejectedAtMs } = known;
-  for (const { dest, digest, rejection } of recalled) {
-    if (rejection === undefined) continue;
-    suspects.set(dest, { digest, reason: rejection.reason, batchSize: recalled.length, isRejected: true });
-    rejections = Math.max(rejections, rejection.count);
-    rejectedAtMs = Math.max(rejectedAtMs, rejection.atMs);
+/** The sandbox can't try a batch that needs it, so its units wait until something changes. */
+export function withoutSandbox(known: Retries, { units }: Batch): Retries {
+  const failed = new Map(known.failed);
+  for (const unit of units) {
+    const before = failed.get(unit);
+    if (before?.retry === 'inSandbox') failed.set(unit, { ...before, retry: 'never' });
   }
-  const retries = { ...known, suspects, isAtomic, rejections, rejectedAtMs };
-  // The earlier process may not have finished its round.
-  return isResumed || (suspects.size > 1 && !isAtomic) ? reconsider(retries, at) : retries;
+  return { ...known, failed, queue: known.queue.filter(({ needsSandbox }) => !needsSandbox) };
 }
 
-/** Makes sure that there is a round with all suspects, including those that were rejected. */
-function reconsider(known: Retries, at: Moment): Retries {
-  const queued = new Set(known.queue.flatMap(({ dests }) => dests));
-  if (queued.size === known.suspects.size) return known;
-  const all = { dests: [...known.suspects.keys()], splits: true };
-  if (known.queue.length > 0) return { ...known, queue: [...known.queue, all] };
-  return schedule({ ...known, ...newRound([all]) }, 'now', at);
+/** Drops units that no longer count as failed, whatever has become of them. */
+export function forget(known: Retries, units: readonly string[], at: Moment): Retries {
+  if (!units.some((unit) => known.failed.has(unit))) return known;
+  const failed = new Map(known.failed);
+  for (const unit of units) failed.delete(unit);
+  if (failed.size === 0) return NO_RETRIES;
+  const queue = known.queue.map((batch) => ({
+    ...batch,
+    units: batch.units.filter((unit) => failed.has(unit)),
+  }));
+  return withRepetitions({ ...known, failed, queue }, at.nowMs + RETRY_BACKOFF.initialMs);
 }
 
-/** Moves on to the next part of the round, or to the next round, if the queue is empty. Sets the time of its head. */
-function schedule(known: Retries, when: 'now' | 'backoff', at: Moment): Retries {
-  const retries = known.queue.length > 0 && known.tried < MAX_BATCHES ? known : refill(known);
-  const { suspects, queue, repeats, rejections, rejectedAtMs } = retries;
-  const [head] = queue;
-  if (head === undefined) return { ...retries, dueAtMs: Number.POSITIVE_INFINITY };
-  const delayMs = when === 'now' ? 0 : backoffMs(repeats ?? 0, RETRY_BACKOFF, { float: () => at.random });
-  const isDisruptive = head.dests.some((dest) => suspects.get(dest)?.isRejected);
-  const earliestMs = isDisruptive ? rejectedAtMs + backoffMs(rejections - 1, REJECTION_BACKOFF) : 0;
-  return { ...retries, dueAtMs: Math.max(at.nowMs + delayMs, earliestMs) };
+/** Something has changed that the failed units may depend on. Makes sure that each is tried again. */
+export function reconsider(known: Retries, { nowMs }: Moment): Retries {
+  if (known.failed.size === 0) return known;
+  const dueAtMs = Math.max(nowMs, known.restsUntilMs);
+  const queue = known.queue.filter(({ needsSandbox }) => !needsSandbox);
+  const soon = new Set(
+    queue.flatMap((batch) => (batch.dueAtMs <= dueAtMs + RETRY_BACKOFF.initialMs ? batch.units : [])),
+  );
+  const all =
+    soon.size === known.failed.size
+      ? []
+      : [{ units: [...known.failed.keys()], dueAtMs, needsSandbox: false }];
+  return { ...known, queue: ordered([...queue, ...all]) };
 }
 
-function refill(known: Retries): Retries {
-  const all = [...known.suspects.keys()];
-  // With two suspects, leaving one out is the same as bisecting.
-  const leavesOut = !known.isAtomic && all.length > 2 && all.length <= MAX_LEFT_OUT;
-  if (leavesOut && !known.isBisected && known.tried < MAX_BATCHES) {
-    const queue = all.map((out) => ({ dests: all.filter((dest) => dest !== out), splits: false }));
-    return { ...known, queue, isBisected: true };
-  }
-  const dests = all.filter((dest) => known.suspects.get(dest)?.isRejected === false);
-  if (dests.length === 0) return { ...known, queue: [], isBisected: true };
-  return { ...known, ...newRound([{ dests, splits: true }]), repeats: known.repeats ?? 0 };
+/** A clear result shows that the verification works, so what has failed during its outage is tried together. */
+function afterOutage(known: Retries, dueAtMs: number): Retries {
+  const units = [...known.failed].filter(([, { isUndecided }]) => isUndecided).map(([unit]) => unit);
+  if (units.length === 0) return known;
+  const failed = new Map([...known.failed].map(([unit, one]) => [unit, { ...one, isUndecided: false }]));
+  const undecided = new Set(units);
+  const others = known.queue.filter((batch) => !batch.units.every((unit) => undecided.has(unit)));
+  return { ...known, failed, queue: ordered([...others, { units, dueAtMs, needsSandbox: false }]) };
 }
 
-function newRound(queue: readonly Batch[]): Pick<Retries, 'queue' | 'tried' | 'isBisected' | 'isJointDue'> {
-  return { queue, tried: 0, isBisected: false, isJointDue: false };
+/** Once the units that are retried in one way have all had their turn, they begin again as one batch. */
+function withRepetitions(known: Retries, dueAtMs: number): Retries {
+  const queued = new Set(known.queue.flatMap(({ units }) => units));
+  const repetitions = (['inPlace', 'inSandbox'] as const).flatMap((way) => {
+    const units = [...known.failed].filter(([, { retry }]) => retry === way).map(([unit]) => unit);
+    return units.some((unit) => queued.has(unit))
+      ? []
+      : { units, dueAtMs, needsSandbox: way === 'inSandbox' };
+  });
+  return { ...known, queue: ordered([...known.queue, ...repetitions]) };
+}
+
+/** Removes the batch that was tried, and any other with just the same units. */
+function withoutBatch(queue: readonly Batch[], { changes, batch }: BatchAttempt): readonly Batch[] {
+  const tried = [[...unitsOf(changes).keys()], batch?.units ?? []].map(idOf);
+  return queue.filter(({ units }) => !tried.includes(idOf(units)));
+}
+
+/** Sorts by time, and drops empty batches and later repetitions. */
+function ordered(queue: readonly Batch[]): readonly Batch[] {
+  const byUnits = new Map<string, Batch>();
+  for (const batch of queue.toSorted((a, b) => a.dueAtMs - b.dueAtMs))
+    if (batch.units.length > 0 && !byUnits.has(idOf(batch.units))) byUnits.set(idOf(batch.units), batch);
+  return [...byUnits.values()];
+}
+
+function idOf(units: readonly string[]): string {
+  return JSON.stringify(units.toSorted());
 }
 
 /** The newer half comes first, and is the larger one: files that belong together tend to change one after another. */
-function halvesOf(dests: readonly string[]): readonly Batch[] {
-  if (dests.length < 2) return [];
-  const middle = Math.floor(dests.length / 2);
-  return [dests.slice(middle), dests.slice(0, middle)].map((half) => ({ dests: half, splits: true }));
+function halvesOf(units: readonly string[]): readonly (readonly string[])[] {
+  const middle = Math.floor(units.length / 2);
+  return units.length < 2 ? [] : [units.slice(middle), units.slice(0, middle)];
 }
 
-/** Drops empty batches and repetitions. */
-function distinct(queue: readonly Batch[]): readonly Batch[] {
-  const byContent = new Map(queue.map((batch) => [JSON.stringify(batch.dests.toSorted()), batch]));
-  return [...byContent.values()].filter(({ dests }) => dests.length > 0);
-}
-
-function withSuspects(
-  known: ReadonlyMap<string, Suspect>,
-  { changes, isRetry }: Attempt,
-  { reason, blame }: Failure,
-): ReadonlyMap<string, Suspect> {
-  const suspects = new Map(known);
-  const isRejected = blame === 'rejection';
-  for (const { dest, digest } of changes) {
-    const before = known.get(dest);
-    if (isRetry && before?.digest === digest && before.batchSize < changes.length) {
-      suspects.set(dest, { ...before, isRejected: before.isRejected || isRejected });
-      continue;
-    }
-    if (!isRetry) suspects.delete(dest);
-    suspects.set(dest, { digest, reason, batchSize: changes.length, isRejected });
+function withFailed(
+  known: Retries['failed'],
+  { changes, batch, sandbox }: BatchAttempt,
+  { reason, cause }: Failure,
+): Retries['failed'] {
+  const failed = new Map(known);
+  const units = unitsOf(changes);
+  // A sandbox that passes what then fails in place is no help.
+  const ofContent = sandbox === 'passed' ? 'never' : 'inSandbox';
+  const retry = cause === 'content' ? ofContent : cause === 'rejection' ? 'never' : 'inPlace';
+  for (const [unit, { dests, digest }] of units) {
+    const before = batch !== undefined && known.get(unit)?.digest === digest ? known.get(unit) : undefined;
+    const now: FailedUnit = {
+      dests,
+      digest,
+      reason,
+      batchSize: units.size,
+      retry,
+      isUndecided: cause === 'unknown',
+    };
+    if (before === undefined) failed.delete(unit);
+    failed.set(unit, before === undefined ? now : merged(before, now, sandbox === 'failed'));
   }
-  return suspects;
+  return failed;
+}
+
+/** A unit that has failed again with the same content. */
+function merged(before: FailedUnit, now: FailedUnit, isFromSandbox: boolean): FailedUnit {
+  const batchSize = Math.min(before.batchSize, now.batchSize);
+  // The sandbox has only confirmed the failure.
+  if (isFromSandbox)
+    return {
+      ...now,
+      batchSize,
+      reason: before.reason,
+      retry: before.retry === 'never' ? 'never' : now.retry,
+    };
+  if (now.batchSize === batchSize) return now;
+  // A larger batch says less about the unit, unless there has been no clear result.
+  return now.isUndecided || before.retry === 'inPlace'
+    ? { ...now, batchSize, reason: before.reason }
+    : before;
 }

@@ -4,7 +4,7 @@
  */
 
 import { clusterOf } from '../../../lib/index.js';
-import { ENVIRONMENT, inSubtree, inSubtrees } from '../../backends/index.js';
+import { ENVIRONMENT, inSubtree } from '../../backends/index.js';
 import type { EntryWarning, GuardReason, MissingKeys } from './reasons.js';
 
 type Verdict<Code extends GuardReason['code']> = Extract<GuardReason, { code: Code }> | undefined;
@@ -25,7 +25,7 @@ export function paused({ own, all, nowMs }: PauseInput): Verdict<'Paused'> {
 
 export interface SourceInput {
   /** What the file was rendered from. `origin` is '' if that is unknown, or an operator has accepted the source. */
-  readonly file: { readonly origin: string; readonly revision: number; readonly madeFromKeys: boolean };
+  readonly file: { readonly origin: string; readonly revision: number; readonly foundKeys: boolean };
   /** `revision` is that of this host's copy of the keys, and `newest` that of the store itself, if it is known. */
   readonly source: {
     readonly origin: string;
@@ -44,7 +44,7 @@ export function sourceChanged(input: SourceInput): Verdict<'SourceChanged'> {
   if (!hasHistory(file.origin)) return undefined;
   const code = 'SourceChanged';
   // Nothing is lost with a store that was never written to, like the one that installing the package starts.
-  const wasEmpty = file.revision === 1 && !file.madeFromKeys;
+  const wasEmpty = file.revision === 1 && !file.foundKeys;
   if (file.origin !== source.origin && !wasEmpty) {
     return clusterOf(file.origin) === clusterOf(source.origin)
       ? { code, kind: 'restored', revision: file.revision }
@@ -122,38 +122,18 @@ export interface KeyUse {
 /** Each field is a ground for suspicion. Without one, a file may be written without keys: they were deleted. */
 export interface KeysInput {
   readonly origin: string;
-  /** The template or the resource has changed. `read`: the entries of `keys` that the previous version read. */
-  readonly edit?:
-    | { readonly use: KeyUse; readonly madeFromKeys: boolean; readonly read: readonly string[] }
-    | undefined;
   /** There is no record of the file. `wasBlocked`: this guard has blocked it before, so the store is being filled. */
   readonly takeover?: { readonly use: KeyUse; readonly wasBlocked: boolean } | undefined;
   /** The entries of `keys` whose keys are gone, although they weren't seen being deleted. */
   readonly vanished: readonly string[];
 }
 
-/** An existing file would lose its keys, probably because of a typing error, or of a store that has lost its data. */
-export function keysMissing({ origin, edit, takeover, vanished }: KeysInput): Verdict<'KeysMissing'> {
+/** An existing file would lose its keys, probably because of a store that has lost its data. */
+export function keysMissing({ origin, takeover, vanished }: KeysInput): Verdict<'KeysMissing'> {
   const missing: MissingKeys | undefined =
-    (edit && lostByEdit(edit)) ??
     (takeover && missingAtTakeover(takeover)) ??
     (vanished.length > 0 ? { kind: 'vanished', keys: vanished } : undefined);
   return missing && { code: 'KeysMissing', ...missing, backend: backendOf(origin) };
-}
-
-function lostByEdit({ use, madeFromKeys, read }: NonNullable<KeysInput['edit']>): MissingKeys | undefined {
-  const names = [...use.listed, ...use.named];
-  if (use.found === 'none' && madeFromKeys)
-    return { kind: readsKeys(use) ? 'editFindsNone' : 'editReadsNone', keys: [] };
-  const outside = names.filter((name) => !use.subtrees.some((subtree) => overlaps(subtree, name)));
-  const removed = outside.find((name) => inSubtrees(read, name));
-  if (removed !== undefined) return { kind: 'editRemovedEntry', keys: [removed] };
-  // An entry that is no longer read is harmless, unless a name that can never be found has taken its place.
-  const [unused] = unusedEntries(use, read);
-  const [misspelled] = [...outside, ...use.relative];
-  return unused === undefined || misspelled === undefined
-    ? undefined
-    : { kind: 'editMisspelled', keys: [unused, misspelled] };
 }
 
 function missingAtTakeover({ use, wasBlocked }: NonNullable<KeysInput['takeover']>): MissingKeys | undefined {
@@ -168,9 +148,18 @@ function readsKeys({ named, listed, relative }: KeyUse): boolean {
   return named.length + listed.length + relative.length > 0;
 }
 
-/** Warns of the entries of `keys` among `read` that have keys, but that the template no longer reads. */
+/**
+ * Warns of the entries of `keys` among `read` in which a new template or resource finds nothing, probably because of a
+ * typing error. An entry that has lost its keys, or that was removed together with its use, is no sign of one.
+ */
 export function unusedKeys(use: KeyUse, read: readonly string[]): EntryWarning | undefined {
-  const keys = unusedEntries(use, read);
+  const { subtrees, populated, found } = use;
+  const names = [...use.named, ...use.listed];
+  const isMissed = (entry: string): boolean =>
+    subtrees.includes(entry)
+      ? populated.includes(entry) && (found === 'none' || !isRead(entry, names))
+      : found === 'none' || names.some((name) => inSubtree(entry, name) && !isRead(name, subtrees));
+  const keys = read.filter(isMissed);
   return keys.length === 0 ? undefined : { code: 'KeysUnused', keys };
 }
 
@@ -180,18 +169,12 @@ export function absentKeys(use: KeyUse, expected: readonly string[]): EntryWarni
   return keys.length === 0 ? undefined : { code: 'KeysAbsent', keys };
 }
 
-function unusedEntries({ populated, named, listed }: KeyUse, read: readonly string[]): readonly string[] {
-  return populated.filter(
-    (subtree) => read.includes(subtree) && !isRead(subtree, named) && !isRead(subtree, listed),
-  );
-}
-
 function emptyEntries({ subtrees, populated }: KeyUse, names: readonly string[]): readonly string[] {
   return subtrees.filter((subtree) => !populated.includes(subtree) && isRead(subtree, names));
 }
 
 function isRead(subtree: string, names: readonly string[]): boolean {
-  return names.some((name) => overlaps(subtree, name));
+  return names.some((name) => overlaps(subtree, name) || overlaps(name, subtree));
 }
 
 /** Whether a key or directory is in a subtree, or above it. */

@@ -1,97 +1,98 @@
 /** The planner: decides which of the files that differ are applied together now, and what becomes of the others. */
-import { forget, type Retries, recall } from './batch.js';
+import { type Batch, type FailedUnit, forget, type Retries, reconsider, unitsOf } from './batch.js';
 import type { Reason } from './reasons.js';
-import type { Moment } from './types.js';
-import { type Change, destsOf, type Evaluation, type Result } from './types.js';
+import type { FileDiff, Finding, Moment, Result, Unchecked } from './types.js';
 
 /**
- * The kinds of batches, in the order of their priority. `correction`: new content for a file that has failed alone. It is
+ * The kinds of batches, in the order of their priority. `correction`: new content for a unit that has failed alone. It is
  * kept apart from the changes of healthy files, since it may well fail again.
  */
 const KINDS = ['new', 'correction', 'retry'] as const;
 export type BatchKind = (typeof KINDS)[number];
 
-export interface Plan {
-  /** The batch to apply. */
-  readonly changes: readonly Change[];
-  readonly isRetry: boolean;
+export interface BatchPlan {
+  /** The changes to apply, and the batch that they retry, if they do. */
+  readonly changes: readonly FileDiff[];
+  readonly batch: Batch | undefined;
   /** The kind of batch that goes first once this one has been tried. They alternate, so that none starves. */
   readonly next: BatchKind;
   /** The other files. */
+  readonly unchecked: readonly Unchecked[];
   readonly results: readonly Result[];
   readonly retries: Retries;
 }
 
 export interface PlanInput {
-  readonly files: readonly Evaluation[];
-  readonly isAtomic: boolean;
+  /** With each file, all files of its unit that aren't up to date. */
+  readonly files: readonly Finding[];
   readonly retries: Retries;
-  /** The suspects that were evaluated because their retry is due. */
-  readonly due: readonly string[];
+  /** The batch whose files were evaluated because its retry is due. */
+  readonly due: Batch | undefined;
   /** The kind of batch that goes first. */
   readonly first: BatchKind;
 }
 
-export function plan({ files, isAtomic, retries: known, due, first }: PlanInput, at: Moment): Plan {
-  const changes = files.filter((file) => file.type === 'change');
-  const results = files.filter((file) => file.type !== 'change');
-  const blocker = isAtomic ? results.find((result) => 'reason' in result) : undefined;
-  if (blocker !== undefined) {
-    const all = [...results, ...blockedBy(blocker, changes)];
-    return {
-      changes: [],
-      isRetry: false,
-      next: 'new',
-      results: all,
-      retries: forget(known, [...destsOf(all), ...due], at),
-    };
-  }
+export function plan({ files, retries: known, due, first }: PlanInput, at: Moment): BatchPlan {
+  const done = files.filter((file) => file.type !== 'change' && file.type !== 'unchecked');
+  const { changes, blocked } = withoutBlocked(
+    files.filter((file) => file.type === 'change'),
+    done.filter((result) => 'reason' in result),
+  );
+  const units = unitsOf(changes);
+  const resolved = [...files.map(({ unit }) => unit), ...(due?.units ?? [])].filter(
+    (unit) => !units.has(unit),
+  );
+  const remaining = forget(known, resolved, at);
+  // Units that have failed together may pass without the one that is gone.
+  const hasShrunk = remaining.failed.size < known.failed.size && remaining.failed.size > 1;
+  const isResumed = changes.some(({ request }) => request === 'resume');
+  const retries = hasShrunk || isResumed ? reconsider(remaining, at) : remaining;
 
-  const differing = new Set(destsOf(changes));
-  const resolved = [...destsOf(results), ...due].filter((dest) => !differing.has(dest));
-  const retries = recall(forget(known, resolved, at), changes, isAtomic, at);
-
-  const dueSet = new Set(due);
-  const kinds = new Map(changes.map((change) => [change, kindOf(change, retries, dueSet)]));
+  const requested = new Set(changes.filter(({ request }) => request === 'retry').map(({ unit }) => unit));
+  const dueUnits = new Set(due?.units);
+  const kindOf = (unit: string, digest: string, failed: FailedUnit | undefined): BatchKind | undefined => {
+    if (failed === undefined || (requested.has(unit) && !retries.isCombinedDue)) return 'new';
+    if (dueUnits.has(unit) && (failed.digest === digest || retries.isCombinedDue)) return 'retry';
+    // It is known to fail, and isn't due.
+    if (failed.digest === digest) return undefined;
+    return failed.batchSize === 1 ? 'correction' : 'new';
+  };
+  const kinds = new Map(
+    [...units].map(([unit, { digest }]) => [unit, kindOf(unit, digest, retries.failed.get(unit))]),
+  );
   const present = KINDS.filter((kind) => [...kinds.values()].includes(kind));
   const chosen = present.find((kind) => KINDS.indexOf(kind) >= KINDS.indexOf(first)) ?? present[0];
-  const isIncluded = (change: Change): boolean =>
-    chosen !== undefined && (isAtomic || kinds.get(change) === chosen);
+  const isChosen = ({ unit }: FileDiff): boolean => chosen !== undefined && kinds.get(unit) === chosen;
   const others = changes
-    .filter((change) => !isIncluded(change))
-    .map((change): Result => {
-      const { dest, digest } = change;
-      const suspect = retries.suspects.get(dest);
-      return suspect?.digest === digest && kinds.get(change) !== 'new'
-        ? { dest, type: 'suspect', reason: suspect.reason, wasTried: false }
+    .filter((change) => !isChosen(change))
+    .map(({ dest, unit }): Result => {
+      const failed = retries.failed.get(unit);
+      return failed !== undefined && failed.digest === units.get(unit)?.digest && kinds.get(unit) !== 'new'
+        ? { dest, type: 'failedInBatch', reason: failed.reason, wasTried: false }
         : { dest, type: 'deferred', reason: { code: 'Applying' } };
     });
   return {
-    changes: changes.filter(isIncluded),
-    isRetry: chosen === 'retry',
+    changes: changes.filter(isChosen),
+    batch: chosen === 'retry' ? due : undefined,
     next: (chosen && present[present.indexOf(chosen) + 1]) ?? 'new',
-    results: [...results, ...others],
+    unchecked: files.filter((file) => file.type === 'unchecked'),
+    results: [...done, ...blocked, ...others],
     retries,
   };
 }
 
-/** Undefined if the change is known to fail, and isn't due. */
-function kindOf(
-  { dest, digest, request }: Change,
-  { suspects, isJointDue }: Retries,
-  due: ReadonlySet<string>,
-): BatchKind | undefined {
-  const suspect = suspects.get(dest);
-  if (suspect === undefined || (request === 'retry' && !isJointDue)) return 'new';
-  if (due.has(dest)) return 'retry';
-  if (suspect.digest === digest) return undefined;
-  return suspect.batchSize === 1 ? 'correction' : 'new';
-}
-
-/** The results of changes that must not be applied without another file of their `[[group]]`. */
-export function blockedBy(
-  { dest: by, reason: cause }: { readonly dest: string; readonly reason: Reason },
-  changes: readonly Change[],
-): readonly Result[] {
-  return changes.map(({ dest }) => ({ dest, type: 'skipped', reason: { code: 'GroupBlocked', by, cause } }));
+/** Separates the changes that must not be applied without one of the `blockers`, because it is of their `[[group]]`. */
+export function withoutBlocked(
+  changes: readonly FileDiff[],
+  blockers: readonly { readonly dest: string; readonly unit: string; readonly reason: Reason }[],
+): { readonly changes: readonly FileDiff[]; readonly blocked: readonly Result[] } {
+  const byUnit = new Map(blockers.toReversed().map((blocker) => [blocker.unit, blocker]));
+  const blocked = changes.flatMap(({ dest, unit }): Result[] => {
+    const blocker = byUnit.get(unit);
+    if (blocker === undefined) return [];
+    return [
+      { dest, type: 'skipped', reason: { code: 'GroupBlocked', by: blocker.dest, cause: blocker.reason } },
+    ];
+  });
+  return { changes: changes.filter(({ unit }) => !byUnit.has(unit)), blocked };
 }

@@ -1,7 +1,7 @@
 /** How soon a group may reload again. All waiting happens before the swap, so that later changes join it. */
 import { backoffMs } from '../../../lib/index.js';
 import type { PendingReason, ReloadLoop } from './reasons.js';
-import type { Change, Policy } from './types.js';
+import type { FileDiff, Policy } from './types.js';
 
 /** Applies where nothing shows what a reload costs. It may be a restart, and systemd limits those. */
 const DEFAULT_INTERVAL_MS = 1_000;
@@ -36,7 +36,7 @@ export interface Delay {
 
 /** Returns undefined if a reload for these changes may begin now. `pressure`: see `Preparation` in service/. */
 export function reloadDelay(
-  changes: readonly Change[],
+  changes: readonly FileDiff[],
   { minIntervalMs, reloadedAtMs }: Policy,
   pressure: number | undefined,
   loop: LoopDetector,
@@ -62,7 +62,7 @@ function intervalAt(pressure: number): number {
   return pressure < 1 ? 0 : Math.min(PRESSURE.maxMs, PRESSURE.baseMs * pressure ** 4);
 }
 
-function loopEndsAtMs(loop: LoopDetector, changes: readonly Change[]): number {
+function loopEndsAtMs(loop: LoopDetector, changes: readonly FileDiff[]): number {
   const excess = loop.count + 1 - LOOP_THRESHOLD;
   if (excess < 0 || !isSelfTriggered(loop, changes)) return Number.NEGATIVE_INFINITY;
   return (loop.endedAtMs ?? loop.beganAtMs) + backoffMs(excess, LOOP_BACKOFF);
@@ -71,7 +71,7 @@ function loopEndsAtMs(loop: LoopDetector, changes: readonly Change[]): number {
 /** Sets the warning if a delay hasn't ended the loop. Under constant changes, another one arrives meanwhile. */
 export function detectLoop(
   loop: LoopDetector,
-  changes: readonly Change[],
+  changes: readonly FileDiff[],
   { service }: Policy,
 ): LoopDetector {
   if (loop.warning !== undefined || loop.count < LOOP_THRESHOLD || !isSelfTriggered(loop, changes))
@@ -79,7 +79,11 @@ export function detectLoop(
   return { ...loop, warning: { code: 'ReloadLoop', service, keys: changes[0]?.cause?.keys ?? [] } };
 }
 
-export function countReload(loop: LoopDetector, changes: readonly Change[], beganAtMs: number): LoopDetector {
+export function countReload(
+  loop: LoopDetector,
+  changes: readonly FileDiff[],
+  beganAtMs: number,
+): LoopDetector {
   const isRelated = changes.some(({ cause }) => isDuring(loop, cause?.firstAtMs));
   if (!isRelated) return { ...NO_LOOP, beganAtMs, endedAtMs: undefined };
   const count = isSelfTriggered(loop, changes) ? loop.count + 1 : Math.floor(loop.count / 2);
@@ -91,7 +95,7 @@ export function endReload(loop: LoopDetector, nowMs: number): LoopDetector {
   return loop.endedAtMs === undefined ? { ...loop, endedAtMs: nowMs } : loop;
 }
 
-function isSelfTriggered(loop: LoopDetector, changes: readonly Change[]): boolean {
+function isSelfTriggered(loop: LoopDetector, changes: readonly FileDiff[]): boolean {
   return (
     changes.length > 0 &&
     changes.every(({ cause }) => isDuring(loop, cause?.firstAtMs) && isDuring(loop, cause?.lastAtMs))

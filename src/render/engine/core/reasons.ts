@@ -46,8 +46,8 @@ export type GuardReason =
     }
   /** `refuse_empty` */
   | { readonly code: 'EmptyOutput' }
-  /** The file was edited by hand, and `on_drift` is `report`. */
-  | { readonly code: 'Modified'; readonly detail: string }
+  /** The file was edited by hand. With `awaitsRepair`, `on_drift` allows the next resync to overwrite the edit. */
+  | { readonly code: 'Modified'; readonly detail: string; readonly awaitsRepair?: boolean }
   /** The keys are older than the file. This ends when the source catches up. */
   | {
       readonly code: 'SourceBehind';
@@ -74,25 +74,16 @@ export type GuardReason =
 
 export interface MissingKeys {
   /**
-   * `edit…`: after a change of the template or the resource. `emptyStore`, `onlyOwnKeys` and `emptyEntry`: there is no
-   * record of the file. `vanished`: nobody saw the keys being deleted. `expired`: the `for_each` item is gone
+   * `emptyStore`, `onlyOwnKeys` and `emptyEntry`: there is no record of the file. `vanished`: nobody saw the keys being
+   * deleted. `expired`: the `for_each` item is gone
    * because all of its leases have expired.
    */
-  readonly kind:
-    | 'editFindsNone'
-    | 'editReadsNone'
-    | 'editRemovedEntry'
-    | 'editMisspelled'
-    | 'emptyStore'
-    | 'onlyOwnKeys'
-    | 'emptyEntry'
-    | 'vanished'
-    | 'expired';
-  /** The names concerned. For `editMisspelled`: the entry that is no longer read, and the name that is read instead. */
+  readonly kind: 'emptyStore' | 'onlyOwnKeys' | 'emptyEntry' | 'vanished' | 'expired';
+  /** The names concerned. */
   readonly keys: readonly string[];
 }
 
-/** Entries of `keys` that the template no longer reads, or that have no key yet. */
+/** Entries of `keys` in which the file finds no key since its definition was edited, or that have no key yet. */
 export interface EntryWarning {
   readonly code: 'KeysUnused' | 'KeysAbsent';
   readonly keys: readonly string[];
@@ -196,6 +187,8 @@ export type Warning =
       readonly clock?: string | undefined;
       readonly lookups?: readonly string[] | undefined;
     }
+  /** confetd has overwritten an edit by hand, of which `path` is a copy. */
+  | { readonly code: 'EditOverwritten'; readonly path: string }
   /** The file has been repaired again and again. */
   | { readonly code: 'OtherWriter' }
   | ReloadLoop;

@@ -1,13 +1,15 @@
 /** The states of a reload group, and the events that end them. `step.ts` has the transitions. */
-import type { Retries } from './batch.js';
-import type { BatchKind } from './plan.js';
+import type { Batch, BatchAttempt, Retries } from './batch.js';
+import type { BatchKind, BatchPlan } from './plan.js';
 import type { LoopDetector } from './rate-limiter.js';
 import type { Reason } from './reasons.js';
-import type { Change, Evaluation, Failure, Policy, Result } from './types.js';
+import type { RecordUpdate } from './record.js';
+import type { Reload } from './reload.js';
+import type { Failure, FileDiff, Finding, Moment, Policy, Result } from './types.js';
 
 /** Files that are reloaded together. */
 export interface Group {
-  readonly state: State;
+  readonly state: Phase;
   readonly retries: Retries;
   /** The kind of batch that goes first in the next plan. */
   readonly first: BatchKind;
@@ -18,19 +20,22 @@ export interface Group {
   readonly reload: { readonly failures: number; readonly retryAtMs: number };
 }
 
+/** What a reconcile leaves behind. */
+interface Rest {
+  readonly results: readonly Result[];
+  /** When the next reconcile is due even if no file becomes dirty; undefined if none is. */
+  readonly wakeAtMs: number | undefined;
+}
+
 /** Each state but the first two stands for one effect. The executor runs it, and responds with an {@link Event}. */
-export type State =
-  /** `outcome` is that of the reconcile that has just ended. */
-  | { readonly is: 'Idle'; readonly outcome: Outcome }
+export type Phase =
+  | ({ readonly is: 'Idle' } & Rest)
   /** The journal can't be finished because of `cause`. Nothing else happens to the group until `retry` succeeds. */
-  | {
-      readonly is: 'Stalled';
-      readonly outcome: Outcome;
-      readonly cause: Reason;
-      readonly retry: Unfinished;
-    }
-  /** Render the dirty files and those in `retry`, and compare them with their destinations. */
-  | { readonly is: 'Planning'; readonly retry: readonly string[] }
+  | ({ readonly is: 'Stalled'; readonly cause: Reason; readonly retry: Unfinished } & Rest)
+  /** Render the dirty files and those of the batch that is `due`, and compare them with their destinations. */
+  | { readonly is: 'Planning'; readonly due: Batch | undefined }
+  /** Verify changes that have failed before in the sandbox, which leaves their destinations alone. */
+  | { readonly is: 'Sandboxing'; readonly work: Work }
   /** Ask the service what the changes mean for it. */
   | { readonly is: 'Preparing'; readonly work: Work }
   /** Acquire a rollout slot. */
@@ -45,8 +50,12 @@ export type State =
   | { readonly is: 'Verifying'; readonly work: Work }
   /** Have the service load the new files. */
   | { readonly is: 'Activating'; readonly work: Work }
+  /** Run the verify command that has failed again, with the restored files. */
+  | { readonly is: 'Diagnosing'; readonly work: Work; readonly reason: Reason }
   /** Have the service load the files whose reload is due, as they are. */
   | { readonly is: 'Reloading'; readonly work: Work; readonly isRollback: boolean }
+  /** Run the checks of the files in `work.unchecked`, where they are. */
+  | { readonly is: 'Checking'; readonly work: Work }
   | Unfinished;
 
 /** The states that are repeated until they succeed. `failures` counts the attempts that haven't. */
@@ -65,37 +74,24 @@ export type Unfinished = {
   | { readonly is: 'Recording'; readonly work: Work; readonly keepsJournal: boolean }
 );
 
-/** One reconcile in progress. */
-export interface Work {
+/** One reconcile in progress. Files move from `changes` and `unchecked` to `results`. */
+export interface Work extends Omit<BatchPlan, 'retries'>, Pick<BatchAttempt, 'sandbox'> {
   readonly policy: Policy;
-  /** The changes that are still being applied. */
-  readonly changes: readonly Change[];
-  /** Whether they are a retry of earlier failures, and the kind of batch that goes first once they have been tried. */
-  readonly isRetry: boolean;
-  readonly next: BatchKind;
-  /** The files that are done. */
-  readonly results: readonly Result[];
-  /** Whether there are files in place that the service has yet to load. */
-  readonly isReloadDue: boolean;
+  readonly beganAtMs: number;
   /** Whether the service may have read the changes, so that it must reload if they are rolled back. */
   readonly isNotified: boolean;
   /** Set if something was deferred: when to try again. */
   readonly resumeAtMs?: number | undefined;
 }
 
-export interface Outcome {
-  readonly results: readonly Result[];
-  /** When the next reconcile is due even if no file becomes dirty; undefined if none is. */
-  readonly wakeAtMs: number | undefined;
-}
-
-export type Event =
-  /** A file is dirty, or the timer has fired. With `isAccepted`, an operator prefers the new files to a stalled rollback. */
-  | { readonly type: 'Start'; readonly isAccepted: boolean }
+/** `updates` are what the effect has observed. They are recorded before the event is passed to `step`. */
+export type Event = { readonly updates?: readonly RecordUpdate[] } & (
+  | /** A file is dirty, or the timer has fired. With `isAccepted`, an operator prefers the new files to a stalled rollback. */
+  { readonly type: 'Start'; readonly isAccepted: boolean }
   | {
       readonly type: 'Recovered';
       readonly policy: Policy;
-      readonly changes: readonly Change[];
+      readonly changes: readonly FileDiff[];
       /** All new files are in place, and conf.d still has them in this group. */
       readonly isComplete: boolean;
       /** Their activation has been interrupted too often to try it again. */
@@ -104,35 +100,29 @@ export type Event =
   | {
       readonly type: 'Planned';
       readonly policy: Policy;
-      readonly files: readonly Evaluation[];
-      readonly isReloadDue: boolean;
+      readonly files: readonly Finding[];
       /** An operator has asked for a retry, which ends the backoff of a due reload. */
       readonly isForced: boolean;
     }
+  | { readonly type: 'Sandboxed'; readonly verdict: NonNullable<Work['sandbox']> }
   | { readonly type: 'Prepared'; readonly needsReload: boolean; readonly pressure: number | undefined }
   | { readonly type: 'Admitted'; readonly deadlineMs: number }
   /** There is no rollout slot. */
   | { readonly type: 'Denied'; readonly reason: Reason; readonly retryInMs: number }
-  | { readonly type: 'Staged' | 'Swapped'; readonly failures: ReadonlyMap<string, Reason> }
+  | { readonly type: 'Staged' | 'Swapped' | 'Checked'; readonly failures: ReadonlyMap<string, Reason> }
   | { readonly type: 'Verified'; readonly failure: Reason | undefined }
-  | { readonly type: 'Activated'; readonly activation: Activation }
-  | { readonly type: 'Journaled' | 'RolledBack' | 'Recorded' }
-  /** The effect was given up, because confetd is stopping or because Planning has to start over with more files. */
+  | { readonly type: 'Activated'; readonly reload: Reload }
+  | { readonly type: 'Journaled' | 'RolledBack' }
+  /** `failures` are the records that couldn't be saved. */
+  | { readonly type: 'Recorded'; readonly failures: ReadonlyMap<string, Reason> }
+  /** The effect was given up, because confetd is stopping. */
   | { readonly type: 'Cancelled' }
   /** The effect has thrown. */
-  | { readonly type: 'Error'; readonly reason: Reason };
+  | { readonly type: 'Error'; readonly reason: Reason }
+);
 
-/** What a service has done with its files. */
-export interface Activation {
-  /**
-   * - `accepted`: the files stay, although that may come with a warning.
-   * - `rejected`: the service has examined them, and doesn't use them.
-   * - `failed`: `reload_cmd` has failed, for whatever reason.
-   * - `unreachable`: the service hasn't been notified.
-   */
-  readonly result:
-    | { readonly type: 'accepted' }
-    | { readonly type: 'rejected' | 'failed' | 'unreachable'; readonly reason: Reason };
-  /** When the reload began; undefined if the running process was updated without one. */
-  readonly beganAtMs: number | undefined;
+/** What is the case when an event occurs. */
+export interface Situation extends Moment {
+  /** Whether `isReloadDue` in `loaded.ts` holds for a file that is neither paused nor given up. */
+  readonly isReloadDue: boolean;
 }

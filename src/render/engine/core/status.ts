@@ -1,6 +1,7 @@
+/** The status of a file is never stored. It is derived here, whenever somebody asks or waits. */
 import type { Reason, Warning } from './reasons.js';
 
-export type State = 'UpToDate' | 'Pending' | 'Blocked' | 'Paused' | 'Failed';
+export type StateName = 'UpToDate' | 'Pending' | 'Blocked' | 'Paused' | 'Failed';
 
 /** The status of a file or a hook. It has no state of its own: {@link stateOf} derives that from the reason. */
 export interface Status {
@@ -13,7 +14,9 @@ export interface Status {
   readonly retryAt?: number | undefined;
 }
 
-const STATES: Readonly<Record<Reason['code'], Exclude<State, 'UpToDate'>>> = {
+const APPLYING: Reason = { code: 'Applying' };
+
+const STATES: Readonly<Record<Reason['code'], Exclude<StateName, 'UpToDate'>>> = {
   Applying: 'Pending',
   Debouncing: 'Pending',
   RateLimited: 'Pending',
@@ -54,6 +57,43 @@ const STATES: Readonly<Record<Reason['code'], Exclude<State, 'UpToDate'>>> = {
   HookFailed: 'Failed',
 };
 
-export function stateOf(reason: Reason | undefined): State {
+/** All that the status of a file follows from. */
+export interface FileFacts {
+  /** Why the last reconcile that has finished has left it behind its keys; undefined if none has. */
+  readonly result: Reason | undefined;
+  /** Set while it waits for a reconcile, or is in one, that callers wait for too. */
+  readonly pending: Reason | undefined;
+  /** That reconcile is known to replace the last result, so that the rest no longer matters. */
+  readonly isSuperseded: boolean;
+  /** Set if the file on disk was seen to differ from the applied one, or couldn't be read. */
+  readonly edit: Reason | undefined;
+  /** Why the service doesn't run with the applied content: its reload has failed, or it has to be restarted. */
+  readonly reloadFailure: Reason | undefined;
+  readonly crash: Reason | undefined;
+  /** Set if `isReloadDue` in `loaded.ts` holds. */
+  readonly dueReload: Reason | undefined;
+}
+
+/** Why a file isn't up to date. Undefined only if it is as desired, on disk, and known to be loaded. */
+export function reasonOfFile(facts: FileFacts): Reason | undefined {
+  const { result, pending, isSuperseded, edit, reloadFailure, crash, dueReload } = facts;
+  if (isSuperseded) return pending ?? APPLYING;
+  // The edit has been undone, which the next poll finds.
+  if (result?.code === 'Modified' && edit === undefined) return pending ?? APPLYING;
+  if (result !== undefined) return withCause(result, reloadFailure);
+  const ofService =
+    reloadFailure?.code === 'NotInForce' ? (crash ?? reloadFailure) : (reloadFailure ?? crash);
+  return ofService ?? pending ?? edit ?? dueReload;
+}
+
+/** Adds that the service doesn't run with the restored file either, for as long as that is so. */
+function withCause(reason: Reason, reloadFailure: Reason | undefined): Reason {
+  const isRestored = reason.code === 'ServiceRejected' && reason.rolledBack;
+  return isRestored && (reloadFailure?.code === 'ServiceFailed' || reloadFailure?.code === 'NotInForce')
+    ? { ...reason, cause: reloadFailure }
+    : reason;
+}
+
+export function stateOf(reason: Reason | undefined): StateName {
   return reason === undefined ? 'UpToDate' : STATES[reason.code];
 }

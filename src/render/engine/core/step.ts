@@ -5,40 +5,48 @@
  *
  * Up to Journaling, no destination has changed, and a failure only drops files. From Swapping on, it leads through
  * RollingBack, and through Reloading if the service may have read the new files. A process that finds a journal begins
- * with Recovering, and continues with Verifying or RollingBack.
+ * with Recovering, and continues with Verifying or RollingBack. Without a change, a reconcile goes from Planning to
+ * Reloading if `loaded.ts` says so.
  */
 import { assert, backoffMs } from '../../../lib/index.js';
 import {
   afterFailure,
   afterSuccess,
+  type BatchAttempt,
   dueBatch,
   forget,
   NO_RETRIES,
   REJECTION_BACKOFF,
+  REST_FACTOR,
   RETRY_BACKOFF,
+  reconsider,
+  retryAtMs,
+  withoutSandbox,
 } from './batch.js';
-import { blockedBy, plan } from './plan.js';
+import { plan, withoutBlocked } from './plan.js';
 import { countReload, detectLoop, endReload, NO_LOOP, reloadDelay } from './rate-limiter.js';
 import type { Reason } from './reasons.js';
-import type { Activation, Event, Group, State, Unfinished, Work } from './state.js';
+import type { RecordUpdate } from './record.js';
+import { failureOfChange, type Reload } from './reload.js';
+import type { Event, Group, Phase, Situation, Unfinished, Work } from './state.js';
 import { stateOf } from './status.js';
-import type { Failure, Moment, Policy } from './types.js';
-import { type Change, destsOf, type Result } from './types.js';
+import { destsOf, type Failure, type FileDiff, type Moment, type Result } from './types.js';
 
 const APPLYING: Reason = { code: 'Applying' };
-const NO_OUTCOME = { results: [], wakeAtMs: undefined };
+const AT_REST = { results: [], wakeAtMs: undefined };
 const NO_BACKOFF = { failures: 0, retryAtMs: Number.NEGATIVE_INFINITY };
 /** Delay after a rollout slot has expired before the swap, because this host hung. */
 const EXPIRED_SLOT_DELAY_MS = 1_000;
 
-type In<Name extends State['is']> = Extract<State, { is: Name }>;
+type In<Name extends Phase['is']> = Extract<Phase, { is: Name }>;
 type On<Type extends Event['type']> = Extract<Event, { type: Type }>;
+type Failures = ReadonlyMap<string, Reason>;
 
 /** `hasJournal`: an earlier process has left one. */
 export function newGroup(hasJournal: boolean): Group {
-  const state: State = hasJournal
-    ? { is: 'Stalled', outcome: NO_OUTCOME, cause: APPLYING, retry: { is: 'Recovering', failures: 0 } }
-    : { is: 'Idle', outcome: NO_OUTCOME };
+  const state: Phase = hasJournal
+    ? { is: 'Stalled', ...AT_REST, cause: APPLYING, retry: { is: 'Recovering', failures: 0 } }
+    : { is: 'Idle', ...AT_REST };
   return {
     state,
     retries: NO_RETRIES,
@@ -50,33 +58,60 @@ export function newGroup(hasJournal: boolean): Group {
 }
 
 /** Returns the group after an event. Fails with an assertion if its state doesn't expect that event. */
-export function step(group: Group, event: Event, at: Moment): Group {
+export function step(group: Group, event: Event, at: Situation): Group {
   const { state } = group;
   const next = transition(group, state, event, at);
   assert(next !== undefined, `${state.is} doesn't expect the event ${event.type}`);
   return next;
 }
 
-function transition(group: Group, state: State, event: Event, at: Moment): Group | undefined {
+/** What has to be recorded of the files that a step has finished: those that stay as they are desired. */
+export function updatesOf(state: Phase, event: Event, next: Phase): readonly RecordUpdate[] {
+  const { changes = [], unchecked = [] } =
+    event.type === 'Recovered' ? { changes: event.changes } : 'work' in state ? state.work : {};
+  if (!('work' in next) || changes.length + unchecked.length === 0) return [];
+  const { results, policy } = next.work;
+  const kept = new Set(destsOf(results.filter((result) => !('reason' in result))));
+  return [
+    ...changes
+      .filter(({ dest }) => kept.has(dest))
+      .flatMap(({ dest, update }): RecordUpdate[] =>
+        policy.reload === 'later' ? [update, { dest, type: 'Outdated' }] : [update],
+      ),
+    ...unchecked.filter(({ dest }) => kept.has(dest)).flatMap(({ updates }) => updates),
+  ];
+}
+
+/** The result of a file that is dirty while its group is stalled. */
+export function resultWhileStalled({ cause, retry }: In<'Stalled'>, dest: string): Result {
+  const [by] = retry.is === 'RollingBack' && !retry.dests.includes(dest) ? retry.dests : [];
+  return { dest, type: 'skipped', reason: by === undefined ? cause : { code: 'GroupBlocked', by, cause } };
+}
+
+function transition(group: Group, state: Phase, event: Event, at: Situation): Group | undefined {
   if (event.type === 'Error') return onError(group, state, event.reason, at);
   if (event.type === 'Cancelled') return onCancelled(group, state);
   const { type } = event;
   switch (state.is) {
     case 'Idle':
       return type === 'Start'
-        ? enter(group, { is: 'Planning', retry: dueBatch(group.retries, at) })
+        ? enter(group, { is: 'Planning', due: dueBatch(group.retries, at) })
         : undefined;
     case 'Stalled':
       return type === 'Start' ? onRestart(group, state.retry, event.isAccepted) : undefined;
     case 'Recovering':
-      return type === 'Recovered' ? onRecovered(group, event) : undefined;
+      return type === 'Recovered' ? onRecovered(group, event, at) : undefined;
     case 'Planning':
       return type === 'Planned' ? onPlanned(group, state, event, at) : undefined;
+    case 'Sandboxing':
+      return type === 'Sandboxed'
+        ? onSandboxed(group, { ...state.work, sandbox: event.verdict }, at)
+        : undefined;
     case 'Preparing':
       return type === 'Prepared' ? onPrepared(group, state.work, event, at) : undefined;
     case 'Admitting':
       if (type === 'Denied') return onDenied(group, state.work, event, at);
-      return type === 'Admitted' ? stage(group, state.work, event.deadlineMs) : undefined;
+      return type === 'Admitted' ? stage(group, state.work, event.deadlineMs, at) : undefined;
     case 'Staging':
       return type === 'Staged' ? onStaged(group, state, event.failures, at) : undefined;
     case 'Journaling':
@@ -86,307 +121,384 @@ function transition(group: Group, state: State, event: Event, at: Moment): Group
     case 'Verifying':
       return type === 'Verified' ? onVerified(group, state.work, event.failure, at) : undefined;
     case 'Activating':
-      return type === 'Activated' ? onActivated(group, state.work, event.activation, at) : undefined;
+      return type === 'Activated' ? onActivated(group, state.work, event.reload, at) : undefined;
     case 'RollingBack':
       return type === 'RolledBack' ? onRolledBack(group, state, at) : undefined;
+    case 'Diagnosing':
+      return type === 'Verified' ? onDiagnosed(group, state, event.failure === undefined, at) : undefined;
     case 'Reloading':
-      return type === 'Activated'
-        ? record(afterReload(group, [], event.activation, at), withReload(state.work, event.activation))
-        : undefined;
+      return type === 'Activated' ? onReloaded(group, state.work, event.reload, at) : undefined;
+    case 'Checking':
+      return type === 'Checked' ? onChecked(group, state.work, event.failures) : undefined;
     case 'Recording':
-      return type === 'Recorded' ? onRecorded(group, state.work, at) : undefined;
+      return type === 'Recorded' ? onRecorded(group, state.work, event.failures, at) : undefined;
   }
 }
 
 // Before the swap
 
-function onPlanned(group: Group, { retry: due }: In<'Planning'>, event: On<'Planned'>, at: Moment): Group {
-  const { policy, files, isReloadDue, isForced } = event;
-  const input = { files, isAtomic: policy.isAtomic, retries: group.retries, due, first: group.first };
-  const { retries, ...batch } = plan(input, at);
-  const reload = isForced || !isReloadDue ? NO_BACKOFF : group.reload;
-  const next = { ...group, retries, reload, loop: detectLoop(group.loop, batch.changes, policy) };
-  const work = { ...batch, policy, isReloadDue, isNotified: false };
+function onPlanned(group: Group, { due }: In<'Planning'>, event: On<'Planned'>, at: Situation): Group {
+  const { policy, files, isForced } = event;
+  const { retries, ...planned } = plan({ files, retries: group.retries, due, first: group.first }, at);
+  const reload = isForced || !at.isReloadDue ? NO_BACKOFF : group.reload;
+  const next = { ...group, retries, reload, loop: detectLoop(group.loop, planned.changes, policy) };
+  const work = { ...planned, policy, beganAtMs: at.nowMs, sandbox: undefined, isNotified: false };
   if (work.changes.length === 0) return reloadIfDue({ ...next, splayEndsAtMs: undefined }, work, at);
-  if (reloadsNow(policy)) return enter(next, { is: 'Preparing', work });
-  return stage(next, work, Number.POSITIVE_INFINITY);
+  const hasFailedVerification = ({ unit }: FileDiff): boolean =>
+    retries.failed.get(unit)?.reason.code === 'VerifyFailed';
+  const isSandboxed =
+    work.batch !== undefined && (work.batch.needsSandbox || work.changes.some(hasFailedVerification));
+  return isSandboxed ? enter(next, { is: 'Sandboxing', work }) : prepare(next, work, at);
 }
 
-function onPrepared(group: Group, work: Work, { needsReload, pressure }: On<'Prepared'>, at: Moment): Group {
-  if (!needsReload && !work.isReloadDue) return enter(group, { is: 'Admitting', work });
-  const delay = reloadDelay(work.changes, work.policy, pressure, group.loop, at.nowMs);
-  if (delay !== undefined) return record(group, defer(work, delay.reason, delay.untilMs));
-  const { splayEndsAtMs = at.nowMs + at.random * work.policy.splayMs } = group;
-  const next = { ...group, splayEndsAtMs };
-  if (splayEndsAtMs > at.nowMs)
-    return record(next, defer(work, { code: 'RateLimited', limit: 'splay' }, splayEndsAtMs));
-  return enter(next, { is: 'Admitting', work });
-}
-
-/** From here on the batch counts as tried, whatever becomes of it. */
-function stage(group: Group, work: Work, deadlineMs: number): Group {
-  return { ...group, first: work.next, splayEndsAtMs: undefined, state: { is: 'Staging', work, deadlineMs } };
-}
-
-function onDenied(group: Group, work: Work, { reason, retryInMs }: On<'Denied'>, at: Moment): Group {
-  if (reason.code === 'RolloutWait') return reloadIfDue(group, defer(work, reason, at.nowMs + retryInMs), at);
+function onSandboxed(group: Group, work: Work, at: Situation): Group {
+  const { batch, sandbox } = work;
+  if (sandbox === 'passed' || (sandbox === 'unavailable' && batch?.needsSandbox !== true))
+    return prepare(group, work, at);
+  // The units keep the reasons that they have.
+  const retries =
+    sandbox === 'unavailable' && batch !== undefined
+      ? withoutSandbox(group.retries, batch)
+      : afterFailure(group.retries, attemptOf(work, at), { reason: APPLYING, cause: 'content' }, at);
   return reloadIfDue(
-    group,
-    conclude(work, ({ dest }) => ({ dest, type: 'skipped', reason, retryInMs })),
+    { ...group, retries, first: work.next },
+    failInBatch(work, retries, APPLYING, false),
     at,
   );
 }
 
+function prepare(group: Group, work: Work, at: Moment): Group {
+  if (work.policy.reload === 'now') return enter(group, { is: 'Preparing', work });
+  return stage(group, work, Number.POSITIVE_INFINITY, at);
+}
+
+function onPrepared(
+  group: Group,
+  work: Work,
+  { needsReload, pressure }: On<'Prepared'>,
+  at: Situation,
+): Group {
+  if (!needsReload && !at.isReloadDue) return enter(group, { is: 'Admitting', work });
+  const delay = reloadDelay(work.changes, work.policy, pressure, group.loop, at.nowMs);
+  if (delay !== undefined) return finish(group, defer(work, delay.reason, delay.untilMs));
+  const { splayEndsAtMs = at.nowMs + at.random * work.policy.splayMs } = group;
+  const next = { ...group, splayEndsAtMs };
+  if (splayEndsAtMs > at.nowMs)
+    return finish(next, defer(work, { code: 'RateLimited', limit: 'splay' }, splayEndsAtMs));
+  return enter(next, { is: 'Admitting', work });
+}
+
+/** From here on the batch counts as tried, whatever becomes of it. */
+function stage(group: Group, planned: Work, deadlineMs: number, at: Moment): Group {
+  const work = { ...planned, beganAtMs: at.nowMs };
+  return { ...group, first: work.next, splayEndsAtMs: undefined, state: { is: 'Staging', work, deadlineMs } };
+}
+
+function onDenied(group: Group, work: Work, { reason, retryInMs }: On<'Denied'>, at: Situation): Group {
+  if (reason.code === 'RolloutWait') return reloadIfDue(group, defer(work, reason, at.nowMs + retryInMs), at);
+  return drop(group, work, ({ dest }) => ({ dest, type: 'skipped', reason, retryInMs }), at);
+}
+
 function onStaged(
   group: Group,
-  state: In<'Staging'>,
-  failures: ReadonlyMap<string, Reason>,
-  at: Moment,
+  { work: staged, deadlineMs }: In<'Staging'>,
+  failures: Failures,
+  at: Situation,
 ): Group {
-  const { work: before, deadlineMs } = state;
-  const { isAtomic } = before.policy;
-  let next = group;
-  let work: Work = { ...before, changes: before.changes.filter(({ dest }) => !failures.has(dest)) };
-  const failed = before.changes.flatMap((change) => {
+  const failed = staged.changes.flatMap((change) => {
     const reason = failures.get(change.dest);
-    return reason === undefined ? [] : { change, dest: change.dest, reason };
+    return reason === undefined ? [] : { ...change, reason };
   });
-  const results: Result[] = [];
-  for (const { change, dest, reason } of failed) {
-    // Only a main file that changes alone is checked. It may need a file that has failed, or that comes next.
-    const isSuspect = change.hasJointCheck && reason.code === 'CheckFailed' && before.changes.length === 1;
-    if (isSuspect) [next, work] = blame(group, before, { reason, blame: 'content' }, at);
-    else results.push({ dest, type: stateOf(reason) === 'Failed' ? 'failed' : 'skipped', reason });
-  }
-  work = { ...work, results: [...work.results, ...results] };
+  const [first] = failed;
+  // Only a main file that changes alone is checked. It may need a file that has failed, or that comes next.
+  if (first?.hasCombinedCheck === true && first.reason.code === 'CheckFailed' && staged.changes.length === 1)
+    return reloadIfDue(...fail(group, staged, { reason: first.reason, cause: 'command' }, at), at);
 
-  const [blocker] = failed;
-  if (isAtomic && blocker !== undefined)
-    work = { ...work, changes: [], results: [...work.results, ...blockedBy(blocker, work.changes)] };
-  if (at.nowMs > deadlineMs && work.changes.length > 0)
-    work = defer(work, APPLYING, at.nowMs + EXPIRED_SLOT_DELAY_MS);
-  return work.changes.length === 0 ? reloadIfDue(next, work, at) : enter(next, { is: 'Journaling', work });
+  const passed = staged.changes.filter(({ dest }) => !failures.has(dest));
+  const { changes, blocked } = withoutBlocked(passed, failed);
+  const own = failed.map(
+    ({ dest, reason }): Result => ({
+      dest,
+      type: stateOf(reason) === 'Failed' ? 'failed' : 'skipped',
+      reason,
+    }),
+  );
+  const next = { ...group, retries: forget(group.retries, unitsIn(failed), at) };
+  const work = { ...staged, changes, results: [...staged.results, ...own, ...blocked] };
+  if (changes.length === 0) return reloadIfDue(next, work, at);
+  if (at.nowMs > deadlineMs)
+    return reloadIfDue(next, defer(work, APPLYING, at.nowMs + EXPIRED_SLOT_DELAY_MS), at);
+  return enter(next, { is: 'Journaling', work });
 }
 
 // After the swap
 
-function onSwapped(group: Group, work: Work, failures: ReadonlyMap<string, Reason>): Group {
-  const [first] = failures;
-  if (first === undefined) return enter(group, { is: 'Verifying', work });
-  // A swap that has failed may still have taken effect, so all files are restored.
-  const [by, cause] = first;
-  const culprits = [...failures].map(([dest, reason]): Result => ({ dest, type: 'failed', reason }));
-  const others = {
-    ...work,
-    changes: work.changes.filter(({ dest }) => !failures.has(dest)),
-    results: [...work.results, ...culprits],
-  };
-  const failure: Failure = {
-    reason: { code: 'GroupRolledBack', by, cause },
-    blame: work.policy.isAtomic ? 'environment' : 'none',
-  };
-  return enter(group, {
-    is: 'RollingBack',
-    work: others,
-    dests: destsOf(work.changes),
-    failure,
-    failures: 0,
+/** A swap that has failed may still have taken effect, so all files are restored. Other units are then tried again. */
+function onSwapped(group: Group, work: Work, failures: Failures): Group {
+  if (failures.size === 0) return enter(group, { is: 'Verifying', work });
+  const failed = work.changes.filter(({ dest }) => failures.has(dest));
+  const byUnit = new Map(failed.map(({ unit, dest }) => [unit, dest]));
+  const results = work.changes.flatMap(({ dest, unit }): Result[] => {
+    const by = failures.has(dest) ? dest : (byUnit.get(unit) ?? '');
+    const cause = failures.get(by);
+    if (cause === undefined) return [];
+    return [{ dest, type: 'failed', reason: by === dest ? cause : { code: 'GroupRolledBack', by, cause } }];
   });
+  const changes = work.changes.filter(({ unit }) => !byUnit.has(unit));
+  const others = { ...work, changes, results: [...work.results, ...results] };
+  return rollBack(group, others, { reason: APPLYING, cause: 'none' }, destsOf(work.changes));
 }
 
 function onVerified(group: Group, work: Work, reason: Reason | undefined, at: Moment): Group {
-  if (reason !== undefined) return rollBack(group, work, { reason, blame: 'content' });
-  return reloadsNow(work.policy)
-    ? enter(group, { is: 'Activating', work })
-    : record(...commit(group, work, at));
+  if (reason === undefined)
+    return work.policy.reload === 'now' ? enter(group, { is: 'Activating', work }) : commit(group, work, at);
+  const hasVerdict = 'exit' in reason && reason.exit.type === 'exited';
+  return rollBack(group, work, { reason, cause: hasVerdict ? 'content' : 'unknown' });
 }
 
-function onActivated(group: Group, before: Work, activation: Activation, at: Moment): Group {
-  const { result } = activation;
-  if (result.type === 'accepted')
-    return record(
-      ...commit(afterReload(group, before.changes, activation, at), withReload(before, activation), at),
-    );
-  const { type, reason } = result;
-  if (type === 'unreachable') return rollBack(group, before, { reason, blame: 'environment' });
-  const counted = afterReload(group, before.changes, activation, at);
+function onActivated(group: Group, work: Work, reload: Reload, at: Moment): Group {
+  if (reload.isInterrupted) return record(group, defer(work, APPLYING), true);
+  const failure = failureOfChange(reload);
+  if (failure?.cause === 'environment') return rollBack(group, work, failure);
+  const counted = afterReload(group, work.changes, reload, at);
+  if (failure === undefined) return commit(counted, work, at);
   // The backoff belongs to the files that stay in place, so changes that are rolled back neither raise nor reset it.
-  const rollsBack = before.changes.some(({ restoreOnFailure }) => restoreOnFailure);
+  const rollsBack = work.changes.some(({ restoreOnFailure }) => restoreOnFailure);
   const next = rollsBack ? { ...counted, reload: group.reload } : counted;
-  const work = { ...before, isNotified: true, isReloadDue: true };
-  return restoreIfAllowed(next, work, { reason, blame: type === 'rejected' ? 'rejection' : 'content' });
+  return restoreIfAllowed(next, { ...work, isNotified: true }, failure, at);
 }
 
 /** Rolls back the changes that ask for it. The others stay in place, and their reload stays due. */
-function restoreIfAllowed(group: Group, work: Work, failure: Failure): Group {
+function restoreIfAllowed(group: Group, work: Work, failure: Failure, at: Moment): Group {
   const changes = work.changes.filter(({ restoreOnFailure }) => restoreOnFailure);
   const kept = work.changes.filter(({ restoreOnFailure }) => !restoreOnFailure);
   const results = [...work.results, ...kept.map(({ dest }): Result => ({ dest, type: 'written' }))];
+  const next = { ...group, retries: forget(group.retries, unitsIn(kept), at) };
   const rest = { ...work, changes, results };
-  return changes.length === 0 ? record(group, rest) : rollBack(group, rest, failure);
+  return changes.length === 0 ? finish(next, rest) : rollBack(next, rest, failure);
 }
 
-function rollBack(group: Group, work: Work, failure: Failure): Group {
-  return enter(group, { is: 'RollingBack', work, dests: destsOf(work.changes), failure, failures: 0 });
+function rollBack(group: Group, work: Work, failure: Failure, dests = destsOf(work.changes)): Group {
+  return enter(group, { is: 'RollingBack', work, dests, failure, failures: 0 });
 }
 
-function onRolledBack(group: Group, state: In<'RollingBack'>, at: Moment): Group {
-  const { reason } = state.failure;
-  const failure = {
-    ...state.failure,
-    reason: 'rolledBack' in reason ? { ...reason, rolledBack: true } : reason,
-  };
-  const [next, work] = blame(group, state.work, failure, at);
-  if (!work.isNotified || !work.policy.reloads) return reloadIfDue(next, work, at);
-  return enter(next, { is: 'Reloading', work, isRollback: true });
+function onRolledBack(group: Group, { work, failure }: In<'RollingBack'>, at: Situation): Group {
+  const reason = 'rolledBack' in failure.reason ? { ...failure.reason, rolledBack: true } : failure.reason;
+  if (failure.cause === 'content' && work.policy.retries)
+    return enter(group, { is: 'Diagnosing', work, reason });
+  return afterRollback(group, work, { ...failure, reason }, at);
 }
 
-/** Concludes the changes of a batch that has failed, and whose files are as they were before. */
-function blame(group: Group, work: Work, failure: Failure, at: Moment): [Group, Work] {
-  const { reason } = failure;
-  if (failure.blame === 'none') return [group, defer(work, APPLYING, at.nowMs)];
-  if (failure.blame === 'environment')
-    return [group, conclude(work, ({ dest }) => ({ dest, type: 'failed', reason }))];
-  const retries = afterFailure(group.retries, attemptOf(work), failure, at);
-  // Callers that wait for the change get the result of the joint attempt.
-  if (retries.isJointDue) return [{ ...group, retries, first: 'retry' }, defer(work, APPLYING, at.nowMs)];
-  const first = group.retries.isJointDue ? 'retry' : group.first;
-  const concluded = conclude(work, ({ dest }) => ({
+/** If the previous files fail too, nothing shows that the new ones are at fault. */
+function onDiagnosed(
+  group: Group,
+  { work, reason }: In<'Diagnosing'>,
+  hasPassed: boolean,
+  at: Situation,
+): Group {
+  return afterRollback(group, work, { reason, cause: hasPassed ? 'content' : 'unknown' }, at);
+}
+
+function afterRollback(group: Group, restored: Work, failure: Failure, at: Situation): Group {
+  const [next, work] = fail(group, restored, failure, at);
+  // The service may be down, or run with the rejected files, so this reload waits for no rate limit.
+  const isUrgent = work.isNotified && work.policy.reload === 'now' && at.isReloadDue;
+  return isUrgent ? enter(next, { is: 'Reloading', work, isRollback: true }) : reloadIfDue(next, work, at);
+}
+
+/** Finishes the changes of a batch that has failed, and whose files are as they were before. */
+function fail(group: Group, work: Work, failure: Failure, at: Moment): [Group, Work] {
+  const { reason, cause } = failure;
+  if (cause === 'none') return [group, work.changes.length === 0 ? work : defer(work, APPLYING, at.nowMs)];
+  const attempt = attemptOf(work, at);
+  if (cause === 'environment') {
+    const retryInMs = REST_FACTOR * attempt.durationMs;
+    const retries = forget(group.retries, unitsIn(work.changes), at);
+    return [
+      { ...group, retries },
+      withResults(work, ({ dest }) => ({ dest, type: 'failed', reason, retryInMs })),
+    ];
+  }
+  const retries = afterFailure(group.retries, attempt, failure, at);
+  // Callers that wait for the change get the result of the combined attempt.
+  if (retries.isCombinedDue) return [{ ...group, retries, first: 'retry' }, defer(work, APPLYING, at.nowMs)];
+  const first = group.retries.isCombinedDue ? 'retry' : group.first;
+  return [{ ...group, retries, first }, failInBatch(work, retries, reason, true)];
+}
+
+function failInBatch(work: Work, { failed }: Group['retries'], reason: Reason, wasTried: boolean): Work {
+  return withResults(work, ({ dest, unit }) => ({
     dest,
-    type: 'suspect',
-    reason: retries.suspects.get(dest)?.reason ?? reason,
-    wasTried: true,
+    type: 'failedInBatch',
+    reason: failed.get(unit)?.reason ?? reason,
+    wasTried,
   }));
-  return [{ ...group, retries, first }, concluded];
 }
 
-/** Concludes the changes of a batch that has succeeded. */
-function commit(group: Group, work: Work, at: Moment): [Group, Work] {
-  const retries = afterSuccess(group.retries, attemptOf(work), at);
-  return [{ ...group, retries }, conclude(work, ({ dest }) => ({ dest, type: 'written' }))];
+/** Finishes the changes of a batch that has succeeded. */
+function commit(group: Group, work: Work, at: Moment): Group {
+  const retries = afterSuccess(group.retries, attemptOf(work, at), at);
+  return finish(
+    { ...group, retries },
+    withResults(work, ({ dest }) => ({ dest, type: 'written' })),
+  );
+}
+
+/** Finishes changes that weren't tried, and that their own timers bring back. */
+function drop(group: Group, work: Work, resultOf: (change: FileDiff) => Result, at: Situation): Group {
+  const retries = forget(group.retries, unitsIn(work.changes), at);
+  return reloadIfDue({ ...group, retries }, withResults(work, resultOf), at);
 }
 
 // Reloads
 
-function reloadsNow({ reloads, defersReload }: Policy): boolean {
-  return reloads && !defersReload;
-}
-
 /** Continues a reconcile that has no changes left. */
-function reloadIfDue(group: Group, work: Work, at: Moment): Group {
-  if (!work.isReloadDue || !reloadsNow(work.policy)) return record(group, { ...work, isReloadDue: false });
+function reloadIfDue(group: Group, work: Work, at: Situation): Group {
+  if (!at.isReloadDue || work.policy.reload !== 'now') return finish(group, work);
   const delay = reloadDelay([], work.policy, undefined, group.loop, at.nowMs);
   const retryAtMs = Math.max(group.reload.retryAtMs, delay?.untilMs ?? at.nowMs);
   if (retryAtMs <= at.nowMs) return enter(group, { is: 'Reloading', work, isRollback: false });
-  return record({ ...group, reload: { ...group.reload, retryAtMs } }, work);
+  return finish({ ...group, reload: { ...group.reload, retryAtMs } }, work);
 }
 
-function afterReload(
-  group: Group,
-  changes: readonly Change[],
-  { result, beganAtMs }: Activation,
-  at: Moment,
-): Group {
-  const loop = beganAtMs === undefined ? group.loop : countReload(group.loop, changes, beganAtMs);
-  if (result.type === 'accepted') return { ...group, loop, reload: NO_BACKOFF };
-  const { failures } = group.reload;
+function onReloaded(group: Group, work: Work, reload: Reload, at: Moment): Group {
+  if (reload.isInterrupted) return record(group, defer(work, APPLYING));
+  const next = afterReload(group, [], reload, at);
+  // A service that has rejected the previous files too works again, so the new ones may not have been at fault.
+  const hasRecovered = group.reload.failures > 0 && next.reload.failures === 0;
+  return finish(hasRecovered ? { ...next, retries: reconsider(next.retries, at) } : next, work);
+}
+
+function afterReload(group: Group, changes: readonly FileDiff[], reload: Reload, at: Moment): Group {
+  const loop = reload.isRuntimeUpdate ? group.loop : countReload(group.loop, changes, reload.beganAtMs);
+  const failure = failureOfChange(reload);
+  return { ...group, loop, reload: failure === undefined ? NO_BACKOFF : backOff(group, failure.cause, at) };
+}
+
+function backOff({ reload: { failures } }: Group, cause: Failure['cause'], at: Moment): Group['reload'] {
   const delayMs =
-    result.type === 'rejected'
+    cause === 'rejection'
       ? backoffMs(failures, REJECTION_BACKOFF)
       : backoffMs(failures, RETRY_BACKOFF, { float: () => at.random });
-  return { ...group, loop, reload: { failures: failures + 1, retryAtMs: at.nowMs + delayMs } };
-}
-
-function withReload(work: Work, { result }: Activation): Work {
-  return { ...work, isReloadDue: result.type !== 'accepted' };
+  return { failures: failures + 1, retryAtMs: at.nowMs + delayMs };
 }
 
 // The end of a reconcile
+
+/** Files without a record are checked last, because the changes may have been what makes them valid. */
+function finish(group: Group, work: Work): Group {
+  return work.unchecked.length > 0 ? enter(group, { is: 'Checking', work }) : record(group, work);
+}
+
+function onChecked(group: Group, work: Work, failures: Failures): Group {
+  const results = work.unchecked.map(({ dest }): Result => {
+    const reason = failures.get(dest);
+    return reason === undefined ? { dest, type: 'unchanged' } : { dest, type: 'failed', reason };
+  });
+  return record(group, { ...work, unchecked: [], results: [...work.results, ...results] });
+}
 
 function record(group: Group, work: Work, keepsJournal = false): Group {
   return enter(group, { is: 'Recording', work, keepsJournal, failures: 0 });
 }
 
-function onRecorded(group: Group, work: Work, at: Moment): Group {
-  const { results, resumeAtMs, isReloadDue } = work;
-  const done = results.filter(({ type }) => type !== 'suspect' && type !== 'deferred');
-  const retries = forget(group.retries, destsOf(done), at);
+function onRecorded(group: Group, work: Work, unsaved: Failures, at: Situation): Group {
+  const { retries } = group;
+  const results = withUnsaved(work.results, unsaved);
+  const reloads = at.isReloadDue && work.policy.reload === 'now';
   const isWaiting =
-    retries.isJointDue ||
-    results.some((result) => result.type === 'deferred' && result.reason.code === 'Applying');
+    retries.isCombinedDue ||
+    results.some((result) => result.type === 'deferred' && (result.reason.code === 'Applying' || !reloads));
   const ownMs = Math.min(
-    isWaiting ? at.nowMs : retries.dueAtMs,
-    isReloadDue ? Math.max(at.nowMs, group.reload.retryAtMs) : Number.POSITIVE_INFINITY,
+    isWaiting ? at.nowMs : retryAtMs(retries),
+    reloads ? Math.max(at.nowMs, group.reload.retryAtMs) : Number.POSITIVE_INFINITY,
   );
   // Whatever is due before a deferred batch would be deferred for the same reason.
-  const wakeAtMs = resumeAtMs ?? (Number.isFinite(ownMs) ? ownMs : undefined);
-  return {
-    ...group,
-    retries,
-    loop: endReload(group.loop, at.nowMs),
-    state: { is: 'Idle', outcome: { results, wakeAtMs } },
-  };
+  const wakeAtMs = work.resumeAtMs ?? (Number.isFinite(ownMs) ? ownMs : undefined);
+  return { ...group, loop: endReload(group.loop, at.nowMs), state: { is: 'Idle', results, wakeAtMs } };
+}
+
+/** A file that is as desired isn't up to date before its record is saved. */
+function withUnsaved(results: readonly Result[], unsaved: Failures): readonly Result[] {
+  const failed = new Set(destsOf(results.filter((result) => 'reason' in result)));
+  return [
+    ...results.filter(({ dest }) => failed.has(dest) || !unsaved.has(dest)),
+    ...[...unsaved].flatMap(([dest, reason]): Result[] =>
+      failed.has(dest) ? [] : [{ dest, type: 'failed', reason }],
+    ),
+  ];
 }
 
 // Recovery, errors and shutdown
 
-function onRecovered(group: Group, { policy, changes, isComplete, isExhausted }: On<'Recovered'>): Group {
+function onRecovered(
+  group: Group,
+  { policy, changes, isComplete, isExhausted }: On<'Recovered'>,
+  at: Moment,
+): Group {
   const work: Work = {
     policy,
     changes,
-    isRetry: false,
+    batch: undefined,
     next: 'new',
+    unchecked: [],
     results: [],
-    isReloadDue: true,
+    beganAtMs: at.nowMs,
+    sandbox: undefined,
     isNotified: true,
   };
-  if (!isComplete) return rollBack(group, work, { reason: APPLYING, blame: 'none' });
+  if (!isComplete) return rollBack(group, work, { reason: APPLYING, cause: 'none' });
   if (!isExhausted) return enter(group, { is: 'Verifying', work });
   const reason: Reason = { code: 'ReloadInterrupted', isRepeated: true };
-  return restoreIfAllowed(group, work, { reason, blame: 'rejection' });
+  return restoreIfAllowed(group, work, { reason, cause: 'rejection' }, at);
 }
 
 function onRestart(group: Group, retry: Unfinished, isAccepted: boolean): Group {
   return enter(group, isAccepted && retry.is === 'RollingBack' ? { is: 'Recovering', failures: 0 } : retry);
 }
 
-function onError(group: Group, state: State, reason: Reason, at: Moment): Group | undefined {
+function onError(group: Group, state: Phase, reason: Reason, at: Situation): Group | undefined {
   switch (state.is) {
     case 'Idle':
     case 'Stalled':
       return undefined;
     case 'Planning':
-      return enter(group, { is: 'Idle', outcome: { results: [], wakeAtMs: at.nowMs + RETRY_BACKOFF.maxMs } });
+      return enter(group, { is: 'Idle', results: [], wakeAtMs: at.nowMs + RETRY_BACKOFF.maxMs });
+    case 'Sandboxing':
+      return onSandboxed(group, { ...state.work, sandbox: 'unavailable' }, at);
     case 'Preparing':
     case 'Admitting':
     case 'Staging':
     case 'Journaling':
-      return reloadIfDue(
-        group,
-        conclude(state.work, ({ dest }) => ({ dest, type: 'failed', reason })),
-        at,
-      );
+      return drop(group, state.work, ({ dest }) => ({ dest, type: 'failed', reason }), at);
     case 'Swapping':
     case 'Verifying':
-      return rollBack(group, state.work, { reason, blame: 'environment' });
+      return rollBack(group, state.work, { reason, cause: 'environment' });
     case 'Activating':
-      return rollBack(group, { ...state.work, isNotified: true }, { reason, blame: 'environment' });
+      return rollBack(group, { ...state.work, isNotified: true }, { reason, cause: 'environment' });
+    case 'Diagnosing':
+      return onDiagnosed(group, state, false, at);
     case 'Reloading':
-      return record(
-        afterReload(group, [], { result: { type: 'failed', reason }, beganAtMs: undefined }, at),
-        state.work,
-      );
+      return finish({ ...group, reload: backOff(group, 'environment', at) }, state.work);
+    case 'Checking':
+      return onChecked(group, state.work, new Map(state.work.unchecked.map(({ dest }) => [dest, reason])));
     case 'Recovering':
       return stall(group, state, reason, [], at);
     case 'RollingBack': {
-      const cause = state.failure.blame === 'none' ? reason : state.failure.reason;
-      const unrestored = state.work.changes.map(
-        ({ dest }): Result => ({ dest, type: 'skipped', reason: cause }),
-      );
-      return stall(group, state, cause, [...state.work.results, ...unrestored], at);
+      const cause = state.failure.cause === 'none' ? reason : state.failure.reason;
+      const { results } = withResults(state.work, ({ dest }) => ({ dest, type: 'skipped', reason: cause }));
+      return stall(group, state, cause, results, at);
     }
-    case 'Recording':
-      return stall(group, state, reason, state.work.results, at);
+    case 'Recording': {
+      const { results } = state.work;
+      return stall(
+        group,
+        state,
+        reason,
+        withUnsaved(results, new Map(results.map(({ dest }) => [dest, reason]))),
+        at,
+      );
+    }
   }
 }
 
@@ -400,43 +512,49 @@ function stall(
 ): Group {
   const failures = state.failures + 1;
   const retry =
-    'work' in state ? { ...state, work: { ...state.work, results: [] }, failures } : { ...state, failures };
+    'work' in state
+      ? { ...state, work: { ...state.work, unchecked: [], results: [] }, failures }
+      : { ...state, failures };
   const wakeAtMs = at.nowMs + backoffMs(state.failures, RETRY_BACKOFF, { float: () => at.random });
   const loop = endReload(group.loop, at.nowMs);
-  return { ...group, loop, state: { is: 'Stalled', outcome: { results, wakeAtMs }, cause, retry } };
+  return { ...group, loop, state: { is: 'Stalled', results, wakeAtMs, cause, retry } };
 }
 
-function onCancelled(group: Group, state: State): Group | undefined {
+function onCancelled(group: Group, state: Phase): Group | undefined {
   switch (state.is) {
     case 'Planning':
-      return enter(group, { is: 'Idle', outcome: NO_OUTCOME });
+      return enter(group, { is: 'Idle', ...AT_REST });
+    case 'Sandboxing':
     case 'Preparing':
     case 'Admitting':
     case 'Staging':
-    case 'Reloading':
+    case 'Diagnosing':
+    case 'Checking':
       return record(group, defer(state.work, APPLYING));
     case 'Verifying':
-      return rollBack(group, state.work, { reason: APPLYING, blame: 'none' });
-    case 'Activating':
-      return record(group, defer(state.work, APPLYING), true);
+      return rollBack(group, state.work, { reason: APPLYING, cause: 'none' });
     default:
       return undefined;
   }
 }
 
-function enter(group: Group, state: State): Group {
+function enter(group: Group, state: Phase): Group {
   return { ...group, state };
 }
 
 /** Gives each of the remaining changes its result. */
-function conclude(work: Work, resultOf: (change: Change) => Result): Work {
+function withResults(work: Work, resultOf: (change: FileDiff) => Result): Work {
   return { ...work, changes: [], results: [...work.results, ...work.changes.map(resultOf)] };
 }
 
 function defer(work: Work, reason: Reason, resumeAtMs?: number): Work {
-  return { ...conclude(work, ({ dest }) => ({ dest, type: 'deferred', reason })), resumeAtMs };
+  return { ...withResults(work, ({ dest }) => ({ dest, type: 'deferred', reason })), resumeAtMs };
 }
 
-function attemptOf({ changes, isRetry, policy }: Work) {
-  return { changes, isRetry, isAtomic: policy.isAtomic };
+function attemptOf({ changes, batch, sandbox, beganAtMs }: Work, at: Moment): BatchAttempt {
+  return { changes, batch, sandbox, durationMs: at.nowMs - beganAtMs };
+}
+
+function unitsIn(changes: readonly FileDiff[]): readonly string[] {
+  return changes.map(({ unit }) => unit);
 }

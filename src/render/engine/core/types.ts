@@ -1,24 +1,35 @@
 /** What the decisions in this directory are about. All times are milliseconds of a monotonic clock. */
 import type { Reason } from './reasons.js';
+import type { RecordUpdate } from './record.js';
 
 /** A file whose desired version differs from the one in place. */
-export interface Change {
+export interface FileDiff {
   readonly type: 'change';
   readonly dest: string;
+  /** Files of one unit are applied all together or not at all. It is a `[[group]]`, or else the file alone. */
+  readonly unit: string;
   /** Identifies the desired content together with the settings of its resource. */
   readonly digest: string;
+  /** What is recorded if the new file stays. */
+  readonly update: RecordUpdate;
   /** Whether the previous version is restored if the reload fails. */
   readonly restoreOnFailure: boolean;
   /** Whether its check reads other files of the service, and so may fail only because one of them is missing. */
-  readonly hasJointCheck: boolean;
+  readonly hasCombinedCheck: boolean;
   /** An operator has asked to try it now, or has resumed a paused file that it may have needed. */
   readonly request?: 'retry' | 'resume' | undefined;
-  /** Set if the record says that the service has rejected this digest, possibly before confetd was started. */
-  readonly rejection?: { readonly reason: Reason; readonly atMs: number; readonly count: number } | undefined;
   /** The changes of keys that caused it: when the first and the last were committed, and a few of their names. */
   readonly cause?:
     | { readonly firstAtMs: number; readonly lastAtMs: number; readonly keys: readonly string[] }
     | undefined;
+}
+
+/** A file that is as desired, but has no record, and so may be what an interrupted run has left unverified. */
+export interface Unchecked {
+  readonly type: 'unchecked';
+  readonly dest: string;
+  /** What is recorded if it passes. */
+  readonly updates: readonly RecordUpdate[];
 }
 
 /** What a reconcile has done with a file. */
@@ -29,23 +40,24 @@ export type Result = { readonly dest: string } & (
   | { readonly type: 'deferred'; readonly reason: Reason }
   /** It wasn't tried. That is reconsidered when it becomes dirty, or after `retryInMs`. */
   | { readonly type: 'skipped'; readonly reason: Reason; readonly retryInMs?: number }
-  /** It has failed by itself, and is retried with a backoff of its own. */
-  | { readonly type: 'failed'; readonly reason: Reason }
+  /** It has failed by itself, and is retried with a backoff of its own, but not before `retryInMs`. */
+  | { readonly type: 'failed'; readonly reason: Reason; readonly retryInMs?: number }
   /** It has failed in a batch, now or earlier, and `batch.ts` decides when it is retried. */
-  | { readonly type: 'suspect'; readonly reason: Reason; readonly wasTried: boolean }
+  | { readonly type: 'failedInBatch'; readonly reason: Reason; readonly wasTried: boolean }
 );
 
-/** The result of rendering a file and comparing it with its destination. */
-export type Evaluation = Change | Result;
+/** What rendering a file and comparing it with its destination has found. */
+export type Finding = (FileDiff | Unchecked | Result) & Pick<FileDiff, 'unit'>;
 
 /** The settings of a group. */
 export interface Policy {
-  /** Its files are swapped all together or not at all, because it contains a `[[group]]`. */
-  readonly isAtomic: boolean;
-  /** Whether a service or a command is notified of changes. */
-  readonly reloads: boolean;
-  /** Files are replaced now, but their reload stays due, because more files of the group follow in this run. */
-  readonly defersReload: boolean;
+  /**
+   * `later`: files are replaced, but their reload stays due, as with `--sync-only`, or while more files of the group
+   * follow in a one-shot run. `never`: they have no service and no `reload_cmd`.
+   */
+  readonly reload: 'now' | 'later' | 'never';
+  /** Whether failures are retried. A one-shot run needn't find out their cause. */
+  readonly retries: boolean;
   /** The name of the service; undefined for a `reload_cmd`. */
   readonly service: string | undefined;
   /** `min_reload_interval`; undefined if it isn't configured. */
@@ -55,16 +67,18 @@ export interface Policy {
   readonly splayMs: number;
 }
 
-/** Why changes are rolled back. */
+/** Why changes have failed. `batch.ts` says how each cause is retried. */
 export interface Failure {
   readonly reason: Reason;
   /**
-   * - `content`: the files are at fault, one of them or their combination.
-   * - `rejection`: the same, but it was the service that has rejected them, which may have been disruptive.
-   * - `environment`: nothing is known about the files, so each is retried with a backoff.
+   * - `content`: the verification fails with these files, and passes with the previous ones.
+   * - `rejection`: the service has rejected them, which may have been disruptive.
+   * - `command`: a check of a staged file has failed, or a `reload_cmd`. Either may have any reason.
+   * - `unknown`: the verification hasn't ended, or it fails with the previous files too.
+   * - `environment`: they weren't examined, so each is retried by itself.
    * - `none`: they are tried again at once.
    */
-  readonly blame: 'content' | 'rejection' | 'environment' | 'none';
+  readonly cause: 'content' | 'rejection' | 'command' | 'unknown' | 'environment' | 'none';
 }
 
 /** The time of an event, and a random number from 0 to 1 for the delays that follow from it. */

@@ -1,14 +1,14 @@
 import type { Warning } from '../core/reasons.js';
+import type { FileVersion } from '../core/record.js';
 import type { FileNow } from '../disk/files.js';
 import { fingerprintOf } from '../disk/observe.js';
-import type { Version } from '../disk/record.js';
 
 /** This many repairs within this time are more than manual edits: another program writes the file, too. */
 const MANY_REPAIRS = 3;
 const REPAIRS_WITHIN_MS = 3_600_000;
 
 /** Whether a file that differs has been edited, since nothing that it is made from has changed. */
-export function isDrift(applied: Version | undefined, desired: Version): boolean {
+export function isDrift(applied: FileVersion | undefined, desired: FileVersion): boolean {
   return (
     applied?.sha256 === desired.sha256 &&
     applied.origin === desired.origin &&
@@ -18,8 +18,6 @@ export function isDrift(applied: Version | undefined, desired: Version): boolean
 
 /** Notices and counts the edits of one file by others. */
 export class DriftTracker {
-  /** The `RenderFiles.version` that confetd has left or seen last; undefined if the file is going to be read anyway. */
-  version: string | undefined;
   #count = 0;
   /** The edit that was counted last, unless it has been repaired. */
   #counted: string | undefined;

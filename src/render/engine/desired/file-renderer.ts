@@ -5,9 +5,9 @@ import type { Resource } from '../../confdir/index.js';
 import type { Dependencies, RenderContext, RenderResult, Template } from '../../template/index.js';
 import { LookupCache, MissingLookups, renderWithLookups } from '../../template/index.js';
 import type { Warning } from '../core/reasons.js';
+import type { FileVersion } from '../core/record.js';
 import type { RenderDeps } from '../deps.js';
 import { sha256 } from '../disk/observe.js';
-import type { Version } from '../disk/record.js';
 import { MirrorView } from '../keys/view.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
 import { Inputs } from './inputs.js';
@@ -15,7 +15,7 @@ import { Inputs } from './inputs.js';
 export const LOOKUP_TIMEOUT_MS = 5_000;
 
 /** The revision and the time that a template has seen, and the digest of its text. */
-export type Stamp = Pick<Version, 'revision' | 'nowMs' | 'sha256'>;
+export type Stamp = Pick<FileVersion, 'revision' | 'nowMs' | 'sha256'>;
 
 export interface Rendered {
   readonly content: Buffer;
@@ -99,16 +99,16 @@ export class FileRenderer {
     if (hasKeyChange) this.lookups.clear();
     const stamp = this.#stamp ?? applied;
     if (!hasKeyChange && stamp !== undefined && stamp.sha256 !== '') {
-      const rendered = await this.renderAt(input, stamp);
+      const rendered = await this.#renderAt(input, stamp);
       const isSame = rendered.stamp.sha256 === stamp.sha256;
       this.#unstable = isSame || isEdited ? 0 : this.#unstable + 1;
       if (isSame) return rendered;
     }
-    return this.renderAt(input, { revision: input.keys.revision, nowMs: this.#deps.clock.wallMs() });
+    return this.#renderAt(input, { revision: input.keys.revision, nowMs: this.#deps.clock.wallMs() });
   }
 
   /** Renders with the given revision and time. */
-  async renderAt(input: RenderInput, { revision, nowMs }: Omit<Stamp, 'sha256'>): Promise<Rendered> {
+  async #renderAt(input: RenderInput, { revision, nowMs }: Omit<Stamp, 'sha256'>): Promise<Rendered> {
     const { clock, resolver, sensitivity, stopping: signal, onRendered } = this.#deps;
     const { resource, template, keys } = input;
     const view = new MirrorView(keys, resource, revision);

@@ -14,7 +14,6 @@ import {
   absentKeys,
   backendOf,
   hasHistory,
-  isRevisionLost,
   type KeyUse,
   keysMissing,
   overlaps,
@@ -23,10 +22,9 @@ import {
   unusedKeys,
 } from '../core/guards.js';
 import type { EntryWarning, GuardReason, Warning } from '../core/reasons.js';
+import type { FileRecord } from '../core/record.js';
 import type { FileNow } from '../disk/files.js';
 import { sha256 } from '../disk/observe.js';
-import type { StoredRecord } from '../disk/records.js';
-import type { Sensitivity } from '../sensitive/sensitivity.js';
 
 /** What follows the directory in which a pattern searches. */
 const FROM_FIRST_WILDCARD = /\/[^/]*[*?[].*/;
@@ -38,6 +36,9 @@ export interface KeyLookups {
   readonly dependencies: Dependencies | undefined;
 }
 
+/** Entries of `keys` that an edit has left unused, or that had no key when a blocked file was taken over. */
+type EntryWarnings = Readonly<Record<'unused' | 'absent', EntryWarning | undefined>>;
+
 export interface KeyGuardDeps {
   /** Whether a file is kept if the store has none of its keys. A one-shot run replaces it, as confd does. */
   readonly distrustsEmptyStore: boolean;
@@ -47,132 +48,115 @@ export interface KeyGuardDeps {
   readonly registeredKeys: () => ReadonlySet<string>;
   /** Earlier revisions of the keys, if the source can be asked for them. */
   readonly history: History | undefined;
-  readonly sensitivity: Pick<Sensitivity, 'outputRedactor'>;
   readonly stopping: AbortSignal;
 }
 
 /**
  * Protects one file from keys that are older than it, or have been lost. `core/guards.ts` decides; this class remembers
- * what those decisions need. What has to survive a restart goes into the file's record.
+ * what those decisions need. It changes no record: `core/record.ts` derives from its verdicts what has to survive a restart.
  */
 export class KeyGuard {
-  readonly #record: StoredRecord;
   readonly #deps: KeyGuardDeps;
-  #isEdited: boolean;
   /** The revision at which the file was last up to date in this process; undefined if it hasn't been. */
   #upToDateAt: number | undefined;
   /** The `Mirror.epoch` to which the record's `populated` belongs; undefined if that is from an earlier process. */
   #epoch: number | undefined;
   /** The entries of `keys` that have had keys in this process. */
   readonly #everPopulated = new Set<string>();
-  #warnings: Readonly<Record<'unused' | 'absent', EntryWarning | undefined>> = {
-    unused: undefined,
-    absent: undefined,
-  };
+  #warnings: EntryWarnings = { unused: undefined, absent: undefined };
 
-  /** `isEdited`: the resource or its template was changed while confetd was stopped. */
-  constructor(record: StoredRecord, isEdited: boolean, deps: KeyGuardDeps) {
-    this.#record = record;
-    this.#isEdited = isEdited;
+  constructor(deps: KeyGuardDeps) {
     this.#deps = deps;
   }
 
-  /** The resource or its template has changed since the file was last up to date. */
-  get isEdited(): boolean {
-    return this.#isEdited;
-  }
-
-  /** Entries of `keys` that an edit has left unused, or that had no key when a blocked file was taken over. */
-  get warnings(): Readonly<Record<'unused' | 'absent', EntryWarning | undefined>> {
-    return this.#warnings;
-  }
-
-  onEdited(): void {
-    this.#isEdited = true;
-  }
-
   onUpToDate(revision: number): void {
-    this.#isEdited = false;
     this.#upToDateAt = revision;
   }
 
-  /** Accepts the source as it is, whatever the file was made from, and even if there are no keys for it. */
-  accept(): void {
-    const { applied } = this.#record.value;
-    this.#isEdited = false;
-    this.#record.update({
-      accepted: true,
-      lostRevision: false,
-      lostKeys: false,
-      applied: applied && { ...applied, origin: '' },
-    });
+  /** Whether `--accept-source` overrules what {@link checkSource} says. */
+  acceptsSource(record: FileRecord, keys: Mirror): boolean {
+    return this.#acceptsSource && !keys.isCorrupt && this.checkSource(record, keys) !== undefined;
   }
 
   /** Blocks a file that would otherwise go back to another history, or to an earlier revision. */
-  checkSource(keys: Mirror, changedWhileStopped = false): GuardReason | undefined {
+  checkSource(record: FileRecord, keys: Mirror, changedWhileStopped = false): GuardReason | undefined {
     if (keys.isCorrupt) return { code: 'SourceCorrupt' };
-    const { applied: file = { origin: '', revision: 0, madeFromKeys: false }, lostRevision } =
-      this.#record.value;
+    const { applied: file = { origin: '', revision: 0, foundKeys: false }, lostRevision } = record;
     const input = { file, source: keys, lostRevision, changedWhileStopped };
-    const reason = sourceChanged(input) ?? sourceBehind(input);
-    if (reason === undefined) return undefined;
-    if (this.#acceptsSource) {
-      this.accept();
-      return undefined;
-    }
-    if (isRevisionLost(input)) this.#record.update({ lostRevision: true });
-    return reason;
+    return sourceChanged(input) ?? sourceBehind(input);
   }
 
-  /** Decides whether an existing file that differs may be replaced. */
-  async checkReplacement(lookups: KeyLookups, file: FileNow): Promise<GuardReason | undefined> {
-    return (await this.#checkOldCopy(lookups.keys, file)) ?? (await this.#checkKeys(lookups));
-  }
+  /** Decides whether an existing file that differs may be replaced. `isEdited`: its definition has changed. */
+  async checkReplacement(
+    record: FileRecord,
+    lookups: KeyLookups,
+    file: FileNow,
+    isEdited: boolean,
+  ): Promise<GuardReason | undefined> {
+    const { applied, lostKeys } = record;
+    // If an old copy of the data directory was put back, the file is newer than the keys until the member has caught up.
+    const isFirst = this.#upToDateAt === undefined && !this.#deps.acceptsSource;
+    const hasChanged =
+      isFirst &&
+      applied !== undefined &&
+      hasHistory(applied.origin) &&
+      sha256(file.content) !== applied.sha256;
+    const behind = hasChanged ? this.checkSource(record, lookups.keys, true) : undefined;
+    if (behind !== undefined) return behind;
 
-  /** Records a render that wasn't blocked. */
-  onPassed(lookups: KeyLookups): void {
-    const { resource, keys, dependencies } = lookups;
-    this.#updateWarnings(lookups);
-    const read = dependencies?.found === true ? entriesRead(lookups) : [];
-    const populated = populatedEntries(keys, resource);
-    if (resource.subtrees.length > 1) for (const subtree of populated) this.#everPopulated.add(subtree);
-    this.#epoch = keys.epoch;
-    this.#record.update({
-      lostKeys: false,
-      populated: keys.layers.flatMap((layer) =>
-        read.filter((subtree) => hasKeys(layer, subtree)).map((subtree) => entryIn(layer, keys, subtree)),
-      ),
+    const isTakeover = this.#appliesTo(lookups) && isUnknown(record);
+    const vanished = await this.#vanished(record, lookups, isEdited);
+    return keysMissing({
+      origin: vanished?.origin ?? lookups.keys.origin,
+      takeover: isTakeover
+        ? { use: this.#inStore(this.#keyUse(record, lookups), lookups), wasBlocked: lostKeys }
+        : undefined,
+      vanished: vanished?.entries ?? [],
     });
   }
 
+  /** Takes note of a render that wasn't blocked. Returns its warnings, and the new `populated` of the record. */
+  pass(
+    record: FileRecord,
+    lookups: KeyLookups,
+    isEdited: boolean,
+  ): EntryWarnings & Pick<FileRecord, 'populated'> {
+    const { resource, keys, dependencies } = lookups;
+    const read = dependencies?.found === true ? entriesRead(lookups) : [];
+    if (resource.subtrees.length > 1)
+      for (const subtree of populatedEntries(keys, resource)) this.#everPopulated.add(subtree);
+    this.#epoch = keys.epoch;
+    this.#warnings = this.#warningsOf(record, lookups, isEdited);
+    const populated = keys.layers.flatMap((layer) =>
+      read.filter((subtree) => hasKeys(layer, subtree)).map((subtree) => entryIn(layer, keys, subtree)),
+    );
+    return { ...this.#warnings, populated };
+  }
+
   /** Warns if a file is about to be replaced after the last of its keys, or of one entry of `keys`, was deleted. */
-  deletionWarning({ resource, keys, dependencies }: KeyLookups, exists: boolean): Warning | undefined {
+  deletionWarning(
+    { applied }: FileRecord,
+    { resource, keys, dependencies }: KeyLookups,
+    exists: boolean,
+  ): Warning | undefined {
     const warning = { code: 'KeysDeleted', backend: backendOf(keys.origin) } as const;
     if (foundNone(dependencies))
-      return exists && this.#record.value.applied?.madeFromKeys !== false
-        ? { ...warning, keys: [] }
-        : undefined;
+      return exists && applied?.foundKeys !== false ? { ...warning, keys: [] } : undefined;
     const emptied = resource.subtrees.find(
       (subtree) => this.#everPopulated.has(subtree) && !hasKeys(keys, subtree),
     );
     return emptied === undefined ? undefined : { ...warning, keys: [emptied] };
   }
 
-  /** Whether a render has failed in a store without any key for it, which may be the wrong store. */
-  isStoreSuspect(lookups: KeyLookups): boolean {
-    const isSuspect = this.#isUnknown && this.#appliesTo(lookups) && foundNone(lookups.dependencies);
-    return isSuspect && countKeys(lookups.keys, lookups.resource.subtrees, 1) === 0;
+  /** Whether a render has failed in a store without any key for it. */
+  mayBeWrongStore(record: FileRecord, lookups: KeyLookups): boolean {
+    const hasFoundNone = isUnknown(record) && this.#appliesTo(lookups) && foundNone(lookups.dependencies);
+    return hasFoundNone && countKeys(lookups.keys, lookups.resource.subtrees, 1) === 0;
   }
 
   /** The flag only applies until the file is up to date for the first time: it doesn't accept later changes. */
   get #acceptsSource(): boolean {
     return this.#deps.acceptsSource && this.#upToDateAt === undefined;
-  }
-
-  /** Whether this daemon has neither written the file nor been asked to replace it. */
-  get #isUnknown(): boolean {
-    const { applied, accepted } = this.#record.value;
-    return applied === undefined && !accepted;
   }
 
   #appliesTo({ resource, keys }: KeyLookups): boolean {
@@ -182,51 +166,15 @@ export class KeyGuard {
   }
 
   /**
-   * Blocks a file that has changed while confetd was stopped, if the keys may be older than it. If an old copy of the
-   * data directory was put back, the record is as old as the keys, so the newer file looks like an edit by hand.
-   */
-  async #checkOldCopy(keys: Mirror, file: FileNow): Promise<GuardReason | undefined> {
-    const { applied } = this.#record.value;
-    if (this.#upToDateAt !== undefined || this.#deps.acceptsSource || applied === undefined) return undefined;
-    if (!hasHistory(applied.origin) || sha256(file.content) === applied.sha256) return undefined;
-    if (await this.#record.isOldCopy(file)) this.#record.update({ lostRevision: true });
-    return this.checkSource(keys, true);
-  }
-
-  /** Blocks a file that would lose its keys, unless they were deleted. */
-  async #checkKeys(lookups: KeyLookups): Promise<GuardReason | undefined> {
-    const { applied, lostKeys } = this.#record.value;
-    const isEdit = this.#appliesTo(lookups) && (this.#isEdited || lostKeys);
-    const isTakeover = this.#appliesTo(lookups) && this.#isUnknown;
-    const use = isEdit || isTakeover ? this.#keyUse(lookups) : undefined;
-    const vanished = await this.#vanished(lookups);
-    const reason = keysMissing({
-      origin: vanished?.origin ?? lookups.keys.origin,
-      edit:
-        use && isEdit
-          ? { use, madeFromKeys: applied?.madeFromKeys === true, read: applied?.read ?? [] }
-          : undefined,
-      takeover: use && isTakeover ? { use: this.#inStore(use, lookups), wasBlocked: lostKeys } : undefined,
-      vanished: vanished?.entries ?? [],
-    });
-    if (reason === undefined) return undefined;
-    // The next start can find vanished keys again, but it can't know of an edit, or that the store was empty.
-    if (reason.kind !== 'vanished') this.#record.update({ lostKeys: true });
-    // A name without a leading slash isn't that of a key: it may be a value that the template has passed by mistake.
-    const redact = this.#deps.sensitivity.outputRedactor([lookups.resource]);
-    return {
-      ...reason,
-      keys: reason.keys.map((name) => (use?.relative.includes(name) === true ? redact(name) : name)),
-    };
-  }
-
-  /**
    * The entries of `keys` whose keys are gone, although the source hasn't seen them being deleted: it was disconnected
    * or confetd wasn't running, so the store may have lost its data. Each layer is examined by itself, because the keys
    * of the others would hide its loss.
    */
-  async #vanished({ resource, keys, dependencies }: KeyLookups) {
-    const { applied, populated } = this.#record.value;
+  async #vanished(
+    { applied, populated }: FileRecord,
+    { resource, keys, dependencies }: KeyLookups,
+    isEdited: boolean,
+  ) {
     const isAccepted = applied === undefined || applied.origin === '' || this.#acceptsSource;
     if (isAccepted || this.#epoch === keys.epoch) return undefined;
     for (const layer of keys.layers) {
@@ -236,7 +184,9 @@ export class KeyGuard {
           (subtree) =>
             (resource.absent && layer === keys) || populated.includes(entryIn(layer, keys, subtree)),
         )
-        .filter((subtree) => !hasKeys(layer, subtree) || (!resource.absent && foundNone(dependencies)));
+        .filter(
+          (subtree) => !hasKeys(layer, subtree) || (!resource.absent && !isEdited && foundNone(dependencies)),
+        );
       if (lost.length === 0 || origin === ENVIRONMENT) continue;
       if (hasHistory(origin) && (await this.#existedAt(origin, lost, this.#upToDateAt || applied.revision)))
         continue;
@@ -261,17 +211,17 @@ export class KeyGuard {
   }
 
   /** Each warning lasts until its cause is gone, or until a restart. */
-  #updateWarnings(lookups: KeyLookups): void {
-    const { applied, lostKeys } = this.#record.value;
+  #warningsOf(record: FileRecord, lookups: KeyLookups, isEdited: boolean): EntryWarnings {
+    const { applied, lostKeys } = record;
     const { unused, absent } = this.#warnings;
-    const read = [...(unused?.keys ?? []), ...(this.#isEdited || lostKeys ? (applied?.read ?? []) : [])];
-    const expected = this.#isUnknown && lostKeys ? lookups.resource.subtrees : (absent?.keys ?? []);
-    if (lookups.resource.absent || read.length + expected.length === 0) return;
-    const use = this.#keyUse(lookups);
-    this.#warnings = { unused: unusedKeys(use, read), absent: absentKeys(use, expected) };
+    const read = new Set([...(unused?.keys ?? []), ...(isEdited && applied?.foundKeys ? applied.read : [])]);
+    const expected = isUnknown(record) && lostKeys ? lookups.resource.subtrees : (absent?.keys ?? []);
+    if (lookups.resource.absent || read.size + expected.length === 0) return this.#warnings;
+    const use = this.#keyUse(record, lookups);
+    return { unused: unusedKeys(use, [...read]), absent: absentKeys(use, expected) };
   }
 
-  #keyUse(lookups: KeyLookups): KeyUse {
+  #keyUse(record: FileRecord, lookups: KeyLookups): KeyUse {
     const { resource, keys, dependencies } = lookups;
     const found = dependencies?.found === true ? 'some' : 'none';
     return {
@@ -280,7 +230,7 @@ export class KeyGuard {
       named: [...(dependencies?.keys ?? [])],
       listed: [...listedDirectories(lookups)],
       relative: [...(dependencies?.relative ?? [])],
-      found: this.#isUnknown && this.#foundOnlyRegistered(lookups) ? 'own' : found,
+      found: isUnknown(record) && this.#foundOnlyRegistered(lookups) ? 'own' : found,
     };
   }
 
@@ -312,9 +262,9 @@ export class KeyGuard {
   }
 }
 
-/** The settings that decide which keys a resource finds, to notice that they were changed while confetd was stopped. */
-export function scopeOf({ src, prefix, subtrees }: Resource): string {
-  return JSON.stringify([src, prefix, subtrees]);
+/** Whether this daemon has neither written the file nor been asked to replace it. */
+function isUnknown({ applied, accepted }: FileRecord): boolean {
+  return applied === undefined && !accepted;
 }
 
 /** The entries of the resource's `keys` in which the render has looked. */

@@ -1,7 +1,7 @@
 import { type Mirror, outermostSubtrees, type Pair, textPrefix } from '../../backends/index.js';
 import type { Resource } from '../../confdir/index.js';
 import { hasHistory } from '../core/guards.js';
-import type { Version } from '../disk/record.js';
+import type { FileVersion } from '../core/record.js';
 
 /** Keys are counted for each render, so the count stops here. */
 const MAX_COUNTED = 64;
@@ -12,7 +12,7 @@ export function keyCountOf(resource: Resource, keys: Mirror): number {
 }
 
 /** Whether it is certain, without a render, that the template sees the same keys as when it made this version. */
-export function hasSameKeys(resource: Resource, version: Version, keys: Mirror): boolean {
+export function hasSameKeys(resource: Resource, version: FileVersion, keys: Mirror): boolean {
   const { origin, revision, keyCount } = version;
   if (keyCount >= MAX_COUNTED || origin !== keys.origin || !hasHistory(origin)) return false;
   const pairs = firstPairs(resource, keys);

@@ -2,6 +2,9 @@ import { dirname, join } from 'node:path';
 import { ConfetdError, messageOf, systemCode } from '../../../lib/index.js';
 import { type FileNow, type RenderFiles, withoutSetId } from './files.js';
 
+/** Edits by hand that are kept for each destination. */
+const MAX_EDITS = 5;
+
 /**
  * Copies of replaced files, under the path of their destination in the state directory. They aren't kept next to it,
  * because services that read a whole directory, such as logrotate, would read them too. Each method returns the path of
@@ -43,6 +46,15 @@ export class Backups {
       await this.#files.rename(await this.#write(`${path}.tmp`, file), path);
       return true;
     });
+  }
+
+  /**
+   * Saves an edit by hand that is about to be overwritten, whatever `backup` says. The copies of earlier edits are
+   * renumbered. Returns the path even if the copy was there already.
+   */
+  async keepEdit(dest: string, file: FileNow): Promise<string | undefined> {
+    await this.rotate(`${dest}.edit`, file, MAX_EDITS);
+    return this.#directory && this.#pathOf(`${dest}.edit`, 1);
   }
 
   async #save(

@@ -22,7 +22,7 @@ export interface Staged extends Destination {
 }
 
 /** All that is needed to undo a swap, whether or not it has happened. */
-export interface Restorable extends Destination, Pick<Resource, 'dest' | 'backup'> {
+export interface Restorable extends Destination, Pick<Resource, 'dest'> {
   /** The fingerprint of the file before the swap. */
   readonly found: string;
   /** The file to restore; undefined if there was none. */
@@ -114,17 +114,16 @@ export class FileWriter {
 
   /**
    * Durably undoes a swap. Can be repeated. If somebody has edited the file since, the edit stays if `keepsEdit` is set,
-   * and is backed up otherwise, even if the resource wants no backups. Resolves with false if there was nothing to undo:
-   * the file is still the one that was found before the swap.
+   * and is backed up otherwise, even if the resource wants no backups.
    */
-  async restore(entry: Restorable, keepsEdit: boolean): Promise<boolean> {
+  async restore(entry: Restorable, keepsEdit: boolean): Promise<void> {
     const { backups, log } = this.#deps;
     const { dest, path, found, previous, after } = entry;
     const file = await this.#read(path);
     if (![found, fingerprintOf(previous)].includes(fingerprintOf(file))) {
       if (file !== undefined && ![after.sha256, sha256(previous?.content)].includes(sha256(file.content))) {
-        if (keepsEdit) return true;
-        const copy = await backups.rotate(dest, file, Math.max(1, entry.backup));
+        if (keepsEdit) return;
+        const copy = await backups.keepEdit(dest, file);
         if (copy !== undefined)
           log.warn({ dest, path: copy }, `${dest} was edited meanwhile: the edit is kept as ${copy}`);
       }
@@ -133,7 +132,6 @@ export class FileWriter {
       log.warn({ dest }, `Target config ${dest} has been restored`);
     }
     await this.sync(path).catch(unlessMissing);
-    return fingerprintOf(file) !== found;
   }
 
   /** Removes the temporary files that interrupted processes have left for a destination. Never fails. */

@@ -3,8 +3,9 @@ import { ConfetdError, messageOf, systemCode } from '../../../lib/index.js';
 import type { Log } from '../../../lib/io/index.js';
 import { parseJson } from '../../../lib/text/index.js';
 import type { Item } from '../../confdir/index.js';
+import type { FileVersion } from '../core/record.js';
 import type { Restorable } from './file-writer.js';
-import { item, VERSION, type Version } from './record.js';
+import { item, VERSION } from './record.js';
 import { nameOf, type StateDirectory } from './state-directory.js';
 
 const EXTENSION = '.journal';
@@ -22,10 +23,10 @@ export interface Journal {
 
 export interface JournalEntry extends Restorable {
   /** The applied version before the change, and after it. */
-  readonly before: Version | undefined;
-  readonly after: Version;
+  readonly before: FileVersion | undefined;
+  readonly after: FileVersion;
   readonly item: Item | undefined;
-  /** See `Change` in core/types.ts. */
+  /** See `FileDiff` in core/types.ts. */
   readonly digest: string;
   readonly restoreOnFailure: boolean;
 }
@@ -40,7 +41,6 @@ const HeaderSchema = v.object({
       path: v.string(),
       stageDir: v.optional(v.string()),
       inPlace: v.boolean(),
-      backup: v.number(),
       found: v.string(),
       previous: v.optional(
         v.object({ mode: v.number(), uid: v.number(), gid: v.number(), bytes: v.number() }),

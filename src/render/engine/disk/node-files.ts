@@ -264,8 +264,9 @@ export class NodeRenderFiles implements RenderFiles {
       // Any link may be followed here: the result only decides whether the file is read again.
       const stats = statSync(path, { bigint: true, throwIfNoEntry: false });
       if (stats === undefined) return 'missing';
-      const { dev, ino, size, mtimeNs, ctimeNs } = stats;
-      return `${dev}:${ino}:${size}:${mtimeNs}:${ctimeNs}`;
+      // Records keep this across a reboot, after which a device may have another number.
+      const { ino, size, mtimeNs, ctimeNs } = stats;
+      return `${ino}:${size}:${mtimeNs}:${ctimeNs}`;
     } catch (error) {
       return systemCode(error) === 'ENOTDIR' ? 'missing' : 'unknown';
     }

@@ -2,9 +2,9 @@ import { hash } from 'node:crypto';
 import { dirname } from 'node:path';
 import { ConfetdError, messageOf, systemCode } from '../../../lib/index.js';
 import type { Resource } from '../../confdir/index.js';
+import type { FileRecord } from '../core/record.js';
 import type { Accounts } from './accounts.js';
 import { type Attributes, type FileNow, type RenderFiles, withoutSetId } from './files.js';
-import type { FileRecord } from './record.js';
 
 /** The current state of a destination, and the attributes that its resource wants. */
 export interface Observed {
@@ -130,8 +130,8 @@ export function differences(
 }
 
 /** Why a file stays although its item is gone; undefined if confetd created it and nobody has changed it. */
-export function reasonToKeep({ made, applied }: FileRecord, file: FileNow): string | undefined {
-  if (!made) return 'it was there before confetd first wrote it';
+export function reasonToKeep({ isCreated, applied }: FileRecord, file: FileNow): string | undefined {
+  if (!isCreated) return 'it was there before confetd first wrote it';
   return applied?.sha256 === sha256(file.content) ? undefined : 'it was edited by hand';
 }
 

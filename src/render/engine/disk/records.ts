@@ -2,25 +2,24 @@ import { isDeepStrictEqual } from 'node:util';
 import { ConfetdError, Mutex, messageOf } from '../../../lib/index.js';
 import type { Clock, Log } from '../../../lib/io/index.js';
 import { isRecord, parseJson } from '../../../lib/text/index.js';
-import type { FileNow } from './files.js';
-import { DUE, EMPTY_RECORD, type FileRecord, parseRecord } from './record.js';
+import { OUTDATED } from '../core/loaded.js';
+import type { FileRecord } from '../core/record.js';
+import { EMPTY_RECORD, parseRecord } from './record.js';
 import { nameOf, type StateDirectory } from './state-directory.js';
 
-const FORMAT = 2;
+const FORMAT = 3;
 const EXTENSION = '.json';
-/**
- * How long saving a record may take. If the change time of its file is later than `savedAtMs` by more than this, the
- * file is a copy that was put back.
- */
-const SAVE_MS = 500;
 /** Number of records that are read in one turn of the event loop. */
 const SLICE = 256;
 
 export interface RecordDeps {
   readonly directory: StateDirectory;
-  readonly clock: Pick<Clock, 'wallMs' | 'yield'>;
+  readonly clock: Pick<Clock, 'yield'>;
   readonly log: Log;
 }
+
+/** A record for all but the reload group of its file, which alone changes it. */
+export type ReadonlyRecord = Pick<StoredRecord, 'dest' | 'value' | 'load' | 'save'>;
 
 /** The record of one destination: its current value, and the JSON file in which it is saved. */
 export class StoredRecord {
@@ -40,11 +39,18 @@ export class StoredRecord {
     return this.#value;
   }
 
+  /** Whether {@link save} would write anything. */
+  get isUnsaved(): boolean {
+    return (
+      this.#saved !== undefined &&
+      this.#saved !== this.#value &&
+      !isDeepStrictEqual(durable(this.#saved), durable(this.#value))
+    );
+  }
+
   /** Changes the value in memory. */
-  update(fields: Partial<FileRecord>): void {
-    const names = Object.keys(fields) as (keyof FileRecord)[];
-    if (names.some((name) => !isDeepStrictEqual(fields[name], this.#value[name])))
-      this.#value = { ...this.#value, ...fields };
+  set(value: FileRecord): void {
+    this.#value = value;
   }
 
   /**
@@ -81,17 +87,16 @@ export class StoredRecord {
     }
     this.#deps.log.warn({ path, dest: this.dest }, 'render state is damaged: reloading once more');
     this.#saved = EMPTY_RECORD;
-    this.#value = { ...EMPTY_RECORD, dueReload: DUE };
+    this.#value = { ...EMPTY_RECORD, loaded: OUTDATED };
   }
 
   /** Makes the value durable. A record that couldn't be loaded is never overwritten. Fails with `data_dir`. */
   save(): Promise<void> {
     return this.#writing.run(async () => {
       const value = this.#value;
-      if (this.#saved === undefined || this.#saved === value) return;
+      if (!this.isUnsaved) return;
       const { dest } = this;
-      const savedAtMs = this.#deps.clock.wallMs();
-      const json = JSON.stringify({ version: FORMAT, dest, savedAtMs, ...value });
+      const json = JSON.stringify({ version: FORMAT, dest, ...value });
       await this.#deps.directory.saveNote(this.#name, `${json}\n`).catch((cause: unknown) => {
         throw new ConfetdError('data_dir', `can't save the state of ${dest}: ${messageOf(cause)}`, { cause });
       });
@@ -105,20 +110,18 @@ export class StoredRecord {
     return this.#writing.run(() => this.#deps.directory.remove(this.#name));
   }
 
-  /** Whether a copy of the record was put back that had been saved before the last change of the destination. */
-  async isOldCopy({ changedAtMs }: FileNow): Promise<boolean> {
-    const file = await this.#deps.directory.read(this.#name);
-    if (file === undefined) return false;
-    // The time comes from the file, because a save that has failed may have replaced it all the same.
-    const json = parseJson(file.content.toString());
-    const savedAtMs = isRecord(json) && json.version === FORMAT ? Number(json.savedAtMs) : 0;
-    const isCopy = file.changedAtMs > savedAtMs + SAVE_MS;
-    return isCopy && savedAtMs < changedAtMs && changedAtMs < file.changedAtMs;
-  }
-
   get #name(): string {
     return nameOf(this.dest, EXTENSION);
   }
+}
+
+/**
+ * The part of a record that is worth a write. An older generation costs at most a reload, and what is known about a file
+ * that confetd has never applied is found again.
+ */
+function durable(record: FileRecord): FileRecord {
+  const { applied, loaded } = record;
+  return loaded?.is === 'Known' ? { ...record, loaded: applied && { ...loaded, generation: '' } } : record;
 }
 
 /** The records of all destinations. */

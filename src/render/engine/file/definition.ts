@@ -1,17 +1,33 @@
 import type { Resource } from '../../confdir/index.js';
 import type { Template } from '../../template/index.js';
+import type { FileVersion } from '../core/record.js';
 
-/** What a file is made from, apart from keys. */
+/** What a file is rendered from, apart from keys. */
 export interface Definition {
   readonly resource: Resource;
   /** The last valid version of its template, or else why there is none. */
   readonly template: Template | undefined;
   readonly templateError: string | undefined;
-  /** The template was changed while confetd was stopped. */
-  readonly isEditedOffline: boolean;
+  /** Identifies the texts of that version. */
+  readonly templateDigest: string;
 }
 
 /** Everything that a resource says, except for its position. */
 export function fingerprint(resource: Resource): string {
   return JSON.stringify({ ...resource, position: undefined });
+}
+
+/** The settings that decide which keys a resource finds. */
+export function scopeOf({ src, prefix, subtrees }: Resource): string {
+  return JSON.stringify([src, prefix, subtrees]);
+}
+
+/** Whether a version was rendered with another template, or from other keys, than the definition names. */
+export function isRedefined(
+  { resource, templateDigest }: Definition,
+  version: FileVersion | undefined,
+): boolean {
+  return (
+    version !== undefined && (version.template !== templateDigest || version.scope !== scopeOf(resource))
+  );
 }

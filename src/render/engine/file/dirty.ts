@@ -1,5 +1,5 @@
 import type { RenderCause } from '../../../proto/generated/render.js';
-import type { Change } from '../core/types.js';
+import type { FileDiff } from '../core/types.js';
 import type { KeysChanged, Range } from '../keys/changes.js';
 
 /** What has started a reconcile. `keys`: all keys were loaded again; `group`: another file of the group was dirty. */
@@ -24,11 +24,11 @@ export interface Dirty {
   /** The revisions whose callers wait for it. */
   readonly range?: Range | undefined;
   readonly trigger?: Trigger | undefined;
-  readonly request?: Change['request'];
+  readonly request?: FileDiff['request'];
   /** The relevant changes of keys, newest first. */
   readonly cause?: RenderCause | undefined;
   /** When those changes were committed, and their first few keys. */
-  readonly commits?: Change['cause'];
+  readonly commits?: FileDiff['cause'];
 }
 
 /** `names`: the relevant ones of the changed keys, in order; at least one. */

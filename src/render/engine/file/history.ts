@@ -30,7 +30,7 @@ type NewEntry = Omit<HistoryEntry, 'times' | 'cause'>;
 const MAX_ENTRIES = 5;
 
 /** What has happened to a file since confetd was started. It is only shown, and decides nothing about the file. */
-export class History {
+export class FileHistory {
   /** The times are in Unix milliseconds, and 0 if there has been none. */
   readonly totals = {
     renders: 0,

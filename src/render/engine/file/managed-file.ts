@@ -3,67 +3,77 @@ import { commandText } from '../../../lib/subprocess/index.js';
 import { inSubtrees } from '../../backends/index.js';
 import type { Resource } from '../../confdir/index.js';
 import type { Dependencies } from '../../template/index.js';
+import { isExhausted, type Outdated } from '../core/loaded.js';
 import type { NotInForceReason, Reason, Warning } from '../core/reasons.js';
+import { stateOf } from '../core/status.js';
+import type { Result } from '../core/types.js';
 import { DriftTracker } from '../desired/drift.js';
 import { FileRenderer, type FileRendererDeps } from '../desired/file-renderer.js';
-import { KeyGuard, type KeyGuardDeps, scopeOf } from '../desired/key-guard.js';
-import { DUE } from '../disk/record.js';
-import type { StoredRecord } from '../disk/records.js';
+import { KeyGuard, type KeyGuardDeps } from '../desired/key-guard.js';
+import type { ReadonlyRecord } from '../disk/records.js';
 import type { KeysChanged } from '../keys/changes.js';
 import type { Definition } from './definition.js';
+import { Destination } from './destination.js';
 import { type Dirty, dirtyFrom, merge } from './dirty.js';
-import { History } from './history.js';
+import { FileHistory } from './history.js';
 
-/** A reload that was interrupted this often may be what ends confetd, and waits until the file or its command changes. */
-const MAX_INTERRUPTIONS = 2;
-
-/** The state of a file after its last reconcile. */
-export type Condition =
-  /** `revision` is the newest at which the file is known to have matched the keys. */
-  | { readonly is: 'UpToDate'; readonly revision: number }
-  /** `isUsable`: a file exists, and is the last valid one, so a service may start with it. */
-  | {
-      readonly is: 'Outdated';
-      readonly reason: Reason;
-      readonly revision: number;
-      readonly isUsable: boolean;
-    };
-
-/** The subject of a warning. A file has at most one on each. */
-export type Subject =
+/** A file has at most one warning on each of these. */
+export type WarningTopic =
   | 'owner'
   | 'backup'
   | 'drift'
+  | 'edit'
   | 'nondeterminism'
   | `${'deleted' | 'skipped' | 'unused' | 'absent' | 'retained'} keys`;
 
-/** A destination that confetd keeps up to date. Only the reload group that it belongs to works on it. */
+/** How a reconcile has ended for a file. */
+export interface FileOutcome {
+  readonly result: Result;
+  /** Why it was reconciled; undefined if the result is only that of a journal. */
+  readonly dirty: Dirty | undefined;
+  /** Of the keys that it was evaluated with. */
+  readonly revision: number;
+  /** In terms of Clock.monotonicMs(). There is a swap only if the new file has stayed in place. */
+  readonly swappedAtMs: number | undefined;
+  readonly endedAtMs: number;
+  /** A file exists, and is the last valid one, so a service may start with it. */
+  readonly isUsable: boolean;
+}
+
+/**
+ * A destination that confetd keeps up to date. Only the reload group that it belongs to works on it. It keeps no status:
+ * `core/status.ts` derives that from what has accumulated, the last result, the disk and the record.
+ */
 export class ManagedFile {
-  readonly record: StoredRecord;
+  readonly record: ReadonlyRecord;
+  readonly destination = new Destination();
   readonly renderer: FileRenderer;
   readonly guard: KeyGuard;
   readonly drift = new DriftTracker();
-  readonly history = new History();
-  condition: Condition = { is: 'Outdated', reason: { code: 'Applying' }, revision: 0, isUsable: false };
-  /** The content that its service has loaded last in this process. Somebody may have edited the file since. */
-  loadedContent: Buffer | undefined;
+  readonly history = new FileHistory();
   #definition: Definition;
-  #dirty: Dirty = {};
-  /** What the running reconcile has taken from `#dirty`. */
-  #taken: Dirty | undefined;
+  #dirty: Dirty | undefined;
+  /** What the running reconcile has taken from `#dirty`, and whether it has found something to do. */
+  #taken: { readonly dirty: Dirty; readonly differs: boolean } | undefined;
+  /** The last reconcile, the last that wasn't deferred, and the last that has written the file. */
+  #latest: FileOutcome | undefined;
+  #finished: FileOutcome | undefined;
+  #written: FileOutcome | undefined;
+  #appliedContent: Buffer | undefined;
+  #appliedLookups: Dependencies | undefined;
+  #firstRevision: number | undefined;
+  #matchedRevision = 0;
+  #changedRevision = 0;
   /** Which keys may change the result of the last evaluation. Until one ends, all that the resource can see may. */
   #dependsOn: 'lookups' | 'subtrees' | 'revision' = 'subtrees';
   /** Its keys or its template have changed since the last render, so the next one may look up other keys. */
   #hasStaleLookups = false;
-  readonly #warnings = new Map<Subject, Warning>();
+  readonly #warnings = new Map<WarningTopic, Warning>();
 
-  constructor(definition: Definition, record: StoredRecord, deps: FileRendererDeps & KeyGuardDeps) {
-    const scope = record.value.applied?.scope;
-    const isEdited =
-      definition.isEditedOffline || (scope !== undefined && scope !== scopeOf(definition.resource));
+  constructor(definition: Definition, record: ReadonlyRecord, deps: FileRendererDeps & KeyGuardDeps) {
     this.#definition = definition;
     this.record = record;
-    this.guard = new KeyGuard(record, isEdited, deps);
+    this.guard = new KeyGuard(deps);
     this.renderer = new FileRenderer({
       ...deps,
       onRendered: (durationMs) => {
@@ -86,18 +96,70 @@ export class ManagedFile {
     return this.record.dest;
   }
 
-  /** Why the last reconcile hasn't brought it up to date; undefined if it has. */
+  /** The last reconcile that didn't defer it; undefined if there has been none in this process. */
+  get finished(): FileOutcome | undefined {
+    return this.#finished;
+  }
+
+  get written(): FileOutcome | undefined {
+    return this.#written;
+  }
+
+  /** Why that reconcile hasn't brought it up to date; undefined if it has, or if there has been none. */
   get reason(): Reason | undefined {
-    return this.condition.is === 'Outdated' ? this.condition.reason : undefined;
+    const result = this.#finished?.result;
+    return result !== undefined && 'reason' in result ? result.reason : undefined;
+  }
+
+  /** Why the last reconcile has deferred it; undefined if it hasn't. */
+  get deferral(): Reason | undefined {
+    const result = this.#latest?.result;
+    return result?.type === 'deferred' ? result.reason : undefined;
   }
 
   get isUsable(): boolean {
-    return this.condition.is === 'UpToDate' || this.condition.isUsable;
+    return this.#latest?.isUsable === true;
+  }
+
+  /** Whether anything has accumulated that no reconcile has finished. */
+  get isDirty(): boolean {
+    return (this.#dirty ?? this.#taken) !== undefined;
+  }
+
+  /** Whether it is known that {@link finished} is about to be replaced. A mere retry leaves a failure in sight. */
+  get isSuperseded(): boolean {
+    const accumulated = [this.#taken?.dirty, this.#dirty];
+    if (accumulated.some((dirty) => dirty?.request === 'retry')) return true;
+    if (this.deferral === undefined) return this.#taken?.differs === true && this.reason === undefined;
+    const isNew = accumulated.some(
+      (dirty) => dirty?.cause !== undefined || dirty?.trigger === 'configuration',
+    );
+    return isNew || stateOf(this.reason) !== 'Failed';
   }
 
   /** The first revision whose callers wait for this file; undefined if none do. */
   get pendingRevision(): number | undefined {
-    return this.#taken?.range?.from ?? this.#dirty.range?.from;
+    return this.#taken?.dirty.range?.from ?? this.#dirty?.range?.from;
+  }
+
+  /** The revision at which it became one of the files. */
+  get firstRevision(): number {
+    return this.#firstRevision ?? 0;
+  }
+
+  /** The newest revision that it is known to have matched before it became dirty; 0 if there is none in this process. */
+  get matchedRevision(): number {
+    return this.#matchedRevision;
+  }
+
+  /** The revision of the newest change of a key that a reconcile has taken, including deletions; 0 if there was none. */
+  get changedRevision(): number {
+    return this.#changedRevision;
+  }
+
+  /** The content of the applied version, if this process has written it for a service. */
+  get appliedContent(): Buffer | undefined {
+    return this.#appliedContent;
   }
 
   /** The lookups that decide whether a change matters; undefined if any change of the resource's keys does. */
@@ -105,38 +167,43 @@ export class ManagedFile {
     return this.#dependsOn === 'subtrees' ? undefined : this.renderer.dependencies;
   }
 
+  /** The lookups that the file on disk was made with, if a later render has left it behind; undefined if none has. */
+  get appliedLookups(): Dependencies | undefined {
+    return this.reason === undefined ? undefined : this.#appliedLookups;
+  }
+
+  /** Whether the next render may look up other keys than {@link relevantLookups}. */
+  get hasStaleLookups(): boolean {
+    return this.#hasStaleLookups;
+  }
+
   /** Whether any new revision may release it, whatever keys that changes. */
   get awaitsRevision(): boolean {
     return this.#dependsOn === 'revision';
   }
 
-  get isReloadExhausted(): boolean {
-    const { dueReload } = this.record.value;
-    return (
-      dueReload !== undefined &&
-      dueReload.interruptions >= MAX_INTERRUPTIONS &&
-      dueReload.reloader === reloaderOf(this.resource)
-    );
+  /** Set from a change by confetd until a reload succeeds. This is known across restarts. */
+  get outdated(): Outdated | undefined {
+    const { loaded } = this.record.value;
+    return loaded?.is === 'Outdated' && reloaderOf(this.resource) !== undefined ? loaded : undefined;
   }
 
-  /** Why the file in place isn't loaded, if that has been tried. This is known across restarts. */
+  get isReloadExhausted(): boolean {
+    return isExhausted(this.outdated, reloaderOf(this.resource));
+  }
+
+  /** Why the file in place isn't loaded, if that has been tried. */
   get reloadFailure(): Reason | undefined {
     const isGivenUp = this.isReloadExhausted && this.history.running === undefined;
     return isGivenUp
       ? { code: 'ReloadInterrupted', isRepeated: true }
-      : (this.record.value.dueReload?.failure ?? this.notInForce);
+      : (this.outdated?.failure ?? this.notInForce);
   }
 
   get notInForce(): NotInForceReason | undefined {
     const { notInForce } = this.record.value;
     const { service } = this.resource;
     return notInForce && service && { code: 'NotInForce', service: service.name, detail: notInForce.reason };
-  }
-
-  /** Its item is gone, and nothing is left to do for the file. */
-  get isPruned(): boolean {
-    const isDone = this.condition.is === 'UpToDate' && this.pendingRevision === undefined;
-    return this.resource.absent && isDone && (this.record.value.dueReload ?? this.notInForce) === undefined;
   }
 
   get warnings(): readonly Warning[] {
@@ -146,39 +213,22 @@ export class ManagedFile {
   /** Must be called between two reconciles, so that each sees one version. */
   redefine(definition: Definition): void {
     this.#definition = definition;
-    this.guard.onEdited();
+    this.#hasStaleLookups = true;
     this.renderer.clearTimeout();
   }
 
-  /** Sets the warning on a subject, or clears it. Returns whether it has changed. */
-  setWarning(subject: Subject, warning: Warning | undefined): boolean {
-    const isChanged = !isDeepStrictEqual(this.#warnings.get(subject), warning);
-    if (warning === undefined) this.#warnings.delete(subject);
-    else this.#warnings.set(subject, warning);
+  /** Sets the warning on a topic, or clears it. Returns whether it has changed. */
+  setWarning(topic: WarningTopic, warning: Warning | undefined): boolean {
+    const isChanged = !isDeepStrictEqual(this.#warnings.get(topic), warning);
+    if (warning === undefined) this.#warnings.delete(topic);
+    else this.#warnings.set(topic, warning);
     return isChanged;
   }
 
-  /** Shows the file as pending, whatever has been wrong with it. */
-  setPending(reason: Reason = { code: 'Applying' }, isUsable = this.isUsable): void {
-    this.condition = { is: 'Outdated', reason, revision: this.condition.revision, isUsable };
-  }
-
-  /** Counts an activation as interrupted until it has ended. */
-  beginReload(): void {
-    const reloader = reloaderOf(this.resource) ?? '';
-    const due = this.record.value.dueReload ?? DUE;
-    const interruptions = due.reloader === reloader ? due.interruptions + 1 : 1;
-    this.record.update({ dueReload: { ...due, reloader, interruptions } });
-  }
-
-  /** Forgets the interruptions of a reload that is due, because the file has changed or an operator asks for it. */
-  resetReload(): void {
-    const { dueReload } = this.record.value;
-    this.record.update({ dueReload: dueReload && { ...dueReload, interruptions: 0, reloader: '' } });
-  }
-
   markDirty(dirty: Dirty): void {
-    this.#dirty = merge(this.#dirty, dirty);
+    this.#dirty = merge(this.#dirty ?? {}, dirty);
+    this.#firstRevision ??= dirty.range?.to;
+    if (dirty.range !== undefined && dirty.request === undefined) this.#hasStaleLookups = true;
   }
 
   /** Marks the file dirty if it depends on one of the changed keys, and returns whether it does. */
@@ -188,18 +238,19 @@ export class ManagedFile {
       (name) => lookups?.isAffectedBy(name) ?? inSubtrees(this.resource.subtrees, name),
     );
     if (names.length === 0) return false;
-    if (this.condition.is === 'UpToDate' && this.pendingRevision === undefined)
-      this.condition = { is: 'UpToDate', revision: keys.range.from - 1 };
+    const isCurrent =
+      this.#finished !== undefined && this.reason === undefined && this.pendingRevision === undefined;
+    if (isCurrent) this.#matchedRevision = keys.range.from - 1;
     this.markDirty(dirtyFrom(keys, names));
     return true;
   }
 
   /** Begins a reconcile, and returns everything that has accumulated. */
   take(): Dirty {
-    const dirty = this.#dirty;
+    const dirty = this.#dirty ?? {};
     let trigger = dirty.trigger ?? (dirty.range === undefined ? 'group' : 'keys');
     if (dirty.cause !== undefined) trigger = 'change';
-    else if (this.history.isEmpty) trigger = 'start';
+    else if (this.#finished === undefined) trigger = 'start';
     if (dirty.trigger === 'resync' || dirty.trigger === 'retry') this.renderer.lookups.clear();
     // Nothing reports that the result of a lookup has changed.
     const mayDiffer =
@@ -207,20 +258,22 @@ export class ManagedFile {
         ? this.renderer.inputs.lookups.length > 0
         : !['group', 'pause', 'resume'].includes(trigger);
     if (mayDiffer) this.renderer.clearTimeout();
-    this.#taken = { ...dirty, trigger };
-    this.#dirty = {};
+    this.#changedRevision = dirty.cause?.keys[0]?.revision ?? this.#changedRevision;
+    this.#taken = { dirty: { ...dirty, trigger }, differs: false };
+    this.#dirty = undefined;
     this.#dependsOn = 'subtrees';
-    return this.#taken;
+    return this.#taken.dirty;
   }
 
   /** `reason` is what has ended the evaluation, if anything has. */
-  onEvaluated(reason: Reason | undefined): void {
+  onEvaluated(reason: Reason | undefined, differs: boolean): void {
     const code = reason?.code;
+    if (this.#taken !== undefined) this.#taken = { ...this.#taken, differs };
     if (code === 'Paused') {
       this.onSkipped();
       return;
     }
-    this.#hasStaleLookups = false;
+    this.#hasStaleLookups = this.#dirty?.range !== undefined;
     if (code === 'SourceBehind' || code === 'SourceChanged' || code === 'SourceCorrupt')
       this.#dependsOn = 'revision';
     else this.#dependsOn = code === 'TooFewKeys' || code === 'KeysMissing' ? 'subtrees' : 'lookups';
@@ -228,14 +281,27 @@ export class ManagedFile {
 
   /** Takes the place of an evaluation, if the template hasn't been run. */
   onSkipped(): void {
-    this.#hasStaleLookups ||= this.#taken?.cause !== undefined || this.#taken?.trigger === 'configuration';
     this.#dependsOn = this.#hasStaleLookups ? 'subtrees' : 'lookups';
   }
 
   /** Ends a reconcile. If it has deferred the file, what it had taken is left to the next one. */
-  release(isDeferred: boolean): void {
-    if (isDeferred && this.#taken !== undefined) this.#dirty = merge(this.#taken, this.#dirty);
+  finish(outcome: FileOutcome, content: Buffer | undefined): void {
+    const { result, dirty, revision, swappedAtMs } = outcome;
+    if (result.type === 'deferred' && this.#taken !== undefined)
+      this.#dirty = merge(this.#taken.dirty, this.#dirty ?? {});
     this.#taken = undefined;
+    // A file that has only been recovered has yet to be compared with its keys.
+    if (dirty === undefined && (result.type === 'deferred' || !('reason' in result))) return;
+    this.#latest = outcome;
+    if (result.type === 'deferred') return;
+    this.#finished = outcome;
+    if ('reason' in result) return;
+    this.#matchedRevision = revision;
+    this.#appliedLookups = this.renderer.dependencies;
+    this.guard.onUpToDate(revision);
+    if (swappedAtMs === undefined) return;
+    this.#written = outcome;
+    this.#appliedContent = this.resource.service && content;
   }
 }
 

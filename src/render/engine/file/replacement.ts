@@ -1,7 +1,7 @@
 import type { Resource } from '../../confdir/index.js';
-import type { Change } from '../core/types.js';
+import type { FileVersion } from '../core/record.js';
+import type { FileDiff } from '../core/types.js';
 import type { Observed } from '../disk/observe.js';
-import type { Version } from '../disk/record.js';
 import type { Dirty } from './dirty.js';
 import type { ManagedFile } from './managed-file.js';
 
@@ -9,7 +9,7 @@ import type { ManagedFile } from './managed-file.js';
 export interface Desired {
   /** Undefined if the file is to be removed, because its item is gone. */
   readonly content: Buffer | undefined;
-  readonly version: Version;
+  readonly version: FileVersion;
   /** Of the keys that it was rendered from. That of `version` is older if they haven't changed since. */
   readonly revision: number;
   /** See `RenderResult` in template/. */
@@ -22,9 +22,11 @@ export interface Replacement {
   /** That of the file, with the role and the checks of this change. */
   readonly resource: Resource;
   readonly dirty: Dirty;
-  readonly change: Change;
+  readonly change: FileDiff;
   readonly desired: Desired;
   readonly observed: Observed;
-  /** It had been edited by hand. */
+  /** It is only repaired: nothing that it is rendered from has changed. */
   readonly isDrift: boolean;
+  /** The file in place has content that somebody else has written. */
+  readonly hasEdit: boolean;
 }

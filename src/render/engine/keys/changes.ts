@@ -1,6 +1,6 @@
 import type { ChangedKey } from '../../../proto/generated/render.js';
 import type { ChangeBatch, Mirror } from '../../backends/index.js';
-import { cleanKey } from '../../backends/index.js';
+import { cleanKey, keyOfChange, revisionOfChange } from '../../backends/index.js';
 
 /** A range of revisions, both ends inclusive. */
 export interface Range {
@@ -17,6 +17,8 @@ export interface KeysChanged {
   readonly range: Range;
   /** The changed keys; undefined if all were loaded again. */
   readonly names: ReadonlySet<string> | undefined;
+  /** Those of the names that each revision has changed; undefined if they all belong to one, or if that isn't known. */
+  readonly namesByRevision?: ReadonlyMap<number, ReadonlySet<string>> | undefined;
   /** The revisions don't continue the previous ones, because the source is another one or was restored. */
   readonly isOtherHistory: boolean;
   /** Commit time as far as this host knows: Clock.monotonicMs(), and Unix milliseconds. */
@@ -24,6 +26,21 @@ export interface KeysChanged {
   readonly committedAt: number;
   /** Describes the change of one of the names. */
   of(name: string): ChangedKey;
+}
+
+/** See {@link KeysChanged.namesByRevision}. */
+export function namesByRevision(
+  { changes }: ChangeBatch,
+  { from, to }: Range,
+): KeysChanged['namesByRevision'] {
+  if (from === to) return undefined;
+  const found = new Map<number, Set<string>>();
+  for (const change of changes) {
+    const [key, modRevision] = [keyOfChange(change), revisionOfChange(change)];
+    if (modRevision < from || modRevision > to) return undefined;
+    found.set(modRevision, (found.get(modRevision) ?? new Set()).add(cleanKey(key)));
+  }
+  return found;
 }
 
 /** Describes the change of a key in a batch that was just applied to the mirror. */

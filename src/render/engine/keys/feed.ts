@@ -10,7 +10,7 @@ import type {
   Subtree,
 } from '../../backends/index.js';
 import { outermostSubtrees, SubtreeSet } from '../../backends/index.js';
-import { changedKey, type KeysChanged, UNKNOWN_ORIGIN } from './changes.js';
+import { changedKey, type KeysChanged, namesByRevision, UNKNOWN_ORIGIN } from './changes.js';
 import { SourceState } from './source-state.js';
 
 /** A notification of the feed: the keys, or the state of the source, have changed. */
@@ -152,11 +152,14 @@ export class KeyFeed {
     const names = this.#mirror.apply(batch);
     this.#observer.apply(batch);
     const of = (name: string): ChangedKey => changedKey(name, batch, this.#mirror);
-    this.#changed({ range, names, isOtherHistory: false, of }, batch.committedAtMs);
+    this.#changed(
+      { range, names, namesByRevision: namesByRevision(batch, range), isOtherHistory: false, of },
+      batch.committedAtMs,
+    );
   }
 
   #changed(
-    changes: Pick<KeysChanged, 'range' | 'names' | 'isOtherHistory' | 'of'>,
+    changes: Pick<KeysChanged, 'range' | 'names' | 'namesByRevision' | 'isOtherHistory' | 'of'>,
     atMs = this.#clock.monotonicMs(),
   ): void {
     this.state.onRevision(changes.range.to);

@@ -1,26 +1,26 @@
 import { describeExit } from '../../../lib/subprocess/index.js';
 import * as api from '../../../proto/generated/render.js';
 import type { ServiceStep } from '../../service/index.js';
+import { skippedProgram } from '../commands/output.js';
+import type { CommandRecord, ServiceAnswer, ServiceRecord } from '../core/record.js';
 import { stateOf } from '../core/status.js';
-import type { CommandRecord, ServiceOutcome, ServiceRecord } from '../disk/record.js';
 import type { Trigger } from '../file/dirty.js';
 import type { HistoryEntry } from '../file/history.js';
 import { encodeExit, encodeReason, encodeState } from './encode.js';
-import { describeSkip } from './messages.js';
 
 // Converts what is recorded about a file to the messages of render.proto.
 
 export function encodeCommand(record: CommandRecord): api.CommandStatus {
-  const { at, ok, exit, skipped, durationMs, command, revision } = record;
+  const { at, ok, exit, durationMs, command, revision } = record;
+  const skipped = skippedProgram(record);
   const common = { at, ok, durationMs, command, revision, skipped: skipped !== undefined };
   if (exit === undefined) return { ...common, exit, outcome: record.detail };
-  const outcome =
-    skipped === undefined ? describeExit(exit) : `skipped: ${describeSkip(exit, skipped.program)}`;
+  const outcome = skipped === undefined ? describeExit(exit) : `skipped: ${skipped} is not installed`;
   return { ...common, exit: encodeExit(exit), outcome };
 }
 
 export function encodeService({ name, at, revision, restored, ...latest }: ServiceRecord): api.ServiceStatus {
-  const encode = ({ status, reason, output, steps }: ServiceOutcome): api.ServiceStatus => ({
+  const encode = ({ status, reason, output, steps }: ServiceAnswer): api.ServiceStatus => ({
     name,
     at,
     revision,
@@ -45,7 +45,7 @@ export function encodeHistoryEntry(
   };
 }
 
-const RESULTS: Readonly<Record<ServiceOutcome['status'], api.ServiceStatus_Result>> = {
+const RESULTS: Readonly<Record<ServiceAnswer['status'], api.ServiceStatus_Result>> = {
   active: api.ServiceStatus_Result.ACTIVE,
   rejected: api.ServiceStatus_Result.REJECTED,
   stopped: api.ServiceStatus_Result.NOT_RUNNING,

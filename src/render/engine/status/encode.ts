@@ -1,7 +1,7 @@
 import { describeExit, type Exit } from '../../../lib/subprocess/index.js';
 import * as api from '../../../proto/generated/render.js';
 import type { Reason, Warning } from '../core/reasons.js';
-import { type State, type Status, stateOf } from '../core/status.js';
+import { type StateName, type Status, stateOf } from '../core/status.js';
 import { describeReason } from './messages.js';
 
 /** Converts a status to its message in render.proto. `dest` is the file, or the name of the hook. */
@@ -18,7 +18,7 @@ export function encodeStatus(
   };
 }
 
-export function encodeState(state: State): api.Status_State {
+export function encodeState(state: StateName): api.Status_State {
   return STATES[state];
 }
 
@@ -44,7 +44,7 @@ export function encodeExit(exit: Exit): api.Exit {
 /** `fromPartial` takes undefined for a missing field, although its type doesn't say so. */
 type Fields<Message> = { readonly [Name in keyof Message]?: Message[Name] | undefined };
 
-const STATES: Readonly<Record<State, api.Status_State>> = {
+const STATES: Readonly<Record<StateName, api.Status_State>> = {
   UpToDate: api.Status_State.UP_TO_DATE,
   Pending: api.Status_State.PENDING,
   Blocked: api.Status_State.BLOCKED,
@@ -110,6 +110,7 @@ const CODES: Readonly<Record<(Reason | Warning)['code'], api.Reason_Code>> = {
   KeysSkipped: api.Reason_Code.KEYS_SKIPPED,
   KeysDeleted: api.Reason_Code.KEYS_DELETED,
   OtherWriter: api.Reason_Code.OTHER_WRITER,
+  EditOverwritten: api.Reason_Code.EDIT_OVERWRITTEN,
   HookGap: api.Reason_Code.HOOK_GAP,
   KeysUnused: api.Reason_Code.KEYS_UNUSED,
   KeysAbsent: api.Reason_Code.KEYS_ABSENT,

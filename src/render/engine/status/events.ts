@@ -45,13 +45,8 @@ export type RenderEvent =
     }
   /** An existing file is about to be replaced for the first time, and was copied to `path`. */
   | { readonly type: 'original kept'; readonly dest: string; readonly path: string }
-  /** A command was skipped, see `RenderOptions.skipsUnavailable`. */
-  | {
-      readonly type: 'skipped';
-      readonly dests: readonly string[];
-      readonly kind: 'check' | 'reload';
-      readonly reason: string;
-    }
+  /** A check was skipped, see `RenderOptions.skipsUnavailable`. */
+  | { readonly type: 'skipped'; readonly dests: readonly string[]; readonly reason: string }
   /** A resource is no longer declared; its file stays. */
   | { readonly type: 'removed'; readonly resource: string; readonly dest: string }
   | { readonly type: 'configuration'; readonly resources: number; readonly problems: readonly string[] }

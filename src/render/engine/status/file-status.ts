@@ -5,8 +5,10 @@ import {
   RunningCommand_Kind,
 } from '../../../proto/generated/render.js';
 import type { Health } from '../../service/index.js';
+import { skippedProgram } from '../commands/output.js';
+import { isEdited } from '../core/loaded.js';
 import type { Reason, Warning } from '../core/reasons.js';
-import { stateOf } from '../core/status.js';
+import { type FileFacts, reasonOfFile, stateOf } from '../core/status.js';
 import type { ManagedFile } from '../file/managed-file.js';
 import { encodeStatus } from './encode.js';
 import { encodeCommand, encodeService } from './encode-records.js';
@@ -25,20 +27,22 @@ export interface StatusInput extends Schedule {
 
 /** The status of a file, as shown by `render status`. */
 export function statusOf(file: ManagedFile, input: StatusInput, clock: Clock): ResourceStatus {
-  const { resource, condition, history, dest } = file;
-  const { revision, configError, sensitive, syncOnly, health, loop, retryAtMs } = input;
-  const { applied, check, reload, service, dueReload } = file.record.value;
+  const { resource, history, dest } = file;
+  const { revision, configError, sensitive, syncOnly, health, loop, retryAtMs, dueReload } = input;
+  const { applied, check, reload, service } = file.record.value;
+  const reason = reasonOfFile(factsOf(file, input));
   const warnings = [
     ...file.warnings,
-    dueReload !== undefined || stateOf(file.reason) === 'Pending' ? loop : undefined,
+    dueReload !== undefined || stateOf(reason) === 'Pending' ? loop : undefined,
     ...changeWarnings(file, health, syncOnly),
   ];
   // Nothing that it reads has changed since its render, so the file matches the newest revision.
-  const isCurrent = condition.is === 'UpToDate' && file.pendingRevision === undefined;
+  const isCurrent =
+    file.finished !== undefined && (file.reason ?? file.pendingRevision) === undefined && !file.isSuperseded;
   const status = {
-    reason: problemOf(file, health) ?? pendingReason(file, input),
+    reason,
     warnings: warnings.filter((warning) => warning !== undefined),
-    appliedRevision: isCurrent ? revision : condition.revision || (applied?.revision ?? 0),
+    appliedRevision: isCurrent ? revision : file.matchedRevision || (applied?.revision ?? 0),
     retryAt:
       retryAtMs === undefined ? undefined : clock.wallMs() + Math.max(0, retryAtMs - clock.monotonicMs()),
   };
@@ -59,27 +63,55 @@ export function statusOf(file: ManagedFile, input: StatusInput, clock: Clock): R
     running: runningCommand(file, clock),
     reloadDue: dueReload !== undefined,
     lines: history.lines,
-    cause: file.reason === undefined || stateOf(file.reason) === 'Pending' ? undefined : history.blamed,
+    cause: file.reason === undefined || file.isSuperseded ? undefined : history.blamed,
   };
 }
 
-/** Why a file has failed, or is blocked or paused; undefined if it is none of these. */
-export function problemOf(file: ManagedFile, health: Health | undefined): Reason | undefined {
-  const { reason, reloadFailure, resource, history } = file;
-  const crash = health && resource.service && crashOf(resource.service.name, health);
-  if (reason === undefined)
-    return reloadFailure?.code === 'NotInForce' ? (crash ?? reloadFailure) : (reloadFailure ?? crash);
-  if (stateOf(reason) !== 'Pending') return withCause(reason, reloadFailure);
-  // After a restart, the saved failure applies until the first attempt has ended.
-  return history.isEmpty ? reloadFailure : undefined;
+/** Collects what `reasonOfFile` derives the status from. */
+export function factsOf(
+  file: ManagedFile,
+  { isDebouncing, deferral, dueReload, health }: Schedule,
+): FileFacts {
+  const { reason, reloadFailure, finished, pendingRevision, history, resource } = file;
+  // After a restart, a saved failure applies until the first attempt has ended.
+  const isSuperseded = file.isSuperseded && finished !== undefined;
+  const isPending =
+    file.isSuperseded || finished === undefined || (pendingRevision ?? history.running) !== undefined;
+  const waiting: Reason = { code: isDebouncing ? 'Debouncing' : 'Applying' };
+  return {
+    result: reason,
+    pending: isPending ? (deferral?.code === 'Applying' ? waiting : (deferral ?? waiting)) : undefined,
+    isSuperseded,
+    edit: editOf(file),
+    reloadFailure,
+    crash: health && resource.service && crashOf(resource.service.name, health),
+    dueReload,
+  };
 }
 
-/** Adds that the service doesn't run with the restored file either, for as long as that is so. */
-export function withCause(reason: Reason, reloadFailure: Reason | undefined): Reason {
-  const isRestored = reason.code === 'ServiceRejected' && reason.rolledBack;
-  return isRestored && (reloadFailure?.code === 'ServiceFailed' || reloadFailure?.code === 'NotInForce')
-    ? { ...reason, cause: reloadFailure }
-    : reason;
+/**
+ * The edit that keeps a file that has matched its keys from counting as applied. A `reload_cmd` that exits with 0 is a
+ * success even if it moves or rewrites the file, as in confd.
+ */
+export function editBeforeLoad({ resource }: ManagedFile, { edit }: FileFacts): Reason | undefined {
+  return resource.service === undefined && resource.reloadCmd !== undefined ? undefined : edit;
+}
+
+function editOf({
+  resource: { dest, absent, onDrift },
+  record,
+  destination: { last },
+}: ManagedFile): Reason | undefined {
+  if (last === undefined || absent || record.value.applied === undefined) return undefined;
+  if (last.is === 'Unreadable') return last.reason;
+  const content =
+    last.disk.sha256 === '' ? `${dest} doesn't exist` : `${dest} has other content than it should`;
+  const differences = [
+    ...(last.disk.sha256 === '' ? [] : last.attributes),
+    ...(isEdited(record.value, last.disk) ? [content] : []),
+  ];
+  if (differences.length === 0) return undefined;
+  return { code: 'Modified', detail: differences.join(', '), awaitsRepair: onDrift === 'repair' };
 }
 
 /** What wasn't confirmed about the file in place: its check, and that its service has loaded it. */
@@ -90,24 +122,13 @@ export function changeWarnings(
 ): readonly Warning[] {
   const { checkCmd, verifyCmd, service } = resource;
   const { check, verify } = record.value;
-  const skipped = (checkCmd && check?.skipped) || (verifyCmd && verify?.skipped);
+  const skipped = (checkCmd && skippedProgram(check)) || (verifyCmd && skippedProgram(verify));
   const warnings: (Warning | undefined)[] = [
     service && serviceWarning(service.name, record.value.service, health),
   ];
   if (syncOnly && (checkCmd ?? verifyCmd) !== undefined) warnings.unshift({ code: 'CheckSkipped' });
-  else if (skipped) warnings.unshift({ code: 'CheckSkipped', program: skipped.program });
+  else if (skipped) warnings.unshift({ code: 'CheckSkipped', program: skipped });
   return warnings.filter((warning) => warning !== undefined);
-}
-
-function pendingReason(file: ManagedFile, { isDebouncing, syncOnly }: StatusInput): Reason | undefined {
-  const { reason, pendingRevision, history, record } = file;
-  if (reason !== undefined && reason.code !== 'Applying') return reason;
-  if (
-    (reason ?? pendingRevision ?? history.running ?? (syncOnly ? undefined : record.value.dueReload)) ===
-    undefined
-  )
-    return undefined;
-  return { code: isDebouncing ? 'Debouncing' : 'Applying' };
 }
 
 function runningCommand(

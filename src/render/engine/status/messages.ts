@@ -35,6 +35,8 @@ export function describeReason(reason: Reason | Warning, dest: string): string {
     case 'EmptyOutput':
       return `the text is empty (refuse_empty): ${dest} is left as it is`;
     case 'Modified':
+      if (reason.awaitsRepair === true)
+        return `edited by hand: ${reason.detail}; the next resync or change of its keys puts the file back and keeps a copy of the edit, or confetctl render retry ${dest} does so now`;
       return `edited by hand, and left unchanged (on_drift = "report"): ${reason.detail}; confetctl render accept ${dest} puts the file back`;
     case 'SourceBehind':
     case 'SourceChanged':
@@ -109,13 +111,15 @@ export function describeReason(reason: Reason | Warning, dest: string): string {
     case 'KeysSkipped':
       return reason.detail;
     case 'KeysUnused':
-      return `the template of ${dest} no longer reads ${reason.keys.join(', ')}: if that is what you meant, take it out of keys`;
+      return `since its template or resource was edited, ${dest} gets no key from ${reason.keys.map((key) => key || '/').join(', ')}: check the names in the template, and keys and prefix. If that is what you meant, take it out of keys`;
     case 'KeysAbsent':
       return `there is no key under ${reason.keys.join(', ')} yet: ${dest} is written with the defaults of its template`;
     case 'KeysDeleted':
       return deletedKeysText(reason, dest);
     case 'KeysRetained':
       return `${outageText(reason.keys)}: ${dest} keeps ${reason.count} of them until one returns. If they are gone for good, run confetctl render accept ${dest}`;
+    case 'EditOverwritten':
+      return `${dest} had been edited by hand, and was overwritten: the edit is kept as ${reason.path}`;
     case 'OtherWriter':
       return `something else keeps changing ${dest}, and confetd keeps repairing it: is it written by another confetd or by a configuration management tool?`;
     case 'Nondeterministic': {
@@ -126,11 +130,6 @@ export function describeReason(reason: Reason | Warning, dest: string): string {
       return `${reason.src} renders differently each time, because ${cause}`;
     }
   }
-}
-
-/** Why a command's failure was ignored: its `program` isn't installed, or else it has no service to reload. */
-export function describeSkip(exit: Exit, program: string): string {
-  return program === '' ? `${describeExit(exit)}: is the service running?` : `${program} is not installed`;
 }
 
 const GAP_CAUSES = {
@@ -169,21 +168,9 @@ function missingKeysText(
   const acceptAnywhere = `start confetd once with --accept-source, or run ${accept} if it has --listen-client-urls`;
   const release =
     backend === undefined ? `, or until ${accept}` : `. To write it without keys, ${acceptAnywhere}`;
-  const edited = (what: string): string =>
-    `the new version of its template or resource ${what}, or run ${accept} to write the file without them`;
   const unknown = (what: string, until: string): string =>
     `${what}, and this daemon has no record of writing the file: it is kept until there is ${until}${release}`;
   switch (kind) {
-    case 'editFindsNone':
-      return edited('finds none of the keys that it reads: check the names of the keys');
-    case 'editReadsNone':
-      return edited('reads no keys, although the previous one did: check that it is complete');
-    case 'editRemovedEntry':
-      return edited(`still reads ${keys[0]}, but that is no longer in its keys: check them`);
-    case 'editMisspelled':
-      return edited(
-        `no longer reads ${keys[0]}: it reads ${keys[1]}, which ${keys[1]?.startsWith('/') ? "isn't in its keys" : 'lacks a leading slash'}. Check the names of the keys`,
-      );
     case 'emptyStore':
       return unknown('none of the keys that its template reads exists', 'a key');
     case 'onlyOwnKeys':

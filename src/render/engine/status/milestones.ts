@@ -1,4 +1,4 @@
-import { type State, stateOf } from '../core/status.js';
+import { type StateName, stateOf } from '../core/status.js';
 import type { FileSet } from '../file/file-set.js';
 import type { ManagedFile } from '../file/managed-file.js';
 import type { RenderEvent } from './events.js';
@@ -40,7 +40,10 @@ export class Milestones {
   }
 
   #emitReady(files: readonly ManagedFile[], revision: number): void {
-    const count = (state: State): number => files.filter(({ reason }) => stateOf(reason) === state).length;
+    const states = files.map((file) =>
+      file.finished === undefined || file.isSuperseded ? 'Pending' : stateOf(file.reason),
+    );
+    const count = (state: StateName): number => states.filter((other) => other === state).length;
     this.#emit({
       type: 'ready',
       revision,
@@ -55,6 +58,6 @@ export class Milestones {
 }
 
 /** A file that waits for `min_reload_interval` or for a rollout counts too, since that may take hours. */
-export function wasTried({ history, reason }: ManagedFile): boolean {
-  return !history.isEmpty || reason?.code === 'RateLimited' || reason?.code === 'RolloutWait';
+export function wasTried({ finished, deferral }: ManagedFile): boolean {
+  return finished !== undefined || deferral?.code === 'RateLimited' || deferral?.code === 'RolloutWait';
 }

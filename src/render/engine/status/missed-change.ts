@@ -3,7 +3,7 @@ import type { Mirror, Pair } from '../../backends/index.js';
 import { inSubtrees, textPrefix } from '../../backends/index.js';
 import type { Resource } from '../../confdir/index.js';
 import type { Dependencies } from '../../template/index.js';
-import type { FileRecord } from '../disk/record.js';
+import type { FileRecord } from '../core/record.js';
 import { UNKNOWN_ORIGIN } from '../keys/changes.js';
 
 /** Scanning more keys would block the thread for too long. */

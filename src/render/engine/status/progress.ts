@@ -7,85 +7,69 @@ import type {
 import { inSubtrees, type Mirror } from '../../backends/index.js';
 import { type ConfigError, concerns, mayRead } from '../config/config-errors.js';
 import type { Loader } from '../config/loader.js';
-import type { FileSet } from '../file/file-set.js';
+import { reasonOfFile, stateOf } from '../core/status.js';
 import type { ManagedFile } from '../file/managed-file.js';
 import type { KeysChanged } from '../keys/changes.js';
 import type { KeyFeed } from '../keys/feed.js';
 import type { RenderOptions } from '../options.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
-import { changeWarnings, problemOf, statusOf, withCause } from './file-status.js';
+import { changeWarnings, factsOf, statusOf } from './file-status.js';
 import { Milestones } from './milestones.js';
-import { Outcomes } from './outcomes.js';
 import { encodeProblems, type Problem } from './problems.js';
 import type { Reporter } from './reporter.js';
-import type { FileOutcome, Schedule } from './reports.js';
-import { crashOf } from './service-reasons.js';
+import type { FileReport } from './reports.js';
+import { type WaitedFiles, type WaitRequest, Waits } from './waits.js';
 
 export interface ProgressDeps {
   readonly clock: Clock;
   readonly mirror: Pick<Mirror, 'revision'>;
   readonly feed: Pick<KeyFeed, 'loaded' | 'state'>;
   readonly loader: Pick<Loader, 'errors' | 'warnings' | 'pendingRevision' | 'isEmpty' | 'isCurrent'>;
-  readonly controller: { readonly files: FileSet; scheduleOf(file: ManagedFile): Schedule };
+  readonly controller: WaitedFiles;
   readonly sensitivity: Pick<Sensitivity, 'isSensitive'>;
   readonly reporter: Pick<Reporter, 'emit' | 'meters'>;
-  readonly options: Pick<RenderOptions, 'syncOnly' | 'skipsUnavailable'>;
+  readonly options: Pick<RenderOptions, 'syncOnly'>;
 }
 
 /** Follows how far a daemon has got, and answers those who ask for its status or wait for a revision. */
 export class Progress {
   readonly #deps: ProgressDeps;
-  readonly #outcomes: Outcomes;
+  readonly #waits: Waits;
   readonly #milestones: Milestones;
   /** The newest revision that changed a key which a template may read, until it is processed. */
   #pendingRevision: number | undefined;
 
   constructor(deps: ProgressDeps) {
     this.#deps = deps;
-    this.#outcomes = new Outcomes(deps.clock);
+    this.#waits = new Waits(deps.clock, deps.controller, () => this.#expandedRevision());
     this.#milestones = new Milestones((event) => deps.reporter.emit(event));
   }
 
   /** Records a commit, whose effect callers may wait for from now on. */
-  onCommitted({ isOtherHistory, range, names, committedAtMs }: KeysChanged): void {
+  onCommitted(keys: KeysChanged): void {
+    const { range, names } = keys;
     if (names === undefined || names.size > 0) {
       if (this.#pendingRevision === undefined) this.#deps.reporter.emit({ type: 'pending' });
       this.#pendingRevision = range.to;
     }
-    if (isOtherHistory) this.#outcomes.restart();
-    this.#outcomes.committed(range.to, committedAtMs);
+    this.#waits.onCommitted(keys);
   }
 
-  onReconciled(outcomes: readonly FileOutcome[]): void {
-    const endedAtMs = this.#deps.clock.monotonicMs();
-    for (const { file, dirty, revision, reason, swappedAtMs } of outcomes) {
-      const { dest, reloadFailure } = file;
+  onReconciled(files: readonly FileReport[]): void {
+    for (const { file, swappedAtMs } of files) {
       if (swappedAtMs !== undefined) this.#milestones.onWritten();
-      if (dirty?.range === undefined) continue;
-      const failure = reason === undefined ? reloadFailure : withCause(reason, reloadFailure);
-      // The render may have read a later change that the previous one didn't depend on.
-      const to = Math.max(dirty.range.to, file.renderer.dependencies?.newest ?? 0);
-      this.#outcomes.record({
-        dest,
-        range: { ...dirty.range, to },
-        revision,
-        swappedAtMs,
-        endedAtMs,
-        reason: failure,
-      });
+      if (file.resource.absent) this.#waits.onRemoved(file);
     }
   }
 
   /** Called when something may have been processed. Notifies callers that wait for a revision, or for all files. */
   update(): void {
     const { controller, reporter, mirror } = this.#deps;
-    if (this.#outcomes.isAwaited || this.#pendingRevision !== undefined) {
-      const revision = this.#processedRevision();
-      this.#outcomes.processed(revision);
-      if (this.#pendingRevision !== undefined && this.#pendingRevision <= revision) {
-        this.#pendingRevision = undefined;
-        reporter.emit({ type: 'processed', revision });
-      }
+    this.#waits.update();
+    const revision = Math.min(this.#expandedRevision(), controller.files.oldestPendingRevision - 1);
+    if (this.#pendingRevision !== undefined && this.#pendingRevision <= revision) {
+      this.#pendingRevision = undefined;
+      reporter.emit({ type: 'processed', revision });
     }
     if (this.#areFilesKnown) this.#milestones.update(controller.files, mirror.revision);
   }
@@ -122,13 +106,10 @@ export class Progress {
   }
 
   /** See `Renderer.wait`. */
-  async wait(revision: number, timeoutMs: number, key: string): Promise<RenderWaitResponse> {
+  async wait(request: WaitRequest): Promise<RenderWaitResponse> {
     const { loader } = this.#deps;
-    const { problems, concerned, ...progress } = await this.#outcomes.wait(
-      revision,
-      timeoutMs,
-      this.#processedRevision(),
-    );
+    const { key } = request;
+    const { problems, affected, ...progress } = await this.#waits.wait(request);
     const invalid = ({ message }: ConfigError): Problem => ({
       dest: '',
       reason: { code: 'ConfigInvalid', detail: message },
@@ -138,26 +119,18 @@ export class Progress {
       warning: { code: 'ConfigIgnored', detail: message },
     });
     const files = [...this.#deps.controller.files];
-    const failed = new Set(problems.map(({ dest }) => dest));
-    const crashes = files
-      .filter(({ dest }) => concerned.has(dest) && !failed.has(dest))
-      .flatMap((file) => this.#crashOf(file));
     const notices = [
       ...loader.errors.filter((error) => !mayRead(error, key)).map(invalid),
       ...loader.warnings.filter((warning) => mayRead(warning, key)).map(ignored),
-      ...files.flatMap((file) => this.#noticesOf(file, key, concerned.has(file.dest))),
+      ...files.flatMap((file) => this.#noticesOf(file, key, affected.has(file))),
     ];
-    const failures = [
-      ...problems,
-      ...crashes,
-      ...loader.errors.filter((error) => mayRead(error, key)).map(invalid),
-    ];
+    const failures = [...problems, ...loader.errors.filter((error) => mayRead(error, key)).map(invalid)];
     return { ...progress, hooks: [], ...encodeProblems(failures, notices) };
   }
 
   /** Answers all waiting callers, since there will be no more outcomes. */
   close(): void {
-    this.#outcomes.close();
+    this.#waits.close();
   }
 
   /** Whether the controller has all files that conf.d and the keys ask for. */
@@ -166,42 +139,30 @@ export class Progress {
     return loader.isCurrent && (feed.loaded || loader.isEmpty);
   }
 
-  /** The newest revision up to which everything affected by changes has been applied or has failed. */
-  #processedRevision(): number {
-    const { loader, feed, mirror, controller } = this.#deps;
+  /** The newest revision that has arrived, and whose `for_each` items are known. */
+  #expandedRevision(): number {
+    const { loader, feed, mirror } = this.#deps;
     const received = feed.loaded ? mirror.revision : -1;
-    const pending = Math.min(
-      loader.pendingRevision ?? Number.POSITIVE_INFINITY,
-      controller.files.oldestPendingRevision,
-    );
+    const pending = loader.pendingRevision ?? Number.POSITIVE_INFINITY;
     return Math.min(loader.isEmpty ? Number.POSITIVE_INFINITY : received, pending - 1);
   }
 
-  /** A change hasn't succeeded while its service is down: one that was stopped at the time may never have loaded it. */
-  #crashOf(file: ManagedFile): readonly Problem[] {
-    const { dest, service } = file.resource;
-    const { health } = this.#deps.controller.scheduleOf(file);
-    // A reload clears the health, but if it has failed, it says as much.
-    const failure = file.reloadFailure?.code === 'ServiceFailed' ? file.reloadFailure : undefined;
-    const reason = (health && service && crashOf(service.name, health)) ?? failure;
-    return reason === undefined ? [] : [{ dest, reason }];
-  }
-
-  #noticesOf(file: ManagedFile, key: string, isConcerned: boolean): readonly Problem[] {
+  #noticesOf(file: ManagedFile, key: string, isAffected: boolean): readonly Problem[] {
     const { controller, options } = this.#deps;
     const { dest, subtrees } = file.resource;
-    const { health } = controller.scheduleOf(file);
-    const reason = problemOf(file, health);
+    const schedule = controller.scheduleOf(file);
+    const reason = reasonOfFile(factsOf(file, schedule));
     const isRead = key === '' || inSubtrees(subtrees, key);
     const warnings = [
-      ...file.warnings.filter(({ code }) => isRead && (code === 'KeysSkipped' || code === 'KeysRetained')),
-      // The services of the samples aren't expected to be running.
-      ...(isConcerned ? changeWarnings(file, health, options.syncOnly) : []).filter(
-        ({ code }) => code === 'CheckSkipped' || !options.skipsUnavailable,
+      ...file.warnings.filter(({ code }) =>
+        code === 'EditOverwritten'
+          ? isAffected
+          : isRead && (code === 'KeysSkipped' || code === 'KeysRetained'),
       ),
+      ...(isAffected ? changeWarnings(file, schedule.health, options.syncOnly) : []),
     ];
     return [
-      ...(reason === undefined ? [] : [{ dest, reason }]),
+      ...(reason === undefined || stateOf(reason) === 'Pending' ? [] : [{ dest, reason }]),
       ...warnings.map((warning) => ({ dest, warning })),
     ];
   }

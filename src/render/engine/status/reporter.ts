@@ -1,11 +1,14 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock, Log } from '../../../lib/io/index.js';
+import type { Mirror } from '../../backends/index.js';
 import type { Resource } from '../../confdir/index.js';
 import type { Reason, Warning } from '../core/reasons.js';
+import { failureInPlace, type Reload } from '../core/reload.js';
 import { stateOf } from '../core/status.js';
+import type { Evaluation } from '../desired/evaluator.js';
 import { numberOfLines } from '../file/count-lines.js';
 import type { CommandKind } from '../file/history.js';
-import type { ManagedFile, Subject } from '../file/managed-file.js';
+import type { ManagedFile, WarningTopic } from '../file/managed-file.js';
 import type { Replacement } from '../file/replacement.js';
 import type { Mode, RenderOptions } from '../options.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
@@ -13,7 +16,8 @@ import { unifiedDiff } from './diff.js';
 import type { Activity, RenderEvent, ServiceSummary } from './events.js';
 import { describeReason } from './messages.js';
 import { Meters } from './meters.js';
-import type { FileOutcome, GroupReport, ReloadReport, ReportedGroup } from './reports.js';
+import { missedChange } from './missed-change.js';
+import type { FileReport, GroupReport, ReportedGroup } from './reports.js';
 import { activationWarning, crashOf } from './service-reasons.js';
 
 export interface ReporterDeps {
@@ -21,13 +25,13 @@ export interface ReporterDeps {
   readonly log: Log;
   readonly sensitivity: Pick<Sensitivity, 'isSensitive'>;
   readonly mode: Mode;
-  readonly options: Pick<RenderOptions, 'diffs' | 'diffContext' | 'skipsUnavailable'>;
+  readonly options: Pick<RenderOptions, 'diffs' | 'diffContext'>;
   /** Neither may throw. */
   readonly onEvent?: ((event: RenderEvent) => void) | undefined;
   readonly onActivity?: ((activity: Activity) => void) | undefined;
 }
 
-/** Says what happens to files: in the log, as events, and in metrics. A repeated failure is logged at debug level. */
+/** Says what happens to files: in the log, as events, in their histories and in metrics. A repeated failure is logged at debug level. */
 export class Reporter {
   readonly meters = new Meters();
   readonly #deps: ReporterDeps;
@@ -47,9 +51,9 @@ export class Reporter {
     this.#deps.onActivity?.(activity);
   }
 
-  /** Sets the warning of a file on a subject, or clears it. Each is reported once. */
-  warn(file: ManagedFile, subject: Subject, warning: Warning | undefined): void {
-    if (file.setWarning(subject, warning) && warning !== undefined) this.#warn(file.resource, warning);
+  /** Sets the warning of a file on a topic, or clears it. Each is reported once. */
+  warn(file: ManagedFile, topic: WarningTopic, warning: Warning | undefined): void {
+    if (file.setWarning(topic, warning) && warning !== undefined) this.#warn(file.resource, warning);
   }
 
   /** Shows a command as running for these files, and measures it. */
@@ -66,6 +70,32 @@ export class Reporter {
     }
   }
 
+  onEvaluated(
+    file: ManagedFile,
+    { reason, desired, observed, differences, isDrift, warnings }: Readonly<Evaluation>,
+  ): void {
+    const { log, mode, sensitivity } = this.#deps;
+    const { dest, resource, history, renderer } = file;
+    for (const [topic, warning] of warnings) this.warn(file, topic, warning);
+    if (desired !== undefined) history.isPrivate ||= renderer.inputs.isPrivate;
+    if (isDrift) file.drift.onEdit(observed?.file);
+    if (reason?.code === 'Modified')
+      history.recordExcerpt(observed?.file?.content, desired?.content, sensitivity.isSensitive(resource));
+    if (reason?.code === 'NotPruned')
+      log.warn({ dest, resource: resource.name }, `${dest} is ${describeReason(reason, dest)}`);
+    if (reason !== undefined) return;
+    const level = mode === 'daemon' ? 'debug' : 'info';
+    for (const difference of differences) log[level]({ dest }, difference);
+    if (differences.length === 0) log.debug({ dest }, `Target config ${dest} in sync`);
+    else log[level]({ dest, resource: resource.name }, `Target config ${dest} out of sync`);
+  }
+
+  onReloaded(files: readonly ManagedFile[], { result, isRuntimeUpdate, isInterrupted }: Reload): void {
+    if (isRuntimeUpdate || isInterrupted) return;
+    for (const { history } of files)
+      history.totals[result.status === 'rejected' ? 'failedReloads' : 'reloads']++;
+  }
+
   onTakeover({ name, dest }: Resource, path: string): void {
     this.#deps.log.info(
       { dest, resource: name, path },
@@ -74,8 +104,12 @@ export class Reporter {
     this.emit({ type: 'original kept', dest, path });
   }
 
-  onSwapped({ file: { resource, history }, dirty, desired, isDrift }: Replacement): void {
+  /** `atMs` is in terms of Clock.monotonicMs(). */
+  onSwapped({ file, dirty, desired, isDrift }: Replacement, atMs: number): void {
     const { clock, log } = this.#deps;
+    const { resource, history, drift } = file;
+    drift.onReplaced(atMs);
+    this.warn(file, 'drift', drift.warning(atMs));
     const { name, dest } = resource;
     history.totals.swaps++;
     history.totals.swappedAt = clock.wallMs();
@@ -114,20 +148,49 @@ export class Reporter {
     });
   }
 
-  onReconciled(group: ReportedGroup, { reloads, loop }: GroupReport, outcomes: readonly FileOutcome[]): void {
+  /** `retryAtMs` returns the time of a file's next attempt, and `keys` the current keys. */
+  onReconciled(
+    group: ReportedGroup,
+    { files, reloads, loop, beganAtMs }: GroupReport,
+    retryAtMs: (file: ManagedFile) => number | undefined,
+    keys: () => Mirror,
+  ): void {
+    const { sensitivity } = this.#deps;
     const [first] = group.members;
     if (loop !== undefined && first !== undefined) this.#warn(first.resource, loop);
-    const service = reloads.find(({ isService, failure }) => isService && failure === undefined);
-    for (const outcome of outcomes) {
-      const { replacement, swappedAtMs } = outcome;
-      if (service !== undefined && replacement !== undefined && swappedAtMs !== undefined)
-        this.onWritten(replacement, swappedAtMs, summaryOf(service, replacement.file.dest));
-      this.#reportFile(outcome);
-    }
-    const unchanged = outcomes.filter(
-      ({ result, isFirst, isNew }) => result.type === 'unchanged' && (isFirst || isNew),
+    for (const { file, replacement, revision } of files)
+      if (replacement !== undefined)
+        file.history.recordChange(
+          replacement.observed.file?.content,
+          replacement.desired.content,
+          sensitivity.isSensitive(file.resource),
+          revision,
+        );
+
+    const service = reloads.find(
+      (reload) => reload.isService && !reload.isInterrupted && failureInPlace(reload) === undefined,
     );
-    if (unchanged.length > 0) this.emit({ type: 'unchanged', dests: unchanged.map(({ file }) => file.dest) });
+    const outcomes = files.filter(({ result }) => result.type !== 'deferred');
+    const unchanged: string[] = [];
+    for (const outcome of outcomes) {
+      const { file, result, dirty, replacement, swappedAtMs } = outcome;
+      const reason = 'reason' in result ? result.reason : undefined;
+      const isFirst = file.history.isEmpty;
+      const isNew = !isDeepStrictEqual(file.history.entries[0]?.reason, reason) || dirty?.request === 'retry';
+      // A file that has only been recovered has yet to be compared with its keys.
+      if (dirty !== undefined || !isFirst) this.#addToHistory(outcome, reason, beganAtMs, keys);
+      if (service !== undefined && replacement !== undefined && swappedAtMs !== undefined)
+        this.onWritten(replacement, swappedAtMs, summaryOf(service, file.dest));
+      if (reason !== undefined) this.#reportProblem(outcome, reason, isNew, retryAtMs(file));
+      // The reload was given up by an earlier process.
+      else if (isFirst && file.isReloadExhausted)
+        this.#deps.log.warn(
+          { dest: file.dest },
+          describeReason({ code: 'ReloadInterrupted', isRepeated: true }, file.dest),
+        );
+      if (result.type === 'unchanged' && (isFirst || isNew)) unchanged.push(file.dest);
+    }
+    if (unchanged.length > 0) this.emit({ type: 'unchanged', dests: unchanged });
     const isRetry = outcomes.every(({ dirty }) => dirty?.cause === undefined);
     for (const reload of reloads) this.#reportReload(group, reload, isRetry);
 
@@ -180,20 +243,44 @@ export class Reporter {
     this.emit({ type: 'warning', resource: name, dest, message });
   }
 
-  #reportFile({ file, dirty = {}, revision, reason, isFirst, isNew, retryInMs }: FileOutcome): void {
-    const { log } = this.#deps;
+  #addToHistory(
+    outcome: FileReport,
+    reason: Reason | undefined,
+    beganAtMs: number,
+    keys: () => Mirror,
+  ): void {
+    const { file, dirty, revision, swappedAtMs, endedAtMs } = outcome;
+    const { history, resource, record, renderer } = file;
+    const { trigger = 'retry', cause } = dirty ?? {};
+    const hasFailed = stateOf(reason) === 'Failed';
+    if (hasFailed) history.totals.failures++;
+    const missed =
+      history.isEmpty && hasFailed && cause === undefined
+        ? missedChange(resource, record.value, renderer.dependencies, keys())
+        : undefined;
+    const at = this.#deps.clock.wallMs();
+    const written = swappedAtMs !== undefined;
+    history.record(
+      { at, durationMs: endedAtMs - beganAtMs, trigger, revision, written, reason },
+      cause,
+      cause ?? missed,
+    );
+  }
+
+  #reportProblem(
+    { file, dirty = {}, revision }: FileReport,
+    reason: Reason,
+    isNew: boolean,
+    retryAtMs: number | undefined,
+  ): void {
+    const { clock, log } = this.#deps;
     const { name: resource, dest } = file.resource;
     const state = stateOf(reason);
-    if (reason === undefined) {
-      // The reload was given up by an earlier process.
-      if (isFirst && file.isReloadExhausted)
-        log.warn({ dest }, describeReason({ code: 'ReloadInterrupted', isRepeated: true }, dest));
-      return;
-    }
+    const retryInMs = retryAtMs === undefined ? undefined : Math.max(0, retryAtMs - clock.monotonicMs());
     const message = describeReason(reason, dest);
     const because = file.history.because(dirty);
     // The errors of a one-shot run are its result.
-    if (this.#deps.mode !== 'daemon') log.error({ dest, resource }, message);
+    if (this.#deps.mode !== 'daemon') log[isNew ? 'error' : 'debug']({ dest, resource }, message);
     else if (state === 'Failed') {
       // Every change that doesn't reach the file is logged, even if the last one failed for the same reason.
       const level = isNew || dirty.cause !== undefined ? 'error' : 'debug';
@@ -205,11 +292,17 @@ export class Reporter {
     }
   }
 
-  #reportReload(group: ReportedGroup, reload: ReloadReport, isRetry: boolean): void {
-    const { clock, log, mode, options } = this.#deps;
-    const { reloader: command, isService, dests, durationMs, result, failure } = reload;
+  #reportReload(group: ReportedGroup, reload: Reload, isRetry: boolean): void {
+    const { clock, log, mode } = this.#deps;
+    const { reloader: command, isService, dests, durationMs, result } = reload;
     const [dest = ''] = dests;
     const file = group.members.get(dest);
+    const failure: Reason | undefined = reload.isInterrupted
+      ? {
+          code: 'ReloadInterrupted',
+          isRepeated: dests.every((one) => group.members.get(one)?.isReloadExhausted),
+        }
+      : failureInPlace(reload);
     const retryAtMs = mode === 'daemon' ? failure && file && group.retryAtMs(file) : undefined;
     const retryInMs = retryAtMs === undefined ? undefined : retryAtMs - clock.monotonicMs();
     const service = isService ? summaryOf(reload) : undefined;
@@ -245,14 +338,12 @@ export class Reporter {
     } else if (!isService) log[success]({ command, dests, ms }, 'reloaded');
     else if (warning === undefined)
       log[success]({ service: command, dests: used, ms }, `${command} uses the files: ${outcome}`);
-    // The services of the samples aren't expected to be running.
-    else if (!options.skipsUnavailable)
-      log.warn({ service: command, dests, status: result.status }, describeReason(warning, dest));
+    else log.warn({ service: command, dests, status: result.status }, describeReason(warning, dest));
   }
 }
 
 /** With a `dest`, what the service did with that file. */
-function summaryOf({ reloader: name, result, durationMs }: ReloadReport, dest = ''): ServiceSummary {
+function summaryOf({ reloader: name, result, durationMs }: Reload, dest = ''): ServiceSummary {
   const notInForce = result.notInForce?.get(dest);
   return {
     name,

@@ -1,11 +1,11 @@
 import type { Health } from '../../service/index.js';
 import type { Reason, Warning } from '../core/reasons.js';
-import type { ServiceOutcome, ServiceRecord } from '../disk/record.js';
+import type { ServiceAnswer, ServiceRecord } from '../core/record.js';
 
 /** Undefined if the service has loaded its files, or is known not to have. */
 export function activationWarning(
   service: string,
-  { status, reason: detail }: Pick<ServiceOutcome, 'status' | 'reason'>,
+  { status, reason: detail }: Pick<ServiceAnswer, 'status' | 'reason'>,
 ): Warning | undefined {
   if (status === 'stopped') return { code: 'NotRunning', service, detail };
   return status === 'unverified' ? { code: 'Unverified', service, detail } : undefined;

@@ -3,10 +3,10 @@ import {
   FileText_Omission as Omission,
   type RenderWhyResponse,
 } from '../../../proto/generated/render.js';
-import { scopeOf } from '../desired/key-guard.js';
 import type { RenderFiles } from '../disk/files.js';
 import { sha256 } from '../disk/observe.js';
 import { OTHERS_READ } from '../disk/world-readable.js';
+import { scopeOf } from '../file/definition.js';
 import type { ManagedFile } from '../file/managed-file.js';
 
 /** Bounds for the size of a response: of the file, and of all its templates together. */

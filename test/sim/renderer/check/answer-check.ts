@@ -135,7 +135,9 @@ export class AnswerCheck {
     );
     const left = [
       // A query that hangs can't be cancelled.
-      ...[...process.calls].flatMap(({ name }) => (name.startsWith('stat ') ? [] : `the call ${name}`)),
+      ...[...process.calls].flatMap(({ name }) =>
+        /^(stat|resolve|read) /.test(name) ? [] : `the call ${name}`,
+      ),
       ...[...process.timers.values()].map((delayMs) => `a timer of ${Math.round(delayMs)} ms`),
       ...staged,
     ];

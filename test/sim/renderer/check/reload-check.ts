@@ -130,6 +130,14 @@ export class ReloadCheck {
     for (const program of this.#world.programs) this.#retried.add(program);
   }
 
+  /** See "Limits" in life-of-a-file.md: a reload proves nothing about a file that couldn't be looked at around it. */
+  onUnreadable({ treatment }: ManagedFile): void {
+    if (treatment === undefined) return;
+    const program = this.#world.program(treatment.program.name);
+    this.excuse(program);
+    this.#retried.add(program);
+  }
+
   onPause(): void {
     this.#mayHavePauses = true;
   }

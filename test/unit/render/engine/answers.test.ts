@@ -17,9 +17,9 @@ describe('answers', () => {
       errors: [],
       warnings: [],
     });
-    // Late, and about the past.
+    // A late caller gets the current result.
     await rig.put({ '/a': '3' });
-    expect((await rig.wait(2, 1000)).files).toEqual([{ dest: '/out/x', revision: 2, latencyMs: 5 }]);
+    expect((await rig.wait(2, 1000)).files).toEqual([{ dest: '/out/x', revision: 3, latencyMs: 5 }]);
   });
 
   it('answers at once where nothing depends on the revision, and times out where it never comes', async () => {

@@ -125,17 +125,17 @@ describe('a partial or include that was edited while confetd was stopped', () =>
   ])('makes a new version of its template: %s', async (extension, text) => {
     const clock = new NodeClock();
     const path = join(directory, 'templates', `t.${extension}`);
-    const start = async (previous?: Templates): Promise<Templates> => {
-      const templates = new Templates(join(directory, 'templates'), renderDeps(clock, silentLog));
-      if (previous !== undefined) templates.restore(await previous.copies(clock));
-      await templates.compile({ srcPath: path });
-      return templates;
-    };
+    const digest = async (): Promise<string | undefined> =>
+      (
+        await new Templates(join(directory, 'templates'), renderDeps(clock, silentLog)).compile({
+          srcPath: path,
+        })
+      ).digest;
     put(`t.${extension}`, text);
     put(`part.${extension}`, 'old');
-    const first = await start();
-    expect((await start(first)).isEditedOffline({ srcPath: path })).toBe(false);
+    const first = await digest();
+    expect(await digest()).toBe(first);
     put(`part.${extension}`, 'edited');
-    expect((await start(first)).isEditedOffline({ srcPath: path })).toBe(true);
+    expect(await digest()).not.toBe(first);
   });
 });

@@ -82,25 +82,17 @@ describe('guards', () => {
       return again;
     }
 
-    it('keeps the file on a single host, also after a put and a restart, until that is accepted', async () => {
+    it('repairs the file on a single host, whenever its record was last touched', async () => {
       const rig = await restartAlone((files) => {
         files.put('/out/x', 'new', 0o644, files.wallMs() + 1_000);
+        // As by chown -R.
         for (const path of files.paths('/state'))
           files.put(path, files.text(path) ?? '', 0o600, files.wallMs() + 2_000);
       });
-      expect(rig.status('x')).toMatchObject({
-        state: 'blocked',
-        lastError: expect.stringContaining('restored'),
-      });
-      await rig.put({ '/a': 'based on the old keys' });
-      await rig.renderer.shutdown();
-      const again = await new Rig({ source: rig.source, files: rig.files.reboot('all') }).start(
-        resource('x'),
-      );
-      expect(again.out('x')).toBe('new');
-      await again.renderer.accept('');
-      await again.renderer.idle();
-      expect(again.out('x')).toBe('based on the old keys');
+      expect([rig.out('x'), rig.status('x').state]).toEqual(['old', 'up_to_date']);
+      expect(rig.files.text('/state/backup/out/x.edit.1')).toBe('new');
+      await rig.put({ '/a': 'next' });
+      expect(rig.out('x')).toBe('next');
     });
 
     it('does not take a record for a copy if the file was edited while the record was being written', async () => {
@@ -203,12 +195,16 @@ describe('guards', () => {
       expect(rig.out('x')).toBe('1');
       return rig.status('x').warning;
     };
-    expect(await edit()).toBe('');
-    expect(await edit()).toBe('');
-    expect(await edit()).toMatch(/^something else keeps changing \/out\/x/);
+    const kept =
+      '/out/x had been edited by hand, and was overwritten: the edit is kept as /state/backup/out/x.edit.1';
+    expect(await edit()).toBe(kept);
+    expect(await edit()).toBe(kept);
+    expect(await edit()).toMatch(/something else keeps changing \/out\/x/);
     await edit();
-    expect(rig.events.filter(({ type }) => type === 'warning')).toHaveLength(1);
+    expect(rig.events.filter(({ type }) => type === 'warning')).toHaveLength(2);
     await rig.advance(3_600_000);
+    expect(rig.status('x').warning).toBe(kept);
+    await rig.put({ '/a': '2' });
     expect(rig.status('x').warning).toBe('');
   });
 
@@ -216,7 +212,7 @@ describe('guards', () => {
     ['edited by hand', async (rig: Rig) => rig.files.put('/out/x', 'by hand')],
     ['removed', (rig: Rig) => rig.files.remove('/out/x')],
   ])(
-    'does not call a file up to date that was %s since, and repairs it when asked',
+    'does not call a file up to date that was %s since, and only a resync repairs it',
     async (_what, change) => {
       const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
       await rig.start(resource('x', { reloadCmd: 'reload' }));
@@ -225,9 +221,13 @@ describe('guards', () => {
 
       await change(rig);
       await rig.renderer.checkDrift();
-      expect(rig.status('x').state).toBe('pending');
-      // Whoever waits for any change is answered when the file is back.
-      expect(await rig.wait(1, 1000)).toMatchObject({ timedOut: false });
+      expect(rig.status('x')).toMatchObject({
+        state: 'blocked',
+        lastError: expect.stringContaining('edited by hand'),
+      });
+      await rig.advance(60_000);
+      expect(rig.out('x')).not.toBe('1');
+      await rig.renderer.resync();
       expect(rig.out('x')).toBe('1');
       expect(rig.status('x')).toMatchObject({ state: 'up_to_date', drifts: 1 });
       expect(rig.commands).toEqual(['reload', 'reload']);

@@ -34,7 +34,9 @@ it.each([{ checkCmd: 'examine' }, { verifyCmd: 'examine' }])(
     const inPlace: unknown[] = [];
     rig.onRun = () => (inPlace.push(rig.out('x')) === 1 ? 1 : 0);
     await rig.put({ '/a': '3' });
-    expect([rig.commands, inPlace[1]]).toEqual([['examine', 'clean up'], '2']);
+    // A verification that fails is repeated with the restored file.
+    const examined = 'verifyCmd' in command ? ['examine', 'examine'] : ['examine'];
+    expect([rig.commands, inPlace.at(-1)]).toEqual([[...examined, 'clean up'], '2']);
   },
 );
 

@@ -203,7 +203,7 @@ describe('for_each', () => {
         '#ITEM $/port',
       );
       await rig.start(sites(more));
-      rig.onRun = (command) => (command === 'fails' && files(rig).length === 0 ? 1 : 0);
+      rig.onRun = (command) => (command === 'fails' && (more.verifyCmd ?? files(rig).length === 0) ? 1 : 0);
       await rig.put({ '/sites/a': null });
       expect(rig.out('a.conf')).toBe('/sites/a 80');
       rig.onRun = () => 0;

@@ -110,12 +110,12 @@ describe('generations', () => {
       const text = files.text(path) ?? '';
       files.put(
         path,
-        text.includes('/out/x"') ? text.replace('"version":2', '"version":3') : text.slice(0, 20),
+        text.includes('/out/x"') ? text.replace('"version":3', '"version":4') : text.slice(0, 20),
       );
     }
     const again = new Rig({ source: rig.source, files });
     await again.start(resource('x'), resource('y', { reloadCmd: 'reload' }));
-    expect(again.status('x').lastError).toContain('has version 3, but this confetd supports version 2');
+    expect(again.status('x').lastError).toContain('has version 4, but this confetd supports version 3');
     expect(again.commands).toEqual(['reload']);
   });
 });

@@ -68,10 +68,10 @@ describe('a group', () => {
 
   it('puts all back where verify fails, also those whose retry comes later', async () => {
     const rig = await rigOf().start(...pair());
-    rig.onRun = (command) => (command === 'verify' && rig.out('x') === '2' ? 1 : 0);
+    rig.onRun = (command) => (command === 'verify' ? 1 : 0);
     await rig.put({ '/a': '2', '/b': '2' });
     expect(both(rig)).toEqual(['1', '1']);
-    expect(rig.commands.slice(2)).toEqual(['verify']);
+    expect(rig.commands.slice(2)).toEqual(['verify', 'verify']);
     const seen: unknown[] = [];
     rig.onRun = () => {
       seen.push(both(rig));

@@ -8,7 +8,11 @@ interface Inode {
   gid: number;
   changedAtMs: number;
   acl?: string | undefined;
+  /** Differs between two files, even if they have the same content. */
+  number: number;
 }
+
+let inodes = 0;
 
 /** What survives: everything (the process was killed), or only synced names, by directory (the power failed). */
 export type Survivors = 'all' | ((directory: string) => boolean);
@@ -56,8 +60,8 @@ export class MemoryFiles implements RenderFiles {
     return this.running.has(process);
   }
 
-  put(path: string, content: string, mode = 0o644, changedAtMs = this.wallMs()): void {
-    const inode = { content: Buffer.from(content), mode, uid: 0, gid: 0, changedAtMs };
+  put(path: string, content: string, mode = 0o644, changedAtMs = this.wallMs(), number = ++inodes): void {
+    const inode = { content: Buffer.from(content), mode, uid: 0, gid: 0, changedAtMs, number };
     this.#names.set(path, inode);
     this.#durable.set(path, inode);
   }
@@ -98,7 +102,7 @@ export class MemoryFiles implements RenderFiles {
     const keep = (names: ReadonlyMap<string, Inode>, directory: string): void => {
       for (const [path, inode] of names) {
         if (dirname(path) === directory)
-          next.put(path, textOf(inode.content) ?? '', inode.mode, inode.changedAtMs);
+          next.put(path, textOf(inode.content) ?? '', inode.mode, inode.changedAtMs, inode.number);
       }
     };
     for (const directory of this.#directories) {
@@ -151,6 +155,7 @@ export class MemoryFiles implements RenderFiles {
       uid: attributes.uid ?? 0,
       gid: attributes.gid ?? 0,
       changedAtMs: this.wallMs(),
+      number: ++inodes,
       acl: like === undefined ? undefined : this.#names.get(like)?.acl,
     };
     this.#names.set(path, inode);
@@ -202,7 +207,8 @@ export class MemoryFiles implements RenderFiles {
   }
 
   async version(path: string): Promise<string> {
-    return this.text(path) ?? 'missing';
+    const inode = this.#names.get(path);
+    return inode === undefined ? 'missing' : `${inode.number} ${this.text(path)}`;
   }
 
   async makeDirectory(directory: string): Promise<void> {

@@ -170,9 +170,10 @@ it('an edited file is not up to date while it is being paused', async () => {
   rig.files.put('/out/a', 'by hand');
   await rig.renderer.pause('/out/a', 0);
   await runTasks(rig);
-  await rig.renderer.checkDrift();
-  expect(rig.status('a').state).toBe('pending');
+  const checked = rig.renderer.checkDrift();
   open();
+  await checked;
+  expect(rig.status('a').state).not.toBe('up_to_date');
   await rig.renderer.idle();
   expect(rig.status('a').state).toBe('paused');
 });

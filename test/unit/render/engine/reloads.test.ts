@@ -86,11 +86,11 @@ describe('check, verify and reload', () => {
     expect(next.status('x').lastError).toBe('reload failed: exit 1: no such pid');
   });
 
-  it('skips what is not there where it is told to: once shown, and never tried again by itself', async () => {
+  it('skips a check that is not there where it is told to: once shown, and never tried again by itself', async () => {
     const options = { skipsUnavailable: true };
     const rig = new Rig({ source: sourceOf({ '/a': '1' }), options }).template('x', '$/a');
     rig.output = () => 'sh: 1: nginx: not found\n';
-    rig.onRun = (command) => (command === 'reload' ? 1 : 127);
+    rig.onRun = (command) => (command === 'reload' ? 0 : 127);
     await rig.start(resource('x', { checkCmd: 'nginx -t', reloadCmd: 'reload' }));
     await rig.put({ '/a': '2' });
     expect(rig.out('x')).toBe('2');
@@ -99,9 +99,8 @@ describe('check, verify and reload', () => {
       lastError: '',
       warning: 'check skipped: nginx is not installed',
       check: { ok: true, outcome: 'skipped: nginx is not installed' },
-      reload: { ok: true, outcome: 'skipped: exit 1: is the service running?' },
     });
-    expect(rig.events.filter(({ type }) => type === 'skipped')).toHaveLength(2);
+    expect(rig.events.filter(({ type }) => type === 'skipped')).toHaveLength(1);
     const ran = rig.commands.length;
     await rig.advance(120_000);
     expect(rig.commands).toHaveLength(ran);
@@ -227,13 +226,17 @@ describe('check, verify and reload', () => {
     await rig.start(resource('x', shared), resource('y', shared));
     expect(rig.commands).toEqual(['verify', 'reload']);
     await rig.put({ '/a': 'bad' });
-    expect(verified.at(-1)).toEqual(['x bad', 'y bad']);
+    // The second run shows that the new files are at fault.
+    expect(verified.slice(-2)).toEqual([
+      ['x bad', 'y bad'],
+      ['x good', 'y good'],
+    ]);
     expect([rig.out('x'), rig.out('y')]).toEqual(['x good', 'y good']);
-    expect(rig.commands).toEqual(['verify', 'reload', 'verify']);
+    expect(rig.commands).toEqual(['verify', 'reload', 'verify', 'verify']);
     expect(rig.status('x').lastError).toBe('verify failed, the previous file was restored: exit 1');
     await rig.put({ '/a': 'better' });
     expect(rig.out('y')).toBe('y better');
-    expect(rig.commands).toEqual(['verify', 'reload', 'verify', 'verify', 'reload']);
+    expect(rig.commands).toEqual(['verify', 'reload', 'verify', 'verify', 'verify', 'reload']);
   });
 
   it('removes a file again that verify rejected and that was not there before', async () => {

@@ -150,8 +150,8 @@ describe('backup', () => {
   it('is not worn out by swaps that verify rolls back again and again', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': 'good' }) }).template('x', '$/a');
     rig.files.put('/out/x', 'original');
-    rig.onRun = () => (rig.out('x') === 'bad' ? 1 : 0);
     await rig.start(resource('x', { backup: 3, verifyCmd: 'verify' }));
+    rig.onRun = () => 1;
     await rig.put({ '/a': 'bad' });
     for (let turn = 0; turn < 5; turn++) await rig.advance(60_000);
     expect(rig.commands.length).toBeGreaterThan(4);

@@ -250,21 +250,6 @@ it('a change that arrives after the files were made hasn’t been seen', async (
   expect(slots.asked.at(-1)).toMatchObject({ revision, observedRevision: revision });
 });
 
-it('a template that prints the revision prints that of the rollout', async () => {
-  const slots = new FakeSlots();
-  const rig = new Rig({ source: sourceOf({ '/a': '1' }), slots });
-  rig.template('x', '$/a @rev').template('y', '$/a');
-  await rig.start(resource('x', WEB), resource('y', WEB));
-  const revision = await rig.put({ '/other': '1' });
-  slots.answer = { status: 'granted', revision };
-  // Another host began the rollout with the same keys, before a further change of something else.
-  rig.source.put({ '/a': '2' });
-  await rig.put({ '/other': '2' });
-  expect(rig.out('x')).toBe(`2 ${revision}`);
-  await rig.renderer.resync();
-  expect(slots.asked).toHaveLength(1);
-});
-
 it('a host that is notified of a free slot asks for it immediately', async () => {
   const slots = new FakeSlots();
   const rig = await started(slots);

@@ -64,13 +64,14 @@ describe.each(NIGHTLY ? SURVIVORS : SURVIVORS.slice(0, 2))('a service when %s', 
         });
         expect(survived.paths('/out')).toEqual(['/out/x', '/out/y']);
         expect(survived.paths('/state')).toHaveLength(2);
-        // If only one of the two rejections was saved, the other file is tried alone, and then both are.
+        // Each of the three starts may offer the change.
         expect(service.applied.filter((one) => one.includes('bad')).length).toBeLessThanOrEqual(3);
 
-        // Everything is settled: another start asks nothing of the service.
+        // Everything is settled: another start only offers a rejected change once more, and rolls it back.
         const settled = service.applied.length;
         await rigOf(survived.reboot('all'), source, service).start(...RESOURCES);
-        expect(service.applied.length, `after step ${step}`).toBe(settled);
+        expect(service.applied.length, `after step ${step}`).toBe(settled + (later === end ? 0 : 2));
+        expect(service.running, `after step ${step}`).toEqual({ x: end, y: end });
         if (finished) {
           expect(step).toBeGreaterThan(30);
           break;

@@ -17,7 +17,7 @@ describe('contents that a service has rejected', () => {
     expect(rig.out('x')).toBe('1');
   });
 
-  it('are not tried again by time, reconciles or restarts', async () => {
+  it('are not tried again by time or reconciles, and once by a restart', async () => {
     const rig = await started({ intervalMs: 60_000 });
     await rig.put({ '/a': 'bad' });
     const tried = rig.service.applied.length;
@@ -27,7 +27,8 @@ describe('contents that a service has rejected', () => {
     await rig.renderer.shutdown();
     const { source, service } = rig;
     const again = await started({ source, service, files: rig.files.reboot('all') });
-    expect(service.applied).toHaveLength(tried);
+    await again.advance(3_600_000);
+    expect(service.applied.slice(tried)).toEqual(['change x=bad y=1', 'rollback x=1 y=1']);
     expect(again.status('x')).toMatchObject({ state: 'failed', lastError: rig.status('x').lastError });
   });
 
@@ -85,10 +86,8 @@ describe('contents that a service has rejected', () => {
     await rig.put({ ...keys('2'), '/c': 'bad' });
     const refused = () => names.filter((name) => rig.out(name) === '1').join('');
     expect(refused()).toBe('abcdefgh');
-    await rig.advance(59_000);
-    expect(refused()).toBe('abcdefgh');
-    await rig.advance(1_000);
-    expect(refused()).toBe('abcd');
+    for (let second = 0; second < 10; second++) await rig.advance(1_000);
+    expect(refused()).toBe('c');
     for (let minute = 0; minute < 600; minute++) await rig.advance(60_000);
     expect(refused()).toBe('c');
     expect(rig.status('c')).toMatchObject({ state: 'failed', pending: '' });
@@ -179,10 +178,10 @@ describe('a file that an operator edits while its service loads it', () => {
       };
       await rig.put({ '/a': 'bad' });
       expect(rig.out('x')).toBe('1');
-      expect(rig.files.text('/state/backup/out/x.1')).toBe('bad, by hand');
-      expect(rig.files.text('/state/backup/out/x.2')).toBe(backup === 0 ? undefined : '1');
+      expect(rig.files.text('/state/backup/out/x.edit.1')).toBe('bad, by hand');
+      expect(rig.files.text('/state/backup/out/x.1')).toBe(backup === 0 ? undefined : '1');
       expect(rig.log.join()).toContain(
-        '/out/x was edited meanwhile: the edit is kept as /state/backup/out/x.1',
+        '/out/x was edited meanwhile: the edit is kept as /state/backup/out/x.edit.1',
       );
     },
   );
@@ -261,8 +260,8 @@ describe('a service that rejects the previous files as well', () => {
     rig.service.refuses = () => false;
     await rig.advance(3_600_000);
     expect(rig.status('y')).toMatchObject({ state: 'up_to_date', pending: '' });
-    expect(rig.status('x')).toMatchObject({ state: 'failed', pending: '' });
-    expect(rig.status('x').lastError).toContain('the previous one was restored');
+    // The service was at fault, so the change that it has rejected gets another attempt.
+    expect(rig.status('x')).toMatchObject({ state: 'up_to_date', pending: '' });
   });
 });
 

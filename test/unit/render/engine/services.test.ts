@@ -22,7 +22,7 @@ describe('a service', () => {
     const revision = await rig.put({ '/a': 'bad', '/b': '2' });
     expect(both(rig)).toEqual(['1', '1']);
     expect(rig.service.applied.slice(1)).toEqual(['change x=bad y=2', 'rollback x=1 y=1']);
-    expect(rig.status('x')).toMatchObject({ state: 'failed', pending: 'retry in 60s' });
+    expect(rig.status('x')).toMatchObject({ state: 'failed', pending: 'retry in 1s' });
     expect(rig.status('x').lastError).toBe(
       [
         'web rejected the new file, and the previous one was restored: no new workers',
@@ -164,16 +164,6 @@ describe('a run that only renders once', () => {
     rig.service.status = 'is stopped';
     expect(await once(rig)).toEqual([true, 'written', 'written']);
     expect(rig.log.join()).toContain('web: it was stopped');
-  });
-
-  it('leaves samples in place on a machine without their service', async () => {
-    const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1' }) })
-      .template('x', '$/a')
-      .template('y', '$/b');
-    const answer = { status: 'rejected', reason: 'web is not installed', output: '', steps: [] } as const;
-    rig.service.apply = async () => ({ ...answer, notified: false });
-    expect(await once(rig, { skipsUnavailable: true })).toEqual([true, 'written', 'written']);
-    expect(both(rig)).toEqual(['1', '1']);
   });
 
   it('asks nothing of the service with sync-only', async () => {

@@ -71,6 +71,7 @@ export class SimulatedService implements Service {
   /** Overrides the result of `health()`, which otherwise follows `status` and `running`. */
   reportedHealth: Health | undefined;
   calls = 0;
+  #generation = 0;
   #files: MemoryFiles | undefined;
 
   /** The file system of the next start of confetd. */
@@ -84,7 +85,7 @@ export class SimulatedService implements Service {
     if (this.reportedHealth !== undefined) return this.reportedHealth;
     if (this.status === 'is stopped') return { status: 'stopped', reason: 'it was stopped' };
     if (this.running === undefined) return { status: 'crashed', reason: 'it has exited' };
-    return { status: 'running', reason: 'process 100' };
+    return { status: 'running', reason: 'process 100', generation: String(this.#generation) };
   }
 
   async prepare(files: readonly FileChange[]): Promise<Preparation> {
@@ -121,8 +122,9 @@ export class SimulatedService implements Service {
     );
   }
 
-  /** A restart by an operator. */
+  /** A restart or a reload by an operator. */
   restart(): void {
+    this.#generation++;
     this.running = this.#read();
   }
 
@@ -144,6 +146,7 @@ export class SimulatedService implements Service {
     }
     if (this.status === 'needs a restart') return answer('active', 'new workers');
     this.running = contents;
+    if (type === 'reload') this.#generation++;
     return this.status === 'runs' ? answer('active', 'new workers') : answer('unverified', 'nothing to see');
   }
 

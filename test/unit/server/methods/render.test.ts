@@ -114,7 +114,10 @@ describe('in a cluster with users', () => {
     expect(configErrors).toEqual([]);
     expect((await methods.status({}, as('root'))).resources).toHaveLength(4);
     expect(
-      await methods.wait({ revision: 1, timeoutMs: 1, key: Buffer.alloc(0), reveal: false }, as('web')),
+      await methods.wait(
+        { revision: 1, timeoutMs: 1, key: Buffer.alloc(0), reveal: false, includesEarlier: false },
+        as('web'),
+      ),
     ).toMatchObject({
       files: [{ dest: '/etc/db' }, { dest: '/etc/web' }],
       problems: [
@@ -182,7 +185,10 @@ describe('in a cluster with users', () => {
     const shown = async (served: RenderControl, by: FakeMember, caller: Caller) => {
       const gate = new MemberGate(by, new NodeClock(), 1_000);
       const { status, wait, why } = renderMethods(served, memberRenderAuthorizer(gate, by));
-      const waited = await wait({ revision: 1, timeoutMs: 1, key: Buffer.alloc(0), reveal: false }, caller);
+      const waited = await wait(
+        { revision: 1, timeoutMs: 1, key: Buffer.alloc(0), reveal: false, includesEarlier: false },
+        caller,
+      );
       expect(waited.problems).toMatchObject([{ reason: { code: reason.code, rolledBack: true } }]);
       const explained = await why(
         { dest: file.dest, resource: '', limit: 1, reveal: false, texts: false },
@@ -382,7 +388,10 @@ test('a daemon that logs in to its store shows its files only to root and its ow
   await expect(
     why({ dest: '/etc/db', resource: '', limit: 1, reveal: false, texts: false }, remote),
   ).rejects.toThrow(DENIED);
-  const waited = await wait({ revision: 1, timeoutMs: 1, key: Buffer.alloc(0), reveal: false }, remote);
+  const waited = await wait(
+    { revision: 1, timeoutMs: 1, key: Buffer.alloc(0), reveal: false, includesEarlier: false },
+    remote,
+  );
   expect(JSON.stringify(waited)).not.toMatch(/exit 1|secret|wrong/);
   const local = (account: number | undefined) => ({
     ...ANONYMOUS_CALLER,

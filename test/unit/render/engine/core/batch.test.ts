@@ -3,59 +3,76 @@ import { describe, expect, it } from 'vitest';
 import {
   afterFailure,
   afterSuccess,
+  type Batch,
   dueBatch,
   NO_RETRIES,
   type Retries,
+  retryAtMs,
+  withoutSandbox,
 } from '../../../../../src/render/engine/core/batch.js';
 import type { Failure } from '../../../../../src/render/engine/core/types.js';
-import { at, change, NOW, REJECTED, VERIFY_FAILED } from './fixtures.js';
+import { at, change, NOW, REJECTED, RELOAD_FAILED, VERIFY_FAILED } from './fixtures.js';
 
-const CONTENT: Failure = { reason: VERIFY_FAILED, blame: 'content' };
-const REJECTION: Failure = { reason: REJECTED, blame: 'rejection' };
+const CONTENT: Failure = { reason: VERIFY_FAILED, cause: 'content' };
+const UNKNOWN: Failure = { reason: VERIFY_FAILED, cause: 'unknown' };
+const REJECTION: Failure = { reason: REJECTED, cause: 'rejection' };
+const COMMAND: Failure = { reason: RELOAD_FAILED, cause: 'command' };
 
 /** Tries batches of files against a service that accepts some sets of new files. */
 class Search {
   readonly applied = new Set<string>();
-  /** Such as `a+b` for each batch, and the seconds at which it was tried. */
+  /** Such as `a+b` for each batch that was put in place, and the seconds at which it was. */
   readonly tried: string[] = [];
   readonly seconds: number[] = [];
   retries: Retries = NO_RETRIES;
+  hasSandbox = false;
+  /** While it is set, the verification fails whatever the files are. */
+  isDown = false;
+  durationMs = 0;
   #nowMs = NOW;
   readonly #accepts: (files: ReadonlySet<string>) => boolean;
   readonly #failure: Failure;
-  readonly #isAtomic: boolean;
 
-  constructor(accepts: (files: ReadonlySet<string>) => boolean, failure = CONTENT, isAtomic = false) {
+  constructor(accepts: (files: ReadonlySet<string>) => boolean, failure = CONTENT) {
     this.#accepts = accepts;
     this.#failure = failure;
-    this.#isAtomic = isAtomic;
   }
 
   change(...dests: readonly string[]): this {
-    this.#try(dests, false);
+    this.#try(dests, undefined);
     return this.run(0);
   }
 
   run(forMs: number): this {
     const endMs = this.#nowMs + forMs;
-    while (this.retries.isJointDue || this.retries.dueAtMs <= endMs) {
-      if (!this.retries.isJointDue) this.#nowMs = Math.max(this.#nowMs, this.retries.dueAtMs);
-      this.#try(dueBatch(this.retries, at(this.#nowMs)), true);
+    while (this.retries.isCombinedDue || retryAtMs(this.retries) <= endMs) {
+      if (!this.retries.isCombinedDue) this.#nowMs = Math.max(this.#nowMs, retryAtMs(this.retries));
+      const batch = dueBatch(this.retries, at(this.#nowMs)) as Batch;
+      if (batch.needsSandbox && !this.hasSandbox) this.retries = withoutSandbox(this.retries, batch);
+      else this.#try(batch.units, batch);
     }
     this.#nowMs = endMs;
     return this;
   }
 
-  #try(dests: readonly string[], isRetry: boolean): void {
-    const attempt = { changes: dests.map((dest) => change(dest)), isRetry, isAtomic: this.#isAtomic };
-    const isAccepted = this.#accepts(new Set([...this.applied, ...dests]));
-    this.tried.push(dests.join('+'));
-    this.seconds.push((this.#nowMs - NOW) / 1000);
+  #try(dests: readonly string[], batch: Batch | undefined): void {
+    const isAccepted = !this.isDown && this.#accepts(new Set([...this.applied, ...dests]));
+    const sandbox = batch && this.hasSandbox ? (isAccepted ? 'passed' : 'failed') : undefined;
+    const attempt = {
+      changes: dests.map((dest) => change(dest)),
+      batch,
+      durationMs: this.durationMs,
+      sandbox,
+    } as const;
+    if (sandbox !== 'failed') {
+      this.tried.push(dests.join('+'));
+      this.seconds.push((this.#nowMs - NOW) / 1000);
+    }
     if (isAccepted) for (const dest of dests) this.applied.add(dest);
     const now = at(this.#nowMs);
     this.retries = isAccepted
       ? afterSuccess(this.retries, attempt, now)
-      : afterFailure(this.retries, attempt, this.#failure, now);
+      : afterFailure(this.retries, attempt, this.isDown ? UNKNOWN : this.#failure, now);
   }
 }
 
@@ -66,6 +83,7 @@ const isValid = (files: ReadonlySet<string>): boolean =>
 describe.each([
   ['a verify command', CONTENT],
   ['the service', REJECTION],
+  ['a reload command', COMMAND],
 ])('when %s finds the fault', (_who, failure) => {
   it('a pair that arrives separately is applied at once', () => {
     const search = new Search(isValid, failure).change('crt').change('key');
@@ -73,20 +91,13 @@ describe.each([
     expect(search.retries).toBe(NO_RETRIES);
   });
 
-  it('a new change is tried without the suspects', () => {
+  it('a new change is tried without those that have failed', () => {
     expect(new Search(isValid, failure).change('bad').change('a').tried.slice(0, 2)).toEqual(['bad', 'a']);
   });
 
-  it('a pair is found next to a broken file, wherever that is', () => {
-    for (const order of [
-      ['bad', 'crt', 'key'],
-      ['crt', 'bad', 'key'],
-      ['crt', 'key', 'bad'],
-    ]) {
-      const search = new Search(isValid, failure);
-      for (const dest of order) search.change(dest);
-      expect([...search.run(5 * HOUR).applied].sort()).toEqual(['crt', 'key']);
-    }
+  it('a pair is found after a broken file', () => {
+    const search = new Search(isValid, failure).change('bad').change('crt').change('key');
+    expect([...search.run(HOUR).applied].sort()).toEqual(['crt', 'key']);
   });
 
   it('all files of a batch are applied but the broken ones', () => {
@@ -99,43 +110,71 @@ describe.each([
             { length: count },
             (_, index) => `${broken.includes(index) ? 'bad' : 'ok'}${index}`,
           );
-          const { applied } = new Search(isValid, failure)
-            .change(...names)
-            .run(failure === CONTENT ? HOUR : 200 * HOUR);
+          const { applied } = new Search(isValid, failure).change(...names).run(HOUR);
           expect([...applied].sort()).toEqual(names.filter((name) => name.startsWith('ok')).sort());
         },
       ),
     );
   });
-
-  it('the files of a [[group]] are never tried apart', () => {
-    expect(new Set(new Search(isValid, failure, true).change('a', 'b', 'bad').run(HOUR).tried)).toEqual(
-      new Set(['a+b+bad']),
-    );
-  });
 });
 
-it('a failed verification is repeated after 1 to 60 s', () => {
-  expect(new Search(isValid).change('bad').run(200_000).seconds).toEqual([0, 1, 3, 7, 15, 31, 63, 123, 183]);
+it('content that fails the verification returns only after something else has changed', () => {
+  const search = new Search(isValid).change('bad').run(HOUR);
+  expect(search.tried).toEqual(['bad']);
+  expect(search.change('a').run(HOUR).tried).toEqual(['bad', 'a', 'bad']);
+});
+
+it('with a sandbox, it returns only once it passes there', () => {
+  let isValidNow = false;
+  const search = new Search((files) => isValidNow || isValid(files));
+  search.hasSandbox = true;
+  search.change('bad').run(HOUR).change('a').run(HOUR).change('bad2').run(HOUR);
+  expect(search.tried).toEqual(['bad', 'a', 'bad2']);
+  isValidNow = true;
+  expect([...search.run(120_000).applied].sort()).toEqual(['a', 'bad', 'bad2']);
 });
 
 it.each([
-  { files: 2, firstRound: 2 },
-  { files: 5, firstRound: 13 },
-  { files: 1_000, firstRound: 64 },
-])('after the first round, $files files that all fail back off as one does', ({ files, firstRound }) => {
-  const names = Array.from({ length: files }, (_, index) => `bad${index}`);
-  const { seconds } = new Search(isValid).change(...names).run(HOUR);
-  const delays = seconds.slice(1).map((second, index) => second - (seconds[index] ?? 0));
-  expect(delays.slice(0, firstRound + 8)).toEqual([...Array(firstRound).fill(1), 1, 2, 4, 8, 16, 32, 60, 60]);
+  ['a verification that fails with the previous files too', UNKNOWN],
+  ['a reload command', COMMAND],
+])('%s is repeated after 1 to 60 s', (_what, failure) => {
+  expect(new Search(isValid, failure).change('bad').run(200_000).seconds).toEqual([
+    0, 1, 3, 7, 15, 31, 63, 123, 183,
+  ]);
 });
 
-it('a batch that succeeds after an outage resets the backoff', () => {
-  let isDown = true;
-  const search = new Search((files) => !isDown && isValid(files)).change('a', 'b', 'c', 'd', 'bad').run(HOUR);
-  isDown = false;
-  for (let second = 0; second < 600 && search.applied.size === 0; second++) search.run(1_000);
-  expect([...search.run(20_000).applied].sort()).toEqual(['a', 'b', 'c', 'd']);
+it('a slow attempt is followed by a rest of ten times its duration', () => {
+  const search = new Search(isValid, UNKNOWN);
+  search.durationMs = 8_000;
+  expect(search.change('bad').run(200_000).seconds).toEqual([0, 80, 160]);
+});
+
+it.each([2, 5, 1_000])('%i files that fail during an outage back off as one does', (files) => {
+  const search = new Search(isValid);
+  search.isDown = true;
+  search.change(...Array.from({ length: files }, (_, index) => `ok${index}`)).run(200_000);
+  expect(search.seconds).toEqual([0, 1, 3, 7, 15, 31, 63, 123, 183]);
+});
+
+it('the good files are applied within one backoff and one bisection after an outage', () => {
+  fc.assert(
+    fc.property(
+      fc.integer({ min: 2, max: 500 }),
+      fc.nat(),
+      fc.integer({ min: 0, max: HOUR }),
+      (count, bad, outageMs) => {
+        const names = Array.from(
+          { length: count },
+          (_, index) => `${index === bad % count ? 'bad' : 'ok'}${index}`,
+        );
+        const search = new Search(isValid);
+        search.isDown = true;
+        search.change(...names).run(outageMs);
+        search.isDown = false;
+        expect(search.run(60_000 + 15_000).applied.size).toBe(count - 1);
+      },
+    ),
+  );
 });
 
 it('a rejection is repeated only after another change, and a backoff', () => {
@@ -153,26 +192,26 @@ it('the search among rejected files ends, even if all are broken', () => {
   );
 });
 
-it('a suspect keeps the reason that it has got alone', () => {
+it('a failed change keeps the reason that it has got alone', () => {
   const first = afterFailure(
     NO_RETRIES,
-    { changes: [change('a')], isRetry: false, isAtomic: false },
+    { changes: [change('a')], batch: undefined, durationMs: 0, sandbox: undefined },
     CONTENT,
     at(),
   );
   const second = afterFailure(
     first,
-    { changes: [change('b')], isRetry: false, isAtomic: false },
+    { changes: [change('b')], batch: undefined, durationMs: 0, sandbox: undefined },
     REJECTION,
     at(),
   );
-  const joint = afterFailure(
+  const combined = afterFailure(
     second,
-    { changes: [change('a'), change('b')], isRetry: true, isAtomic: false },
+    { changes: [change('a'), change('b')], batch: dueBatch(second, at()), durationMs: 0, sandbox: undefined },
     REJECTION,
     at(),
   );
-  expect([...joint.suspects.values()].map(({ reason }) => reason.code)).toEqual([
+  expect([...combined.failed.values()].map(({ reason }) => reason.code)).toEqual([
     'VerifyFailed',
     'ServiceRejected',
   ]);

@@ -1,22 +1,32 @@
 import type { Reason } from '../../../../../src/render/engine/core/reasons.js';
-import type { Change, Moment, Policy } from '../../../../../src/render/engine/core/types.js';
+import type { Situation } from '../../../../../src/render/engine/core/state.js';
+import type { FileDiff, Policy } from '../../../../../src/render/engine/core/types.js';
 
 export const NOW = 100_000;
 /** Delays with jitter take their full length. */
-export const at = (nowMs = NOW): Moment => ({ nowMs, random: 1 });
+export const at = (nowMs = NOW, isReloadDue = false): Situation => ({ nowMs, random: 1, isReloadDue });
 
 export const POLICY: Policy = {
-  isAtomic: false,
-  reloads: true,
-  defersReload: false,
+  reload: 'now',
+  retries: true,
   service: 'web',
   minIntervalMs: undefined,
   reloadedAtMs: Number.NEGATIVE_INFINITY,
   splayMs: 0,
 };
 
-export function change(dest: string, more: Partial<Change> = {}): Change {
-  return { type: 'change', dest, digest: '1', restoreOnFailure: true, hasJointCheck: false, ...more };
+export function change(dest: string, more: Partial<FileDiff> = {}): FileDiff {
+  const update = { dest, type: 'Outdated' } as const;
+  return {
+    type: 'change',
+    dest,
+    unit: dest,
+    digest: '1',
+    update,
+    restoreOnFailure: true,
+    hasCombinedCheck: false,
+    ...more,
+  };
 }
 
 const exit = { type: 'exited', code: 1 } as const;

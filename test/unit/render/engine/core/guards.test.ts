@@ -46,7 +46,7 @@ describe('sourceChanged and sourceBehind', () => {
     ['a store that went back, and has grown since', { source: { revision: 20 }, lostRevision: true }, 'SourceChanged lostRevision'],
     ['a restored snapshot', { source: { origin: RESTORED, revision: 20 } }, 'SourceChanged restored'],
     ['another cluster', { source: { origin: 'ff', revision: 20 } }, 'SourceChanged otherCluster'],
-    ['another cluster after an unused one', { file: { revision: 1, madeFromKeys: false }, source: { origin: 'ff' } }, undefined],
+    ['another cluster after an unused one', { file: { revision: 1, foundKeys: false }, source: { origin: 'ff' } }, undefined],
     ['an accepted source', { file: { origin: '' }, source: { revision: 1 } }, undefined],
     ['a backend without a history', { file: { origin: 'redis:a' }, source: { origin: 'redis:a', revision: 1 } }, undefined],
     ['a changed file, without a leader', { changedWhileStopped: true }, 'SourceBehind changedWhileStopped'],
@@ -54,7 +54,7 @@ describe('sourceChanged and sourceBehind', () => {
     ['a changed file, after catching up', { changedWhileStopped: true, source: { newest: 10 } }, undefined],
   ])('%s', (_case, { file, source, ...rest }, expected) => {
     const input = {
-      file: { origin: ORIGIN, revision: 10, madeFromKeys: true, ...file },
+      file: { origin: ORIGIN, revision: 10, foundKeys: true, ...file },
       source: { origin: ORIGIN, revision: 10, newest: undefined, ...source },
       lostRevision: false,
       changedWhileStopped: false,
@@ -97,25 +97,13 @@ describe('keysMissing', () => {
     found: 'some',
     ...more,
   });
-  const edit = (use: Partial<KeyUse>, madeFromKeys = true) => ({
-    edit: { use: useOf(use), madeFromKeys, read: subtrees },
-  });
   const takeover = (use: Partial<KeyUse>, wasBlocked = false) => ({
     takeover: { use: useOf(use), wasBlocked },
   });
 
   // biome-ignore format: one case per line
   it.each<[string, Partial<KeysInput>, string | undefined]>([
-    ['nothing is suspect', {}, undefined],
-    ['an edit keeps its keys', edit({}), undefined],
-    ['an edit finds no key', edit({ found: 'none' }), 'editFindsNone'],
-    ['an edit reads no key', edit({ found: 'none', named: [], listed: [] }), 'editReadsNone'],
-    ['an edit finds no key, like the previous version', edit({ found: 'none' }, false), undefined],
-    ['an edit removes an entry that is still read', edit({ subtrees: ['/name'], populated: ['/name'] }), 'editRemovedEntry /s'],
-    ['an edit misspells an entry', edit({ listed: ['/z'] }), 'editMisspelled /s /z'],
-    ['an edit omits a leading slash', edit({ listed: [], relative: ['s'] }), 'editMisspelled /s s'],
-    ['an edit stops reading an entry', edit({ listed: [] }), undefined],
-    ['an edit adds a name outside keys', edit({ named: ['/name', '/z'] }), undefined],
+    ['nothing is missing', {}, undefined],
     ['a takeover finds its keys', takeover({}), undefined],
     ['a takeover finds no key', takeover({ found: 'none', populated: [] }), 'emptyStore'],
     ['a takeover reads no key', takeover({ found: 'none', named: [], listed: [] }), undefined],
@@ -132,6 +120,9 @@ describe('keysMissing', () => {
   it('leaves an unused or optional entry to a warning', () => {
     expect(unusedKeys(useOf({ listed: [] }), subtrees)).toEqual({ code: 'KeysUnused', keys: ['/s'] });
     expect(unusedKeys(useOf({ listed: [] }), ['/name'])).toBeUndefined();
+    expect(unusedKeys(useOf({}), subtrees)).toBeUndefined();
+    expect(unusedKeys(useOf({ found: 'none' }), subtrees)?.keys).toEqual(subtrees);
+    expect(unusedKeys(useOf({ subtrees: ['/name'], populated: ['/name'] }), subtrees)?.keys).toEqual(['/s']);
     expect(absentKeys(useOf({ populated: ['/s'] }), subtrees)).toEqual({
       code: 'KeysAbsent',
       keys: ['/name'],

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Log } from '../../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../../src/lib/node/clock.js';
+import { OUTDATED } from '../../../../../src/render/engine/core/loaded.js';
 import { NodeRenderFiles } from '../../../../../src/render/engine/disk/node-files.js';
-import { DUE } from '../../../../../src/render/engine/disk/record.js';
 import { Records } from '../../../../../src/render/engine/disk/records.js';
 import { StateDirectory } from '../../../../../src/render/engine/disk/state-directory.js';
 
@@ -42,7 +42,7 @@ async function loaded(records: Records, dest: string) {
 
 async function saveDue(records: Records, dest: string): Promise<void> {
   const record = await loaded(records, dest);
-  record.update({ dueReload: DUE });
+  record.set({ ...record.value, loaded: OUTDATED });
   await record.save();
 }
 
@@ -53,7 +53,7 @@ describe('a state directory that is removed while confetd runs', () => {
     rmSync(path, { recursive: true });
     await Promise.all([saveDue(records, '/a'), saveDue(records, '/b')]);
     const next = await open(path);
-    for (const dest of ['/a', '/b']) expect((await loaded(next, dest)).value.dueReload).toEqual(DUE);
+    for (const dest of ['/a', '/b']) expect((await loaded(next, dest)).value.loaded).toEqual(OUTDATED);
     expect(warnings).toEqual([expect.stringContaining(`${path} was removed`)]);
   });
 

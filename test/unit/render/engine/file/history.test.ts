@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { RenderCause } from '../../../../../src/proto/generated/render.js';
 import type { Reason } from '../../../../../src/render/engine/core/reasons.js';
-import { History } from '../../../../../src/render/engine/file/history.js';
+import { FileHistory } from '../../../../../src/render/engine/file/history.js';
 
 const change = (revision: number): RenderCause => ({ revision, at: 0, count: 1, keys: [] });
 
@@ -13,7 +13,7 @@ const REASONS = {
 
 /** The revision that is blamed after reconciles with these results, each with the change that caused it. */
 function blamed(...results: readonly (readonly [result: keyof typeof REASONS, revision?: number])[]) {
-  const history = new History();
+  const history = new FileHistory();
   for (const [result, revision] of results) {
     const entry = {
       at: 0,
@@ -46,7 +46,7 @@ test('the first change that a blocked file didn’t get is named', () => {
 });
 
 test('retries with the same error share one entry although nginx prints its time and process ID', () => {
-  const history = new History();
+  const history = new FileHistory();
   const entry = { at: 0, durationMs: 1, trigger: 'retry', revision: 1, written: false } as const;
   for (const detail of ['04:36:46 [emerg] 47#47: bad', '04:37:46 [emerg] 52#52: bad'])
     history.record({ ...entry, reason: { code: 'TemplateFailed', detail } }, undefined);

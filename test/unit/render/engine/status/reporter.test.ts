@@ -35,7 +35,13 @@ test('a change is one line for each file, with the revision, the keys, and who c
   ]);
   rig.files.put('/out/x', 'by hand');
   await rig.renderer.resync();
-  expect(rig.lines).toEqual([expect.objectContaining({ because: 'the file was edited by hand' })]);
+  expect(rig.lines).toEqual([
+    expect.objectContaining({
+      level: 'warn',
+      message: expect.stringContaining('/state/backup/out/x.edit.1'),
+    }),
+    expect.objectContaining({ because: 'the file was edited by hand' }),
+  ]);
 });
 
 test('a change that fails its check is logged with its keys, a retry only if it fails in another way', async () => {

@@ -57,7 +57,7 @@ describe('what the terminal shows', () => {
 
   it('what was skipped, and why', () => {
     const reason = 'nginx is not installed';
-    expect(shown({ type: 'skipped', kind: 'check', dests: ['/home/me/out/nginx.conf'], reason })).toBe(
+    expect(shown({ type: 'skipped', dests: ['/home/me/out/nginx.conf'], reason })).toBe(
       'out/nginx.conf  check skipped  nginx is not installed\n',
     );
   });

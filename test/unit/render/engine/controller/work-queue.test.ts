@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { SLICE } from '../../../../../src/render/engine/controller/backlog.js';
+import { SLICE } from '../../../../../src/render/engine/controller/work-queue.js';
 import { Rig, resource, sourceOf } from '../rig.js';
 
 const FILES = 1_000;

@@ -1,0 +1,143 @@
+/** The effect of Planning: evaluates the files of a reconcile, and puts what it finds into the terms of `core/`. */
+import { hash } from 'node:crypto';
+import type { Clock } from '../../../lib/io/index.js';
+import { inRole } from '../../confdir/index.js';
+import { isEdited } from '../core/loaded.js';
+import type { RecordUpdate } from '../core/record.js';
+import { stateOf } from '../core/status.js';
+import type { FileDiff, Finding } from '../core/types.js';
+import type { Evaluation, Evaluator } from '../desired/evaluator.js';
+import type { KeySnapshot } from '../desired/snapshot.js';
+import type { FileWriter } from '../disk/file-writer.js';
+import type { Observed } from '../disk/observe.js';
+import { fingerprint } from '../file/definition.js';
+import type { Dirty } from '../file/dirty.js';
+import type { FileSet } from '../file/file-set.js';
+import type { ManagedFile } from '../file/managed-file.js';
+import type { Desired, Replacement } from '../file/replacement.js';
+import type { RenderOptions } from '../options.js';
+import type { Reporter } from '../status/reporter.js';
+import { type Members, unitOf } from './members.js';
+import { SLICE } from './work-queue.js';
+
+export interface EvaluateDeps {
+  readonly clock: Clock;
+  readonly evaluator: Evaluator;
+  readonly writer: FileWriter;
+  readonly reporter: Reporter;
+  readonly index: Pick<FileSet, 'beginEvaluation' | 'endEvaluation'>;
+  readonly options: Pick<RenderOptions, 'syncOnly'>;
+}
+
+export interface Evaluated {
+  /** In the order of the files. */
+  readonly findings: Finding[];
+  readonly updates: RecordUpdate[];
+  /** By destination: the files that differ. */
+  readonly replacements: Map<string, Replacement>;
+  /** The files whose destinations were read. */
+  readonly observed: Set<ManagedFile>;
+  /** The files that stay as they are, and that a service may start with. */
+  readonly usable: Set<ManagedFile>;
+}
+
+/** The files for which this process has removed what earlier ones have staged. */
+const cleaned = new WeakSet<ManagedFile>();
+
+/** Never rejects. */
+export async function evaluateAll(
+  taken: ReadonlyMap<ManagedFile, Dirty>,
+  snapshot: KeySnapshot,
+  members: Pick<Members, 'hasApplied'>,
+  { clock, evaluator, writer, reporter, index, options }: EvaluateDeps,
+): Promise<Evaluated> {
+  const all: Evaluated = {
+    findings: [],
+    updates: [],
+    replacements: new Map(),
+    observed: new Set(),
+    usable: new Set(),
+  };
+  const forEaches = new Set([...taken.keys()].flatMap(({ resource }) => resource.item?.of ?? []));
+  const established = new Set([...forEaches].filter((name) => members.hasApplied(name)));
+
+  const findingOf = (file: ManagedFile, dirty: Dirty, evaluation: Readonly<Evaluation>): Finding => {
+    const { dest, resource, record } = file;
+    const { reason, desired, observed, differences, isUsable } = evaluation;
+    const common = { dest, unit: unitOf(resource) };
+    if (reason === undefined ? differences.length === 0 : isUsable) all.usable.add(file);
+    // The file of a deleted item that isn't confetd's to remove is forgotten.
+    if (reason?.code === 'NotPruned') return { ...common, type: 'unchanged' };
+    if (reason !== undefined)
+      return { ...common, type: stateOf(reason) === 'Failed' ? 'failed' : 'skipped', reason };
+    if (desired === undefined || observed === undefined)
+      throw new Error(`the evaluation of ${dest} is incomplete`);
+    if (differences.length > 0) {
+      const replacement = replacementOf(file, dirty, desired, observed, evaluation.isDrift);
+      // If reloads end confetd, offering a change again at each start would never end. The rollback has to finish first.
+      const { rolledBack, interruptions = 0 } = file.outdated ?? {};
+      if (rolledBack === replacement.change.digest && interruptions > 0)
+        return file.isReloadExhausted
+          ? { ...common, type: 'skipped', reason: { code: 'ReloadInterrupted', isRepeated: true } }
+          : { ...common, type: 'deferred', reason: { code: 'RateLimited' } };
+      all.replacements.set(dest, replacement);
+      return replacement.change;
+    }
+
+    const updates: RecordUpdate[] = [{ dest, type: 'Found', version: desired.version, item: resource.item }];
+    const isUnrecorded = record.value.applied === undefined && !resource.absent && !options.syncOnly;
+    // Another host that mounts the same file system has written it, so the service here hasn't read it.
+    if (isUnrecorded && established.has(resource.item?.of ?? '')) updates.push({ dest, type: 'Outdated' });
+    if (isUnrecorded && (resource.service ?? resource.verifyCmd) !== undefined)
+      return { ...common, type: 'unchecked', updates };
+    all.updates.push(...updates);
+    return { ...common, type: 'unchanged' };
+  };
+
+  const evaluate = async (file: ManagedFile, dirty: Dirty): Promise<Finding> => {
+    if (!cleaned.has(file)) await writer.removeStale(file.resource);
+    cleaned.add(file);
+    const evaluation = await evaluator.evaluate(file, { snapshot, hasKeyChange: dirty.cause !== undefined });
+    all.updates.push(...evaluation.updates);
+    if (evaluation.observed !== undefined) all.observed.add(file);
+    const finding = findingOf(file, dirty, evaluation);
+    file.onEvaluated(evaluation.reason, finding.type !== 'unchanged');
+    index.endEvaluation(file);
+    reporter.onEvaluated(file, evaluation);
+    return finding;
+  };
+
+  for (const file of taken.keys()) index.beginEvaluation(file);
+  const findings: Promise<Finding>[] = [];
+  for (const [file, dirty] of taken) {
+    if (findings.length % SLICE === 0 && findings.length > 0) await clock.yield();
+    findings.push(evaluate(file, dirty));
+  }
+  return { ...all, findings: await Promise.all(findings) };
+}
+
+function replacementOf(
+  file: ManagedFile,
+  dirty: Dirty,
+  desired: Desired,
+  observed: Observed,
+  isDrift: boolean,
+): Replacement {
+  const { dest, resource, record, destination } = file;
+  const { version, content } = desired;
+  const checked = inRole(resource, [content, observed.file?.content]);
+  const change: FileDiff = {
+    type: 'change',
+    dest,
+    unit: unitOf(resource),
+    digest: hash('sha256', `${fingerprint(resource)}\n${version.sha256}`),
+    update: { dest, type: 'Applied', version, item: resource.item, isCreated: observed.file === undefined },
+    restoreOnFailure: resource.service !== undefined || resource.rollbackOnReloadFailure,
+    hasCombinedCheck: checked.jointVerifyCmd !== undefined,
+    request: dirty.request,
+    cause: dirty.commits,
+  };
+  const hasEdit =
+    observed.file !== undefined && destination.disk !== undefined && isEdited(record.value, destination.disk);
+  return { file, resource: checked, dirty, change, desired, observed, isDrift, hasEdit };
+}

@@ -1,0 +1,77 @@
+/** Number of files that are rendered in one turn of the event loop. */
+export const SLICE = 64;
+
+/** What one reconcile evaluates. */
+export interface Candidates<File> {
+  readonly files: ReadonlySet<File>;
+  /** Those of them that are only scanned: if they differ, they are handed to {@link WorkQueue.onDiffers}. */
+  readonly scanned: ReadonlySet<File>;
+}
+
+/**
+ * The files of a reload group that wait for a reconcile. A reconcile takes all dirty files. Files that are expected to
+ * be up to date are scanned instead, one slice at a time, so that they delay no change. Those that turn out to differ
+ * become dirty when the scan ends, so that they share one reload.
+ */
+export class WorkQueue<File> {
+  /** Files that start a reconcile, and files that only join the next one. */
+  readonly #dirty = new Set<File>();
+  readonly #deferred = new Set<File>();
+  readonly #unscanned = new Set<File>();
+  readonly #differing = new Set<File>();
+
+  get hasDirty(): boolean {
+    return this.#dirty.size > 0;
+  }
+
+  get isScanning(): boolean {
+    return this.#unscanned.size + this.#differing.size > 0;
+  }
+
+  add(file: File): void {
+    this.delete(file);
+    this.#dirty.add(file);
+  }
+
+  scan(file: File): void {
+    // Otherwise, scans that keep beginning before the last has ended would delay them for ever.
+    for (const differing of this.#differing) this.add(differing);
+    if (!this.#dirty.has(file)) this.#unscanned.add(file);
+  }
+
+  defer(file: File): void {
+    if (!this.#differing.has(file)) this.#deferred.add(file);
+  }
+
+  delete(file: File): void {
+    for (const files of [this.#dirty, this.#deferred, this.#unscanned, this.#differing]) files.delete(file);
+  }
+
+  /** A file that differs is evaluated twice, so a scan that finds many is given up. */
+  onDiffers(file: File): void {
+    if (this.#dirty.has(file)) return;
+    this.#unscanned.delete(file);
+    this.#differing.add(file);
+    if (this.#differing.size > SLICE) this.endScan();
+  }
+
+  /** Makes all files of the scan dirty. */
+  endScan(): void {
+    for (const file of [...this.#differing, ...this.#unscanned]) this.add(file);
+  }
+
+  /** The files of the next reconcile. */
+  peek(): Candidates<File> {
+    const own = [...this.#deferred, ...this.#dirty];
+    // The deferred files are evaluated with each slice, and must not outnumber it.
+    const limit = Math.max(SLICE, this.#deferred.size);
+    if (this.#unscanned.size <= limit)
+      return { files: new Set([...own, ...this.#differing, ...this.#unscanned]), scanned: new Set() };
+    const scanned = new Set<File>();
+    for (const file of this.#unscanned) {
+      if (scanned.size === limit) break;
+      if (!this.#deferred.has(file)) scanned.add(file);
+    }
+    return { files: new Set([...own, ...scanned]), scanned };
+  }
+}

@@ -1,0 +1,252 @@
+import { ConfetdError } from '../../../lib/index.js';
+import type { Clock } from '../../../lib/io/index.js';
+import type { RenderWaitResponse } from '../../../proto/generated/render.js';
+import { inSubtree, inSubtrees, textPrefix } from '../../backends/index.js';
+import type { Reason } from '../core/reasons.js';
+import { reasonOfFile, stateOf } from '../core/status.js';
+import type { Definition } from '../file/definition.js';
+import type { FileSet } from '../file/file-set.js';
+import type { ManagedFile } from '../file/managed-file.js';
+import type { KeysChanged } from '../keys/changes.js';
+import { editBeforeLoad, factsOf } from './file-status.js';
+import type { Schedule } from './reports.js';
+
+/** Bounds on the commits that are remembered, on their keys, on the files of deleted items, and on waiting callers. */
+const MAX_COMMITS = 1_024;
+const MAX_NAMES = 200_000;
+const MAX_REMOVED = 1_024;
+const MAX_WAITING = 1_024;
+
+export interface WaitedFiles {
+  readonly files: FileSet;
+  scheduleOf(file: ManagedFile): Schedule;
+  nextDefinitionOf(file: ManagedFile): Definition | undefined;
+}
+
+export interface WaitRequest {
+  readonly revision: number;
+  readonly timeoutMs: number;
+  /** The key or prefix that the caller has changed; '' for any. It is needed only if the revision's keys aren't known. */
+  readonly key: string;
+  /** Also waits for files that only earlier revisions have affected. */
+  readonly includesEarlier: boolean;
+}
+
+/** What has become of the files that a revision affects. */
+export interface RevisionReport extends Pick<RenderWaitResponse, 'files' | 'latencyMs' | 'timedOut'> {
+  /** Whether or not they had to be written. */
+  readonly affected: ReadonlySet<ManagedFile>;
+  readonly problems: readonly { readonly dest: string; readonly reason: Reason }[];
+}
+
+type Commit = Pick<KeysChanged, 'range' | 'names' | 'namesByRevision' | 'committedAtMs'>;
+
+/** The files that a revision may affect. Until a file has been rendered, it isn't certain which keys it reads. */
+interface Readers {
+  readonly files: readonly ManagedFile[];
+  isAffected(file: ManagedFile): boolean;
+}
+
+interface Waiter {
+  readonly request: WaitRequest;
+  /** Undefined until the revision has arrived. `open` are the files that haven't been seen to be done. */
+  progress: { readonly readers: Readers; readonly open: ManagedFile[] } | undefined;
+  answer(timedOut: boolean): void;
+}
+
+/**
+ * Answers callers that wait for a revision. It remembers only which keys the recent revisions have changed. The answer
+ * is derived from the files that read those keys, so a late caller gets their current results.
+ */
+export class Waits {
+  readonly #clock: Clock;
+  readonly #controller: WaitedFiles;
+  readonly #knownRevision: () => number;
+  /** By ascending revision. */
+  readonly #commits: Commit[] = [];
+  #names = 0;
+  /** The controller forgets these as soon as they are removed. */
+  readonly #removed = new Set<ManagedFile>();
+  readonly #waiting = new Set<Waiter>();
+
+  /** `knownRevision` returns the newest revision for which the controller has all files. */
+  constructor(clock: Clock, controller: WaitedFiles, knownRevision: () => number) {
+    this.#clock = clock;
+    this.#controller = controller;
+    this.#knownRevision = knownRevision;
+  }
+
+  onCommitted({ isOtherHistory, range, names, namesByRevision, committedAtMs }: KeysChanged): void {
+    const commits = this.#commits;
+    commits.push({ range, names, namesByRevision, committedAtMs });
+    this.#names += names?.size ?? 0;
+    while (commits.length > 1 && (isOtherHistory || commits.length > MAX_COMMITS || this.#names > MAX_NAMES))
+      this.#names -= commits.shift()?.names?.size ?? 0;
+  }
+
+  /** The file of a deleted item has been reconciled. */
+  onRemoved(file: ManagedFile): void {
+    const [oldest] = this.#removed.add(file);
+    if (this.#removed.size > MAX_REMOVED && oldest !== undefined) this.#removed.delete(oldest);
+  }
+
+  /** Must be called when a file may have become done. */
+  update(): void {
+    for (const waiter of this.#waiting) if (this.#isDone(waiter)) waiter.answer(false);
+  }
+
+  /** Resolves once the files are done, or after the timeout with what is known by then. Fails with `resource_exhausted`. */
+  wait(request: WaitRequest): Promise<RevisionReport> {
+    return new Promise((resolve) => {
+      const answer = (timedOut: boolean): void => {
+        this.#waiting.delete(waiter);
+        timer?.cancel();
+        resolve(this.#report(waiter, timedOut));
+      };
+      const waiter: Waiter = { request, progress: undefined, answer };
+      const isDone = this.#isDone(waiter);
+      if (!isDone && this.#waiting.size >= MAX_WAITING)
+        throw new ConfetdError(
+          'resource_exhausted',
+          `confetd: more than ${MAX_WAITING} callers wait for renders`,
+        );
+      const timer = isDone ? undefined : this.#clock.schedule(request.timeoutMs, () => answer(true));
+      if (isDone) answer(false);
+      else this.#waiting.add(waiter);
+    });
+  }
+
+  /** Answers all waiting callers, since nothing more will be done. */
+  close(): void {
+    for (const waiter of this.#waiting) waiter.answer(true);
+  }
+
+  #isDone(waiter: Waiter): boolean {
+    const { revision, includesEarlier } = waiter.request;
+    if (this.#knownRevision() < revision) return false;
+    if (waiter.progress === undefined) {
+      const readers = this.#readersOf(waiter.request);
+      waiter.progress = { readers, open: [...(includesEarlier ? this.#controller.files : readers.files)] };
+    }
+    const { readers, open } = waiter.progress;
+    const isOpen = (file: ManagedFile): boolean =>
+      this.#isPending(file, revision) && (includesEarlier || readers.isAffected(file));
+    for (let file = open.at(-1); file !== undefined && !isOpen(file); file = open.at(-1)) open.pop();
+    if (open.length > 0) return false;
+    // A reload may have become due for a file that was done.
+    for (const file of readers.files.filter(isOpen)) open.push(file);
+    return open.length === 0;
+  }
+
+  /** Whether a file has yet to be reconciled for a revision, or its service has yet to be reloaded. */
+  #isPending(file: ManagedFile, revision: number): boolean {
+    if (!this.#controller.files.has(file)) return false;
+    if (file.finished === undefined || (file.pendingRevision ?? Number.POSITIVE_INFINITY) <= revision)
+      return true;
+    const hasFailed = (file.reason ?? file.reloadFailure) !== undefined;
+    return !hasFailed && this.#controller.scheduleOf(file).dueReload !== undefined;
+  }
+
+  #commitOf(revision: number): Commit | undefined {
+    return this.#commits.find(({ range }) => range.from <= revision && revision <= range.to);
+  }
+
+  #readersOf({ revision, key }: WaitRequest): Readers {
+    const { files } = this.#controller;
+    const commit = this.#commitOf(revision);
+    const names =
+      commit?.namesByRevision === undefined
+        ? commit?.names
+        : (commit.namesByRevision.get(revision) ?? new Set());
+    const lookedUp = new Map(names === undefined ? [] : files.candidates(names));
+    const hasKeyIn = names === undefined ? (subtree: string) => overlaps(subtree, key) : subtreeTest(names);
+    // The index has the lookups of the last render. A file that is dirty gets new ones, and one that is behind has older ones.
+    const unindexed = new Set([...files].filter(({ isDirty, reason }) => isDirty || reason !== undefined));
+    const namesFor = (file: ManagedFile): readonly Iterable<string>[] => [
+      lookedUp.get(file) ?? [],
+      (unindexed.has(file) && file.resource.subtrees.some(hasKeyIn) && names) || [],
+    ];
+
+    const isAffected = (file: ManagedFile): boolean => {
+      const { item, prefix, subtrees, absent } = file.resource;
+      // The revision may have added or deleted its item.
+      if (item !== undefined && (absent || file.firstRevision >= revision) && hasKeyIn(prefix + item.key))
+        return true;
+      if (this.#controller.nextDefinitionOf(file)?.resource.subtrees.some(hasKeyIn) === true) return true;
+      if (absent) return false;
+      const lookups = file.relevantLookups;
+      const mayReadOthers =
+        file.hasStaleLookups && (file.pendingRevision ?? Number.POSITIVE_INFINITY) <= revision;
+      if (names === undefined || lookups === undefined || mayReadOthers) return subtrees.some(hasKeyIn);
+      // A render that fails may not get as far as a key whose old value is still in the file.
+      for (const some of namesFor(file))
+        for (const name of some)
+          if (lookups.isAffectedBy(name) || file.appliedLookups?.isAffectedBy(name)) return true;
+      return false;
+    };
+    const removed = [...this.#removed].filter(
+      (file) => !files.has(file) && (file.finished?.revision ?? 0) >= revision,
+    );
+    return { files: [...files, ...removed].filter(isAffected), isAffected };
+  }
+
+  #report({ request: { revision }, progress }: Waiter, timedOut: boolean): RevisionReport {
+    const affected = progress?.readers.files.filter(progress.readers.isAffected) ?? [];
+    const done = affected.filter((file) => !this.#isPending(file, revision));
+    const committedAtMs = this.#commitOf(revision)?.committedAtMs;
+    const since = (atMs = 0): number => (committedAtMs === undefined ? 0 : Math.max(0, atMs - committedAtMs));
+    return {
+      files: done.flatMap(({ dest, written }) =>
+        written === undefined || written.revision < revision
+          ? []
+          : { dest, revision: written.revision, latencyMs: since(written.swappedAtMs) },
+      ),
+      latencyMs: done.reduce((longest, { finished }) => Math.max(longest, since(finished?.endedAtMs)), 0),
+      timedOut,
+      affected: new Set(affected),
+      problems: done.flatMap((file) => {
+        const reason = this.#problemOf(file, revision);
+        return reason === undefined ? [] : { dest: file.dest, reason };
+      }),
+    };
+  }
+
+  /** Why a file that is done isn't in use with a revision. What later revisions have made of it doesn't count. */
+  #problemOf(file: ManagedFile, revision: number): Reason | undefined {
+    const facts = factsOf(file, this.#controller.scheduleOf(file));
+    const hasMatched = file.matchedRevision >= revision;
+    const reason = reasonOfFile({
+      ...facts,
+      result: hasMatched ? undefined : facts.result,
+      edit: hasMatched
+        ? file.isDirty
+          ? undefined
+          : editBeforeLoad(file, facts)
+        : (facts.edit ?? (facts.result?.code === 'Modified' ? facts.result : undefined)),
+      pending: undefined,
+      isSuperseded: false,
+    });
+    return stateOf(reason) === 'Pending' ? undefined : reason;
+  }
+}
+
+/** Whether a key of a subtree may be `key`, or begin with it. */
+function overlaps(subtree: string, key: string): boolean {
+  return inSubtree(subtree, key) || subtree.startsWith(key);
+}
+
+/** Returns a test of whether a subtree has one of the names, whose cost doesn't depend on their number. */
+function subtreeTest(names: ReadonlySet<string>): (subtree: string) => boolean {
+  const paths = new Set<string>(names.size === 0 ? [] : ['']);
+  for (const name of names)
+    for (
+      let end = name.length;
+      end > 0 && !paths.has(name.slice(0, end));
+      end = name.lastIndexOf('/', end - 1)
+    )
+      paths.add(name.slice(0, end));
+  return (subtree) =>
+    textPrefix(subtree) === undefined
+      ? paths.has(subtree)
+      : [...names].some((name) => inSubtrees([subtree], name));
+}

@@ -1,0 +1,230 @@
+import { describe, expect, it } from 'vitest';
+import { renderOnce } from '../../../../src/render/engine/onetime.js';
+import { Rig, resource, sourceOf } from './rig.js';
+import { pair, started, WEB } from './service-pair.js';
+
+const POLL_MS = 5_000;
+
+/** The state of a file, as a request for the status gets it. */
+async function stateOf(rig: Rig, name: string): Promise<string> {
+  await Promise.all([rig.renderer.checkDrift(), rig.renderer.checkHealth()]);
+  return rig.status(name).state;
+}
+
+describe.each(['report', 'repair'] as const)('an edit that is undone, with on_drift = %s', (onDrift) => {
+  it.each([
+    ['confetd reloads for another file', (rig: Rig) => rig.put({ '/b': '2' })],
+    ['somebody else reloads', (rig: Rig) => rig.service.restart()],
+  ])('is reloaded once more if meanwhile %s', async (_what, reload) => {
+    const rig = await started({}, { onDrift });
+    rig.files.put('/out/x', 'by hand');
+    await reload(rig);
+    expect(rig.service.running?.x).toBe('by hand');
+    rig.files.put('/out/x', '1');
+    expect(await stateOf(rig, 'x')).toBe('pending');
+    await rig.advance(POLL_MS);
+    expect([rig.service.running?.x, await stateOf(rig, 'x')]).toEqual(['1', 'up_to_date']);
+    const { reloads } = rig.service;
+    await rig.advance(60_000);
+    expect(rig.service.reloads).toBe(reloads);
+  });
+
+  it.each([2, 100])('is found among %i files of a reload_cmd too', async (count) => {
+    const names = Array.from({ length: count }, (_, at) => `f${at}`);
+    const rig = new Rig({ source: sourceOf(Object.fromEntries(names.map((name) => [`/${name}`, '1']))) });
+    for (const name of names) rig.template(name, `$/${name}`);
+    await rig.start(...names.map((name) => resource(name, { reloadCmd: 'reload', onDrift })));
+    await rig.advance(POLL_MS);
+    const loaded: unknown[] = [];
+    rig.onRun = () => loaded.push(rig.out('f0')) * 0;
+    rig.files.put('/out/f0', 'by hand');
+    await rig.put({ '/f1': '2' });
+    rig.files.put('/out/f0', '1');
+    expect(await stateOf(rig, 'f0')).toBe('pending');
+    await rig.advance(POLL_MS);
+    expect([loaded, await stateOf(rig, 'f0')]).toEqual([['by hand', '1'], 'up_to_date']);
+  });
+});
+
+it('an edit that was loaded while confetd was stopped, and undone, is reloaded at the start', async () => {
+  const rig = await started();
+  await rig.renderer.shutdown();
+  const { source, service, files } = rig;
+  files.put('/out/x', 'by hand');
+  service.restart();
+  files.put('/out/x', '1');
+  await started({ source, service, files });
+  expect(service.running?.x).toBe('1');
+});
+
+it('neither reloads by others nor a touch alone cause a reload', async () => {
+  const rig = await started();
+  const { reloads } = rig.service;
+  for (let day = 0; day < 3; day++) {
+    rig.service.restart();
+    await rig.advance(POLL_MS);
+    await rig.renderer.resync();
+  }
+  rig.files.put('/out/x', '1');
+  await rig.renderer.resync();
+  await rig.put({ '/b': '2' });
+  await rig.advance(POLL_MS);
+  expect([rig.service.reloads - reloads, await stateOf(rig, 'x')]).toEqual([1, 'up_to_date']);
+});
+
+it('a reload_cmd that touches its files runs once for each change', async () => {
+  const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1' }) })
+    .template('x', '$/a')
+    .template('y', '$/b');
+  rig.onRun = () => {
+    for (const name of ['x', 'y']) rig.files.put(`/out/${name}`, rig.out(name) ?? '');
+    return 0;
+  };
+  await rig.start(...['x', 'y'].map((name) => resource(name, { reloadCmd: 'touch' })));
+  await rig.advance(1);
+  await rig.put({ '/a': '2' });
+  await rig.renderer.resync();
+  await rig.advance(60_000);
+  expect(rig.commands).toEqual(['touch', 'touch']);
+});
+
+it.each([
+  ['is still in place', (): void => {}],
+  ['was undone', (rig: Rig): void => rig.files.put('/out/x', '1')],
+])(
+  'no runtime update starts from a file whose edit the service has loaded, and that %s',
+  async (_what, undo) => {
+    const rig = await started();
+    const bases: unknown[] = [];
+    rig.service.needsReload = async ([file]) =>
+      bases.push(file?.isBeforeAssumed) < 0 || file?.isBeforeAssumed === true;
+    rig.files.put('/out/x', 'by hand');
+    rig.service.restart();
+    undo(rig);
+    await rig.put({ '/a': '2' });
+    await rig.put({ '/a': '3' });
+    expect(bases).toEqual([true, true, false, false]);
+  },
+);
+
+it('a service that somebody reloads between a swap and its rollback is reloaded again', async () => {
+  const rig = await started({}, { verifyCmd: 'verify' });
+  rig.onRun = () => {
+    if (rig.out('x') !== 'broken') return 0;
+    rig.service.restart();
+    return 1;
+  };
+  await rig.put({ '/a': 'broken' });
+  expect(rig.service.running).toEqual({ x: '1', y: '1' });
+});
+
+it('asking for the status changes no file and reloads nothing', async () => {
+  const rig = await started();
+  const { reloads } = rig.service;
+  rig.files.put('/out/x', 'by hand');
+  for (let request = 0; request < 10; request++) {
+    expect(await stateOf(rig, 'x')).toBe('blocked');
+    await rig.advance(POLL_MS);
+  }
+  expect([rig.out('x'), rig.service.reloads]).toEqual(['by hand', reloads]);
+});
+
+it('a retry of one file reloads its service even if it is up to date', async () => {
+  const rig = await started();
+  const { reloads } = rig.service;
+  rig.renderer.retry('/out/x');
+  await rig.renderer.idle();
+  expect([rig.service.reloads, rig.status('x').state]).toEqual([reloads + 1, 'up_to_date']);
+});
+
+describe('a file that is as desired, but has no record', () => {
+  const once = (rig: Rig, ...resources: Parameters<typeof renderOnce>[0]) =>
+    renderOnce(resources, rig.source, rig.deps, {
+      templates: '/c/templates',
+      stateDirectory: undefined,
+      signal: new AbortController().signal,
+    });
+  const left = (text: string): Rig => {
+    const rig = new Rig({ source: sourceOf({ '/a': text, '/b': '1' }) })
+      .template('x', '$/a')
+      .template('y', '$/b');
+    rig.files.put('/out/x', text);
+    rig.onRun = () => (rig.out('x') === 'broken' ? 1 : 0);
+    return rig;
+  };
+
+  it('runs no check_cmd and no reload_cmd', async () => {
+    const rig = left('broken');
+    expect((await once(rig, resource('x', { checkCmd: 'check', reloadCmd: 'reload' }))).ok).toBe(true);
+    expect(rig.commands).toEqual([]);
+  });
+
+  it.each([{ verifyCmd: 'verify' }, { ...WEB, verifyCmd: 'verify' }, { ...WEB, checkCmd: 'check' }])(
+    'is checked, and fails if it is broken: %#',
+    async (more) => {
+      expect((await once(left('broken'), resource('x', more))).files).toMatchObject([{ state: 'Failed' }]);
+    },
+  );
+
+  it('is checked only once by a daemon, which reloads nothing for it', async () => {
+    const rig = left('1');
+    rig.files.put('/out/y', '1');
+    await rig.start(...pair({ verifyCmd: 'verify' }));
+    await rig.renderer.resync();
+    expect([rig.commands, rig.service.applied, rig.status('x').state]).toEqual([
+      ['verify'],
+      [],
+      'up_to_date',
+    ]);
+  });
+});
+
+describe('an unrelated file', () => {
+  it('of the same service is held back by no [[group]]', async () => {
+    const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1', '/g': '1' }) });
+    rig.template('x', '$/a').template('y', '$/b').template('g', '$/g');
+    await rig.start(...pair(), resource('g', { ...WEB, groupName: 'tls' }));
+    await rig.renderer.pause('/out/x', 0);
+    await rig.put({ '/a': '2', '/b': '2' });
+    await rig.renderer.resume('');
+    await rig.put({ '/a': 'bad' });
+    await rig.put({ '/b': '3', '/g': '3' });
+    expect(rig.service.running).toMatchObject({ y: '3', g: '3' });
+  });
+
+  it.each([
+    ['waits for its reload', { reloadCmd: 'reload', minReloadIntervalMs: 600_000 }],
+    ['fails', { checkCmd: 'check' }],
+  ])('that %s neither delays nor fails a wait', async (_what, more) => {
+    const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1' }) })
+      .template('x', '$/a')
+      .template('y', '$/b');
+    await rig.start(resource('x', more), resource('y'));
+    rig.onRun = () => 1;
+    const first = rig.source.put({ '/a': '2' });
+    const second = await rig.put({ '/b': '2' });
+    expect(await rig.wait(second, 1)).toMatchObject({
+      timedOut: false,
+      errors: [],
+      files: [{ dest: '/out/y' }],
+    });
+    const own = rig.wait(first, 1);
+    rig.clock.advance(1);
+    const { timedOut, errors } = await own;
+    expect(timedOut || errors.length > 0).toBe(true);
+  });
+});
+
+it('a wait reports the only failure among thousands of files', async () => {
+  const items = Array.from({ length: 1_500 }, (_, at) => [`/s/${at}/port`, '1']);
+  const rig = new Rig({ source: sourceOf({ ...Object.fromEntries(items), '/a': '1' }) }).template(
+    'web',
+    '~port $/a',
+  );
+  rig.files.syncDirectory = async () => {};
+  const forEach = { glob: '/s/*', root: '/s', subtrees: ['/s', '/a'], prune: true };
+  await rig.start(resource('web', { dest: '/out/{{name}}', forEach }));
+  await rig.renderer.pause('/out/7', 0);
+  const { errors } = await rig.wait(await rig.put({ '/a': '2' }), 1);
+  expect(errors).toEqual([expect.stringContaining('/out/7: paused')]);
+});
