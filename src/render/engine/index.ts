@@ -6,9 +6,10 @@
  * back. A journal precedes each swap, so a crash can cause one reload too many, but never one too few. Guards keep the
  * old file when its keys seem to have been lost.
  *
- * - `core/` makes the decisions, without I/O. Start with `step.ts`, the state machine of a reload group.
- * - `controller/` runs one such machine for each group, and executes its effects.
- * - `config/` and `keys/` follow conf.d and the source. `file/` has the state of one file, and `desired/` renders it.
+ * - `core/` makes the decisions, without I/O. Start with `loaded.ts`, the rule for reloads, then `status.ts`, and
+ *   `step.ts`, the state machine of a reload group.
+ * - `controller/` runs one such machine for each group, executes its effects, and alone writes the records.
+ * - `config/` and `keys/` follow conf.d and the source. `file/` has the state of one file, and `desired/` evaluates it.
  * - `disk/` replaces files and keeps the state directory, and `commands/` checks, verifies and reloads.
  * - `status/` reports what has happened, and `sensitive/` keeps secrets out of that.
  *
