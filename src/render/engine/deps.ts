@@ -1,5 +1,5 @@
 import type { Clock, Log, Memory, Random } from '../../lib/io/index.js';
-import type { RunCommand } from '../../lib/subprocess/index.js';
+import type { CommandResult, RunCommand } from '../../lib/subprocess/index.js';
 import type { Resource } from '../confdir/index.js';
 import type { Services } from '../service/index.js';
 import type { Resolver, TemplateDisk, TemplateEngine } from '../template/index.js';
@@ -27,15 +27,11 @@ export interface RenderDeps {
   /** Undefined if other hosts can't be asked, as in a one-shot run: rollouts then have no effect. */
   readonly slots?: RolloutSlots | undefined;
   /**
-   * Runs the verify commands of files as if they had these contents, without a change to the host. An undefined content
-   * removes the file. `failed` only if the commands pass there with the files that are in place; `unavailable` if they
-   * don't, or if there is no sandbox. Never rejects.
+   * Runs the verify commands of files as if they were in place, without a change to the host. Undefined if nothing is
+   * retried, as in a one-shot run. A rejection counts as `unavailable`.
    */
   readonly verifyInSandbox?:
-    | ((
-        files: readonly { readonly resource: Resource; readonly content: Buffer | undefined }[],
-        signal: AbortSignal,
-      ) => Promise<'passed' | 'failed' | 'unavailable'>)
+    | ((files: readonly RetriedFile[], signal: AbortSignal) => Promise<SandboxVerdict>)
     | undefined;
   readonly env: Readonly<Record<string, string | undefined>>;
   /**
@@ -44,3 +40,19 @@ export interface RenderDeps {
    */
   engine(extension: string, disk?: TemplateDisk): Promise<TemplateEngine | undefined>;
 }
+
+/** A file that has failed before. Undefined content means that there is no file. */
+export interface RetriedFile {
+  /** In its role. */
+  readonly resource: Resource;
+  readonly content: Buffer | undefined;
+  readonly revision: number;
+  /** What is in place. */
+  readonly previous: Buffer | undefined;
+}
+
+/**
+ * The result of a command that has failed, with its output unredacted, if it passes in the sandbox with the previous
+ * files. `unavailable` if it fails with those too, or if there is no sandbox.
+ */
+export type SandboxVerdict = 'passed' | 'unavailable' | Pick<CommandResult, 'exit' | 'output'>;

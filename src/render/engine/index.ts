@@ -16,7 +16,7 @@
  * There are three entry points: `renderer.ts` for a daemon, `onetime.ts` for a single run, `dry-run.ts` for a preview.
  */
 
-export { checkFailure, verifyCommands } from './commands/checker.js';
+export { checkFailure, type SwappedFile, verifyCommands } from './commands/checker.js';
 export { firstPosition } from './commands/diagnostics.js';
 export { lastLines, missingProgram } from './commands/output.js';
 export type { Expanded } from './config/expansion.js';
@@ -25,7 +25,7 @@ export { Templates } from './config/templates.js';
 export type { RolloutSlots, SlotDecision, SlotRequest } from './controller/rollout-slots.js';
 export type { Reason, RolloutStop } from './core/reasons.js';
 export { stateOf } from './core/status.js';
-export type { RenderDeps } from './deps.js';
+export type { RenderDeps, RetriedFile, SandboxVerdict } from './deps.js';
 export { environmentOf, LOOKUP_TIMEOUT_MS } from './desired/file-renderer.js';
 export { hostAccounts } from './disk/accounts.js';
 export type { RenderFiles } from './disk/files.js';

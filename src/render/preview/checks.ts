@@ -11,6 +11,7 @@ import {
   type PreviewFile,
   type Redact,
   type RenderDeps,
+  type SwappedFile,
   sharingGroups,
   verifyCommands,
 } from '../engine/index.js';
@@ -40,8 +41,10 @@ export interface CheckRequest {
 
 interface PlannedCommand extends SandboxCommand {
   readonly user: string | undefined;
-  readonly files: readonly ProposedFile[];
+  readonly files: readonly FileContent[];
 }
+
+type FileContent = Pick<ProposedFile, 'resource' | 'content'>;
 
 /** Runs `check_cmd` and `verify_cmd` in a sandbox. Returns a verdict for each destination that has such a command. */
 export async function checkFiles(
@@ -87,13 +90,12 @@ function severity(verdict: Verdict): number {
 
 /** The commands that the daemon would run for these files. */
 function planCommands(files: readonly ProposedFile[], revision: number): readonly PlannedCommand[] {
-  const destsOf = (some: readonly ProposedFile[]) => some.map(({ resource }) => resource.dest);
-  const planned: PlannedCommand[] = [];
-  const groups = new Map<string | undefined, ProposedFile[]>();
+  const checks: PlannedCommand[] = [];
+  const groups = new Map<string | undefined, SwappedFile<FileContent>[]>();
   for (const file of files) {
     const { checkCmd: command, checkTimeoutMs: timeoutMs, dest, groupName } = file.resource;
     if (command !== undefined && file.content !== undefined)
-      planned.push({
+      checks.push({
         kind: 'check',
         command,
         dests: [dest],
@@ -104,26 +106,26 @@ function planCommands(files: readonly ProposedFile[], revision: number): readonl
       });
     const group = groups.get(groupName) ?? [];
     groups.set(groupName, group);
-    group.push(file);
+    group.push({ file, revision, isChecked: file.content !== undefined });
   }
-  for (const group of groups.values()) {
-    const swapped = group.map((file) => ({ file, revision, isChecked: file.content !== undefined }));
-    for (const { command, timeoutMs, files: own, isOfGroup, user } of verifyCommands(swapped))
-      planned.push({
-        kind: 'verify',
-        command,
-        dests: destsOf(isOfGroup ? group : own),
-        revision,
-        timeoutMs,
-        files: own,
-        user,
-      });
-  }
-  return planned;
+  return [...checks, ...[...groups.values()].flatMap(planVerification)];
+}
+
+/** The verify commands of files that are swapped together. */
+export function planVerification(swapped: readonly SwappedFile<FileContent>[]): readonly PlannedCommand[] {
+  return [...verifyCommands(swapped)].map(({ command, timeoutMs, files, isOfGroup, user, revision }) => ({
+    kind: 'verify',
+    command,
+    dests: (isOfGroup ? swapped.map(({ file }) => file) : files).map(({ resource }) => resource.dest),
+    revision,
+    timeoutMs,
+    files,
+    user,
+  }));
 }
 
 /** Returns a result in place of a command whose account or variables can't be found: it must not run as root instead. */
-async function withContexts(
+export async function withContexts(
   planned: readonly PlannedCommand[],
   services: RenderDeps['services'],
 ): Promise<readonly (SandboxCommand | SandboxResult)[]> {
@@ -141,7 +143,7 @@ async function withContexts(
 }
 
 /** An owner that this host doesn't know is left out: a CI runner needn't have the accounts of the services. */
-async function withOwners(
+export async function withOwners(
   files: readonly ProposedFile[],
   accounts: RenderDeps['accounts'],
 ): Promise<readonly SandboxFile[]> {

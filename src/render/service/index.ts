@@ -19,6 +19,7 @@ export { StartInspector } from './check/inspector.js';
 export { type CommandSubject, commandService, runForFiles } from './command.js';
 export { type ComparedService, compareFiles } from './compare.js';
 export type { Host, ProcessInfo } from './host.js';
+export { reportsHostError } from './host-errors.js';
 export { importLinuxHost } from './lazy.js';
 export { linuxHost } from './linux/host.js';
 export { linuxProcesses } from './linux/processes.js';

@@ -236,6 +236,11 @@ export interface ServiceResult {
   readonly output: string;
   /** Whether the service may have seen the change. If not, a rollback needs no reload. */
   readonly notified: boolean;
+  /**
+   * With `rejected`: the service still runs, and may accept the same files later. It lacks something on the host, such as
+   * a port or another file, or it hasn't said why it didn't load them.
+   */
+  readonly mayHeal?: boolean;
   /** What was done, in order. */
   readonly steps: readonly ServiceStep[];
   /**

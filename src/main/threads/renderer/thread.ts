@@ -2,9 +2,14 @@
 import { parentPort } from 'node:worker_threads';
 import { silentLog } from '../../../lib/io/index.js';
 import { NodeClock } from '../../../lib/node/index.js';
+import { importVerify } from '../../../render/preview/index.js';
 import { renderDeps } from '../../adapters/render-deps.js';
 import { serveRenderer } from './server.js';
 
 if (parentPort === null)
   throw new Error('renderer-thread.cjs must be started as a worker thread of the daemon');
-serveRenderer(parentPort, renderDeps(new NodeClock(), silentLog));
+const deps = renderDeps(new NodeClock(), silentLog);
+serveRenderer(parentPort, {
+  ...deps,
+  verifyInSandbox: async (files, signal) => (await importVerify()).verifyInSandbox(deps, files, signal),
+});

@@ -10,7 +10,13 @@ import {
 } from '../../../lib/subprocess/index.js';
 import { goQuote } from '../../../lib/text/index.js';
 import { checkUserOf, type Resource } from '../../confdir/index.js';
-import { type CheckContext, type CommandSubject, runForFiles, type Services } from '../../service/index.js';
+import {
+  type CheckContext,
+  type CommandSubject,
+  reportsHostError,
+  runForFiles,
+  type Services,
+} from '../../service/index.js';
 import { type Reason, reasonOf } from '../core/reasons.js';
 import type { CommandRecord, RecordUpdate } from '../core/record.js';
 import type { ManagedFile } from '../file/managed-file.js';
@@ -145,7 +151,7 @@ export class Checker {
   ): Promise<VerifyFailure | undefined> {
     const { timeoutMs, revision, resource, user } = command;
     const failure = (exit: Exit, output: string): VerifyFailure => ({
-      reason: { code: 'VerifyFailed', exit, output, rolledBack: false },
+      reason: this.verifyFailed({ exit, output }, files),
       text: commandText(command.command),
       command,
       files,
@@ -161,8 +167,22 @@ export class Checker {
       context,
     });
     for (const { dest } of command.files) updates.push({ dest, type: 'Ran', kind: 'verify', command: ran });
+    return ok ? undefined : failure(exit, output);
+  }
+
+  /** The reason for a verify command of these files that has failed with this unredacted output. */
+  verifyFailed(
+    { exit, output }: Pick<CommandResult, 'exit' | 'output'>,
+    files: readonly { readonly resource: Resource }[],
+  ): VerifyFailure['reason'] {
     const resources = files.map((file) => file.resource);
-    return ok ? undefined : failure(exit, lastLines(redactOutput(output, resources, this.#deps.sensitivity)));
+    return {
+      code: 'VerifyFailed',
+      exit,
+      output: lastLines(redactOutput(output, resources, this.#deps.sensitivity)),
+      rolledBack: false,
+      ...(reportsHostError(output) && { mayHeal: true }),
+    };
   }
 
   /**

@@ -251,12 +251,18 @@ export class Reconcile {
   }
 
   async #sandbox(work: Work): Promise<Event> {
-    const { verifyInSandbox, stopping } = this.#deps;
-    const files = this.#replacementsOf(work).map(({ resource, desired: { content } }) => ({
-      resource,
-      content,
-    }));
-    return { type: 'Sandboxed', verdict: (await verifyInSandbox?.(files, stopping)) ?? 'unavailable' };
+    const { verifyInSandbox, checker, stopping } = this.#deps;
+    const files = this.#replacementsOf(work).map(
+      ({ resource, desired: { content, revision }, observed }) => ({
+        resource,
+        content,
+        revision,
+        previous: observed.file?.content,
+      }),
+    );
+    const verdict = (await verifyInSandbox?.(files, stopping)) ?? 'unavailable';
+    if (typeof verdict === 'string') return { type: 'Sandboxed', verdict };
+    return { type: 'Verified', failure: { ...checker.verifyFailed(verdict, files), rolledBack: true } };
   }
 
   async #prepare(work: Work): Promise<Event> {

@@ -6,7 +6,8 @@
  * 2. If they fail too, all failed units are tried together at once. That applies a certificate and its key.
  * 3. A batch that fails is followed by its halves, down to single units.
  * 4. Content that has been found to be at fault returns to its destination only if something else has changed, or if
- *    it passes in the sandbox. Other failures are repeated with a backoff.
+ *    it passes in the sandbox. Other failures are repeated with a backoff, also if the content only lacks something on
+ *    the host. Whatever has failed a verification is tried in the sandbox first, if there is one.
  */
 import { type Backoff, backoffMs } from '../../../lib/index.js';
 import type { Reason } from './reasons.js';
@@ -107,7 +108,9 @@ export function afterFailure(known: Retries, attempt: BatchAttempt, failure: Fai
 
   const jitter = { float: () => at.random };
   const restMs = cause === 'command' ? 0 : REST_FACTOR * attempt.durationMs;
-  const repeatAtMs = at.nowMs + Math.max(restMs, backoffMs(failures, RETRY_BACKOFF, jitter));
+  const backoff =
+    cause === 'rejection' ? { ...RETRY_BACKOFF, maxMs: REJECTION_BACKOFF.maxMs } : RETRY_BACKOFF;
+  const repeatAtMs = at.nowMs + Math.max(restMs, backoffMs(failures, backoff, jitter));
   const isBisecting = cause === 'content' && batch?.needsSandbox !== true;
   const isSlow = failures >= MAX_FAST_FAILURES;
   const dueAtMs = isBisecting
@@ -247,7 +250,9 @@ function withFailed(
   const units = unitsOf(changes);
   // A sandbox that passes what then fails in place is no help.
   const ofContent = sandbox === 'passed' ? 'never' : 'inSandbox';
-  const retry = cause === 'content' ? ofContent : cause === 'rejection' ? 'never' : 'inPlace';
+  const isAtFault =
+    (cause === 'content' || cause === 'rejection') && !('mayHeal' in reason && reason.mayHeal);
+  const retry = !isAtFault ? 'inPlace' : cause === 'content' ? ofContent : 'never';
   for (const [unit, { dests, digest }] of units) {
     const before = batch !== undefined && known.get(unit)?.digest === digest ? known.get(unit) : undefined;
     const now: FailedUnit = {
@@ -259,22 +264,14 @@ function withFailed(
       isUndecided: cause === 'unknown',
     };
     if (before === undefined) failed.delete(unit);
-    failed.set(unit, before === undefined ? now : merged(before, now, sandbox === 'failed'));
+    failed.set(unit, before === undefined ? now : merged(before, now));
   }
   return failed;
 }
 
 /** A unit that has failed again with the same content. */
-function merged(before: FailedUnit, now: FailedUnit, isFromSandbox: boolean): FailedUnit {
+function merged(before: FailedUnit, now: FailedUnit): FailedUnit {
   const batchSize = Math.min(before.batchSize, now.batchSize);
-  // The sandbox has only confirmed the failure.
-  if (isFromSandbox)
-    return {
-      ...now,
-      batchSize,
-      reason: before.reason,
-      retry: before.retry === 'never' ? 'never' : now.retry,
-    };
   if (now.batchSize === batchSize) return now;
   // A larger batch says less about the unit, unless there has been no clear result.
   return now.isUndecided || before.retry === 'inPlace'

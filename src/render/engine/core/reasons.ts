@@ -105,6 +105,13 @@ export type RolloutStop =
       readonly detail: string;
     };
 
+/** New files have failed at their destinations. */
+interface Rejection {
+  readonly rolledBack: boolean;
+  /** The same files may pass later: they lack something on the host, such as a port, or nothing says why they fail. */
+  readonly mayHeal?: boolean;
+}
+
 /** The change was tried, and didn't work. */
 export type FailureReason =
   /** conf.d has an error, or asks for something that this host can't do. */
@@ -121,7 +128,7 @@ export type FailureReason =
   | { readonly code: 'StateFailed'; readonly detail: string }
   /** If `output` names lines of the file, it is reduced to those, and `isLocated` is set. */
   | (CommandFailure<'CheckFailed'> & { readonly isLocated: boolean; readonly hint?: string | undefined })
-  | (CommandFailure<'VerifyFailed'> & { readonly rolledBack: boolean })
+  | (CommandFailure<'VerifyFailed'> & Rejection)
   | (CommandFailure<'ReloadFailed'> & { readonly rolledBack: boolean })
   | CommandFailure<'HookFailed'>
   /** confetd stopped during the reload. If that happened repeatedly, the reload waits for the next change. */
@@ -131,10 +138,10 @@ export type FailureReason =
   /** The service couldn't be notified, so nothing is known about the new file. */
   | (ServiceFailure<'ServiceUnreachable'> & { readonly rolledBack: boolean })
   /** The service has rejected the new file. `cause` is set if it doesn't run with the previous one either. */
-  | (ServiceFailure<'ServiceRejected'> & {
-      readonly rolledBack: boolean;
-      readonly cause?: ServiceFailure<'ServiceFailed'> | NotInForceReason | undefined;
-    })
+  | (ServiceFailure<'ServiceRejected'> &
+      Rejection & {
+        readonly cause?: ServiceFailure<'ServiceFailed'> | NotInForceReason | undefined;
+      })
   /** The service doesn't load the files that are in place, and there are no others to roll back to. */
   | ServiceFailure<'ServiceFailed'>
   | NotInForceReason

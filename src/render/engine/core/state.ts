@@ -34,7 +34,7 @@ export type Phase =
   | ({ readonly is: 'Stalled'; readonly cause: Reason; readonly retry: Unfinished } & Rest)
   /** Render the dirty files and those of the batch that is `due`, and compare them with their destinations. */
   | { readonly is: 'Planning'; readonly due: Batch | undefined }
-  /** Verify changes that have failed before in the sandbox, which leaves their destinations alone. */
+  /** Verify changes that have failed before in the sandbox, which leaves their destinations alone. A failure is `Verified`. */
   | { readonly is: 'Sandboxing'; readonly work: Work }
   /** Ask the service what the changes mean for it. */
   | { readonly is: 'Preparing'; readonly work: Work }
@@ -104,7 +104,7 @@ export type Event = { readonly updates?: readonly RecordUpdate[] } & (
       /** An operator has asked for a retry, which ends the backoff of a due reload. */
       readonly isForced: boolean;
     }
-  | { readonly type: 'Sandboxed'; readonly verdict: NonNullable<Work['sandbox']> }
+  | { readonly type: 'Sandboxed'; readonly verdict: 'passed' | 'unavailable' }
   | { readonly type: 'Prepared'; readonly needsReload: boolean; readonly pressure: number | undefined }
   | { readonly type: 'Admitted'; readonly deadlineMs: number }
   /** There is no rollout slot. */

@@ -104,6 +104,8 @@ function transition(group: Group, state: Phase, event: Event, at: Situation): Gr
     case 'Planning':
       return type === 'Planned' ? onPlanned(group, state, event, at) : undefined;
     case 'Sandboxing':
+      if (type === 'Verified' && event.failure)
+        return onFailedInSandbox(group, state.work, event.failure, at);
       return type === 'Sandboxed'
         ? onSandboxed(group, { ...state.work, sandbox: event.verdict }, at)
         : undefined;
@@ -153,13 +155,17 @@ function onPlanned(group: Group, { due }: In<'Planning'>, event: On<'Planned'>, 
 
 function onSandboxed(group: Group, work: Work, at: Situation): Group {
   const { batch, sandbox } = work;
-  if (sandbox === 'passed' || (sandbox === 'unavailable' && batch?.needsSandbox !== true))
-    return prepare(group, work, at);
-  // The units keep the reasons that they have.
-  const retries =
-    sandbox === 'unavailable' && batch !== undefined
-      ? withoutSandbox(group.retries, batch)
-      : afterFailure(group.retries, attemptOf(work, at), { reason: APPLYING, cause: 'content' }, at);
+  if (sandbox === 'passed' || batch?.needsSandbox !== true) return prepare(group, work, at);
+  return leaveFailed(group, work, withoutSandbox(group.retries, batch), at);
+}
+
+function onFailedInSandbox(group: Group, work: Work, reason: Reason, at: Situation): Group {
+  const attempt = attemptOf({ ...work, sandbox: 'failed' }, at);
+  return leaveFailed(group, work, afterFailure(group.retries, attempt, { reason, cause: 'content' }, at), at);
+}
+
+/** Finishes a retry that hasn't got past the sandbox. */
+function leaveFailed(group: Group, work: Work, retries: Group['retries'], at: Situation): Group {
   return reloadIfDue(
     { ...group, retries, first: work.next },
     failInBatch(work, retries, APPLYING, false),

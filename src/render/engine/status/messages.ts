@@ -205,7 +205,7 @@ function storeText(backend: string | undefined): string {
 function rejectionText(reason: Extract<Reason, { code: 'ServiceRejected' }>, dest: string): string {
   const rejected = `${reason.service} rejected the new file`;
   if (!reason.rolledBack) return lines(`${rejected}: ${serviceText(reason)}`, NOT_RESTORED);
-  const advice = `It is tried again after a change, or with confetctl render retry ${dest}`;
+  const advice = `It is tried again ${reason.mayHeal ? 'later' : 'after a change'}, or with confetctl render retry ${dest}`;
   if (reason.cause === undefined)
     return lines(`${rejected}, and the previous one was restored: ${serviceText(reason)}`, advice);
   if (reason.cause.code === 'NotInForce')

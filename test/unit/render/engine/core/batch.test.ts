@@ -143,6 +143,14 @@ it.each([
   ]);
 });
 
+it.each([
+  ['a verification', CONTENT, VERIFY_FAILED, [0, 1, 3, 7, 15, 31, 63, 123, 183]],
+  ['a reload', REJECTION, REJECTED, [0, 1, 3, 7, 15, 31, 63, 127]],
+])('%s that lacks something on the host is repeated', (_what, { cause }, reason, seconds) => {
+  const failure = { cause, reason: { ...reason, mayHeal: true } };
+  expect(new Search(isValid, failure).change('bad').run(200_000).seconds).toEqual(seconds);
+});
+
 it('a slow attempt is followed by a rest of ten times its duration', () => {
   const search = new Search(isValid, UNKNOWN);
   search.durationMs = 8_000;
@@ -215,4 +223,19 @@ it('a failed change keeps the reason that it has got alone', () => {
     'VerifyFailed',
     'ServiceRejected',
   ]);
+});
+
+it('a unit that fails alone in the sandbox gets its own reason in place of that of its batch', () => {
+  const attempt = {
+    changes: [change('a'), change('b')],
+    batch: undefined,
+    durationMs: 0,
+    sandbox: undefined,
+  };
+  const together = afterFailure(NO_RETRIES, attempt, CONTENT, at());
+  const reason = { ...VERIFY_FAILED, output: 'b is broken' };
+  const alone = { ...attempt, changes: [change('b')], batch: together.queue[0], sandbox: 'failed' } as const;
+  expect(afterFailure(together, alone, { reason, cause: 'content' }, at()).failed.get('b')?.reason).toBe(
+    reason,
+  );
 });

@@ -108,7 +108,7 @@ const activated = (result: keyof typeof RESULTS, more: Partial<Reload> = {}): Ev
 });
 const INTERRUPTED = activated('rejected', { isInterrupted: true });
 const RECORDED = ended('Recorded');
-const sandboxed = (verdict: 'passed' | 'failed' | 'unavailable'): Event => ({ type: 'Sandboxed', verdict });
+const sandboxed = (verdict: 'passed' | 'unavailable'): Event => ({ type: 'Sandboxed', verdict });
 const DIAGNOSING: Phase = { is: 'Diagnosing', work: work(), reason: VERIFY_FAILED };
 const CHECKING = simple('Checking', { changes: [], unchecked: [UNCHECKED] });
 /** Marks a transition that happens while a reload is due. */
@@ -157,7 +157,7 @@ const TRANSITIONS: readonly (readonly [string, Phase, Event, string, boolean?])[
   [
     'a failure',
     simple('Sandboxing', { changes: [change('x')], batch: PERIODIC }),
-    sandboxed('failed'),
+    { type: 'Verified', failure: VERIFY_FAILED },
     'Recording() x=failedInBatch:VerifyFailed',
   ],
   [

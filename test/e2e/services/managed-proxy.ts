@@ -1,0 +1,68 @@
+import { readFileSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished } from 'vitest';
+import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
+import { type ProxyKind, resourceFiles } from './proxies.js';
+
+interface Setup {
+  /** The sites of the main file. Each `{{…}}` in them renders its last quoted string until a key is put. */
+  readonly sites: (port: number, directory: string) => string;
+  /** More files, by their paths in the directory. `service` is the value of that setting. */
+  readonly files?: (directory: string, service: string) => Record<string, string>;
+  /** Whether the daemon finds a program `unshare` that fails, so that it has no sandbox. */
+  readonly lacksSandbox?: boolean;
+}
+
+/** Starts a proxy, and a daemon that renders its main file from the keys below /main. Both end with the test. */
+export async function startManagedProxy(kind: ProxyKind, { sites, files, lacksSandbox }: Setup) {
+  const directory = scratch();
+  const port = await claimPort();
+  const service = kind.service(directory);
+  const template = kind.config(sites(port, directory));
+  writeFiles(directory, {
+    [kind.file]: template.replace(/\{\{.*?"([^"]*)"\}\}/g, '$1'),
+    ...resourceFiles(directory, kind.file, template, ['/main'], `service = ${service}`),
+    ...files?.(directory, service),
+  });
+  if (lacksSandbox) symlinkSync('/bin/false', join(directory, 'unshare'));
+  const page = async (path = '', at = port): Promise<string> =>
+    (await fetch(`http://127.0.0.1:${at}/${path}`, { headers: { connection: 'close' } })).text();
+  const master = kind.start(directory);
+  onTestFinished(async () => void (await master.end('SIGTERM')));
+  await eventually(() => page(), { what: () => master.output });
+  const env = { PATH: `${directory}:${process.env.PATH}` };
+  const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory], env });
+  onTestFinished(async () => void (await daemon.stop()));
+  await daemon.confetctl('render', 'wait');
+
+  const children = (): string =>
+    readFileSync(`/proc/${master.pid}/task/${master.pid}/children`, 'utf8').trim();
+  const proxy = {
+    directory,
+    port,
+    master,
+    daemon,
+    page,
+    put: (key: string, value: string) => daemon.confetctl('put', '--wait', '--', key, value),
+    async status(name = kind.file) {
+      const { resources } = JSON.parse((await daemon.confetctl('render', 'status', '-w', 'json')).stdout);
+      return resources.find(({ dest }: { dest: string }) => dest === join(directory, name));
+    },
+    /** The PID of the only worker, once the previous ones have exited. */
+    worker: (other = ''): Promise<string> =>
+      eventually(() => {
+        const pids = children();
+        expect(pids).toMatch(/^\d+$/);
+        expect(pids).not.toBe(other);
+        return pids;
+      }),
+    async reloadByHand(): Promise<string> {
+      const before = await proxy.worker();
+      master.signal(kind.name === 'nginx' ? 'SIGHUP' : 'SIGUSR2');
+      return proxy.worker(before);
+    },
+    until: (check: () => Promise<void>, timeoutMs = 60_000) =>
+      eventually(check, { timeoutMs, what: () => daemon.process.output }),
+  };
+  return proxy;
+}

@@ -1,0 +1,142 @@
+import { generateKeyPairSync } from 'node:crypto';
+import { statSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { claimPort, writeFiles } from '../../support/daemon.js';
+import { CAN_ISOLATE } from '../../support/isolated-host.js';
+import { peer } from '../../support/peers.js';
+import { startManagedProxy } from './managed-proxy.js';
+import { NGINX, resourceFiles } from './proxies.js';
+import { issueKeyPair, servedSerial } from './tls.js';
+
+/** An nginx that includes the fragments a.site and b.site, which are the values of /a and /b. */
+const startFragments = (lacksSandbox = false) =>
+  startManagedProxy(NGINX, {
+    sites: (port, directory) =>
+      `server { listen 127.0.0.1:${port}; return 200 "main"; } include ${directory}/*.site;`,
+    files: (directory, service) => {
+      const fragment = (name: string) =>
+        resourceFiles(
+          directory,
+          `${name}.site`,
+          `{{getv "/${name}" "#"}}\n`,
+          [`/${name}`],
+          `service = ${service}`,
+        );
+      return { ...fragment('a'), ...fragment('b') };
+    },
+    lacksSandbox,
+  });
+
+const site = (port: number, text: string): string =>
+  `server { listen 127.0.0.1:${port}; return 200 "${text}"; }`;
+
+describe.skipIf(peer('nginx') === undefined)('a fragment that nginx -t rejects', () => {
+  test.skipIf(!CAN_ISOLATE)(
+    'stays away from its destination until it passes in the sandbox',
+    async () => {
+      const nginx = await startFragments();
+      const port = await claimPort();
+      const changedMs = (): number => statSync(join(nginx.directory, 'a.site')).ctimeMs;
+      expect((await nginx.put('/a', site(port, '$greeting'))).code).toBe(1);
+      const restoredMs = changedMs();
+      const retries = new Set<unknown>();
+      await nginx.until(async () => {
+        const { retry_at: at } = await nginx.status('a.site');
+        if (at) retries.add(Math.round(new Date(at).getTime() / 500));
+        expect(retries.size).toBeGreaterThan(1);
+      });
+      expect((await nginx.put('/b', '# another change')).code).toBe(0);
+      expect(changedMs()).toBe(restoredMs);
+
+      writeFiles(nginx.directory, { 'other.site': 'map $host $greeting { default hello; }' });
+      await nginx.until(async () => expect((await nginx.status('a.site')).state).toBe('up_to_date'));
+      expect(await nginx.page('', port)).toBe('hello');
+    },
+    120_000,
+  );
+
+  test('is no longer retried without a sandbox, unless an operator asks', async () => {
+    const nginx = await startFragments(true);
+    const port = await claimPort();
+    const dest = join(nginx.directory, 'a.site');
+    expect((await nginx.put('/a', site(port, '$greeting'))).code).toBe(1);
+    const restoredMs = statSync(dest).ctimeMs;
+    // A retry has no time while it runs, either.
+    let withoutRetry = 0;
+    await nginx.until(async () => {
+      withoutRetry = (await nginx.status('a.site')).retry_at ? 0 : withoutRetry + 1;
+      expect(withoutRetry).toBeGreaterThan(20);
+    });
+    expect(statSync(dest).ctimeMs).toBe(restoredMs);
+
+    writeFiles(nginx.directory, { 'other.site': 'map $host $greeting { default hello; }' });
+    await nginx.daemon.confetctl('render', 'retry', dest);
+    await nginx.until(async () => expect(await nginx.page('', port)).toBe('hello'));
+  }, 120_000);
+
+  test.each([
+    ['with a sandbox', false],
+    ['without one', true],
+  ])(
+    'is applied once its missing certificate appears, %s',
+    async (_name, lacksSandbox) => {
+      const nginx = await startFragments(lacksSandbox);
+      const [port, pair] = await Promise.all([claimPort(), issueKeyPair()]);
+      const { code, stderr } = await nginx.put('/a', NGINX.tlsSite(port, join(nginx.directory, 'site.crt')));
+      expect([code, stderr]).toEqual([1, expect.stringContaining('No such file or directory')]);
+      writeFiles(nginx.directory, { 'site.crt': pair.crt, 'site.crt.key': pair.key });
+      await nginx.until(async () => expect(await servedSerial(port)).toBe(pair.serial));
+    },
+    120_000,
+  );
+
+  test.skipIf(!CAN_ISOLATE)(
+    'can be corrected while another one stays broken, which keeps its own reason',
+    async () => {
+      const nginx = await startFragments();
+      expect((await nginx.put('/a', 'banana;')).code).toBe(1);
+      expect((await nginx.put('/b', 'cherry;')).code).toBe(1);
+      const port = await claimPort();
+      expect((await nginx.put('/a', site(port, 'mended'))).code).toBe(0);
+      expect((await nginx.status('b.site')).reason.message).toContain('cherry');
+    },
+    120_000,
+  );
+});
+
+test.skipIf(peer('nginx') === undefined)(
+  'nginx is reloaded again if somebody has reloaded it while a rejected key was in place',
+  async () => {
+    const [port, pair] = await Promise.all([claimPort(), issueKeyPair()]);
+    const nginx = await startManagedProxy(NGINX, {
+      sites: (plain, directory) => site(plain, 'main') + NGINX.tlsSite(port, `${directory}/site.crt`),
+      files: (directory, service) => ({
+        'site.crt': pair.crt,
+        'site.crt.key': pair.key,
+        // The verification is when the key is known to be in place, so it stands for the other tool too.
+        'verify.sh': `grep -q 'BEGIN RSA' site.crt.key || exit 0
+master=$(cat run/nginx.pid) && worker=$(cat /proc/$master/task/$master/children) && kill -HUP $master || exit 1
+while kill -0 $worker; do sleep 0.05; done
+exit 1`,
+        ...resourceFiles(
+          directory,
+          'site.crt.key',
+          '{{getv "/key"}}',
+          ['/key'],
+          `service = ${service}\nverify_cmd = "cd ${directory} && sh verify.sh"`,
+        ),
+      }),
+    });
+    expect((await nginx.put('/key', pair.key)).code).toBe(0);
+    const worker = await nginx.worker();
+    const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
+    expect(
+      (await nginx.put('/key', privateKey.export({ type: 'pkcs1', format: 'pem' }).toString())).code,
+    ).toBe(1);
+    expect(await nginx.worker()).not.toBe(worker);
+    expect((await nginx.put('/key', pair.key)).code).toBe(0);
+    expect(await servedSerial(port)).toBe(pair.serial);
+  },
+  120_000,
+);
