@@ -1,0 +1,35 @@
+import { describe, expect, test } from 'vitest';
+import { eventually, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+import { peer } from '../../support/peers.js';
+import { site, siteFiles, startSites } from './nginx-sites.js';
+
+describe.skipIf(peer('nginx') === undefined)('render --diff with the state directory of a daemon', () => {
+  test('warns as the daemon does of a template that has become constant text', async () => {
+    const sites = await startSites({ args: ['--state-dir', 'state'] });
+    const { daemon, directory } = sites;
+    const edit = { 'templates/a.site.tmpl': site('a', 'maintenance') };
+    const checkout = scratch();
+    writeFiles(checkout, { ...siteFiles(directory, 'a'), ...edit });
+    const { stdout, stderr } = await runConfetd(
+      [
+        'render',
+        '--diff',
+        '--reveal',
+        '--confdir',
+        checkout,
+        '--state-dir',
+        'state',
+        '--node',
+        daemon.endpoint,
+      ],
+      { cwd: directory },
+    );
+    expect(stdout).toContain(`+${site('a', 'maintenance')}`);
+
+    writeFiles(directory, edit);
+    await eventually(async () => expect(await sites.serves('a')).toBe('maintenance'));
+    const { warnings } = await sites.status('a');
+    expect(warnings).toMatchObject([{ code: 'KeysUnused' }]);
+    expect(stderr).toContain(warnings[0].message);
+  });
+});
