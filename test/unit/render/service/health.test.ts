@@ -15,7 +15,7 @@ function replaceMain(): void {
 }
 
 test('a service is running, has crashed or was stopped', async () => {
-  expect(await health()).toEqual({ status: 'running', reason: `process ${web.main?.pid}` });
+  expect(await health()).toEqual({ status: 'running', reason: `process ${web.main?.pid}`, generation: expect.any(String) });
   web.crash();
   expect(await health()).toEqual({ status: 'crashed', reason: expect.stringContaining("doesn't exist") });
   web.start();
@@ -127,6 +127,7 @@ describe('with systemd', () => {
     expect(await health()).toEqual({
       status: 'crashed',
       reason: 'it has crashed, and systemd has restarted it once',
+      generation: expect.any(String),
     });
     await pass(10_000);
     expect(await status()).toBe('running');

@@ -120,6 +120,7 @@ describe('a daemon that renders', () => {
     expect(lastRequest).toEqual({
       revision: 7,
       timeoutMs: 30_000,
+      includesEarlier: false,
       key: Buffer.from('/services/web/a'),
       reveal: true,
     });
