@@ -1,6 +1,14 @@
 // confetd isn't alone on its host: people and programs edit its files, and reload their service.
 
-import { chownSync, lstatSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import {
+  chownSync,
+  lstatSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { eventually } from '../../support/daemon.js';
@@ -44,6 +52,28 @@ describe.skipIf(peer('nginx') === undefined)('with an nginx that others work on 
     await sites.daemon.restart();
     expect((await sites.settle()).code).toBe(0);
     expect(await sites.serves('a')).toBe('1');
+  });
+
+  test('a link that was switched to another file, reloaded, and switched back is reloaded again', async () => {
+    const sites = await startSites();
+    const [real, maintenance] = [join(sites.directory, 'real'), join(sites.directory, 'maintenance')];
+    const pointAt = (target: string): void => {
+      symlinkSync(target, `${target}.link`);
+      renameSync(`${target}.link`, sites.dest('a'));
+    };
+    writeFileSync(real, sites.read('a'));
+    writeFileSync(maintenance, site('a', 'maintenance'));
+    pointAt(real);
+    expect((await sites.put('a', '2')).code).toBe(0);
+    await sites.daemon.stop();
+    pointAt(maintenance);
+    await sites.reloadByHand();
+    pointAt(real);
+    expect(await sites.serves('a')).toBe('maintenance');
+
+    await sites.daemon.restart();
+    expect((await sites.settle()).code).toBe(0);
+    expect(await sites.serves('a')).toBe('2');
   });
 
   test('render retry FILE reloads a file that is up to date, each time', async () => {

@@ -256,8 +256,8 @@ export class Controller {
     const redefinitions = group.isIdle && !this.#busy.has(group) ? this.#redefinitions.get(group) : undefined;
     if (redefinitions === undefined) return;
     this.#redefinitions.delete(group);
+    group.delete([...redefinitions.keys()]);
     for (const [file, definition] of redefinitions) {
-      group.delete(file);
       this.#awaitingRedefinition.delete(file);
       if (definition === undefined) {
         this.#groupOf.delete(file);

@@ -2,7 +2,6 @@
 import { hash } from 'node:crypto';
 import type { Clock } from '../../../lib/io/index.js';
 import { inRole } from '../../confdir/index.js';
-import { isEdited } from '../core/loaded.js';
 import type { RecordUpdate } from '../core/record.js';
 import { stateOf } from '../core/status.js';
 import type { FileDiff, Finding } from '../core/types.js';
@@ -10,7 +9,7 @@ import type { Evaluation, Evaluator } from '../desired/evaluator.js';
 import type { KeySnapshot } from '../desired/snapshot.js';
 import type { FileWriter } from '../disk/file-writer.js';
 import type { Observed } from '../disk/observe.js';
-import { fingerprint } from '../file/definition.js';
+import { fingerprint, hasNewService } from '../file/definition.js';
 import type { Dirty } from '../file/dirty.js';
 import type { FileSet } from '../file/file-set.js';
 import type { ManagedFile } from '../file/managed-file.js';
@@ -87,8 +86,13 @@ export async function evaluateAll(
     const updates: RecordUpdate[] = [{ dest, type: 'Found', version: desired.version, item: resource.item }];
     const isUnrecorded = record.value.applied === undefined && !resource.absent && !options.syncOnly;
     // Another host that mounts the same file system has written it, so the service here hasn't read it.
-    if (isUnrecorded && established.has(resource.item?.of ?? '')) updates.push({ dest, type: 'Outdated' });
-    if (isUnrecorded && (resource.service ?? resource.verifyCmd) !== undefined)
+    const isFromOtherHost = isUnrecorded && established.has(resource.item?.of ?? '');
+    const hasMoved = !resource.absent && hasNewService(resource, record.value.applied);
+    if (isFromOtherHost || hasMoved) updates.push({ dest, type: 'Outdated' });
+    if (
+      (isUnrecorded || (hasMoved && !options.syncOnly)) &&
+      (resource.service ?? resource.verifyCmd) !== undefined
+    )
       return { ...common, type: 'unchecked', updates };
     all.updates.push(...updates);
     return { ...common, type: 'unchanged' };
@@ -123,7 +127,7 @@ function replacementOf(
   observed: Observed,
   isDrift: boolean,
 ): Replacement {
-  const { dest, resource, record, destination } = file;
+  const { dest, resource } = file;
   const { version, content } = desired;
   const checked = inRole(resource, [content, observed.file?.content]);
   const change: FileDiff = {
@@ -137,7 +141,5 @@ function replacementOf(
     request: dirty.request,
     cause: dirty.commits,
   };
-  const hasEdit =
-    observed.file !== undefined && destination.disk !== undefined && isEdited(record.value, destination.disk);
-  return { file, resource: checked, dirty, change, desired, observed, isDrift, hasEdit };
+  return { file, resource: checked, dirty, change, desired, observed, isDrift };
 }

@@ -24,6 +24,7 @@ export class Members {
   readonly #byResource = new Map<string, Set<ManagedFile>>();
   readonly #byGroupName = new Map<string, Set<ManagedFile>>();
   readonly #unloaded = new Set<ManagedFile>();
+  readonly #unknown = new Set<ManagedFile>();
   readonly #touched = new Set<ManagedFile>();
   readonly #notInForce = new Set<ManagedFile>();
   #reloadedAt = Number.NEGATIVE_INFINITY;
@@ -44,6 +45,11 @@ export class Members {
   /** The files whose applied content isn't known to be loaded. Only their reload can be due. */
   get unloaded(): ReadonlySet<ManagedFile> {
     return this.#unloaded;
+  }
+
+  /** Those of them whose reload becomes due once their applied content is on disk, so that they have to be watched. */
+  get unknown(): ReadonlySet<ManagedFile> {
+    return this.#unknown;
   }
 
   /** The files that are known to be loaded only for as long as the generation lasts, since they were written to. */
@@ -87,7 +93,7 @@ export class Members {
 
   delete(file: ManagedFile): void {
     this.#byDest.delete(file.dest);
-    for (const files of [this.#unloaded, this.#touched, this.#notInForce]) files.delete(file);
+    for (const files of [this.#unloaded, this.#unknown, this.#touched, this.#notInForce]) files.delete(file);
     for (const [index, name] of this.#indexesOf(file)) {
       index.get(name)?.delete(file);
       if (index.get(name)?.size === 0) index.delete(name);
@@ -101,6 +107,7 @@ export class Members {
     const include = (files: Set<ManagedFile>, isIncluded: boolean): unknown =>
       isIncluded ? files.add(file) : files.delete(file);
     include(this.#unloaded, loaded !== undefined && loaded.is !== 'Known');
+    include(this.#unknown, loaded?.is === 'Unknown');
     include(this.#touched, loaded?.is === 'Known' && loaded.stat !== (destination.disk ?? loaded).stat);
     include(this.#notInForce, file.notInForce !== undefined);
     // A reload in the future means that the wall clock was set back, and it may not reach that time for days.

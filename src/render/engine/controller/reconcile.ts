@@ -337,7 +337,9 @@ export class Reconcile {
       const detail = sensitivity.outputRedactor([resource])(conflict);
       throw new ReasonError({ code: 'ServiceConflict', service: work.policy.service ?? '', detail });
     });
-    return { type: 'Staged', failures, updates };
+    const staged = this.#replacementsOf(work).filter(({ file }) => !failures.has(file.dest));
+    const uncopied = await failuresOf(staged, (replacement) => this.#transaction.keepEdit(replacement));
+    return { type: 'Staged', failures: new Map([...failures, ...uncopied]), updates };
   }
 
   async #journal(work: Work): Promise<Event> {

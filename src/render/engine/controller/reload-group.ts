@@ -7,7 +7,7 @@ import { type Reason, type ReloadLoop, reasonOf } from '../core/reasons.js';
 import { type RecordUpdate, updated } from '../core/record.js';
 import type { Event, Group, Phase, Situation } from '../core/state.js';
 import { newGroup, resultWhileStalled, step, updatesOf } from '../core/step.js';
-import type { Result } from '../core/types.js';
+import { destsOf, type Result } from '../core/types.js';
 import type { KeySnapshot } from '../desired/snapshot.js';
 import type { Records } from '../disk/records.js';
 import { scan } from '../file/destination.js';
@@ -96,14 +96,22 @@ export class ReloadGroup {
     return `${this.#processes}@${this.members.reloadedAt}`;
   }
 
-  /** Whether {@link poll} may find something that no event reports. A small group is scanned at each of its reloads. */
+  /** Whether {@link poll} may find something that no event reports. */
   get needsPolling(): boolean {
-    const { resources, unloaded, size } = this.members;
+    const { resources, unknown, size } = this.members;
     if (this.#deps.options.syncOnly) return false;
     if (resources.some(({ service }) => service !== undefined)) return true;
-    if ([...unloaded].some(({ record }) => record.value.loaded?.is === 'Unknown')) return true;
-    return (
-      size > SLICE && Number.isFinite(this.members.reloadedAt) && this.#scannedGeneration !== this.generation
+    const { generation } = this;
+    if (unknown.size > 0) return true;
+    if (this.#scannedGeneration === generation) return false;
+    if (size > SLICE) return Number.isFinite(this.members.reloadedAt);
+    // A reload looks at all files of a small group. But the generation also changes with the members, and with the clock.
+    return [...this.members].some(
+      ({
+        record: {
+          value: { loaded },
+        },
+      }) => loaded?.is === 'Known' && loaded.generation !== generation,
     );
   }
 
@@ -153,13 +161,14 @@ export class ReloadGroup {
     if (this.members.unloaded.has(file)) this.wake();
   }
 
-  delete(file: ManagedFile): void {
-    // The rest of its [[group]] may have been blocked by it.
-    for (const other of this.members.groupedWith(file) ?? [])
-      if (other.reason?.code === 'GroupBlocked' && other.reason.by === file.dest) this.queue.add(other);
-    this.members.delete(file);
-    this.queue.delete(file);
-    this.#stalled.delete(file);
+  delete(files: readonly ManagedFile[]): void {
+    const dests = new Set(destsOf(files));
+    // The rest of a [[group]] may have been blocked by one of them.
+    for (const grouped of new Set(files.map((file) => this.members.groupedWith(file))))
+      for (const other of grouped ?? [])
+        if (other.reason?.code === 'GroupBlocked' && dests.has(other.reason.by)) this.queue.add(other);
+    for (const file of files)
+      for (const index of [this.members, this.queue, this.#stalled]) index.delete(file);
   }
 
   /** Makes a reconcile due. */
@@ -185,9 +194,12 @@ export class ReloadGroup {
     });
   }
 
-  /** Records that an operator asks for a reload, which the next reconcile runs. */
-  requestReload({ dest }: ManagedFile): void {
-    this.#write([{ dest, type: 'Outdated', isReset: true }]);
+  /** Records that an operator asks for a reload, which the next reconcile runs. One that has begun doesn't count. */
+  requestReload(file: ManagedFile): void {
+    void this.exclusively(async () => {
+      if (this.members.get(file.dest) === file)
+        this.#write([{ dest: file.dest, type: 'Outdated', isReset: true }]);
+    });
   }
 
   /** Asks the service whether it runs, unless it is being reloaded. Returns whether the answer has changed. */
@@ -223,7 +235,7 @@ export class ReloadGroup {
    */
   async poll(): Promise<void> {
     const { generation, members } = this;
-    const files = generation === this.#scannedGeneration ? [...members.unloaded] : [...members];
+    const files = generation === this.#scannedGeneration ? [...members.unknown] : [...members];
     for (let start = 0; start < files.length; start += SLICE) {
       if (start > 0) await this.#deps.clock.yield();
       const slice = files.slice(start, start + SLICE);
@@ -252,7 +264,7 @@ export class ReloadGroup {
     const reconcile = new Reconcile(this.#transaction, this.#deps, {
       key: this.key,
       members: this.members,
-      dueReloads: () => this.#dueReloads(),
+      dueReloads: () => [...this.members.unloaded].filter((file) => this.#isDue(file)),
       readGeneration: (...args) => this.#readGeneration(...args),
       writeAhead: (updates) => this.#writeAhead(updates),
       save: () => this.#save([...this.#unsaved]),
@@ -336,20 +348,24 @@ export class ReloadGroup {
 
   #now(): Situation {
     const { clock, random } = this.#deps;
-    const isDue = this.#dueReloads().some((file) => !file.isReloadExhausted);
-    return { nowMs: clock.monotonicMs(), random: random.float(), isReloadDue: isDue };
+    return { nowMs: clock.monotonicMs(), random: random.float(), isReloadDue: this.#hasDueReload() };
+  }
+
+  /** Stops at the first file, because with `--sync-only` all of them are due. */
+  #hasDueReload(): boolean {
+    for (const file of this.members.unloaded) if (this.#isDue(file) && !file.isReloadExhausted) return true;
+    return false;
   }
 
   /**
    * The reload of a paused file waits until it is resumed. A file that conf.d has moved elsewhere is a member only until
    * the journal is finished, and its reload is left to its new group, which may be reloading that service now.
    */
-  #dueReloads(): readonly ManagedFile[] {
-    return [...this.members.unloaded].filter(
-      ({ dest, resource, record, destination }) =>
-        isReloadDue(record.value, destination.disk) &&
-        groupKeyOf(resource) === this.key &&
-        this.#deps.pauses.reason(dest) === undefined,
+  #isDue({ dest, resource, record, destination }: ManagedFile): boolean {
+    return (
+      isReloadDue(record.value, destination.disk) &&
+      groupKeyOf(resource) === this.key &&
+      this.#deps.pauses.reason(dest) === undefined
     );
   }
 
@@ -390,7 +406,7 @@ export class ReloadGroup {
 
     const snapshot = currentKeys();
     const evaluated = await evaluateAll(taken, snapshot, members, this.#deps);
-    const others = [...members.unloaded].filter((file) => !evaluated.observed.has(file));
+    const others = [...members.unknown].filter((file) => !evaluated.observed.has(file));
     await scan(others, this.#deps);
     if (stopping.aborted) return { type: 'Cancelled' };
     // The source may have caught up meanwhile.

@@ -6,9 +6,10 @@ import { type Reason, ReasonError, reasonOf } from '../core/reasons.js';
 import type { CommandRecord } from '../core/record.js';
 import type { Backups } from '../disk/backups.js';
 import type { FileWriter, Staged } from '../disk/file-writer.js';
-import type { FileNow } from '../disk/files.js';
+import type { FileNow, RenderFiles } from '../disk/files.js';
 import type { Journal, JournalEntry, Journals } from '../disk/journal.js';
 import { fingerprintOf, sha256 } from '../disk/observe.js';
+import { hasNewService } from '../file/definition.js';
 import { type ManagedFile, reloaderOf } from '../file/managed-file.js';
 import type { Replacement } from '../file/replacement.js';
 import type { RenderOptions } from '../options.js';
@@ -20,6 +21,7 @@ const MAX_CHECKS = 16;
 type OnChecked = (command: CommandRecord) => void;
 
 export interface TransactionDeps {
+  readonly files: RenderFiles;
   readonly writer: FileWriter;
   readonly backups: Backups;
   readonly journals: Journals;
@@ -78,9 +80,19 @@ export class Transaction {
     const original =
       file.record.value.applied === undefined ? await backups.keepOriginal(dest, observed.file) : undefined;
     if (original !== undefined) reporter.onTakeover(resource, original);
-    const edit = replacement.hasEdit ? await backups.keepEdit(dest, observed.file) : undefined;
-    if (edit !== undefined) this.#edits.set(dest, edit);
     await backups.rotate(dest, observed.file, resource.backup);
+  }
+
+  /** Copies the edit that the swap would overwrite. It looks again, because one may have been made during the checks. */
+  async keepEdit({ file, observed }: Replacement): Promise<void> {
+    const { files, backups } = this.#deps;
+    const isAsObserved =
+      observed.version !== 'unknown' && (await files.version(file.dest)) === observed.version;
+    const found = isAsObserved ? observed.file : await files.read(observed.path);
+    const expected = file.record.value.applied?.sha256 ?? sha256(observed.file?.content);
+    if (found === undefined || sha256(found.content) === expected) return;
+    const path = await backups.keepEdit(file.dest, found);
+    if (path !== undefined) this.#edits.set(file.dest, path);
   }
 
   /** Makes the journal durable, unless nothing follows the swap that a crash could prevent. */
@@ -213,10 +225,10 @@ export function appliedContent(
 }
 
 /** Whether nothing shows that the service runs with the applied content, so that no runtime update can start from it. */
-export function isLoadAssumed({ record }: ManagedFile): boolean {
+export function isLoadAssumed({ record, resource }: ManagedFile): boolean {
   const { applied, loaded, service } = record.value;
   const isProven = service !== undefined && (service.restored ?? service).status !== 'unverified';
-  return applied === undefined || loaded?.is !== 'Known' || !isProven;
+  return applied === undefined || loaded?.is !== 'Known' || !isProven || hasNewService(resource, applied);
 }
 
 function entryOf({ file, change, desired, observed }: Replacement): JournalEntry {

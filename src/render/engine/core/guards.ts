@@ -54,7 +54,7 @@ export function sourceChanged(input: SourceInput): Verdict<'SourceChanged'> {
 }
 
 /** Whether the store itself, not only this host's copy, is behind the file. */
-export function isRevisionLost(input: SourceInput): boolean {
+function isRevisionLost(input: SourceInput): boolean {
   const { newest } = input.source;
   return isOlderThanFile(input) && newest !== undefined && newest < input.file.revision;
 }

@@ -64,6 +64,8 @@ export interface FileVersion {
   readonly read: readonly string[];
   /** The mode and owner that the resource asked for. */
   readonly attributes: string;
+  /** The `ServiceSpec.id` of the service that the resource named; '' if it named none. */
+  readonly service: string;
 }
 
 /** The last run of a command, or the last reload of a service. */

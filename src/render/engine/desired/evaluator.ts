@@ -268,6 +268,7 @@ function versionOf({ definition, renderer }: ManagedFile, keys: Mirror, stamp: S
     scope: scopeOf(resource),
     read: entriesRead({ resource, keys, dependencies }),
     attributes: attributesOf(resource),
+    service: resource.service?.id ?? '',
   };
 }
 

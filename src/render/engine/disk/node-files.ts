@@ -8,6 +8,7 @@ import {
   fstatSync,
   fsync,
   ftruncateSync,
+  lstatSync,
   openSync,
   readdirSync,
   readFileSync,
@@ -261,12 +262,16 @@ export class NodeRenderFiles implements RenderFiles {
 
   async version(path: string): Promise<string> {
     try {
+      const options = { bigint: true, throwIfNoEntry: false } as const;
+      const own = lstatSync(path, options);
+      // A link that is switched to another file and back leaves its target as it was.
+      const link = own?.isSymbolicLink() === true ? ` via ${own.ino}:${own.ctimeNs}` : '';
       // Any link may be followed here: the result only decides whether the file is read again.
-      const stats = statSync(path, { bigint: true, throwIfNoEntry: false });
+      const stats = link === '' ? own : statSync(path, options);
       if (stats === undefined) return 'missing';
       // Records keep this across a reboot, after which a device may have another number.
       const { ino, size, mtimeNs, ctimeNs } = stats;
-      return `${ino}:${size}:${mtimeNs}:${ctimeNs}`;
+      return `${ino}:${size}:${mtimeNs}:${ctimeNs}${link}`;
     } catch (error) {
       return systemCode(error) === 'ENOTDIR' ? 'missing' : 'unknown';
     }

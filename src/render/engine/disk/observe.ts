@@ -30,8 +30,10 @@ export async function observe(
   { files, accounts }: ObserveDeps,
   isReadOnly: boolean,
 ): Promise<Observed> {
+  const version = await files.version(resource.dest).catch((error: unknown) => {
+    throw unreadable(resource, resource.dest, error);
+  });
   const path = await realPath(resource, files, isReadOnly);
-  const version = await files.version(path);
   const file = await files.read(path).catch((error: unknown) => {
     throw unreadable(resource, path, error);
   });

@@ -62,6 +62,7 @@ export const VERSION = {
   scope: text,
   read: list(text),
   attributes: text,
+  service: text,
 };
 
 /** A state that can't be read is unknown. */

@@ -31,3 +31,8 @@ export function isRedefined(
     version !== undefined && (version.template !== templateDigest || version.scope !== scopeOf(resource))
   );
 }
+
+/** Whether conf.d names another service than the one that a version was put in place for, if there was one. */
+export function hasNewService({ service }: Resource, version: FileVersion | undefined): boolean {
+  return service !== undefined && version !== undefined && version.service !== service.id;
+}

@@ -27,6 +27,4 @@ export interface Replacement {
   readonly observed: Observed;
   /** It is only repaired: nothing that it is rendered from has changed. */
   readonly isDrift: boolean;
-  /** The file in place has content that somebody else has written. */
-  readonly hasEdit: boolean;
 }

@@ -207,8 +207,9 @@ export class MemoryFiles implements RenderFiles {
   }
 
   async version(path: string): Promise<string> {
-    const inode = this.#names.get(path);
-    return inode === undefined ? 'missing' : `${inode.number} ${this.text(path)}`;
+    const real = this.links.get(path) ?? path;
+    const inode = this.#names.get(real);
+    return inode === undefined ? 'missing' : `${inode.number} ${this.text(real)}`;
   }
 
   async makeDirectory(directory: string): Promise<void> {

@@ -1,0 +1,118 @@
+// What a service is known to have loaded, where that meets changes of conf.d, operators and the clock.
+
+import { describe, expect, it } from 'vitest';
+import { Rig, resource, sourceOf } from './rig.js';
+import { pair, started, WEB } from './service-pair.js';
+import { SPEC } from './simulated-service.js';
+
+const POLL_MS = 5_000;
+
+describe('a file that gets a service', () => {
+  async function writtenWithout(): Promise<Rig> {
+    const rig = await new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').start(resource('x'));
+    rig.service.restart();
+    await rig.put({ '/a': '2' });
+    return rig;
+  }
+
+  it('is loaded by it, once', async () => {
+    const rig = await writtenWithout();
+    await rig.configure(resource('x', WEB));
+    await rig.renderer.idle();
+    expect([rig.service.running, rig.status('x').state]).toEqual([{ x: '2' }, 'up_to_date']);
+    await rig.renderer.resync();
+    expect(rig.service.reloads).toBe(1);
+  });
+
+  it('is loaded only once it has passed the verification', async () => {
+    const rig = await writtenWithout();
+    rig.onRun = () => 1;
+    await rig.configure(resource('x', { ...WEB, verifyCmd: 'verify' }));
+    await rig.renderer.idle();
+    expect([rig.service.reloads, rig.status('x').state]).toEqual([0, 'failed']);
+    rig.onRun = () => 0;
+    await rig.advance(POLL_MS);
+    expect([rig.service.running, rig.status('x').state]).toEqual([{ x: '2' }, 'up_to_date']);
+  });
+
+  it('is loaded by it if it had another one', async () => {
+    const rig = await started();
+    const { reloads } = rig.service;
+    await rig.configure(...pair({ service: { ...SPEC, id: 'web /other' } }));
+    await rig.renderer.idle();
+    expect([rig.service.reloads - reloads, rig.service.spec.id]).toEqual([1, 'web /other']);
+  });
+});
+
+it('a retry during a reload gets a reload of its own', async () => {
+  const rig = await started();
+  const { reloads } = rig.service;
+  rig.service.during = () => {
+    rig.service.during = () => {};
+    rig.renderer.retry('/out/x');
+  };
+  await rig.put({ '/a': '2' });
+  expect([rig.service.reloads - reloads, rig.status('x').state]).toEqual([2, 'up_to_date']);
+});
+
+describe('a touched file of a reload_cmd does not stay pending', () => {
+  const x = resource('x', { reloadCmd: 'reload' });
+  it.each([
+    [
+      'the clock was set back',
+      async (rig: Rig) => {
+        rig.clock.wallOffsetMs = -3_600_000;
+        await rig.put({ '/a': '1' });
+      },
+    ],
+    [
+      'a file has moved in that was reloaded later',
+      async (rig: Rig) => {
+        await rig.put({ '/b': '2' });
+        await rig.configure(x, resource('y', { reloadCmd: 'reload' }));
+        await rig.renderer.idle();
+      },
+    ],
+  ])('after %s', async (_what, disturb) => {
+    const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1' }) });
+    await rig
+      .template('x', '$/a')
+      .template('y', '$/b')
+      .start(x, resource('y', { reloadCmd: 'other' }));
+    await rig.advance(POLL_MS);
+    await disturb(rig);
+    await rig.advance(POLL_MS);
+    rig.files.put('/out/x', '1');
+    await rig.renderer.checkDrift();
+    await rig.advance(POLL_MS);
+    expect(rig.status('x').state).toBe('up_to_date');
+  });
+});
+
+it('with --sync-only, a change looks at no other file whose reload is due', async () => {
+  const names = Array.from({ length: 20 }, (_, at) => `f${at}`);
+  const source = sourceOf(Object.fromEntries(names.map((name) => [`/${name}`, '1'])));
+  const rig = new Rig({ source, options: { syncOnly: true } });
+  for (const name of names) rig.template(name, `$/${name}`);
+  await rig.start(...names.map((name) => resource(name, { reloadCmd: 'reload' })));
+  const seen = new Set<string>();
+  const version = rig.files.version.bind(rig.files);
+  rig.files.version = (path) => {
+    if (path.startsWith('/out/')) seen.add(path);
+    return version(path);
+  };
+  await rig.put({ '/f0': '2' });
+  expect([...seen]).toEqual(['/out/f0']);
+});
+
+it('an edit that is made while the new file is being checked is kept as a copy', async () => {
+  const copy = '/state/backup/out/x.edit.1';
+  const rig = await started({}, { checkCmd: 'check' });
+  rig.onRun = () => {
+    rig.files.put('/out/x', 'by hand');
+    return 0;
+  };
+  await rig.put({ '/a': '2' });
+  expect([rig.out('x'), rig.files.text(copy)]).toEqual(['2', 'by hand']);
+  expect(rig.status('x').warning).toContain(copy);
+});
