@@ -84,11 +84,14 @@ export async function evaluateAll(
     }
 
     const updates: RecordUpdate[] = [{ dest, type: 'Found', version: desired.version, item: resource.item }];
-    const isUnrecorded = record.value.applied === undefined && !resource.absent && !options.syncOnly;
+    const { applied, notInForce } = record.value;
+    const isUnrecorded = applied?.sha256 !== desired.version.sha256 && !resource.absent && !options.syncOnly;
     // Another host that mounts the same file system has written it, so the service here hasn't read it.
-    const isFromOtherHost = isUnrecorded && established.has(resource.item?.of ?? '');
-    const hasMoved = !resource.absent && hasNewService(resource, record.value.applied);
-    if (isFromOtherHost || hasMoved) updates.push({ dest, type: 'Outdated' });
+    const isFromOtherHost = isUnrecorded && applied === undefined && established.has(resource.item?.of ?? '');
+    const hasMoved = !resource.absent && hasNewService(resource, applied);
+    // It has left the service that ignored it, and only a service can be asked what it runs with.
+    const isIgnored = notInForce !== undefined && resource.service === undefined;
+    if (isFromOtherHost || hasMoved || isIgnored) updates.push({ dest, type: 'Outdated' });
     if (
       (isUnrecorded || (hasMoved && !options.syncOnly)) &&
       (resource.service ?? resource.verifyCmd) !== undefined

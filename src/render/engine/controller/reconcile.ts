@@ -82,6 +82,8 @@ export class Reconcile {
   #evaluated: Pick<Evaluated, 'replacements' | 'usable'> = { replacements: new Map(), usable: new Set() };
   #snapshot: KeySnapshot | undefined;
   #conflicts: ReadonlyMap<string, string> = new Map();
+  /** For a runtime update: the generation in which the files were last seen as planned; '' if they weren't. */
+  #baseGeneration: string | undefined;
   /** The files that have passed their check, and Clock.monotonicMs() of each swap. */
   readonly #checked = new Set<string>();
   readonly #swappedAtMs = new Map<string, number>();
@@ -278,6 +280,17 @@ export class Reconcile {
     }));
     const { method, pressure, conflicts } = await service.prepare(files);
     this.#conflicts = conflicts;
+    if (method === 'runtime') {
+      const generation = await this.#group.readGeneration();
+      await refreshAll(
+        replacements.map(({ file }) => file),
+        this.#deps,
+      );
+      const isAsPlanned = replacements.every(
+        ({ file, observed }) => file.destination.disk?.stat === observed.version,
+      );
+      this.#baseGeneration = isAsPlanned ? generation : '';
+    }
     return { type: 'Prepared', needsReload: method === 'reload', pressure };
   }
 
@@ -368,11 +381,27 @@ export class Reconcile {
     const { checker, options, stopping } = this.#deps;
     if (options.syncOnly) return { type: 'Verified', failure: undefined };
     const { updates, failure } = await checker.verify(await this.#inPlace(destsOf(work.changes)));
-    if (failure === undefined) return { type: 'Verified', failure, updates };
-    if (stopping.aborted) return { type: 'Cancelled' };
+    if (failure !== undefined && stopping.aborted) return { type: 'Cancelled' };
+    const edit = updates.length === 0 ? undefined : await this.#editOf(work);
+    if (edit !== undefined || failure === undefined) return { type: 'Verified', failure: edit, updates };
     this.#verifyFailure = failure;
     this.#failedCommand = { command: failure.text, outcome: describeExit(failure.reason.exit) };
     return { type: 'Verified', failure: failure.reason, updates };
+  }
+
+  /** Set if a new file is no longer in place, so that a command may have examined something else. */
+  async #editOf({ changes }: Work): Promise<Reason | undefined> {
+    const files = this.#filesAt(destsOf(changes));
+    await refreshAll(files, this.#deps);
+    for (const {
+      dest,
+      destination: { last },
+    } of files) {
+      if (last?.is === 'Unreadable') return last.reason;
+      if (last?.disk.sha256 !== this.#transaction.entries.get(dest)?.after.sha256)
+        return { code: 'WriteFailed', detail: `something else has changed ${dest} during its verification` };
+    }
+    return undefined;
   }
 
   async #diagnose(): Promise<Event> {
@@ -396,8 +425,15 @@ export class Reconcile {
     const reloader = this.#reloader(this.#replacementsOf(work));
     const due = this.#group.dueReloads();
     const all = new Set([...this.#filesAt(changes.keys()), ...due]);
+    // Somebody may have had the service load an edit, which the swap has then overwritten.
+    const base = this.#baseGeneration;
+    const lost = base !== undefined &&
+      base !== (await this.#group.readGeneration()) && { isBeforeAssumed: true };
     const files = await Promise.all(
-      [...all].map((file) => this.#activated(file, reloader, changes.get(file.dest))),
+      [...all].map(async (file) => ({
+        ...(await this.#activated(file, reloader, changes.get(file.dest))),
+        ...lost,
+      })),
     );
     const isResumed = due.some(({ outdated }) => outdated !== undefined);
     return this.#notify({ reloader, files, purpose: 'change', isResumed }, due);

@@ -127,8 +127,9 @@ export class ReloadGroup {
   dueReloadOf({ resource, record, destination: { disk } }: ManagedFile): Reason | undefined {
     if (reloaderOf(resource) === undefined || this.#deps.options.syncOnly) return undefined;
     const { applied } = record.value;
-    const loaded =
-      applied && disk ? afterObservation(record.value, disk, this.generation) : record.value.loaded;
+    // The generation that a running reload begins isn't known yet.
+    const generation = this.#isNotifying ? '' : this.generation;
+    const loaded = applied && disk ? afterObservation(record.value, disk, generation) : record.value.loaded;
     if (!isReloadDue({ applied, loaded }, disk)) return undefined;
     return this.isIdle && this.#group.reload.retryAtMs > this.#deps.clock.monotonicMs()
       ? { code: 'RateLimited' }

@@ -271,7 +271,7 @@ function resultsOf(
     reload.isRuntimeUpdate || (isService && result.notified === false)
       ? {}
       : { reload: { at, ok: status !== 'rejected', exit, detail, durationMs, command, revision } };
-  if (!isService) return ran;
+  if (!isService) return { ...ran, notInForce: undefined };
   const notInForce = result.notInForce?.get(dest);
   const answer: ServiceAnswer = {
     status: notInForce ? 'notInForce' : status,

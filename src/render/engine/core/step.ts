@@ -391,7 +391,7 @@ function backOff({ reload: { failures } }: Group, cause: Failure['cause'], at: M
 
 // The end of a reconcile
 
-/** Files without a record are checked last, because the changes may have been what makes them valid. */
+/** Unchecked files are checked last, because the changes may have been what makes them valid. */
 function finish(group: Group, work: Work): Group {
   return work.unchecked.length > 0 ? enter(group, { is: 'Checking', work }) : record(group, work);
 }

@@ -24,7 +24,7 @@ export interface FileDiff {
     | undefined;
 }
 
-/** A file that is as desired, but may never have been verified: it has no record, or a new service. */
+/** A file that is as desired, but may never have been verified: it isn't recorded as applied, or has a new service. */
 export interface Unchecked {
   readonly type: 'unchecked';
   readonly dest: string;

@@ -187,7 +187,11 @@ export class Waits {
     const removed = [...this.#removed].filter(
       (file) => !files.has(file) && (file.finished?.revision ?? 0) >= revision,
     );
-    return { files: [...files, ...removed].filter(isAffected), isAffected };
+    return {
+      files: [...files, ...removed].filter(isAffected),
+      // A render that fails doesn't show that the file has ceased to read a key.
+      isAffected: (file) => file.reason?.code === 'TemplateFailed' || isAffected(file),
+    };
   }
 
   #report({ request: { revision }, progress }: Waiter, timedOut: boolean): RevisionReport {

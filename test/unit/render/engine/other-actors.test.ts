@@ -118,6 +118,66 @@ it('a service that somebody reloads between a swap and its rollback is reloaded 
   expect(rig.service.running).toEqual({ x: '1', y: '1' });
 });
 
+it.each([0, 1])('a verification that has read an edit counts for nothing: exit code %i', async (code) => {
+  const rig = await started({}, { verifyCmd: 'verify' });
+  rig.onRun = () => {
+    rig.files.put('/out/x', 'by hand');
+    rig.onRun = () => 0;
+    return code;
+  };
+  await rig.put({ '/a': '2' });
+  expect([rig.out('x'), rig.service.running?.x, rig.status('x').state]).toEqual(['1', '1', 'failed']);
+  await rig.advance(POLL_MS);
+  expect([rig.service.running?.x, rig.status('x').state]).toEqual(['2', 'up_to_date']);
+});
+
+it('rejected content that somebody puts back is verified before it is loaded', async () => {
+  const rig = await started({}, { verifyCmd: 'verify' });
+  rig.onRun = () => (rig.out('x') === 'broken' ? 1 : 0);
+  await rig.put({ '/a': 'broken' });
+  rig.files.put('/out/x', 'broken');
+  await rig.renderer.resync();
+  await rig.advance(POLL_MS);
+  expect([rig.service.running?.x, rig.status('x').state]).toEqual(['1', 'failed']);
+});
+
+it("an edit that is undone during the reload for another file isn't up to date meanwhile", async () => {
+  const rig = await started();
+  const states: string[] = [];
+  rig.files.put('/out/x', 'by hand');
+  rig.service.during = async () => {
+    rig.service.during = () => {};
+    rig.files.put('/out/x', '1');
+    states.push(await stateOf(rig, 'x'));
+  };
+  await rig.put({ '/b': '2' });
+  expect(states).toEqual(['pending']);
+});
+
+it('no runtime update follows if the service has loaded an edit during the check', async () => {
+  const rig = await started({}, { checkCmd: 'check' });
+  rig.service.needsReload = async ([file]) => file?.isBeforeAssumed === true;
+  const { reloads } = rig.service;
+  await rig.put({ '/a': '2' });
+  expect(rig.service.reloads).toBe(reloads);
+  rig.onRun = () => {
+    rig.files.put('/out/x', 'by hand');
+    rig.service.restart();
+    return 0;
+  };
+  await rig.put({ '/a': '3' });
+  expect(rig.service.reloads).toBe(reloads + 1);
+});
+
+it('a file that its service has ignored is reloaded once it has a reload_cmd instead', async () => {
+  const rig = await started();
+  rig.service.status = 'needs a restart';
+  await rig.put({ '/a': '2' });
+  await rig.configure(resource('x', { reloadCmd: 'reload' }));
+  await rig.renderer.resync();
+  expect([rig.commands, rig.status('x').state]).toEqual([['reload'], 'up_to_date']);
+});
+
 it('asking for the status changes no file and reloads nothing', async () => {
   const rig = await started();
   const { reloads } = rig.service;

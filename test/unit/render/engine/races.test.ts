@@ -307,3 +307,13 @@ it('a service is not reloaded if a swap fails and leaves an edit in place', asyn
   expect(rig.out('a')).toBe('by hand');
   expect(rig.service.running).toEqual({ a: '1' });
 });
+
+it("a wait fails if a later revision ends the file's first render before it reads the key", async () => {
+  const rig = new Rig({ source: sourceOf({ '/own': '1', '/shared': '1' }) }).template('a', '$/own $/shared');
+  rig.onRun = () => 1;
+  await rig.start(resource('a', { checkCmd: 'check', wait: { minMs: 100, maxMs: 400 } }));
+  const waited = rig.wait(await rig.put({ '/shared': '2' }), 1_000);
+  await rig.put({ '/own': null });
+  await rig.advance(500);
+  expect((await waited).errors).toEqual([expect.stringContaining('/own')]);
+});
