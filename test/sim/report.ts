@@ -28,16 +28,18 @@ export class Summary {
   readonly #totals = new Map<string, number>();
   readonly #operations = new Map<string, number>();
   readonly #faults = new Map<string, number>();
+  readonly #checks = new Map<string, number>();
   #seeds = 0;
   #virtualMs = 0;
 
-  add({ seed, violation, virtualMs, totals, operations, faults }: Result): void {
+  add({ seed, violation, virtualMs, totals, operations, faults, checks = {} }: Result): void {
     if (violation !== undefined) this.failed.push(seed);
     this.#seeds++;
     this.#virtualMs += virtualMs;
     addAll(this.#totals, totals);
     addAll(this.#operations, operations);
     addAll(this.#faults, faults);
+    addAll(this.#checks, checks);
   }
 
   line(): string {
@@ -50,6 +52,7 @@ export class Summary {
       ...list(this.#totals),
       ...(this.#operations.size > 0 ? [`operations: ${list(this.#operations).join(', ')}`] : []),
       `faults: ${list(this.#faults).join(', ')}`,
+      ...(this.#checks.size > 0 ? [`checks: ${list(this.#checks).join(', ')}`] : []),
     ].join('; ');
   }
 }

@@ -15,6 +15,8 @@ export interface Result {
   /** The operations of clients, by their outcome. */
   readonly operations: Counts;
   readonly faults: Counts;
+  /** How often each invariant of the renderer was checked. */
+  readonly checks?: Counts;
   /** The end of the trace, if there was a violation. */
   readonly tail: readonly string[];
 }

@@ -5,6 +5,7 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import { NIGHTLY, SEED } from '../support/nightly.js';
 import { FAILED_SEEDS } from './failed-seeds.js';
 import { PLANTED_BUGS } from './planted/all.js';
+import { INVARIANTS } from './renderer/check/invariants.js';
 
 const SEEDS = NIGHTLY ? 200 : 40;
 /** New ones each night: add a seed that fails to failed-seeds.ts. */
@@ -166,12 +167,14 @@ describe('a whole cluster under virtual time', () => {
 
 describe('the renderer under virtual time', () => {
   test(
-    `${RENDERER_SEEDS} seeds violate no invariant`,
+    `${RENDERER_SEEDS} seeds violate no invariant, and check each of them`,
     async () => {
       const seeds = ['--seeds', String(RENDERER_SEEDS), '--from', String(RENDERER_FROM)];
       const { output, failed } = await simulate('--profile', 'renderer', ...seeds);
       console.log(`seeds from ${RENDERER_FROM}: ${output.trim().split('\n').at(-1)}`);
       expect(failed, output).toBe(false);
+      const [, checks = ''] = output.split('; checks: ');
+      expect(INVARIANTS.filter((name) => !new RegExp(`[1-9]\\d* ${name}`).test(checks))).toEqual([]);
     },
     TIMEOUT_MS,
   );

@@ -1,10 +1,14 @@
+import { Checker } from '../../../src/render/engine/commands/checker.js';
 import { Reconcile } from '../../../src/render/engine/controller/reconcile.js';
 import { ReloadGroup } from '../../../src/render/engine/controller/reload-group.js';
 import { Transaction } from '../../../src/render/engine/controller/transaction.js';
 import type { FileVersion } from '../../../src/render/engine/core/record.js';
 import { FileWriter } from '../../../src/render/engine/disk/file-writer.js';
 import { Journals } from '../../../src/render/engine/disk/journal.js';
+import { Renderer } from '../../../src/render/engine/renderer.js';
 import { Waits } from '../../../src/render/engine/status/waits.js';
+import { codeOf } from '../renderer/check/answer-check.js';
+import { SimulatedService } from '../renderer/service.js';
 import { wrap } from '../wrap.js';
 import type { PlantedBug } from './planted-bug.js';
 
@@ -144,6 +148,89 @@ const keepStagedFile: PlantedBug = {
   plant: () => wrap(FileWriter.prototype, 'discard', () => () => Promise.resolve()),
 };
 
+/** An edit that was loaded and undone leaves no trace but the generation. */
+const ignoreGeneration: PlantedBug = {
+  ...OF_RENDERER,
+  name: "ignore a service's generation",
+  plant: () =>
+    wrap(
+      SimulatedService.prototype,
+      'health',
+      (health) =>
+        async function (this: SimulatedService) {
+          return { ...(await health.call(this)), generation: undefined };
+        },
+    ),
+};
+
+const reloadForEachGeneration: PlantedBug = {
+  ...OF_RENDERER,
+  name: 'answer a reload by somebody else with another',
+  plant: () => {
+    const known = new WeakMap<ReloadGroup, string>();
+    return wrap(
+      ReloadGroup.prototype,
+      'poll',
+      (poll) =>
+        function (this: ReloadGroup) {
+          const [processes = '', reloadedAt] = this.generation.split('@');
+          const [before = processes, reloadedBefore] = known.get(this)?.split('@') ?? [];
+          known.set(this, this.generation);
+          if (this.isIdle && processes !== before && reloadedAt === reloadedBefore)
+            for (const file of this.members) this.requestReload(file);
+          return poll.call(this);
+        },
+    );
+  },
+};
+
+const repairOnStatus: PlantedBug = {
+  ...OF_RENDERER,
+  name: 'repair edits when asked for the status',
+  plant: () =>
+    wrap(
+      Renderer.prototype,
+      'checkDrift',
+      (checkDrift) =>
+        async function (this: Renderer) {
+          await checkDrift.call(this);
+          if (this.status().resources.some((file) => codeOf(file) === 'Modified')) void this.resync();
+        },
+    ),
+};
+
+/** Each failed verification is taken for an outage. */
+const repeatRejectedContent: PlantedBug = {
+  ...OF_RENDERER,
+  name: 'put rejected content in place again and again',
+  plant: () => wrap(Checker.prototype, 'repeat', () => () => Promise.resolve(false)),
+};
+
+const trustFoundFile: PlantedBug = {
+  ...OF_RENDERER,
+  name: 'trust a file that an interrupted run has left',
+  plant: () =>
+    wrap(
+      Checker.prototype,
+      'checkInPlace',
+      () => () => Promise.resolve({ updates: [], failures: new Map() }),
+    ),
+};
+
+const waitForAllFiles: PlantedBug = {
+  ...OF_RENDERER,
+  name: 'let a wait include unrelated files',
+  plant: () =>
+    wrap(
+      Waits.prototype,
+      'wait',
+      (wait) =>
+        function (this: Waits, request) {
+          return wait.call(this, { ...request, includesEarlier: true });
+        },
+    ),
+};
+
 export const RENDERER_BUGS: readonly PlantedBug[] = [
   journalAfterRename,
   endJournalEarly,
@@ -154,4 +241,10 @@ export const RENDERER_BUGS: readonly PlantedBug[] = [
   ignoreHealth,
   hideFailureFromWait,
   keepStagedFile,
+  ignoreGeneration,
+  reloadForEachGeneration,
+  repairOnStatus,
+  repeatRejectedContent,
+  trustFoundFile,
+  waitForAllFiles,
 ];

@@ -36,7 +36,8 @@ export function commandRunner(world: World, process: Process): RunCommand {
 
   return (spec, options) => {
     const words = [spec].flat().flatMap((part) => part.replaceAll("'", '').split(/ +/));
-    const command = interpret(world, words, options.env?.CONFETD_DEST?.split('\n') ?? []);
+    const named = options.env?.CONFETD_DEST?.split('\n') ?? [];
+    const command = interpret(world, words, named);
     const { kind, program } = command;
     return process.call(words.join(' '), async () => {
       const beganMs = world.clock.monotonicMs();
@@ -50,6 +51,7 @@ export function commandRunner(world: World, process: Process): RunCommand {
       world.count(ok ? 'commands' : 'failed commands');
       if (!ok) world.checks.files.onFailure();
       end?.(ok);
+      if (kind === 'verify') world.checks.files.onVerificationEnd(program?.files(named) ?? []);
       return { ok, exit, output: ok ? '' : 'invalid', durationMs: world.clock.monotonicMs() - beganMs };
     });
   };
@@ -67,13 +69,13 @@ function interpret(world: World, words: readonly string[], named: readonly strin
       checks.files.onChecked(file, text);
       return true;
     };
-    return { kind: 'check', program: file.treatment && world.program(file.treatment.program.name), perform };
+    return { kind: 'check', program: file.program, perform };
   }
   const path = words[words.indexOf('-c') + 1] ?? '';
   const program = world.program(verb === 'nginx' ? basename(dirname(path)) : first);
   if (verb === 'reload') {
     const perform = (): boolean => {
-      checks.reloads.onReload(program, program.files(named));
+      checks.reloads.onReload(program, named);
       return program.load(program.files(named));
     };
     return { kind: 'reload', program, perform };
@@ -83,6 +85,7 @@ function interpret(world: World, words: readonly string[], named: readonly strin
   const isStaged = verb === 'nginx' && path !== main;
   const perform = (): boolean => {
     const files = program.kind === 'none' ? named.map((dest) => world.file(dest)) : program.files(named);
+    if (!isStaged) for (const file of files) checks.files.onVerifying(file);
     if (
       !program.verifies(files.map(({ dest, text }) => (isStaged && dest === main ? disk.text(path) : text)))
     )

@@ -185,5 +185,10 @@ export function toGeneration(confd: Confd): Generation {
     if (parsed.problems.length > 0) throw new Error(`${parsed.problems[0]?.message}, in:\n${text}`);
     return parsed.resources;
   });
-  return { resources: mergeInstances(resources), hooks: [], registers: [], problems: [] };
+  // No simulated content selects a role, and the search for one would take a sixth of the time.
+  const withoutPatterns = mergeInstances(resources).map(({ roles, ...resource }) => ({
+    ...resource,
+    ...(roles && { roles: roles.map((role) => ({ ...role, content: undefined })) }),
+  }));
+  return { resources: withoutPatterns, hooks: [], registers: [], problems: [] };
 }

@@ -7,6 +7,10 @@ import type { Process } from './process.js';
 import type { World } from './world.js';
 
 const HANG_TIMEOUT_MS = 10_000;
+/** Longer than the backoff after a file operation has failed. */
+export const MAX_RETRY_MS = 90_000;
+/** Longer than the few system calls with which confetd looks at a file or a service. */
+export const LOOK_MS = 150;
 
 /** What is wrong with the file system at the moment. */
 export class DiskFaults {
@@ -18,9 +22,12 @@ export class DiskFaults {
   readonly hanging = new Map<string, (() => void)[]>();
   /** The number of operations that have failed so far. */
   count = 0;
-  /** The directories in which a file couldn't be examined or read. */
-  readonly unreadable = new Set<string>();
   lastAtMs = Number.NEGATIVE_INFINITY;
+
+  /** Whether a reload group may still have been unable to finish a change at that time, or since. */
+  mayStall(atMs: number): boolean {
+    return atMs <= this.lastAtMs + MAX_RETRY_MS;
+  }
 
   endHang(directory: string): void {
     const late = this.hanging.get(directory) ?? [];
@@ -192,9 +199,10 @@ export class SimulatedFiles implements RenderFiles {
     this.#world.trace.add('disk', `${name} ${path}: ${code}`);
     const { diskFaults, clock } = this.#world;
     this.#world.checks.files.onFailure();
+    this.#world.checks.rejections.onInput();
     diskFaults.count++;
     diskFaults.lastAtMs = clock.monotonicMs();
-    if (name === 'read' || name === 'stat') diskFaults.unreadable.add(dirname(path));
+    if (name === 'read' || name === 'stat') this.#process.unreadable.add(dirname(path));
     const file = this.#world.destinations.find(({ dest }) => dest === path);
     if (file !== undefined && ['read', 'stat', 'resolve'].includes(name))
       this.#world.checks.reloads.onUnreadable(file);

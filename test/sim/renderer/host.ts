@@ -3,15 +3,16 @@ import { codeOf, messageOf } from '../../../src/lib/errors.js';
 import { withTimeout } from '../../../src/lib/io/clock.js';
 import { silentLog } from '../../../src/lib/io/log.js';
 import { QUIET_PERIOD_MS } from '../../../src/render/confdir/index.js';
-import { type RenderDeps, Renderer } from '../../../src/render/engine/index.js';
+import { type OnceResult, type RenderDeps, Renderer, renderOnce } from '../../../src/render/engine/index.js';
 import type { Service } from '../../../src/render/service/types.js';
 import type { Resolver } from '../../../src/render/template/lookups.js';
 import { commandRunner } from './commands.js';
 import { TEMPLATES, toGeneration } from './confd.js';
 import { templateEngine } from './content.js';
 import type { Dice } from './dice.js';
-import { SimulatedFiles } from './files.js';
+import { MAX_RETRY_MS, SimulatedFiles } from './files.js';
 import { Process } from './process.js';
+import { sandboxOf } from './sandbox.js';
 import { SimulatedService } from './service.js';
 import { SimulatedSlots } from './slots.js';
 import type { World } from './world.js';
@@ -19,8 +20,8 @@ import type { World } from './world.js';
 export const STATE_DIRECTORY = '/var/lib/confetd';
 /** Longer than the timeouts of all commands and file operations that a shutdown may wait for. */
 const MAX_SHUTDOWN_MS = 600_000;
-/** Longer than the backoff after a file operation has failed. */
-const MAX_RETRY_MS = 90_000;
+/** The number of one-shots on a host without a state directory, while there are faults. */
+const STATELESS_RUNS = 20;
 
 /** Changes the dependencies of each renderer, to plant a bug. */
 export type DepsWrapper = (deps: RenderDeps) => RenderDeps;
@@ -34,14 +35,21 @@ export interface Daemon {
   phase: 'starting' | 'running' | 'stopping';
 }
 
-/** Runs one process of confetd after another, as systemd does. */
+/** Runs one process of confetd after another, as systemd does: daemons, and one-shots as cron does. */
 export class Host {
   readonly #world: World;
   readonly #dice: Dice;
   readonly #wrapDeps: DepsWrapper;
   /** With 0, no resync makes up for a timer that the renderer has lost. */
-  readonly #intervalMs: number;
+  readonly intervalMs: number;
+  /** A host without a state directory runs only one-shots. */
+  readonly hasState: boolean;
+  /** The number of one-shots that run before the next daemon. */
+  #oneShots: number;
+  #process: Process | undefined;
   #daemon: Daemon | undefined;
+  /** Sends the running one-shot a SIGTERM. */
+  #interrupt: AbortController | undefined;
   #processes = 0;
   /** Crashes to come, each after a number of further effects. */
   #crashes: { readonly kind: Crash; effects: number }[] = [];
@@ -50,7 +58,14 @@ export class Host {
     this.#world = world;
     this.#dice = world.fork();
     this.#wrapDeps = wrapDeps;
-    this.#intervalMs = this.#dice.pick([0, 0, 600_000]);
+    this.intervalMs = this.#dice.pick([0, 0, 600_000]);
+    this.hasState = this.#dice.chance(0.9);
+    this.#oneShots = this.hasState ? this.#dice.pick([0, 0, 0, 0, 1]) : STATELESS_RUNS;
+  }
+
+  /** The process of confetd, if there is one. */
+  get process(): Process | undefined {
+    return this.#process;
   }
 
   /** The daemon, if it answers requests. */
@@ -59,19 +74,72 @@ export class Host {
   }
 
   start(): void {
-    const { trace, keys, checks } = this.#world;
+    if (this.#process !== undefined) return;
+    if (this.#oneShots-- > 0) this.runOnce().catch(this.#world.onError);
+    else if (this.hasState) this.#startDaemon();
+  }
+
+  /** Replaces the daemon with some one-shots, after which it is started again. */
+  async runOneShots(count: number): Promise<void> {
+    if (this.daemon === undefined) return;
+    this.#oneShots = count;
+    await this.restart(10_000);
+  }
+
+  /** Runs a one-shot, and checks its result. Resolves with undefined if it fails as a whole, and never if it is killed. */
+  async runOnce(): Promise<OnceResult | undefined> {
+    const { confd, keys, checks, trace, diskFaults } = this.#world;
+    const process = this.#spawn('one-shot');
+    const interrupt = new AbortController();
+    this.#interrupt = interrupt;
+    const failures = diskFaults.count;
+    const end = checks.answers.beginOneShot();
+    const deps = this.#wrapDeps(this.#deps(process, undefined));
+    const result = await process
+      .call('one-shot', () =>
+        renderOnce(toGeneration(confd).resources, keys.source(process.clock), deps, {
+          templates: TEMPLATES,
+          stateDirectory: this.hasState ? STATE_DIRECTORY : undefined,
+          signal: interrupt.signal,
+        }),
+      )
+      .catch((error: unknown) => {
+        if (codeOf(error) === undefined && diskFaults.count === failures && !interrupt.signal.aborted)
+          throw error;
+        trace.add('host', `the one-shot fails: ${messageOf(error)}`);
+        return undefined;
+      });
+    trace.add('host', `the one-shot exits with ${result?.ok === true ? 0 : 1}`);
+    if (result?.ok === true) end(result);
+    this.#exit(process);
+    return result;
+  }
+
+  #spawn(kind: 'daemon' | 'one-shot'): Process {
+    const { trace, checks } = this.#world;
     const process = new Process(this.#world, ++this.#processes);
+    this.#process = process;
+    trace.add('host', `process ${process.id} starts as a ${kind}${this.hasState ? '' : ' without state'}`);
+    this.#world.count(`${kind}s`);
+    checks.rates.onStimulus();
+    checks.rejections.onInput();
+    checks.reloads.onStart();
+    if (!this.hasState) checks.files.onStartWithoutState();
+    return process;
+  }
+
+  #startDaemon(): void {
+    const { trace, keys } = this.#world;
+    const process = this.#spawn('daemon');
     const slots = new SimulatedSlots(this.#world, process);
     const renderer = new Renderer(keys.source(process.clock), this.#wrapDeps(this.#deps(process, slots)), {
       templates: TEMPLATES,
       stateDirectory: STATE_DIRECTORY,
-      intervalMs: this.#intervalMs,
+      intervalMs: this.intervalMs,
+      onEvent: (event) => this.#world.checks.answers.onEvent(event),
     });
     const daemon: Daemon = { process, renderer, slots, phase: 'starting' };
     this.#daemon = daemon;
-    trace.add('host', `process ${process.id} starts`);
-    checks.rates.onStimulus();
-    checks.reloads.onStart();
     const failures = this.#world.diskFaults.count;
     process
       .call('start', () => renderer.start())
@@ -83,7 +151,7 @@ export class Host {
         (error: unknown) => {
           if (this.#world.diskFaults.count === failures) throw error;
           trace.add('host', `the renderer can't start: ${messageOf(error)}`);
-          this.#exit(daemon);
+          this.#exit(process);
         },
       )
       .catch(this.#world.onError);
@@ -100,6 +168,7 @@ export class Host {
   async #loadConfd({ process, renderer }: Daemon): Promise<void> {
     const { confd, destinations, checks, trace, clock, diskFaults } = this.#world;
     trace.add('host', 'loads conf.d');
+    checks.rejections.onInput();
     checks.rates.onStimulus();
     const failures = diskFaults.count;
     try {
@@ -113,7 +182,7 @@ export class Host {
     for (;;) {
       await process.call('idle', () => renderer.idle());
       // A group that can't finish a change is idle between its retries, but keeps its previous settings.
-      const mayBeStalled = clock.monotonicMs() <= diskFaults.lastAtMs + MAX_RETRY_MS;
+      const mayBeStalled = diskFaults.mayStall(clock.monotonicMs());
       if (!mayBeStalled && renderer.status().filesKnown) break;
       await process.delay(mayBeStalled ? MAX_RETRY_MS : 100);
       if (this.daemon?.process !== process) return;
@@ -134,6 +203,7 @@ export class Host {
     const failures = diskFaults.count;
     trace.add('admin', command);
     checks.reloads.excuseAll();
+    checks.rejections.onInput();
     checks.rates.onStimulus();
     try {
       await daemon.process.request(command, () => request(daemon.renderer));
@@ -143,9 +213,32 @@ export class Host {
     }
   }
 
+  pause(dest: string, forMs: number): Promise<void> {
+    const { checks, clock } = this.#world;
+    return this.operate(`pause ${dest} for ${forMs} ms`, (renderer) => {
+      checks.reloads.onPause(dest);
+      if (forMs > 0) clock.schedule(forMs, () => checks.reloads.onResuming());
+      return renderer.pause(dest, forMs);
+    });
+  }
+
+  resume(dest: string): Promise<void> {
+    const { reloads } = this.#world.checks;
+    return this.operate(`resume ${dest}`, async (renderer) => {
+      const end = reloads.onResuming(dest);
+      await renderer.resume(dest);
+      end();
+    });
+  }
+
   /** Shuts confetd down, and checks that it leaves nothing behind. It is started again, as after any exit. */
   async restart(reloadTimeoutMs: number): Promise<void> {
     const { daemon } = this;
+    if (this.#interrupt !== undefined) {
+      this.#world.trace.add('host', 'interrupts the one-shot');
+      this.#world.checks.files.onFailure();
+      this.#interrupt.abort();
+    }
     if (daemon === undefined) return;
     const { process, renderer } = daemon;
     daemon.phase = 'stopping';
@@ -156,7 +249,7 @@ export class Host {
     await withTimeout(process.clock, MAX_SHUTDOWN_MS, shutdown);
     await process.clock.yield();
     this.#world.checks.answers.onShutdown(daemon);
-    this.#exit(daemon);
+    this.#exit(process);
   }
 
   /** Crashes after a number of further effects, counted from the previous crash if one is still to come. */
@@ -164,7 +257,9 @@ export class Host {
     this.#crashes.push({ kind, effects });
   }
 
-  cancelCrashes(): void {
+  /** Ends the crashes and the one-shots that are still to come. */
+  heal(): void {
+    this.#oneShots = 0;
     this.#crashes = [];
   }
 
@@ -179,20 +274,22 @@ export class Host {
     const { trace, disk, programs } = this.#world;
     trace.add('host', kind);
     this.#world.count(kind === 'kill' ? 'kills' : 'power losses');
-    if (this.#daemon !== undefined) this.#exit(this.#daemon);
+    if (this.#process !== undefined) this.#exit(this.#process);
     if (kind === 'kill') return;
     disk.losePower();
     for (const program of programs) if (program.state !== 'stopped') program.start();
   }
 
-  #exit({ process }: Daemon): void {
+  #exit(process: Process): void {
     process.clock.die();
+    this.#process = undefined;
+    this.#interrupt = undefined;
     this.#daemon = undefined;
     this.#world.checks.files.onFailure();
     this.#world.clock.schedule(this.#dice.duration(10, 10_000), () => this.start());
   }
 
-  #deps(process: Process, slots: SimulatedSlots): RenderDeps {
+  #deps(process: Process, slots: SimulatedSlots | undefined): RenderDeps {
     const world = this.#world;
     const files = new SimulatedFiles(world, process);
     const services = new Map<string, Service>();
@@ -212,6 +309,7 @@ export class Host {
         return service;
       },
       slots,
+      verifyInSandbox: sandboxOf(world, process),
       env: {},
       engine: async (_extension, copies) =>
         templateEngine(async (path) => {

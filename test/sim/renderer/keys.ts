@@ -1,4 +1,5 @@
-import type { Clock } from '../../../src/lib/io/clock.js';
+import { ConfetdError } from '../../../src/lib/errors.js';
+import { type Clock, sleep } from '../../../src/lib/io/clock.js';
 import type { Change, Pair, Source, SourceListener } from '../../../src/render/backends/source.js';
 import { inSubtrees } from '../../../src/render/backends/subtree.js';
 import type { World } from './world.js';
@@ -10,6 +11,8 @@ export class Keys {
   /** Each subscription's reaction to a new revision, or to a change of `isReachable`. */
   readonly #subscribers = new Set<() => void>();
   #isReachable = true;
+  /** The newest revision that has been delivered as a snapshot, which doesn't tell the revisions before it apart. */
+  snapshotRevision = 0;
 
   constructor(world: World) {
     this.#world = world;
@@ -23,6 +26,11 @@ export class Keys {
     return this.#revisions[revision]?.get(key)?.value;
   }
 
+  /** Whether a revision has put or deleted a key. */
+  isPut(key: string, revision: number): boolean {
+    return this.#revisions[revision]?.get(key) !== this.#revisions[revision - 1]?.get(key);
+  }
+
   /** Commits one revision, and returns it. Undefined deletes a key. */
   put(values: Readonly<Record<string, string | undefined>>): number {
     const pairs = new Map(this.#revisions.at(-1));
@@ -32,6 +40,7 @@ export class Keys {
       else pairs.set(key, { key, value, modRevision });
     }
     this.#revisions.push(pairs);
+    this.#world.checks.rejections.onInput();
     const changes = Object.entries(values).map(([key, value]) => `${key}=${value ?? '(deleted)'}`);
     this.#world.trace.add('keys', `revision ${modRevision}: ${changes.join(' ')}`);
     for (const notify of this.#subscribers) notify();
@@ -47,7 +56,11 @@ export class Keys {
   source(clock: Clock): Source {
     return {
       name: 'simulated',
-      load: () => Promise.reject(new Error('a daemon only subscribes')),
+      load: async (subtrees) => {
+        await sleep(clock, this.#world.latencyMs());
+        if (!this.#isReachable) throw new ConfetdError('source', 'the store is unreachable');
+        return this.#snapshot(subtrees);
+      },
       close: () => Promise.resolve(),
       subscribe: (subtrees, listener) => {
         const deliver = this.#deliveries(subtrees, listener);
@@ -61,11 +74,19 @@ export class Keys {
     };
   }
 
+  #pairs(subtrees: readonly string[], revision: number): Pair[] {
+    return [...(this.#revisions[revision]?.values() ?? [])].filter(({ key }) => inSubtrees(subtrees, key));
+  }
+
+  #snapshot(subtrees: readonly string[]) {
+    const { revision } = this;
+    const pairs = this.#pairs(subtrees, revision).sort((a, b) => (a.key < b.key ? -1 : 1));
+    return { origin: 'c1', revision, pairs };
+  }
+
   /** Returns a function that brings a listener up to date. After an outage, it may get a snapshot instead of changes. */
   #deliveries(subtrees: readonly string[], listener: SourceListener): () => void {
     const dice = this.#world.fork();
-    const pairsAt = (revision: number) =>
-      [...(this.#revisions[revision]?.values() ?? [])].filter(({ key }) => inSubtrees(subtrees, key));
     let delivered: number | undefined;
     let isConnected: boolean | undefined;
     return () => {
@@ -80,18 +101,19 @@ export class Keys {
       if (!isConnected || from === revision) return;
       delivered = revision;
       if (from === undefined) {
-        const pairs = pairsAt(revision).sort((a, b) => (a.key < b.key ? -1 : 1));
-        listener.snapshot({ origin: 'c1', revision, pairs });
+        this.snapshotRevision = revision;
+        listener.snapshot(this.#snapshot(subtrees));
         listener.newest?.(revision);
         return;
       }
       const changes: Change[] = [];
       for (let modRevision = from + 1; modRevision <= revision; modRevision++) {
-        for (const pair of pairsAt(modRevision))
+        for (const pair of this.#pairs(subtrees, modRevision))
           if (pair.modRevision === modRevision) changes.push({ type: 'put', pair });
-        for (const { key } of pairsAt(modRevision - 1))
+        for (const { key } of this.#pairs(subtrees, modRevision - 1))
           if (this.value(key, modRevision) === undefined) changes.push({ type: 'delete', key, modRevision });
       }
+      this.#world.checks.rejections.onInput();
       listener.changes({ revision, changes, committedAtMs: undefined });
     };
   }

@@ -1,5 +1,6 @@
 import type { Confd, Destination, FileConfig, ProgramConfig } from './confd.js';
 import { parse, SHARED_KEY } from './content.js';
+import type { Program } from './program.js';
 import type { World } from './world.js';
 
 /** The content of a file; undefined if there is none. */
@@ -21,12 +22,14 @@ export class ManagedFile implements Destination {
   text: Text;
   /** Whether confetd doesn't know it as its own: it was edited, torn or left behind. */
   isForeign = false;
-  /** When it was last edited or torn. */
+  /** When somebody else last wrote to it, or it was torn. */
   editedAtMs = Number.NEGATIVE_INFINITY;
   /** When confetd last changed it. */
   writtenAtMs = Number.NEGATIVE_INFINITY;
   /** What its program runs with. */
   loaded: Text;
+  /** What confetd may take for loaded instead, because of one of the limits in life-of-a-file.md. */
+  readonly believed = new Set<Text>();
   /** Everything that its program has ever run with. */
   readonly everLoaded = new Set<Text>();
   /** The last reload was skipped or has no proof, and confetd was told so. */
@@ -53,7 +56,21 @@ export class ManagedFile implements Destination {
     this.mayLackReloads = !hasReloads(this.treatment);
   }
 
-  load(text: Text): void {
+  get program(): Program | undefined {
+    return this.treatment && this.#world.program(this.treatment.program.name);
+  }
+
+  /** Whether its program runs with what is on the disk, or confetd can't know better. */
+  get seemsLoaded(): boolean {
+    if (this.loaded === this.text) return true;
+    if (this.believed.has(this.text)) this.#world.count('answers excused by a limit');
+    return this.believed.has(this.text);
+  }
+
+  /** `isHidden`: nothing shows confetd that this has happened. */
+  load(text: Text, isHidden = false): void {
+    if (isHidden) this.believed.add(this.loaded);
+    else this.believed.clear();
     this.loaded = text;
     this.isNotInForce = false;
     this.everLoaded.add(text);
@@ -98,9 +115,7 @@ export class ManagedFile implements Destination {
       this.isForeign = true;
     this.movedAtMs = this.#world.clock.monotonicMs();
     this.mayLackReloads = !hasReloads(this.treatment);
-    // Only a service can be asked what it runs with, so the report ends when the file leaves its service.
-    const isReportDropped = this.isNotInForce && this.treatment?.program.kind !== 'service';
-    if (this.isUnproven || isReportDropped) this.load(this.text);
+    if (this.isUnproven) this.load(this.text);
   }
 }
 

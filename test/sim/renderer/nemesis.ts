@@ -1,5 +1,4 @@
 import { sleep, type Timer } from '../../../src/lib/io/clock.js';
-import type { Renderer } from '../../../src/render/engine/index.js';
 import { randomEdit, TEMPLATES } from './confd.js';
 import { DEFECTS, keyOf, SHARED_KEY } from './content.js';
 import type { Dice } from './dice.js';
@@ -14,7 +13,6 @@ export class Nemesis {
   readonly #world: World;
   readonly #dice: Dice;
   readonly #timers: Timer[] = [];
-  #edits = 0;
   /** Whether a template was changed without the watcher noticing. */
   #hasMissedEdit = false;
 
@@ -34,7 +32,8 @@ export class Nemesis {
     'paused rollouts': () => this.#pauseRollouts(),
     'edits of conf.d': () => this.#editConfd(),
     'edits of templates': () => this.#editTemplate(),
-    'edits by hand': () => this.#editFile(),
+    'wrong sandboxes': () => this.#misleadSandbox(),
+    'one-shots': () => this.#runOneShots(),
     pauses: () => this.#pause(),
     'retries and accepts': () => this.#retryOrAccept(),
   };
@@ -49,7 +48,11 @@ export class Nemesis {
     const { clock, trace, checks, faults, host } = this.#world;
     const dice = this.#dice;
     const share = dice.pick([0.15, 0.3, 0.6]);
-    const kinds = Object.keys(this.#faults).filter(() => dice.chance(share));
+    // The model learns only from a daemon when an edit of conf.d has taken effect.
+    const kinds = Object.keys(this.#faults).filter(
+      (kind) => dice.chance(share) && (host.hasState || kind !== 'edits of conf.d'),
+    );
+    const interference = dice.pick([0, 0.1, 0.4]);
     trace.add('sim', `faults: ${kinds.join(', ')}`);
     for (let action = 0; action < ACTIONS; action++) {
       await sleep(clock, dice.duration(1, dice.chance(0.05) ? 600_000 : 10_000));
@@ -57,8 +60,10 @@ export class Nemesis {
       if (kinds.length > 0 && dice.chance(0.45)) {
         const kind = dice.pick(kinds);
         faults[kind] = (faults[kind] ?? 0) + 1;
+        checks.rejections.onInput();
         this.#faults[kind]?.();
-      } else if (dice.chance(0.7)) this.#putValid();
+      } else if (dice.chance(interference)) this.#interfere();
+      else if (dice.chance(0.7)) this.#putValid();
       else if (host.daemon !== undefined) checks.answers.status(host.daemon).catch(this.#world.onError);
     }
   }
@@ -70,7 +75,10 @@ export class Nemesis {
     world.trace.add('sim', 'all faults end');
     world.checks.rates.onStimulus();
     for (const timer of this.#timers) timer.cancel();
-    host.cancelCrashes();
+    world.checks.rejections.onInput();
+    world.otherAdmin.stop();
+    world.isSandboxWrong = false;
+    host.heal();
     world.diskFaults.heal();
     keys.setReachable(true);
     world.areRolloutsPaused = false;
@@ -78,7 +86,7 @@ export class Nemesis {
     const broken = [...world.templates].filter(([, version]) => version === undefined);
     for (const [name] of broken) world.writeTemplate(name, true);
     // A template that couldn't be read is only read again with conf.d.
-    if (broken.length > 0 || this.#hasMissedEdit || world.diskFaults.unreadable.has(TEMPLATES))
+    if (broken.length > 0 || this.#hasMissedEdit || host.process?.unreadable.has(TEMPLATES) === true)
       host.notifyOfEdit();
     const wrong = world.destinations.filter(
       ({ key, isItem }) => !/^\d+$/.test(keys.value(key) ?? (isItem ? '0' : '')),
@@ -146,6 +154,7 @@ export class Nemesis {
   #later(task: () => void): void {
     const timer = this.#world.clock.schedule(this.#dice.duration(10, 60_000), () => {
       this.#world.checks.rates.onStimulus();
+      this.#world.checks.rejections.onInput();
       task();
     });
     this.#timers.push(timer);
@@ -155,6 +164,7 @@ export class Nemesis {
   #during(fault: string, set: (isOn: boolean) => void): void {
     const toggle = (isOn: boolean): void => {
       this.#world.trace.add('fault', `${isOn ? 'begins' : 'ends'}: ${fault}`);
+      this.#world.checks.rejections.onInput();
       set(isOn);
     };
     this.#putValid();
@@ -214,7 +224,27 @@ export class Nemesis {
   }
 
   #restart(): void {
-    this.#world.host.restart(this.#dice.pick([0, 100, 10_000])).catch(this.#world.onError);
+    const { host, clock, onError } = this.#world;
+    const restart = () => void host.restart(this.#dice.pick([0, 100, 10_000])).catch(onError);
+    if (this.#dice.chance(0.5)) this.#putValid();
+    this.#timers.push(clock.schedule(this.#dice.duration(0.1, 1_000), restart));
+  }
+
+  /** Changes come while the one-shots run, and some of those are killed or interrupted. */
+  #runOneShots(): void {
+    const { host, onError } = this.#world;
+    host.runOneShots(1 + this.#dice.below(4)).catch(onError);
+    if (this.#dice.chance(0.3)) this.#putDefect();
+    else this.#putValid();
+    if (this.#dice.chance(0.4)) host.crashAfter(this.#dice.below(40), 'kill');
+  }
+
+  #misleadSandbox(): void {
+    this.#during('the sandbox is wrong', (isOn) => {
+      this.#world.isSandboxWrong = isOn;
+    });
+    if (this.#dice.chance(0.5)) this.#putDefect();
+    else this.#putDependent();
   }
 
   #breakProgram(): void {
@@ -256,29 +286,31 @@ export class Nemesis {
     else this.#hasMissedEdit = true;
   }
 
-  #editFile(): void {
-    const { dest, text, writtenAtMs } = this.#anyFile();
-    // Only a resync finds an edit between a rename and the `stat` that follows it.
-    if (text !== undefined && this.#world.clock.monotonicMs() > writtenAtMs + 100)
-      this.#world.disk.edit(dest, this.#dice.chance(0.8) ? `edit-${++this.#edits}` : undefined);
+  /** Somebody else works on a file, often while confetd changes that one or another of its program. */
+  #interfere(): void {
+    const { otherAdmin, faults } = this.#world;
+    const dice = this.#dice;
+    faults['other admins'] = (faults['other admins'] ?? 0) + 1;
+    const file = this.#anyFile();
+    const changing = dice.chance(0.5) ? file : dice.pick([file, ...(file.program?.files() ?? [])]);
+    otherAdmin.interfere(file, changing);
+    const defect = dice.chance(0.3) ? dice.pick(['!verify', '!load']) : '';
+    if (dice.chance(0.8)) this.#put({ [changing.key]: this.#newValue(defect) });
   }
 
   #pause(): void {
     const dest = this.#dice.chance(0.2) ? '' : this.#anyFile().dest;
     const forMs = this.#dice.pick([0, 0, 5_000]);
-    this.#world.checks.reloads.onPause();
-    this.#operate(`pause ${dest} for ${forMs} ms`, (renderer) => renderer.pause(dest, forMs));
-    this.#later(() => this.#operate(`resume ${dest}`, (renderer) => renderer.resume(dest)));
+    const { host, onError } = this.#world;
+    host.pause(dest, forMs).catch(onError);
+    this.#later(() => void host.resume(dest).catch(onError));
   }
 
   #retryOrAccept(): void {
     const dest = this.#dice.chance(0.5) ? '' : this.#anyFile().dest;
     const verb = this.#dice.pick(['retry', 'accept'] as const);
     if (verb === 'retry') this.#world.checks.reloads.onRetry();
-    this.#operate(`${verb} ${dest}`, async (renderer) => renderer[verb](dest));
-  }
-
-  #operate(command: string, request: (renderer: Renderer) => Promise<unknown>): void {
-    this.#world.host.operate(command, request).catch(this.#world.onError);
+    const { host, onError } = this.#world;
+    host.operate(`${verb} ${dest}`, async (renderer) => renderer[verb](dest)).catch(onError);
   }
 }

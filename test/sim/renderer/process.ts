@@ -15,6 +15,8 @@ export class Process {
   readonly calls = new Set<{ readonly name: string }>();
   /** The files that it has created and hasn't tried to remove or rename. */
   readonly created = new Set<string>();
+  /** The directories in which it couldn't examine or read a file. */
+  readonly unreadable = new Set<string>();
   readonly #world: World;
   #requests: Promise<unknown> = Promise.resolve();
 
@@ -70,6 +72,7 @@ export class Process {
   async delay(ms = this.#world.latencyMs(), signal?: AbortSignal): Promise<void> {
     if (ms > 0) await sleep(this.clock, ms, signal);
     if (this.clock.dead) await never();
+    this.#world.otherAdmin.onOperation();
   }
 
   /** Performs an effect that others can see, unless the process is killed just before it. */

@@ -32,13 +32,18 @@ export class Program {
   readonly #verifiesFit: boolean;
   /** Whether a service can take some changes without a reload. */
   readonly hasRuntimeUpdates: boolean;
+  /** Whether a reload of a service replaces its workers. If not, only a start shows in its generation. */
+  readonly #hasWorkers: boolean;
   /** Only a service is ever anything but running. */
   state: 'running' | 'stopped' | 'crashed' = 'running';
   stateSinceMs = Number.NEGATIVE_INFINITY;
   fault: (typeof PROGRAM_FAULTS)[number] | undefined;
   readonly #world: World;
-  /** How often it has accepted its files. */
-  loads = 0;
+  /** When somebody else last had it load its files. */
+  loadedByHandAtMs = Number.NEGATIVE_INFINITY;
+  /** How often it has accepted its files, and how often it has started. */
+  #loads = 0;
+  #starts = 0;
 
   constructor(world: World, { name, kind }: ProgramConfig) {
     const dice = world.fork();
@@ -47,7 +52,14 @@ export class Program {
     this.kind = kind;
     this.#isFragile = kind === 'service' && dice.chance(0.3);
     this.#verifiesFit = dice.chance(0.6);
-    this.hasRuntimeUpdates = dice.chance(0.3);
+    this.#hasWorkers = dice.chance(0.75);
+    this.hasRuntimeUpdates = this.#hasWorkers && dice.chance(0.4);
+  }
+
+  /** See `Health.generation`. Nothing shows that of a program with a `reload_cmd`. */
+  get generation(): string | undefined {
+    if (this.kind !== 'service' || this.state !== 'running') return undefined;
+    return String(this.#hasWorkers ? this.#loads : this.#starts);
   }
 
   /** The files that it reads. One that is moving between programs counts only if confetd names it. */
@@ -65,7 +77,7 @@ export class Program {
   }
 
   /** Reads the files in place, and starts if it isn't running. Returns whether it has accepted them. */
-  load(files: readonly ManagedFile[]): boolean {
+  load(files: readonly ManagedFile[], by: 'confetd' | 'hand' = 'confetd'): boolean {
     const texts = files.map(({ text }) => text);
     const isValid = fitTogether(texts) && !texts.some((text) => hasDefect(text, '!check', '!load'));
     if (!isValid || this.fault === 'rejecting') {
@@ -74,12 +86,15 @@ export class Program {
       return false;
     }
     this.#world.trace.add(this.name, `loads ${texts.join(' | ')}`);
-    for (const file of files) file.load(file.text);
+    const { generation } = this;
+    if (this.state !== 'running') this.#starts++;
     this.#become('running');
-    const load = ++this.loads;
+    const load = ++this.#loads;
+    if (files.some(({ text, loaded }) => text !== loaded)) this.#world.checks.rejections.onInput();
+    for (const file of files) file.load(file.text, by === 'hand' && generation === this.generation);
     if (this.kind === 'service' && texts.some((text) => hasDefect(text, '!late'))) {
       this.#world.clock.schedule(LATE_CRASH_MS, () => {
-        if (load === this.loads) this.crash();
+        if (load === this.#loads) this.crash();
       });
     }
     return true;
@@ -88,14 +103,20 @@ export class Program {
   /** Starts it without confetd: by hand, or when the host boots. */
   start(): void {
     if (this.kind === 'service') this.#become('stopped');
-    this.load(this.files());
-    this.#world.checks.reloads.excuse(this);
+    this.#loadByHand();
   }
 
   startByHand(): void {
-    if (this.state === 'running') return;
-    this.start();
-    this.#world.checks.reloads.onManualStart(this);
+    if (this.state !== 'running') this.start();
+  }
+
+  restartByHand(): void {
+    if (this.kind !== 'none' && this.state !== 'stopped') this.start();
+  }
+
+  /** As a log rotation does. */
+  reloadByHand(): void {
+    if (this.kind !== 'none' && this.state === 'running' && this.fault !== 'ignoring') this.#loadByHand();
   }
 
   stop(): void {
@@ -106,11 +127,19 @@ export class Program {
     if (this.state === 'running') this.#become('crashed');
   }
 
+  #loadByHand(): void {
+    const { trace, checks, clock } = this.#world;
+    trace.add(this.name, 'gets a signal from somebody else');
+    this.loadedByHandAtMs = clock.monotonicMs();
+    checks.rates.onStimulus();
+    checks.reloads.beforeLoadByHand(this);
+    this.load(this.files(), 'hand');
+  }
+
   #become(state: Program['state']): void {
     if (state === this.state) return;
     this.#world.trace.add(this.name, `is ${state}`);
     this.state = state;
     this.stateSinceMs = this.#world.clock.monotonicMs();
-    this.#world.checks.reloads.excuse(this);
   }
 }

@@ -32,6 +32,7 @@ export async function runRendererSeed(seed: number, options: WorldOptions = {}):
     totals: { events: trace.lines, ...totals },
     operations: {},
     faults,
+    checks: world.checked,
     tail: violations.first === undefined ? [] : trace.tail(),
   };
 }

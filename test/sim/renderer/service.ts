@@ -45,12 +45,12 @@ export class SimulatedService implements Service {
     return this.#process.call('health', async () => {
       this.#world.checks.rates.onOperation();
       await this.#process.delay();
-      const { state, fault, loads } = this.#program;
+      const { state, fault, generation } = this.#program;
       const status = state === 'running' && fault === 'unreachable' ? 'unknown' : state;
       return {
         status,
         reason: `it is ${status}`,
-        generation: status === 'running' ? String(loads) : undefined,
+        generation: status === 'running' ? generation : undefined,
       };
     });
   }
@@ -89,7 +89,7 @@ export class SimulatedService implements Service {
         file.isUnproven = status !== 'active';
         file.isNotInForce ||= notInForce.has(file.dest);
       }
-      end(status === 'active' && notInForce.size === 0);
+      end(status === 'active' && notInForce.size === 0, type === 'update' || reason === 'updated');
       if (status === 'rejected' && notified && change.purpose === 'change')
         checks.reloads.onRejected(this.#program);
       const step = { type, ok: status !== 'rejected', text: reason, durationMs: 1 } as const;
@@ -124,14 +124,12 @@ export class SimulatedService implements Service {
     return this.#program.files(files.map(({ dest }) => dest));
   }
 
-  /** Like HAProxy's servers, plain values can be changed in a running service that has the previous ones. */
+  /** Like HAProxy's servers, plain values can be changed in a running service, which can't tell whether it has `before`. */
   #canUpdate(files: readonly FileChange[]): boolean {
     const { hasRuntimeUpdates, state, fault } = this.#program;
     const isPlain = (content: Buffer | undefined) => /^\d+$/.test(parse(content?.toString())?.own ?? '');
-    const isUpdate = ({ dest, before, after }: FileChange): boolean => {
-      const { loaded, text } = this.#world.file(dest);
-      return isPlain(before) && isPlain(after) && loaded === before?.toString() && text !== undefined;
-    };
+    const isUpdate = ({ before, after, isBeforeAssumed }: FileChange): boolean =>
+      isPlain(before) && isPlain(after) && isBeforeAssumed !== true;
     return (
       hasRuntimeUpdates &&
       state === 'running' &&
@@ -147,9 +145,17 @@ export class SimulatedService implements Service {
     if (signal.aborted) return { status: 'unverified', reason: 'confetd stops', notified: false };
     if (state === 'stopped') return { status: 'stopped', reason: 'it was stopped', notified: false };
     if (fault === 'unreachable') return { status: 'rejected', reason: 'it is unreachable', notified: false };
-    this.#world.checks.reloads.onReload(program, this.#filesOf(change));
+    this.#world.checks.reloads.onReload(
+      program,
+      change.files.map(({ dest }) => dest),
+    );
     if (change.purpose === 'change' && this.#canUpdate(change.files)) {
-      for (const { dest, after } of change.files) this.#world.file(dest).load(after?.toString());
+      for (const { dest, before, after } of change.files) {
+        const file = this.#world.file(dest);
+        const fits = [before, after].some((content) => content?.toString() === file.loaded);
+        file.load(fits ? after?.toString() : `an update of ${file.loaded}`);
+      }
+      this.#world.checks.rejections.onInput();
       return { status: 'active', reason: 'updated', notified: true };
     }
     if (fault === 'ignoring' && state === 'running') {

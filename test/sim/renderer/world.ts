@@ -5,7 +5,9 @@ import { VirtualClock } from '../clock.js';
 import { Trace, type TraceOptions } from '../trace.js';
 import { AnswerCheck } from './check/answer-check.js';
 import { FileCheck } from './check/file-check.js';
+import { INVARIANTS, type Invariant } from './check/invariants.js';
 import { RateCheck } from './check/rate-check.js';
+import { RejectionCheck } from './check/rejection-check.js';
 import { ReloadCheck } from './check/reload-check.js';
 import { type Confd, destinationsOf, randomConfd, TEMPLATES, templateOf, toToml } from './confd.js';
 import { BROKEN_TEMPLATE, SHARED_KEY } from './content.js';
@@ -15,7 +17,9 @@ import { DiskFaults } from './files.js';
 import { type DepsWrapper, Host } from './host.js';
 import { Keys } from './keys.js';
 import { ManagedFile } from './managed-file.js';
+import { OtherAdmin } from './other-admin.js';
 import { Program } from './program.js';
+import { SANDBOXES } from './sandbox.js';
 
 export interface WorldOptions extends TraceOptions {
   readonly wrapDeps?: DepsWrapper | undefined;
@@ -28,21 +32,27 @@ export class World {
   readonly violations: Violations;
   readonly totals: Record<string, number> = {};
   readonly faults: Record<string, number> = {};
+  /** How often each invariant has been checked. */
+  readonly checked = Object.fromEntries(INVARIANTS.map((name) => [name, 0])) as Record<Invariant, number>;
   readonly disk: Disk;
   readonly diskFaults = new DiskFaults();
   readonly keys = new Keys(this);
   readonly programs: readonly Program[];
   readonly destinations: readonly ManagedFile[];
   readonly host: Host;
+  readonly otherAdmin: OtherAdmin;
+  readonly sandbox: (typeof SANDBOXES)[number];
   readonly checks = {
     files: new FileCheck(this),
     reloads: new ReloadCheck(this),
     answers: new AnswerCheck(this),
+    rejections: new RejectionCheck(this),
     rates: new RateCheck(this),
   };
   /** The version of each template; undefined while it is broken. */
   readonly templates = new Map<string, number | undefined>();
   areRolloutsPaused = false;
+  isSandboxWrong = false;
   #confd: Confd;
   #templateVersions = 0;
   readonly #dice: Dice;
@@ -56,7 +66,9 @@ export class World {
     this.#slowShare = this.#dice.pick([0, 0.1, 0.5]);
     this.trace = new Trace(this.clock, options);
     this.violations = new Violations(this.trace);
-    this.trace.add('sim', `seed ${seed}, profile renderer`);
+    this.sandbox = this.#dice.pick(SANDBOXES);
+    this.trace.add('sim', `seed ${seed}, profile renderer, the sandbox is ${this.sandbox}`);
+    this.otherAdmin = new OtherAdmin(this);
     this.disk = new Disk(this);
     this.host = new Host(this, options.wrapDeps);
     const confd = randomConfd(this.fork());
@@ -91,6 +103,12 @@ export class World {
 
   count(name: string): void {
     this.totals[name] = (this.totals[name] ?? 0) + 1;
+  }
+
+  /** Counts a check that applies, and records a violation unless the invariant holds. */
+  check(invariant: Invariant, holds: boolean, detail: string): void {
+    this.checked[invariant]++;
+    if (!holds) this.violations.add(invariant, detail);
   }
 
   file(dest: string): ManagedFile {
@@ -134,6 +152,7 @@ export class World {
     const { isForeign } = file;
     const isRollback = this.checks.files.onWrite(file, before, writer);
     this.checks.reloads.onWrite(file, isForeign || writer !== 'confetd', isRollback);
+    if (writer === 'confetd' && !isRollback) this.checks.rejections.onWrite(file, before);
   }
 
   readonly onError = (error: unknown): void => {

@@ -5,14 +5,22 @@ import type {
   ResourceStatus,
 } from '../../../../src/proto/generated/render.js';
 import { type ReasonName, reasonName, stateName } from '../../../../src/proto/render-status.js';
+import type { OnceResult, RenderEvent } from '../../../../src/render/engine/index.js';
 import { SHARED_KEY } from '../content.js';
-import type { Daemon } from '../host.js';
-import type { ManagedFile } from '../managed-file.js';
+import { type Daemon, STATE_DIRECTORY } from '../host.js';
+import type { ManagedFile, Text } from '../managed-file.js';
 import type { World } from '../world.js';
 
 const WAIT_MS = 120_000;
+/** When a wait that is still open is compared with the status. */
+const OVERDUE_MS = [1_000, 10_000, 100_000];
 /** The warnings that say that a service may not have the file. */
 const NOT_LOADED: readonly ReasonName[] = ['Unverified', 'NotRunning'];
+/**
+ * See "Limits" in life-of-a-file.md: a file that hasn't been rendered for its last change may read all of its `keys`. The
+ * items of a `for_each` share theirs.
+ */
+const NOT_RENDERED: readonly ReasonName[] = ['Paused', 'TemplateFailed', 'ConfigInvalid'];
 
 export const codeOf = ({ status }: ResourceStatus): ReasonName => reasonName(status?.reason?.code ?? 0);
 
@@ -36,25 +44,15 @@ export class AnswerCheck {
 
   /** Asks for the status as the API does, and checks each file that is up to date. */
   async status({ process, renderer }: Daemon): Promise<readonly ResourceStatus[]> {
-    const { clock, diskFaults, destinations } = this.#world;
-    const askedAtMs = clock.monotonicMs();
-    const failures = diskFaults.count;
-    const texts = new Map(destinations.map(({ dest, text }) => [dest, text]));
-    // The scan for edits skips a file that is being reconciled, and that may end before the answer.
-    const earlier = destinations.some(({ isForeign }) => isForeign) ? renderer.status().resources : [];
-    const pending = earlier.filter(({ status }) => stateName(status) === 'pending').map(({ dest }) => dest);
-    await process.request('status', async () => {
-      await renderer.checkDrift();
-      await renderer.checkHealth();
-    });
+    const askedAtMs = this.#world.clock.monotonicMs();
+    await process.request('status', () => Promise.all([renderer.checkDrift(), renderer.checkHealth()]));
     const response = renderer.status();
     const { resources, sourceRevision } = response;
     this.#world.count('statuses');
     for (const status of resources) {
       const file = this.#world.file(status.dest);
-      const mayHaveMissedEdit =
-        file.text !== texts.get(file.dest) || diskFaults.count > failures || pending.includes(file.dest);
-      if (stateName(status.status) !== 'up_to_date' || (file.isForeign && mayHaveMissedEdit)) continue;
+      // The answer may be that of any moment since the question.
+      if (stateName(status.status) !== 'up_to_date' || file.editedAtMs >= askedAtMs) continue;
       // The file of a deleted item stays if it isn't confetd's own.
       if (file.isForeign && file.revisionsOf(undefined).includes(sourceRevision)) continue;
       // A removed file may have got its item back, and the answer says that it doesn't know all items yet.
@@ -77,56 +75,128 @@ export class AnswerCheck {
         (other) =>
           codeOf(other) === 'Applying' && this.#world.file(other.dest).treatment?.program.name === program,
       );
-    const { violations } = this.#world;
-    const { dest, text, loaded, treatment } = file;
+    const { dest, text, loaded, program } = file;
     const appliedRevision = status.status?.appliedRevision ?? 0;
     // Until the keys have been loaded, the source has no revision.
-    if (![appliedRevision, revision || appliedRevision].every((one) => file.revisionsOf(text).includes(one)))
-      violations.add('an up-to-date file matches the keys', `${dest} is ${text} at revision ${revision}`);
+    const revisions = file.revisionsOf(text);
+    this.#world.check(
+      'an up-to-date file matches the keys',
+      revisions.includes(appliedRevision) &&
+        revisions.includes(revision || appliedRevision) &&
+        !this.#world.checks.files.isBroken(file),
+      `${dest} is ${text} at revision ${revision}`,
+    );
     const hasWarning = status.status?.warnings.some(({ code }) => NOT_LOADED.includes(reasonName(code)));
-    if (treatment === undefined || hasWarning === true) return;
-    const program = this.#world.program(treatment.program.name);
-    const { name, state, stateSinceMs } = program;
-    if (stateSinceMs >= askedAtMs) return;
+    if (program === undefined || hasWarning === true) return;
+    const { name, state, stateSinceMs, loadedByHandAtMs } = program;
+    if (Math.max(stateSinceMs, loadedByHandAtMs) >= askedAtMs) return;
     // During a reload, a service that is down may just be restarting.
     if (state !== 'running' && this.#world.checks.reloads.hasReloadedSince(program, askedAtMs)) return;
     // Between a reload that has failed and that of the rollback, the file that is rolled back is pending.
     if (state !== 'running' && isChanging(name)) return;
-    if (state !== 'running') violations.add('an up-to-date file is loaded', `${dest}: ${name} is ${state}`);
-    else if (loaded !== text)
-      violations.add('an up-to-date file is loaded', `${dest} is ${text}, but ${name} has ${loaded}`);
+    this.#world.check(
+      'an up-to-date file is loaded',
+      state === 'running' && file.seemsLoaded,
+      `${dest} is ${text}, but ${name} is ${state} with ${loaded}`,
+    );
+  }
+
+  /** Once confetd has reported an edit, it must not rely on what was loaded before it. */
+  onEvent(event: RenderEvent): void {
+    const isRepaired = event.type === 'written' && event.drift;
+    if (isRepaired) this.#world.file(event.dest).believed.clear();
   }
 
   /** Waits for a revision as `put --wait` does, and checks each file that the revision changes. */
   async wait({ process, renderer }: Daemon, revision: number): Promise<RenderWaitResponse> {
-    const { clock, keys, destinations, violations, trace } = this.#world;
+    const world = this.#world;
+    const { clock, keys, destinations, trace } = world;
     const askedAtMs = clock.monotonicMs();
+    const hadSettled = renderer.status().resources.filter(({ status }) => (status?.appliedRevision ?? 0) > 0);
+    const isChanged = (key: string) => keys.value(key, revision) !== keys.value(key, revision - 1);
+    const isStable = (file: ManagedFile) => !file.isMoving && file.movedAtMs < askedAtMs;
+    const isUnrelated = (file: ManagedFile): boolean =>
+      !keys.isPut(file.key, revision) && !keys.isPut(SHARED_KEY, revision);
+    const isComparable = (): boolean => keys.snapshotRevision < revision && destinations.every(isStable);
+    const timers = OVERDUE_MS.map((delayMs) =>
+      process.clock.schedule(delayMs, () => {
+        const { resources, sourceRevision, filesKnown } = renderer.status();
+        if (!isComparable() || !filesKnown || sourceRevision < revision) return;
+        // The items of a `for_each` share their keys.
+        const related = resources.filter(
+          ({ dest }) => !isUnrelated(world.file(dest)) || world.file(dest).isItem,
+        );
+        const isOpen = related.some(({ status }) => stateName(status) !== 'up_to_date');
+        world.check('an unrelated file delays no wait', isOpen, `revision ${revision} is still waited for`);
+      }),
+    );
     const response = await process.call('wait', () => renderer.wait(revision, WAIT_MS));
+    for (const timer of timers) timer.cancel();
     const { timedOut, problems, notices } = response;
     const warnings = notices.filter(({ reason }) => NOT_LOADED.includes(reasonName(reason?.code ?? 0)));
     const named = [...problems, ...warnings].map(({ dest }) => dest);
     trace.add('wait', `revision ${revision}: ${timedOut ? 'timed out' : named.join(' ') || 'success'}`);
-    if (timedOut || named.length > 0) return response;
-    this.#world.count('successful waits');
-    const isChanged = (key: string) => keys.value(key, revision) !== keys.value(key, revision - 1);
+    if (isComparable()) {
+      const unrelated = problems.filter(({ dest, reason }) => {
+        if (!hadSettled.some((one) => one.dest === dest) || !isUnrelated(world.file(dest))) return false;
+        const mayBeUnrendered =
+          world.diskFaults.mayStall(askedAtMs) || NOT_RENDERED.includes(reasonName(reason?.code ?? 0));
+        return !(world.file(dest).isItem && mayBeUnrendered);
+      });
+      const detail = `revision ${revision}: ${unrelated.map(({ dest, reason }) => `${dest}: ${reason?.message}`).join(' ')}`;
+      world.check('an unrelated file fails no wait', unrelated.length === 0, detail);
+    }
+    if (timedOut || problems.length > 0) return response;
+    world.count('successful waits');
     for (const file of destinations) {
-      if (file.treatment === undefined || file.isMoving || file.movedAtMs >= askedAtMs) continue;
-      // The program may have read an edit that was made between the swap and the reload.
-      if (file.editedAtMs >= askedAtMs) continue;
-      if (!isChanged(file.key) && !(isChanged(SHARED_KEY) && keys.value(file.key, revision) !== undefined))
-        continue;
-      if (![...file.everLoaded].some((text) => file.revisionsOf(text, revision).length > 0))
-        violations.add(
-          'a successful wait is true',
-          `revision ${revision}, but ${file.dest} has ${file.loaded}`,
-        );
+      const { dest, key, text, loaded, program } = file;
+      if (program === undefined || !isStable(file)) continue;
+      if (!isChanged(key) && !(isChanged(SHARED_KEY) && keys.value(key, revision) !== undefined)) continue;
+      if (file.isForeign && keys.value(key, revision) === undefined) continue;
+      const isNew = (content: Text): boolean => file.revisionsOf(content, revision).length > 0;
+      const isDisturbed = file.editedAtMs >= askedAtMs;
+      // A `reload_cmd` that exits with 0 is a success, whatever has become of the file.
+      if (isDisturbed && program.kind !== 'service') continue;
+      const isLoaded = isDisturbed ? [...file.everLoaded].some(isNew) : isNew(loaded);
+      const isTrue =
+        (isDisturbed || isNew(text)) && (named.includes(dest) || isLoaded || [...file.believed].some(isNew));
+      world.check(
+        'a successful wait is true',
+        isTrue,
+        `revision ${revision}: ${dest} is ${text}, ${loaded} is loaded`,
+      );
     }
     return response;
   }
 
+  /** A one-shot begins. The returned function checks its result if it exits with 0. */
+  beginOneShot(): (result: OnceResult) => void {
+    const world = this.#world;
+    const { clock, destinations, host, keys } = world;
+    const beganAtMs = clock.monotonicMs();
+    // See "Limits" in life-of-a-file.md: without a state directory, nothing is known about earlier reloads.
+    if (!host.hasState) for (const file of destinations) file.believed.add(file.text);
+    return ({ revision }) => {
+      for (const file of destinations) {
+        const { dest, key, text, loaded, program } = file;
+        if (program === undefined || file.isMoving || file.editedAtMs >= beganAtMs) continue;
+        // confetd removes only the files that it knows as its own.
+        const mayStay = file.isForeign || !host.hasState || host.process?.unreadable.has(STATE_DIRECTORY);
+        if (file.isItem && keys.value(key, revision) === undefined && mayStay === true) continue;
+        // The exit code says nothing about a service that is down or gives no proof: a warning does.
+        const isLoaded = file.isUnproven || program.state !== 'running' || file.seemsLoaded;
+        world.check(
+          'a successful one-shot is true',
+          file.revisionsOf(text).includes(revision) && isLoaded && !world.checks.files.isBroken(file),
+          `revision ${revision}: ${dest} is ${text}, ${loaded} is loaded`,
+        );
+      }
+    };
+  }
+
   /** Checks that a renderer has left nothing behind. */
   onShutdown({ process }: Daemon): void {
-    const { destinations, disk, violations } = this.#world;
+    const { destinations, disk } = this.#world;
     const dests = destinations.map(({ dest }) => dest);
     const directories = dests.map((dest) => dirname(dest));
     const staged = [...process.created].filter(
@@ -141,6 +211,6 @@ export class AnswerCheck {
       ...[...process.timers.values()].map((delayMs) => `a timer of ${Math.round(delayMs)} ms`),
       ...staged,
     ];
-    if (left.length > 0) violations.add('a shutdown leaves nothing', left.join(', '));
+    this.#world.check('a shutdown leaves nothing', left.length === 0, left.join(', '));
   }
 }

@@ -1,5 +1,6 @@
-import { parse } from '../content.js';
+import { hasDefect, parse } from '../content.js';
 import type { Writer } from '../disk.js';
+import { LOOK_MS } from '../files.js';
 import type { ManagedFile, Text } from '../managed-file.js';
 import type { World } from '../world.js';
 
@@ -13,6 +14,8 @@ class FileHistory {
   readonly previous = new Set<Text>();
   /** When the last of them was replaced. */
   replacedAtMs = 0;
+  /** What confetd has written last. */
+  own: Text;
   readonly foreign = new Set<Text>();
   readonly checked = new Set<Text>();
   readonly verified = new Set<Text>();
@@ -24,6 +27,9 @@ class FileHistory {
 export class FileCheck {
   readonly #world: World;
   readonly #histories = new Map<ManagedFile, FileHistory>();
+  /** The contents that an edit hides from a running verification, and from one that has just ended. */
+  readonly #hidden = new Map<ManagedFile, Text>();
+  readonly #undoneBy = new Map<ManagedFile, { readonly own: Text; readonly untilMs: number }>();
   #failedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(world: World) {
@@ -35,16 +41,21 @@ export class FileCheck {
     const history = this.#historyOf(file);
     const { text } = file;
     if (writer === 'hand' || (writer === 'fault' && text !== undefined && parse(text) === undefined)) {
-      history.foreign.add(text);
+      const isUndone = text !== undefined && text === history.own && !file.isItem;
+      if (!isUndone) history.foreign.add(text);
+      // Whoever puts an earlier content back answers for it.
+      if (text !== history.own) history.writtenAtMs.delete(text);
       file.editedAtMs = this.#world.clock.monotonicMs();
       // If confetd is about to replace the file, it may have read either.
       history.previous.add(before).add(text);
-      // The verification of the replaced content may have read the edit instead.
-      if (writer === 'hand') history.verified.add(before);
+      const { own, untilMs = -1 } = this.#undoneBy.get(file) ?? {};
+      if (text === own && file.editedAtMs <= untilMs) history.verified.add(text);
     }
     // The file of an item that confetd has only taken over isn't removed with the item.
-    file.isForeign = history.foreign.has(text) || (file.isItem && file.isForeign && text !== undefined);
+    const isTakenOver = file.isItem && file.isForeign && text !== undefined;
+    file.isForeign = history.foreign.has(text) || isTakenOver;
     if (writer !== 'confetd') return false;
+    history.own = text;
     this.#world.count('files written');
     file.writtenAtMs = this.#world.clock.monotonicMs();
     const hasFailed = this.#failedAtMs >= history.replacedAtMs - SWAP_MS;
@@ -54,6 +65,8 @@ export class FileCheck {
       if (file.revisionsOf(text, history.floor).length > 0) history.previous.add(before);
       return true;
     }
+    history.foreign.delete(text);
+    file.isForeign = isTakenOver;
     this.#checkRender(file, history);
     if (before === file.loaded && !hasFailed && !history.foreign.has(before)) history.previous.clear();
     history.previous.add(before);
@@ -62,21 +75,20 @@ export class FileCheck {
   }
 
   #checkRender(file: ManagedFile, history: FileHistory): void {
-    const { violations, clock } = this.#world;
+    const world = this.#world;
     const { dest, text, treatment, isMoving } = file;
+    const detail = `${dest} is ${text ?? 'removed'}`;
     const [revision] = file.revisionsOf(text, history.floor);
-    if (revision !== undefined) history.floor = revision;
-    else if (file.revisionsOf(text).length === 0)
-      violations.add('a file is whole and of one revision', `${dest} is ${text ?? 'removed'}`);
-    else {
-      const detail = `${dest} is ${text ?? 'removed'}, after it was of revision ${history.floor}`;
-      violations.add('only a rollback takes a file back', detail);
-    }
+    const isWhole = revision !== undefined || file.revisionsOf(text).length > 0;
+    world.check('a file is whole and of one revision', isWhole, detail);
+    const back = `${detail}, after it was of revision ${history.floor}`;
+    world.check('only a rollback takes a file back', revision !== undefined, back);
+    history.floor = revision ?? history.floor;
     if (isMoving || text === undefined) return;
-    if (treatment === undefined) violations.add('only declared files are written', dest);
-    else if (treatment.file.hasCheck && !history.checked.has(text))
-      violations.add('a file passes its check before it is written', `${dest} is ${text}`);
-    if (treatment?.program.verifies === true) history.writtenAtMs.set(text, clock.monotonicMs());
+    world.check('only declared files are written', treatment !== undefined, dest);
+    if (treatment?.file.hasCheck === true)
+      world.check('a file passes its check before it is written', history.checked.has(text), detail);
+    if (treatment?.program.verifies === true) history.writtenAtMs.set(text, world.clock.monotonicMs());
   }
 
   /** Something has happened after which confetd may roll files back. */
@@ -84,8 +96,35 @@ export class FileCheck {
     this.#failedAtMs = this.#world.clock.monotonicMs();
   }
 
+  /** What confetd has written last. */
+  ownTextOf(file: ManagedFile): Text {
+    return this.#historyOf(file).own;
+  }
+
+  /** A process without a state directory begins. It can't tell what an earlier one has written from any other file. */
+  onStartWithoutState(): void {
+    for (const { writtenAtMs } of this.#histories.values()) writtenAtMs.clear();
+  }
+
   onChecked(file: ManagedFile, text: Text): void {
     this.#historyOf(file).checked.add(text);
+  }
+
+  /** A verification reads the file. See "Limits" in life-of-a-file.md: an edit made and undone within one isn't seen. */
+  onVerifying(file: ManagedFile): void {
+    const history = this.#historyOf(file);
+    if (file.text !== history.own) this.#hidden.set(file, history.own);
+  }
+
+  /** A verification has ended. */
+  onVerificationEnd(files: readonly ManagedFile[]): void {
+    for (const file of files.filter((one) => this.#hidden.has(one))) {
+      const own = this.#hidden.get(file);
+      this.#hidden.delete(file);
+      // confetd needs a moment to look at the file again.
+      this.#undoneBy.set(file, { own, untilMs: this.#world.clock.monotonicMs() + LOOK_MS });
+      if (file.text === own) this.onVerified(file, own);
+    }
   }
 
   onVerified(file: ManagedFile, text: Text): void {
@@ -98,6 +137,13 @@ export class FileCheck {
     return (
       (writtenAtMs.get(file.text) ?? Number.NEGATIVE_INFINITY) > file.movedAtMs && !verified.has(file.text)
     );
+  }
+
+  /** Whether the content fails the verification that the file has always had, whoever has written it. */
+  isBroken(file: ManagedFile): boolean {
+    const { text, treatment, movedAtMs } = file;
+    const mustPass = treatment?.program.verifies === true && movedAtMs < 0;
+    return mustPass && hasDefect(text, '!verify') && !this.#historyOf(file).verified.has(text);
   }
 
   #historyOf(file: ManagedFile): FileHistory {

@@ -8,11 +8,14 @@ import { type Daemon, STATE_DIRECTORY } from '../host.js';
 import type { ManagedFile } from '../managed-file.js';
 import type { World } from '../world.js';
 import { codeOf, describeStatus } from './answer-check.js';
+import type { Invariant } from './invariants.js';
 
 /** The longest backoff is an hour. */
 const RECOVERY_MS = 3 * 3_600_000;
 /** Rate limits, splay and rollouts delay a change, but no backoff may. */
 const CHANGE_MS = 55_000;
+/** Long enough for the renderer to look at its services and files once. */
+const POLL_MS = 7_000;
 /** The reasons that, by design, last until an operator acts or something changes. */
 const NEED_OPERATOR: readonly ReasonName[] = [
   'ServiceRejected',
@@ -36,23 +39,36 @@ export class LivenessCheck {
   }
 
   async run(): Promise<void> {
+    const { confd, host } = this.#world;
+    if (!host.hasState) return this.#runOnce();
     await this.#recover();
-    const { confd } = this.#world;
     for (const { role, program = '' } of confd.files) {
       if (role === 'crt') await this.#renewCertificate(program);
       if (role === 'main') await this.#addNeededFile(program);
     }
-    await this.#breakOneFile();
+    await this.#obstructOneFile();
+    await this.#rotateLogs();
     await this.#restart();
+    await this.#askAboutEdit();
+    await host.restart(10_000);
+  }
+
+  async #runOnce(): Promise<void> {
+    const { host, clock, programs } = this.#world;
+    while (host.process !== undefined) await sleep(clock, 1_000);
+    for (const program of programs) program.startByHand();
+    const { ok = false, files = [] } = (await host.runOnce()) ?? {};
+    const errors = files.map(({ error }) => error).filter((error) => error !== '');
+    this.#world.check('a one-shot succeeds without faults', ok, errors.join('; '));
   }
 
   async #recover(): Promise<void> {
-    const { host, programs, diskFaults } = this.#world;
-    await this.#daemon();
+    const { host, programs } = this.#world;
+    const { process } = await this.#daemon();
     // If the record of a deleted item was unreadable, its file stays until the next start.
-    if (diskFaults.unreadable.has(STATE_DIRECTORY)) await host.restart(10_000);
+    if (process.unreadable.has(STATE_DIRECTORY)) await host.restart(10_000);
     const { renderer } = await this.#daemon();
-    await host.operate('resume', () => renderer.resume(''));
+    await host.resume('');
     for (const program of programs) if (program.state === 'stopped') program.startByHand();
     const needsOperator = (file: ResourceStatus, all: readonly ResourceStatus[]): boolean =>
       NEED_OPERATOR.includes(codeOf(file)) ||
@@ -81,7 +97,7 @@ export class LivenessCheck {
   }
 
   async #addNeededFile(service: string): Promise<void> {
-    const { keys, totals, violations } = this.#world;
+    const { keys, totals } = this.#world;
     const others = this.#world
       .program(service)
       .files()
@@ -94,31 +110,100 @@ export class LivenessCheck {
     const [id, before] = [keys.revision + 1, failures()];
     const main = keyOf(`${service}-main`);
     await this.#change(invariant, { [main]: `needs:${id}`, [key]: `has:${id}` });
-    if (failures() > before) violations.add(invariant, `${service} has failed at first`);
+    this.#world.check(invariant, failures() === before, `${service} has failed at first`);
     await this.#change('a change is applied', { [main]: String(id) });
   }
 
-  async #breakOneFile(): Promise<void> {
-    const { keys, clock, programs } = this.#world;
-    const candidates = programs
-      .map((program) => program.files().filter(({ treatment }) => isMovable(treatment)))
-      .filter(([first]) => first?.treatment?.program.verifies)
-      .filter((files) => files.length > 1 && !this.#hasGroup(files));
-    if (candidates.length === 0) return;
-    const files = this.#dice.pick(candidates);
-    const broken = this.#dice.pick(files);
-    const other = this.#dice.pick(files.filter((file) => file !== broken));
-    keys.put({ [broken.key]: `${keys.revision + 1}!verify` });
-    await sleep(clock, this.#dice.duration(20_000, 300_000));
-    await this.#change('a broken file delays no other', { [other.key]: String(keys.revision + 1) }, broken);
-    await this.#change('a change is applied', { [broken.key]: String(keys.revision + 1) });
+  /** One file can't be applied, and another one of the same program changes. Only a `[[group]]` relates files. */
+  async #obstructOneFile(): Promise<void> {
+    const { keys, clock, host, programs, checks } = this.#world;
+    const dice = this.#dice;
+    const pairs = programs
+      .map((program) => program.files().filter(({ key }) => keys.value(key) !== undefined))
+      .flatMap((files) => files.flatMap((one) => files.map((other) => [one, other] as const)))
+      .filter(([one, other]) => one !== other && !(isGrouped(one) && isGrouped(other)))
+      .filter((pair) => pair.every(({ key }) => !keys.value(key)?.includes(':')));
+    if (pairs.length === 0) return;
+    const [stuck, other] = dice.pick(pairs);
+    const obstacle = dice.pick([
+      // See `NOT_RENDERED`.
+      stuck.isItem && other.isItem ? '' : 'pause',
+      ...(stuck.isItem ? [] : ['missing key']),
+      ...(stuck.treatment?.file.hasCheck === true ? ['!check'] : []),
+      ...(stuck.treatment?.program.verifies === true ? ['!verify', '!verify'] : []),
+      ...(stuck.program?.kind === 'service' ? ['!load'] : []),
+    ]);
+    if (obstacle === 'pause') await host.pause(stuck.dest, 0);
+    const value = `${keys.revision + 1}${obstacle === 'pause' ? '' : obstacle}`;
+    checks.rates.onStimulus();
+    keys.put({ [stuck.key]: obstacle === 'missing key' ? undefined : value });
+    await sleep(clock, dice.duration(20_000, 300_000));
+
+    const invariant = 'no file waits for an unrelated one';
+    const isStuck = ({ dest }: { readonly dest: string }): boolean =>
+      dest === stuck.dest || (isGrouped(stuck) && isGrouped(this.#world.file(dest)));
+    const waited = checks.answers.wait(
+      await this.#daemon(),
+      keys.put({ [other.key]: String(keys.revision + 1) }),
+    );
+    await this.#converge(invariant, CHANGE_MS, isStuck);
+    const { timedOut, problems } = await waited;
+    this.#world.check(invariant, !timedOut && problems.length === 0, `the wait for ${other.dest} has failed`);
+    if (obstacle === 'pause') await host.resume(stuck.dest);
+    await this.#change('a change is applied', { [stuck.key]: String(keys.revision + 1) });
+  }
+
+  /** The first reload may cost one by confetd, if a file has been touched since the last. */
+  async #rotateLogs(): Promise<void> {
+    const { programs, clock } = this.#world;
+    const invariant = 'a reload by somebody else causes none';
+    const services = programs.filter(({ kind }) => kind === 'service');
+    if (services.length === 0) return;
+    for (const isFirst of [true, false]) {
+      const before = this.#work();
+      for (const service of services) {
+        if (isFirst || this.#dice.chance(0.3)) service.restartByHand();
+        else service.reloadByHand();
+      }
+      await sleep(clock, POLL_MS);
+      await this.#converge(invariant, CHANGE_MS);
+      if (!isFirst) this.#world.check(invariant, this.#work() === before, 'a file was written or reloaded');
+    }
+  }
+
+  async #askAboutEdit(): Promise<void> {
+    const { destinations, host, otherAdmin, checks, clock } = this.#world;
+    // A resync would repair the edit.
+    if (host.intervalMs > 0) return;
+    const files = destinations.filter(({ treatment, text, isItem }) => treatment && text && !isItem);
+    if (files.length === 0) return;
+    const file = this.#dice.pick(files);
+    const { text } = file;
+    const before = this.#work();
+    otherAdmin.edit(file);
+    await sleep(clock, 1);
+    await checks.answers.status(await this.#daemon());
+    await sleep(clock, POLL_MS);
+    const invariant = 'asking for the status changes nothing';
+    this.#world.check(invariant, this.#work() === before, 'a file was written or reloaded');
+    otherAdmin.write(file, text);
+    await this.#converge('a change is applied', CHANGE_MS);
+  }
+
+  #work(): number {
+    const { totals } = this.#world;
+    return (totals['files written'] ?? 0) + (totals.reloads ?? 0);
   }
 
   /** A clean restart changes and reloads nothing, and removes what earlier processes have staged. */
   async #restart(): Promise<void> {
-    const { host, totals, violations, disk, clock, destinations, keys } = this.#world;
-    const work = () => (totals['files written'] ?? 0) + (totals.reloads ?? 0);
-    const before = work();
+    const { host, disk, clock, destinations, keys } = this.#world;
+    // See "Limits" in life-of-a-file.md: a touched file can cost one reload.
+    if (destinations.some(({ editedAtMs, writtenAtMs }) => editedAtMs >= writtenAtMs)) {
+      await host.restart(10_000);
+      await this.#converge('a restart changes nothing', CHANGE_MS);
+    }
+    const before = this.#work();
     // A start may remove the files of deleted items that the previous process has lost track of.
     const hasLeftovers = destinations.some(
       ({ key, text }) => text !== undefined && keys.value(key) === undefined,
@@ -127,33 +212,32 @@ export class LivenessCheck {
     await sleep(clock, CHANGE_MS);
     await this.#converge('a restart changes nothing', CHANGE_MS);
     const daemon = await this.#daemon();
-    if (work() > before && !hasLeftovers)
-      violations.add('a restart changes nothing', 'a file was written or reloaded');
+    if (!hasLeftovers)
+      this.#world.check(
+        'a restart changes nothing',
+        this.#work() === before,
+        'a file was written or reloaded',
+      );
     for (const { dest } of daemon.renderer.status().resources) {
       const staged = disk.list(dirname(dest)).filter((name) => name.startsWith(`.${basename(dest)}.`));
-      if (staged.length > 0) violations.add('staged files are removed', staged.join(' '));
+      this.#world.check('staged files are removed', staged.length === 0, staged.join(' '));
     }
-    await host.restart(10_000);
   }
 
-  async #change(
-    invariant: string,
-    values: Readonly<Record<string, string | undefined>>,
-    broken?: ManagedFile,
-  ): Promise<void> {
+  async #change(invariant: Invariant, values: Readonly<Record<string, string | undefined>>): Promise<void> {
     const { keys, checks, onError } = this.#world;
     checks.rates.onStimulus();
     checks.answers.wait(await this.#daemon(), keys.put(values)).catch(onError);
-    await this.#converge(invariant, CHANGE_MS, ({ dest }) => dest === broken?.dest);
+    await this.#converge(invariant, CHANGE_MS);
   }
 
   /** Waits until each file is up to date and loaded, or excused. Returns those that are only excused. */
   async #converge(
-    invariant: string,
+    invariant: Invariant,
     limitMs: number,
     isExcused: (file: ResourceStatus, all: readonly ResourceStatus[]) => boolean = () => false,
   ): Promise<readonly ResourceStatus[]> {
-    const { clock, checks, violations, destinations, keys } = this.#world;
+    const { clock, checks, destinations, keys } = this.#world;
     const daemon = await this.#daemon();
     for (let waitedMs = 0; ; ) {
       const stepMs = Math.min(Math.max(waitedMs, 1_000), limitMs - waitedMs);
@@ -171,11 +255,9 @@ export class LivenessCheck {
         ),
         ...[...daemon.slots.held].map((rollout) => `the slot of ${rollout} isn't released`),
       ];
-      if (problems.length === 0) return left;
-      if (waitedMs >= limitMs) {
-        violations.add(invariant, problems.join('; '));
-        return [];
-      }
+      if (problems.length > 0 && waitedMs < limitMs) continue;
+      this.#world.check(invariant, problems.length === 0, problems.join('; '));
+      return problems.length === 0 ? left : [];
     }
   }
 
@@ -188,7 +270,7 @@ export class LivenessCheck {
     if (treatment === undefined || (file.isForeign && keys.value(file.key) === undefined)) return [];
     const isCurrent = text === undefined || parse(text)?.version === templates.get(file.name);
     if (!isCurrent || file.revisionsOf(text, keys.revision).length === 0) return [`${dest} is ${text}`];
-    return loaded === text || file.isUnproven ? [] : [`${dest} is ${text}, but ${loaded} is loaded`];
+    return file.seemsLoaded || file.isUnproven ? [] : [`${dest} is ${text}, but ${loaded} is loaded`];
   }
 
   async #daemon(): Promise<Daemon> {
@@ -196,17 +278,10 @@ export class LivenessCheck {
     while (host.daemon?.renderer.status().filesKnown !== true) await sleep(clock, 1_000);
     return host.daemon;
   }
+}
 
-  #programOf(dest: string) {
-    const name = this.#world.file(dest).treatment?.program.name;
-    return name === undefined ? undefined : this.#world.program(name);
-  }
-
-  /** Whether their program has a `[[group]]`, whose reload group is never split. */
-  #hasGroup([file]: readonly ManagedFile[]): boolean {
-    const files = this.#programOf(file?.dest ?? '')?.files() ?? [];
-    return files.some(({ treatment }) => treatment?.file.isGrouped);
-  }
+function isGrouped({ treatment }: ManagedFile): boolean {
+  return treatment?.file.isGrouped === true;
 }
 
 function isMovable(treatment: ManagedFile['treatment']): boolean {

@@ -37,8 +37,13 @@ export class RateCheck {
 
   #check(what: string, count: number, burst: number, perMinute: number): void {
     const minutes = (this.#world.clock.monotonicMs() - this.#sinceMs) / 60_000;
-    if (count <= burst + perMinute * minutes) return;
-    this.#world.violations.add('retries slow down', `${what}: ${count} in ${minutes.toFixed(1)} minutes`);
+    const isSlow = count <= burst + perMinute * minutes;
+    this.#world.check(
+      'retries slow down',
+      isSlow,
+      isSlow ? '' : `${what}: ${count} in ${minutes.toFixed(1)} minutes`,
+    );
+    if (isSlow) return;
     // Otherwise a loop that takes no time would never return to the clock.
     this.#world.host.crash('kill');
   }

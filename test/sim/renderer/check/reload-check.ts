@@ -1,3 +1,4 @@
+import { LOOK_MS } from '../files.js';
 import { STATE_DIRECTORY } from '../host.js';
 import type { ManagedFile } from '../managed-file.js';
 import type { Program } from '../program.js';
@@ -13,16 +14,24 @@ export class ReloadCheck {
   readonly #makingUp = new Set<Program>();
   /** Programs whose next reload may have been planned before an operator's retry, which then gets another one. */
   readonly #retried = new Set<Program>();
-  /** Files that a program has loaded without confetd since the last reload. */
-  readonly #seen = new Set<ManagedFile>();
+  /** When somebody else last wrote to each file. */
+  readonly #touched = new Map<ManagedFile, number>();
+  /** Files that were touched, rolled back or unreadable. See "Limits" in life-of-a-file.md: each can cost one reload. */
+  readonly #doubtful = new Set<ManagedFile>();
+  /** Files that were written to during their last reload, which is therefore repeated. */
+  readonly #repeating = new Set<ManagedFile>();
+  /** Files that confetd may not have looked at again since such a reload. */
+  readonly #justEnded = new Map<ManagedFile, { readonly untilMs: number; readonly hide: () => void }>();
   /** Programs whose `[[group]]` has got new files, and that haven't loaded it in one revision since. */
   readonly #disturbed = new Set<string>();
   /** Programs whose reload in progress has the group in one revision. It may still be rolled back. */
   readonly #reunited = new Set<string>();
-  /** The reload of a paused file stays due, even if the program loads it with another one. */
-  #mayHavePauses = false;
+  /** The destinations that may be paused, or '' for all, each with the number of its last pause. */
+  readonly #pauses = new Map<string, number>();
+  #pauseCount = 0;
   /** Services that have rejected their last reload. They may have loaded the files all the same. */
   readonly #rejections = new Map<string, 'rejected' | 'restored'>();
+  #startedAtMs = 0;
   readonly #endedAtMs = new Map<Program, number>();
 
   constructor(world: World) {
@@ -30,13 +39,17 @@ export class ReloadCheck {
   }
 
   /** A reload begins. The returned function ends it. */
-  begin(program: Program): (ok: boolean) => void {
-    if (this.#reloading.has(program)) this.#world.violations.add('one reload at a time', program.name);
+  begin(program: Program): (ok: boolean, isUpdate?: boolean) => void {
+    const beganAtMs = this.#world.clock.monotonicMs();
+    this.#world.check('one reload at a time', !this.#reloading.has(program), program.name);
     this.#reloading.add(program);
+    if (this.#rejections.get(program.name) === 'restored')
+      this.#world.check('a rollback is reloaded', true, '');
     this.#rejections.delete(program.name);
     if (this.#excused.delete(program)) this.#makingUp.add(program);
     if (this.#retried.delete(program)) this.#excused.add(program);
-    return (ok) => {
+    return (ok, isUpdate = false) => {
+      for (const file of program.files()) this.#afterReload(file, beganAtMs, ok && !isUpdate);
       this.#reloading.delete(program);
       this.#makingUp.delete(program);
       this.#endedAtMs.set(program, this.#world.clock.monotonicMs());
@@ -45,43 +58,64 @@ export class ReloadCheck {
     };
   }
 
-  /** The program is about to read these files. */
-  onReload(program: Program, files: readonly ManagedFile[]): void {
-    const { violations, checks, destinations } = this.#world;
-    this.#world.count('reloads');
-    for (const file of files) {
-      this.#seen.delete(file);
-      if (!file.isMoving && checks.files.isUnverified(file))
-        violations.add('only verified content is loaded', `${program.name} gets ${file.dest}: ${file.text}`);
+  /** See "Limits" in life-of-a-file.md for the edits during a reload that confetd doesn't see. */
+  #afterReload(file: ManagedFile, beganAtMs: number, hasLoaded: boolean): void {
+    const touchedAtMs = this.#touched.get(file) ?? Number.NEGATIVE_INFINITY;
+    const isDisturbed = touchedAtMs >= beganAtMs - LOOK_MS;
+    const isAccepted = file.program?.kind === 'command' || this.#repeating.has(file);
+    const { clock, checks } = this.#world;
+    if (isDisturbed) this.#repeating.add(file);
+    else if (hasLoaded) this.#repeating.delete(file);
+    if (!isDisturbed || !isAccepted) return;
+    const { loaded } = file;
+    const own = checks.files.ownTextOf(file);
+    const hide = (): void => {
+      if (file.text === own && file.loaded === loaded) file.believed.add(own);
+    };
+    hide();
+    this.#justEnded.set(file, { untilMs: clock.monotonicMs() + LOOK_MS, hide });
+  }
+
+  /** The program is about to read its files. `named` are those that confetd says the reload is for, if it does. */
+  onReload(program: Program, named: readonly string[]): void {
+    const world = this.#world;
+    const files = program.files(named);
+    world.count('reloads');
+    for (const file of files.filter(({ isMoving, treatment }) => !isMoving && treatment?.program.verifies)) {
+      const detail = `${program.name} gets ${file.dest}: ${file.text}`;
+      world.check('only verified content is loaded', !world.checks.files.isUnverified(file), detail);
     }
-    if (destinations.some(({ isMoving }) => isMoving)) return;
-    const isInDoubt = this.#mayHavePauses || this.#excused.has(program) || this.#makingUp.has(program);
+    if (world.destinations.some(({ isMoving }) => isMoving)) return;
     // Keys may come to match an edit by hand, and confetd can't know whether the program has loaded that edit.
     const hasMatchingEdit = files.some((file) => file.isForeign && file.revisionsOf(file.text).length > 0);
-    if (
-      !isInDoubt &&
-      !hasMatchingEdit &&
-      files.every(({ text, loaded, isNotInForce }) => text === loaded && !isNotInForce)
-    )
-      violations.add('a reload has a cause', `${program.name} already has all of its files`);
+    if (!this.#excused.has(program) && !this.#makingUp.has(program) && !hasMatchingEdit) {
+      const differs = files.some(({ text, loaded, isNotInForce }) => text !== loaded || isNotInForce);
+      const doubtful = files.filter(
+        (file) => this.#doubtful.has(file) && (named.length === 0 || named.includes(file.dest)),
+      );
+      if (!differs) for (const file of doubtful) this.#doubtful.delete(file);
+      if (!differs && doubtful.length > 0) world.count('reloads excused by a limit');
+      else world.check('a reload has a cause', differs, `${program.name} already has all of its files`);
+    }
     this.#checkGroup(program, files);
   }
 
   #checkGroup({ name }: Program, files: readonly ManagedFile[]): void {
     const grouped = files.filter(({ treatment }) => treatment?.file.isGrouped);
     if (grouped.length === 0 || grouped.some(({ isForeign }) => isForeign)) return;
-    // If the record of a deleted item was unreadable, its file stays until the next start.
-    const mayKeepItems = this.#world.diskFaults.unreadable.has(STATE_DIRECTORY);
+    if (grouped.every(({ text }) => text === undefined)) return;
+    // See "Limits" in life-of-a-file.md: if the record of a deleted item was unreadable, its file stays until the next start.
+    const { process } = this.#world.host;
+    const mayBeLeft = ({ isItem, writtenAtMs }: ManagedFile): boolean =>
+      isItem && process?.unreadable.has(STATE_DIRECTORY) === true && writtenAtMs < this.#startedAtMs;
     const [first = [], ...others] = grouped.map((file) => [
       ...file.revisionsOf(file.text),
-      ...(mayKeepItems ? file.revisionsOf(undefined) : []),
+      ...(mayBeLeft(file) ? file.revisionsOf(undefined) : []),
     ]);
-    if (first.some((revision) => others.every((revisions) => revisions.includes(revision))))
-      this.#reunited.add(name);
-    else if (!this.#disturbed.has(name) && grouped.some(({ text }) => text !== undefined)) {
-      const texts = grouped.map(({ dest, text }) => text ?? `no ${dest}`);
-      this.#world.violations.add('a group is reloaded in one revision', texts.join(' | '));
-    }
+    const isUnited = first.some((revision) => others.every((revisions) => revisions.includes(revision)));
+    if (isUnited) this.#reunited.add(name);
+    const texts = grouped.map(({ dest, text }) => text ?? `no ${dest}`).join(' | ');
+    if (!this.#disturbed.has(name)) this.#world.check('a group is reloaded in one revision', isUnited, texts);
   }
 
   /** A service has been notified, and has rejected its files. */
@@ -93,33 +127,45 @@ export class ReloadCheck {
   onWrite(file: ManagedFile, isDrift: boolean, isRollback: boolean): void {
     const name = file.treatment?.program.name;
     if (file.mayLackReloads) file.load(file.text);
-    // confetd can't know that somebody has started the program on a file that it then rolls back. A retry can look like a
-    // rollback too, so the rollback that follows it has to undo this assumption.
-    if (!isRollback) this.#seen.delete(file);
-    else if (this.#seen.has(file)) file.load(file.text);
+    const { untilMs = -1, hide } = this.#justEnded.get(file) ?? {};
+    const nowMs = this.#world.clock.monotonicMs();
+    if (nowMs <= untilMs) hide?.();
+    if (isRollback) this.#doubtful.add(file);
     if (name === undefined) return;
     if (isDrift) this.excuse(this.#world.program(name));
     else this.#checkRollback(name, isRollback);
   }
 
   #checkRollback(name: string, isRollback: boolean): void {
-    const { destinations, violations } = this.#world;
+    const { destinations } = this.#world;
     const state = this.#rejections.get(name);
     if (state === undefined) return;
     this.#rejections.delete(name);
-    if (this.#mayHavePauses || destinations.some(({ isMoving }) => isMoving)) return;
+    const mayBePaused = ({ dest }: ManagedFile): boolean => this.#pauses.has(dest) || this.#pauses.has('');
+    if (this.#world.program(name).files().some(mayBePaused) || destinations.some(({ isMoving }) => isMoving))
+      return;
     if (isRollback) this.#rejections.set(name, 'restored');
     else if (state === 'restored')
-      violations.add('a rollback is reloaded', `${name} gets the next change first`);
+      this.#world.check('a rollback is reloaded', false, `${name} gets the next change first`);
   }
 
-  /** The program has been started by hand. */
-  onManualStart(program: Program): void {
-    for (const file of program.files()) this.#seen.add(file);
+  /** Somebody else is about to write to a file. */
+  onTouched(file: ManagedFile): void {
+    file.editedAtMs = this.#world.clock.monotonicMs();
+    this.#touched.set(file, file.editedAtMs);
+    this.#doubtful.add(file);
+  }
+
+  /** Somebody else has the program load its files. That alone is no cause for a reload. */
+  beforeLoadByHand(program: Program): void {
+    if (program.files().every((file) => file.text === file.loaded)) return;
+    this.excuse(program);
+    this.#retried.add(program);
   }
 
   /** Recovery may repeat a reload. Those of the previous process have ended with it. */
   onStart(): void {
+    this.#startedAtMs = this.#world.clock.monotonicMs();
     this.#reloading.clear();
     this.#reunited.clear();
     this.#rejections.clear();
@@ -131,15 +177,30 @@ export class ReloadCheck {
   }
 
   /** See "Limits" in life-of-a-file.md: a reload proves nothing about a file that couldn't be looked at around it. */
-  onUnreadable({ treatment }: ManagedFile): void {
-    if (treatment === undefined) return;
-    const program = this.#world.program(treatment.program.name);
+  onUnreadable(file: ManagedFile): void {
+    const { program } = file;
+    if (program === undefined) return;
+    this.#doubtful.add(file);
     this.excuse(program);
     this.#retried.add(program);
   }
 
-  onPause(): void {
-    this.#mayHavePauses = true;
+  onPause(dest: string): void {
+    this.#pauses.set(dest, ++this.#pauseCount);
+  }
+
+  /**
+   * The reload of a paused file stays due until now, even if the program has loaded it with another one. The returned
+   * function says that the end of the pause has been saved.
+   */
+  onResuming(dest?: string): () => void {
+    this.excuseAll();
+    this.onRetry();
+    const count = this.#pauseCount;
+    return () => {
+      for (const [paused, number] of this.#pauses)
+        if (number <= count && (dest === '' || dest === paused)) this.#pauses.delete(paused);
+    };
   }
 
   hasReloadedSince(program: Program, sinceMs: number): boolean {

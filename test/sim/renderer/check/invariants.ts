@@ -1,0 +1,39 @@
+/** The invariants of the renderer. A run counts how often each is checked, so that none is excused all the time. */
+export const INVARIANTS = [
+  'a file is whole and of one revision',
+  'only a rollback takes a file back',
+  'only declared files are written',
+  'a file passes its check before it is written',
+  'rejected content stays away',
+
+  'one reload at a time',
+  'only verified content is loaded',
+  'a reload has a cause',
+  'a group is reloaded in one revision',
+  'a rollback is reloaded',
+
+  'an up-to-date file matches the keys',
+  'an up-to-date file is loaded',
+  'a successful wait is true',
+  'a successful one-shot is true',
+  'an unrelated file fails no wait',
+  'an unrelated file delays no wait',
+
+  'retries slow down',
+  'a shutdown leaves nothing',
+
+  'all that can be applied is',
+  'an operator can get everything applied',
+  'a one-shot succeeds without faults',
+  'a change is applied',
+  'a deleted item is applied',
+  'a certificate and its key are loaded',
+  'a main file and a file that it needs pass at the first try',
+  'no file waits for an unrelated one',
+  'asking for the status changes nothing',
+  'a reload by somebody else causes none',
+  'a restart changes nothing',
+  'staged files are removed',
+] as const;
+
+export type Invariant = (typeof INVARIANTS)[number];
