@@ -226,8 +226,9 @@ export function appliedContent(
 
 /** Whether nothing shows that the service runs with the applied content, so that no runtime update can start from it. */
 export function isLoadAssumed({ record, resource }: ManagedFile): boolean {
-  const { applied, loaded, service } = record.value;
-  const isProven = service !== undefined && (service.restored ?? service).status !== 'unverified';
+  const { applied, loaded, service, notInForce } = record.value;
+  const isProven =
+    service !== undefined && (service.restored ?? service).status !== 'unverified' && !notInForce;
   return applied === undefined || loaded?.is !== 'Known' || !isProven || hasNewService(resource, applied);
 }
 

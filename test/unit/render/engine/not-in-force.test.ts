@@ -38,6 +38,15 @@ it('it is up to date after a change that is in force', async () => {
   expect(rig.status('x')).toMatchObject({ state: 'up_to_date' });
 });
 
+it('no runtime update starts from it', async () => {
+  const rig = await withIgnoredChange();
+  rig.service.status = 'runs';
+  rig.service.needsReload = async ([file]) => file?.isBeforeAssumed === true;
+  const { reloads } = rig.service;
+  await rig.put({ '/a': '3' });
+  expect(rig.service.reloads).toBe(reloads + 1);
+});
+
 it('a retry gives it to the service again', async () => {
   const rig = await withIgnoredChange();
   rig.service.status = 'runs';
