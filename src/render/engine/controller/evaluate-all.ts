@@ -65,8 +65,8 @@ export async function evaluateAll(
     const { reason, desired, observed, differences, isUsable } = evaluation;
     const common = { dest, unit: unitOf(resource) };
     if (reason === undefined ? differences.length === 0 : isUsable) all.usable.add(file);
-    // The file of a deleted item that isn't confetd's to remove is forgotten.
-    if (reason?.code === 'NotPruned') return { ...common, type: 'unchanged' };
+    // It is about to be forgotten, so it holds back no [[group]].
+    if (reason?.code === 'NotPruned') return { dest, unit: dest, type: 'skipped', reason };
     if (reason !== undefined)
       return { ...common, type: stateOf(reason) === 'Failed' ? 'failed' : 'skipped', reason };
     if (desired === undefined || observed === undefined)

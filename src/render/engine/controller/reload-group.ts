@@ -53,6 +53,8 @@ export class ReloadGroup {
   readonly #stalled = new Set<ManagedFile>();
   /** The destinations whose records have changed since they were last saved. */
   readonly #unsaved = new Set<string>();
+  /** See {@link requestReload}. */
+  readonly #requested = new Set<string>();
   /** Undefined if it hasn't been checked since the last reload. */
   #health: Health | undefined;
   /** What the service has last shown of its generation, and the generation in which all files were last looked at. */
@@ -136,9 +138,12 @@ export class ReloadGroup {
       : APPLYING;
   }
 
-  /** Whether a file's item is gone, and nothing is left to do for the file. */
+  /** Whether a file's item is gone, and nothing is left to do for the file: it is removed, or isn't confetd's to remove. */
   isPruned(file: ManagedFile): boolean {
-    const isDone = file.finished !== undefined && file.reason === undefined && !file.isDirty;
+    const isDone =
+      file.finished !== undefined &&
+      (file.reason === undefined || file.reason.code === 'NotPruned') &&
+      !file.isDirty;
     return file.resource.absent && isDone && (this.dueReloadOf(file) ?? file.notInForce) === undefined;
   }
 
@@ -195,12 +200,10 @@ export class ReloadGroup {
     });
   }
 
-  /** Records that an operator asks for a reload, which the next reconcile runs. One that has begun doesn't count. */
-  requestReload(file: ManagedFile): void {
-    void this.exclusively(async () => {
-      if (this.members.get(file.dest) === file)
-        this.#write([{ dest: file.dest, type: 'Outdated', isReset: true }]);
-    });
+  /** Makes the next reconcile reload a file, for an operator. A reload that has already begun doesn't count. */
+  requestReload({ dest }: ManagedFile): void {
+    this.#requested.add(dest);
+    this.wake();
   }
 
   /** Asks the service whether it runs, unless it is being reloaded. Returns whether the answer has changed. */
@@ -271,7 +274,11 @@ export class ReloadGroup {
       save: () => this.#save([...this.#unsaved]),
     });
     const taken = new Map<ManagedFile, Dirty>();
-    let event: Event = { type: 'Start', isAccepted: this.#wake === 'accepted' };
+    const updates = [...this.#requested]
+      .filter((dest) => this.members.get(dest) !== undefined)
+      .map((dest): RecordUpdate => ({ dest, type: 'Outdated', isReset: true }));
+    let event: Event = { type: 'Start', isAccepted: this.#wake === 'accepted', updates };
+    this.#requested.clear();
     this.#wake = 'no';
     for (;;) {
       const before = this.#group.state;

@@ -46,7 +46,7 @@ export function describeReason(reason: Reason | Warning, dest: string): string {
     case 'KeysMissing':
       return missingKeysText(reason, dest);
     case 'NotPruned':
-      return `no longer wanted, but stays: ${reason.detail}`;
+      return `${dest} is no longer wanted, but stays: ${reason.detail}. Remove it yourself, and reload its service`;
 
     case 'GroupBlocked':
       return `its group waits for ${reason.by}: ${describeReason(reason.cause, reason.by)}`;

@@ -81,8 +81,6 @@ export class Reporter {
     if (isDrift) file.drift.onEdit(observed?.file);
     if (reason?.code === 'Modified')
       history.recordExcerpt(observed?.file?.content, desired?.content, sensitivity.isSensitive(resource));
-    if (reason?.code === 'NotPruned')
-      log.warn({ dest, resource: resource.name }, `${dest} is ${describeReason(reason, dest)}`);
     if (reason !== undefined) return;
     const level = mode === 'daemon' ? 'debug' : 'info';
     for (const difference of differences) log[level]({ dest }, difference);

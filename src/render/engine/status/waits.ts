@@ -143,7 +143,9 @@ export class Waits {
     if (!this.#controller.files.has(file)) return false;
     if (file.finished === undefined || (file.pendingRevision ?? Number.POSITIVE_INFINITY) <= revision)
       return true;
-    const hasFailed = (file.reason ?? file.reloadFailure) !== undefined;
+    // What has happened after it has matched the revision, such as a pause, doesn't stand in for the reload.
+    const result = file.matchedRevision >= revision ? undefined : file.reason;
+    const hasFailed = (result ?? file.reloadFailure) !== undefined;
     return !hasFailed && this.#controller.scheduleOf(file).dueReload !== undefined;
   }
 

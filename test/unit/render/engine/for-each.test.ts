@@ -112,10 +112,10 @@ describe('for_each', () => {
     rig.files.put('/out/b.conf', 'edited');
     await rig.put({ '/sites/a': null, '/sites/b': null });
     expect(files(rig)).toEqual(['a.conf', 'b.conf']);
-    expect(rig.log).toContain(
-      '/out/a.conf is no longer wanted, but stays: it was there before confetd first wrote it',
-    );
-    expect(rig.log).toContain('/out/b.conf is no longer wanted, but stays: it was edited by hand');
+    expect(rig.log.filter((line) => line.includes('no longer wanted')).sort()).toEqual([
+      expect.stringContaining('/out/a.conf is no longer wanted, but stays: it was there before confetd'),
+      expect.stringContaining('/out/b.conf is no longer wanted, but stays: it was edited by hand'),
+    ]);
     expect(rig.statuses()).toEqual([]);
   });
 

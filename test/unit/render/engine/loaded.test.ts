@@ -116,3 +116,50 @@ it('an edit that is made while the new file is being checked is kept as a copy',
   expect([rig.out('x'), rig.files.text(copy)]).toEqual(['2', 'by hand']);
   expect(rig.status('x').warning).toContain(copy);
 });
+
+it('a retry gets its reload from a reconcile that is about to begin', async () => {
+  const forEach = { glob: '/s/*', root: '/s', subtrees: ['/s'], prune: true };
+  const rig = new Rig({ source: sourceOf({ '/s/a/port': '1' }) }).template('web', '~port');
+  await rig.start(resource('web', { dest: '/out/{{name}}', forEach, reloadCmd: 'reload' }));
+  for (let turns = 0; turns < 60; turns++) {
+    // The reconcile waits for the new item, and finds nothing to write.
+    rig.source.put({ '/s/a/port': '1', [`/s/.${turns}/port`]: '1' });
+    for (let turn = 0; turn < turns; turn++) await Promise.resolve();
+    const { length } = rig.commands;
+    rig.renderer.retry('/out/a');
+    await rig.renderer.idle();
+    expect([rig.commands.length > length, rig.statuses()[0]?.state]).toEqual([true, 'up_to_date']);
+  }
+});
+
+it('a wait does not succeed if its file is paused before its due reload', async () => {
+  const rig = await started({}, { minReloadIntervalMs: 600_000 });
+  rig.files.put('/out/x', '2');
+  const revision = await rig.put({ '/a': '2' });
+  await rig.renderer.pause('/out/x', 0);
+  await rig.renderer.idle();
+  const waited = rig.wait(revision, 1);
+  rig.clock.advance(1);
+  expect([rig.service.running?.x, (await waited).timedOut]).toEqual(['1', true]);
+});
+
+it.each([undefined, 'sites'])(
+  'a wait fails if the file of a deleted item has to stay, which holds back no other (group: %s)',
+  async (groupName) => {
+    const forEach = { glob: '/s/*', root: '/s', subtrees: ['/s'], prune: true };
+    const rig = new Rig({ source: sourceOf({ '/s/a/port': '1', '/s/b/port': '1' }) }).template(
+      'web',
+      '~port',
+    );
+    await rig.start(resource('web', { ...WEB, dest: '/out/{{name}}', forEach, groupName }));
+    rig.files.put('/out/a', 'by hand');
+    const revision = await rig.put({ '/s/a/port': null, '/s/b/port': '2' });
+    expect((await rig.wait(revision, 1)).errors).toEqual([
+      expect.stringMatching(/\/out\/a: .*edited by hand/),
+    ]);
+    expect([rig.service.running, rig.statuses().map(({ dest }) => dest)]).toEqual([
+      { a: 'by hand', b: '2' },
+      ['/out/b'],
+    ]);
+  },
+);
