@@ -3,7 +3,7 @@ import type { Clock, Log } from '../../lib/io/index.js';
 import { blockingDisk, NodeMemory, NodeRandom } from '../../lib/node/index.js';
 import { commandRunner } from '../../lib/subprocess/index.js';
 import type { RenderDeps } from '../../render/index.js';
-import { hostAccounts, isolatedFiles, isWorldReadable } from '../../render/index.js';
+import { hostAccounts, isolatedFiles, isWorldReadable, NodeLocks } from '../../render/index.js';
 import { importGoTemplateEngine, importHandlebarsEngine, nodeResolver } from '../../render/template/index.js';
 
 /** The renderer's dependencies other than services, whose code a short run loads only if it needs it. */
@@ -16,6 +16,7 @@ export function fileDeps(clock: Clock, log: Log): Omit<RenderDeps, 'services'> {
     memory: new NodeMemory(),
     log,
     files,
+    createLocks: (lockLog) => new NodeLocks(lockLog),
     isWorldReadable,
     accounts: hostAccounts,
     resolver: nodeResolver,

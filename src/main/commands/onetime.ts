@@ -62,6 +62,7 @@ async function renderAll(config: Config): Promise<number> {
       options: { ...renderOptions(flags), diffs: isTerminal, diffContext: flags['diff-context'] },
       onEvent: terminal({ write, color, cwd: process.cwd() }),
       onActivity: progress.onActivity,
+      lockTimeoutMs: flags.timeout,
       signal: abort.signal,
     };
     const result =

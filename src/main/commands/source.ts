@@ -46,12 +46,22 @@ export function abortOnTimeout(abort: AbortController, clock: Clock, timeoutMs: 
   });
 }
 
-/** Aborts on SIGINT and SIGTERM. Returns a function that removes the listeners. */
+/**
+ * Aborts on SIGINT, SIGTERM and SIGHUP. A second SIGINT or SIGTERM ends the process at once. Returns a function that removes
+ * the listeners.
+ */
 export function abortOnSignals(abort: AbortController): () => void {
   const onSignal = (signal: NodeJS.Signals): void =>
     abort.abort(new ConfetdError('cancelled', `interrupted by ${signal}`));
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, onSignal);
+  // A lost session sends it twice, from the shell and from the kernel.
+  process.on('SIGHUP', onSignal);
+  // Output to a closed terminal or pipe fails, which must not end the process between a swap and its rollback.
+  const ignore = (): void => {};
+  const streams = [process.stdout, process.stderr];
+  for (const stream of streams) stream.on('error', ignore);
   return () => {
-    for (const signal of ['SIGINT', 'SIGTERM'] as const) process.off(signal, onSignal);
+    for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.off(signal, onSignal);
+    for (const stream of streams) stream.off('error', ignore);
   };
 }

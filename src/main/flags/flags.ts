@@ -84,10 +84,14 @@ export const DAEMON_FLAGS = {
   ...CONFD_FLAGS,
   ...CONFD_FORK_FLAGS,
   strict: flag.boolean('exit at startup if conf.d or a template has a problem'),
-  timeout: flag.seconds('how long --onetime waits for the backend', 10, {
-    // The name of this flag in the fork abtreece/confd.
-    aliases: ['backend-timeout'],
-  }),
+  timeout: flag.seconds(
+    'how long --onetime waits for the backend, and for another confetd that uses its files',
+    10,
+    {
+      // The name of this flag in the fork abtreece/confd.
+      aliases: ['backend-timeout'],
+    },
+  ),
   demo: flag.boolean('render the samples; commands are skipped if their service is not installed'),
   'accept-source': flag.boolean(
     'at startup, render files that are blocked because of their source; see `render accept`',

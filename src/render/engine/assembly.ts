@@ -15,6 +15,7 @@ import { Evaluator } from './desired/evaluator.js';
 import { Backups } from './disk/backups.js';
 import { FileWriter } from './disk/file-writer.js';
 import { Journals } from './disk/journal.js';
+import { Locks } from './disk/locks.js';
 import { type ReadonlyRecord, Records } from './disk/records.js';
 import { StateDirectory } from './disk/state-directory.js';
 import type { Definition } from './file/definition.js';
@@ -69,6 +70,12 @@ export function assemble(deps: RenderDeps, settings: AssemblySettings) {
   const sensitivity = new Sensitivity(deps.isWorldReadable, settings.redactions);
   const reporter = new Reporter({ clock, log, sensitivity, mode, options, onEvent, onActivity });
 
+  const locks = new Locks({
+    host: mode === 'preview' ? undefined : deps.createLocks?.(log),
+    clock,
+    random,
+    log,
+  });
   const directory = new StateDirectory(files, stateDirectory, log);
   const records = new Records({ directory, clock, log });
   const journals = new Journals(directory, log);
@@ -127,7 +134,7 @@ export function assemble(deps: RenderDeps, settings: AssemblySettings) {
 
   return {
     ...{ files, accounts, clock, random, log, slots, verifyInSandbox, mode, options, stopping },
-    ...{ sensitivity, reporter, directory, records, journals, pauses, backups, writer },
+    ...{ sensitivity, reporter, locks, directory, records, journals, pauses, backups, writer },
     ...{ checker, activator, evaluator, definitions, expansion, createFile },
   };
 }

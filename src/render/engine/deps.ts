@@ -6,6 +6,7 @@ import type { Resolver, TemplateDisk, TemplateEngine } from '../template/index.j
 import type { RolloutSlots } from './controller/rollout-slots.js';
 import type { Accounts } from './disk/accounts.js';
 import type { RenderFiles } from './disk/files.js';
+import type { HostLocks } from './disk/locks.js';
 
 /** What the renderer needs from outside. */
 export interface RenderDeps {
@@ -15,6 +16,8 @@ export interface RenderDeps {
   readonly memory?: Memory;
   readonly log: Log;
   readonly files: RenderFiles;
+  /** Undefined if no other process can reach these files. */
+  readonly createLocks?: (log: Log) => HostLocks;
   /**
    * Whether every account may read the file at `dest`, or could if it were created with mode 0644. False if that can't
    * be found out. The directory `workspace` and those above it count as open to all.

@@ -31,6 +31,7 @@ export { hostAccounts } from './disk/accounts.js';
 export type { RenderFiles } from './disk/files.js';
 export { fileOperations, isolatedFiles } from './disk/isolated-files.js';
 export { NodeRenderFiles } from './disk/node-files.js';
+export { IDENTIFY, NodeLocks } from './disk/node-locks.js';
 export { type Observed, octal } from './disk/observe.js';
 export { StateDirectory } from './disk/state-directory.js';
 export { isWorldReadable, WORLD_READABLE } from './disk/world-readable.js';

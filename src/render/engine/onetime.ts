@@ -1,7 +1,7 @@
 import { dirname } from 'node:path';
 import { combinedSubtrees, Mirror, type Source } from '../backends/index.js';
 import { type Resource, reservedDirectories } from '../confdir/index.js';
-import { assemble } from './assembly.js';
+import { type Assembly, assemble } from './assembly.js';
 import { Templates } from './config/templates.js';
 import { Controller } from './controller/controller.js';
 import { groupKeyOf } from './controller/members.js';
@@ -15,6 +15,8 @@ import { editBeforeLoad, factsOf } from './status/file-status.js';
 import { describeReason } from './status/messages.js';
 import type { Schedule } from './status/reports.js';
 
+const LOCK_TIMEOUT_MS = 10_000;
+
 export interface OnceSettings {
   /** CONFDIR/templates; undefined if the resources don't come from a CONFDIR. */
   readonly templates: string | undefined;
@@ -26,6 +28,8 @@ export interface OnceSettings {
   readonly onEvent?: (event: RenderEvent) => void;
   /** Called when an activity starts. */
   readonly onActivity?: (activity: Activity) => void;
+  /** How long it waits for other processes that use its state directory or its destinations; by default 10 s. */
+  readonly lockTimeoutMs?: number;
   /** Ends the run early. */
   readonly signal: AbortSignal;
 }
@@ -48,8 +52,8 @@ export interface OnceResult {
 }
 
 /**
- * Reconciles all resources once, and continues after errors. Fails with a `source` error if the keys can't be loaded;
- * the destinations are unchanged then.
+ * Reconciles all resources once, and continues after errors. Fails with a `source` error if the keys can't be loaded,
+ * and with `data_dir_in_use` if another process keeps the state directory; the destinations are unchanged then.
  */
 export async function renderOnce(
   resources: readonly Resource[],
@@ -66,15 +70,33 @@ export async function renderOnce(
     history: source.history,
     stopping: signal,
   });
-  const { directory, journals, pauses, sensitivity, definitions, expansion, reporter, log } = parts;
+  try {
+    return await run(resources, source, mirror, parts, settings);
+  } finally {
+    parts.locks.unlockAll();
+  }
+}
+
+async function run(
+  resources: readonly Resource[],
+  source: Pick<Source, 'load'>,
+  mirror: Mirror,
+  parts: Assembly,
+  settings: OnceSettings,
+): Promise<OnceResult> {
+  const { locks, directory, journals, pauses, sensitivity, definitions, expansion, reporter, clock, log } =
+    parts;
+  const { signal, lockTimeoutMs = LOCK_TIMEOUT_MS } = settings;
+  const deadlineMs = (): number => clock.monotonicMs() + lockTimeoutMs;
 
   const [snapshot] = await Promise.all([
     source.load(combinedSubtrees(resources), signal),
-    directory.open().then(() => Promise.all([journals.load(), pauses.load()])),
     // Templates are compiled while the keys are being loaded.
     ...resources.map((resource) => definitions.template(resource)),
     ...(settings.declared ?? []).map((resource) => sensitivity.assess(resource)),
   ]);
+  await locks.whileInUse(() => directory.open(locks), deadlineMs(), signal);
+  await Promise.all([journals.load(), pauses.load()]);
   mirror.load(snapshot);
   mirror.newest = snapshot.revision;
   expansion.declare(resources);
@@ -82,6 +104,11 @@ export async function renderOnce(
   for (const { message } of expanded.errors) log.error({}, message);
   for (const { resource, message } of expanded.warnings) log.warn({ resource }, message);
   reporter.activity({ type: 'files', count: expanded.resources.length });
+  await locks.awaitDestinations(
+    expanded.resources.map(({ dest }) => dest),
+    deadlineMs(),
+    signal,
+  );
 
   const keys = { keys: mirror, outages: [] };
   const deferred = new Set<string>();

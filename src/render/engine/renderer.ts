@@ -1,4 +1,4 @@
-import { ConfetdError, mapConcurrently } from '../../lib/index.js';
+import { ConfetdError, mapConcurrently, messageOf } from '../../lib/index.js';
 import { withTimeout } from '../../lib/io/index.js';
 import type {
   RenderStatusResponse,
@@ -159,12 +159,12 @@ export class Renderer {
   }
 
   /**
-   * Loads the state directory and schedules resyncs. Rendering begins once there is a generation and a snapshot.
+   * Locks and loads the state directory, and schedules resyncs. Rendering begins once there is a generation and a snapshot.
    * Resolves with the files of conf.d that were in use before the restart.
    */
   async start(): Promise<readonly ConfdCopy[]> {
-    const { directory, journals, pauses } = this.#parts;
-    await directory.open();
+    const { locks, directory, journals, pauses } = this.#parts;
+    await directory.open(locks);
     await journals.load();
     await pauses.load();
     await this.#retention.open(directory);
@@ -304,26 +304,23 @@ export class Renderer {
 
   /**
    * Pauses a destination, or all if `dest` is '', for `forMs` milliseconds; 0 means until it is resumed. Survives
-   * restarts. Fails with `not_found`.
+   * restarts. Fails with `not_found` or `data_dir`, and nothing is paused then.
    */
   async pause(dest: string, forMs: number): Promise<void> {
     const files = this.#named(dest);
-    await this.#parts.pauses.pause(dest, forMs).finally(() => {
-      // The pause applies to this process even if it couldn't be saved.
-      this.#scheduleEndOfPause();
-      this.#controller.markDirty(files, { trigger: 'pause' });
-    });
+    await this.#parts.pauses.pause(dest, forMs);
+    this.#scheduleEndOfPause();
+    this.#controller.markDirty(files, { trigger: 'pause' });
   }
 
-  /** Resumes a destination, or all if `dest` is '', and catches up. Fails with `not_found` if it isn't paused. */
+  /** Resumes a destination, or all if `dest` is '', and catches up. Fails with `not_found` if it isn't paused, or with `data_dir`. */
   async resume(dest: string): Promise<void> {
     this.#named(dest);
     const { pauses } = this.#parts;
-    const wasPaused = pauses.has(dest);
-    // Saved in any case: an earlier call may have ended the pause in this process only.
-    await pauses.resume(dest).finally(() => wasPaused && this.#onResumed());
-    if (!wasPaused)
+    if (!pauses.has(dest))
       throw new ConfetdError('not_found', `${dest === '' ? 'nothing is' : `${dest} is not`} paused`);
+    await pauses.resume(dest);
+    this.#onResumed();
   }
 
   /**
@@ -345,7 +342,10 @@ export class Renderer {
     await Promise.all([
       this.#retention.idle(),
       mapConcurrently(files, CONCURRENCY, ({ record }) => record.save()),
-    ]);
+    ]).catch((cause: unknown) => {
+      const message = `the keys are accepted, but only until confetd restarts: ${messageOf(cause)}`;
+      throw new ConfetdError('data_dir', message, { cause });
+    });
     return guarded;
   }
 

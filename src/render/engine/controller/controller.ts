@@ -264,6 +264,7 @@ export class Controller {
         this.#timers.delete(file);
         this.files.delete(file);
         this.#deps.records.release(file.dest);
+        this.#deps.locks.unlock(file.dest);
         continue;
       }
       if (definition !== file.definition) file.redefine(definition);

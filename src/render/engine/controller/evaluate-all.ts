@@ -8,6 +8,7 @@ import type { FileDiff, Finding } from '../core/types.js';
 import type { Evaluation, Evaluator } from '../desired/evaluator.js';
 import type { KeySnapshot } from '../desired/snapshot.js';
 import type { FileWriter } from '../disk/file-writer.js';
+import type { Locks } from '../disk/locks.js';
 import type { Observed } from '../disk/observe.js';
 import { fingerprint, hasNewService } from '../file/definition.js';
 import type { Dirty } from '../file/dirty.js';
@@ -22,6 +23,7 @@ import { SLICE } from './work-queue.js';
 export interface EvaluateDeps {
   readonly clock: Clock;
   readonly evaluator: Evaluator;
+  readonly locks: Locks;
   readonly writer: FileWriter;
   readonly reporter: Reporter;
   readonly index: Pick<FileSet, 'beginEvaluation' | 'endEvaluation'>;
@@ -48,7 +50,7 @@ export async function evaluateAll(
   taken: ReadonlyMap<ManagedFile, Dirty>,
   snapshot: KeySnapshot,
   members: Pick<Members, 'hasApplied'>,
-  { clock, evaluator, writer, reporter, index, options }: EvaluateDeps,
+  { clock, evaluator, locks, writer, reporter, index, options }: EvaluateDeps,
 ): Promise<Evaluated> {
   const all: Evaluated = {
     findings: [],
@@ -102,9 +104,16 @@ export async function evaluateAll(
   };
 
   const evaluate = async (file: ManagedFile, dirty: Dirty): Promise<Finding> => {
-    if (!cleaned.has(file)) await writer.removeStale(file.resource);
-    cleaned.add(file);
-    const evaluation = await evaluator.evaluate(file, { snapshot, hasKeyChange: dirty.cause !== undefined });
+    const acquire = async (): Promise<void> => {
+      await locks.lock(file.dest);
+      if (!cleaned.has(file)) await writer.removeStale(file.resource);
+      cleaned.add(file);
+    };
+    const evaluation = await evaluator.evaluate(file, {
+      snapshot,
+      hasKeyChange: dirty.cause !== undefined,
+      acquire,
+    });
     all.updates.push(...evaluation.updates);
     if (evaluation.observed !== undefined) all.observed.add(file);
     const finding = findingOf(file, dirty, evaluation);

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { Mutex, messageOf } from '../../../lib/index.js';
+import { ConfetdError, Mutex, messageOf } from '../../../lib/index.js';
 import type { Clock, Log } from '../../../lib/io/index.js';
 import { paused } from '../core/guards.js';
 import type { GuardReason } from '../core/reasons.js';
@@ -29,7 +29,7 @@ export interface PausesDeps {
 export class Pauses {
   readonly #deps: PausesDeps;
   /** End of each pause in Unix milliseconds, by destination; 0 if it lasts until it is resumed. */
-  readonly #until = new Map<string, number>();
+  #until = new Map<string, number>();
   readonly #saving = new Mutex();
 
   constructor(deps: PausesDeps) {
@@ -58,10 +58,10 @@ export class Pauses {
     });
   }
 
-  /** Pauses `dest`, or all destinations if it is ''. With `forMs` 0, the pause lasts until it is resumed. */
-  async pause(dest: string, forMs: number): Promise<void> {
-    this.#until.set(dest, forMs === 0 ? 0 : Math.min(this.#deps.clock.wallMs() + forMs, LATEST_END_MS));
-    await this.#save();
+  /** Pauses `dest`, or all destinations if it is ''. With `forMs` 0, the pause lasts until it is resumed. Fails with `data_dir`. */
+  pause(dest: string, forMs: number): Promise<void> {
+    const end = forMs === 0 ? 0 : Math.min(this.#deps.clock.wallMs() + forMs, LATEST_END_MS);
+    return this.#change('paused', (until) => until.set(dest, end));
   }
 
   /** Whether `dest` has a pause of its own, or for '', whether there is any. */
@@ -69,11 +69,9 @@ export class Pauses {
     return dest === ALL ? this.#until.size > 0 : this.#until.has(dest);
   }
 
-  /** Resumes `dest`; '' ends all pauses, including those of single destinations. */
-  async resume(dest: string): Promise<void> {
-    if (dest === ALL) this.#until.clear();
-    else this.#until.delete(dest);
-    await this.#save();
+  /** Resumes `dest`; '' ends all pauses, including those of single destinations. Fails with `data_dir`. */
+  resume(dest: string): Promise<void> {
+    return this.#change('resumed', (until) => (dest === ALL ? until.clear() : until.delete(dest)));
   }
 
   /** Milliseconds until `expire` should be called; undefined if no pause ends by itself. */
@@ -91,9 +89,11 @@ export class Pauses {
     for (const [dest, until] of this.#until) if (until !== 0 && until <= nowMs) this.#until.delete(dest);
     if (this.#until.size === before) return false;
     // If a restart restores the pause, it expires again.
-    this.#save().catch((error: unknown) =>
-      log.warn({ error: messageOf(error) }, 'the end of a pause could not be saved'),
-    );
+    this.#saving
+      .run(() => this.#save(this.#until))
+      .catch((error: unknown) =>
+        log.warn({ error: messageOf(error) }, 'the end of a pause could not be saved'),
+      );
     return true;
   }
 
@@ -102,9 +102,28 @@ export class Pauses {
     return this.#saving.idle();
   }
 
-  #save(): Promise<void> {
-    return this.#saving.run(() =>
-      this.#deps.directory.saveNote(NOTE, JSON.stringify(Object.fromEntries(this.#until))),
-    );
+  /** A change takes effect only once it is saved. */
+  #change(what: 'paused' | 'resumed', change: (until: Map<string, number>) => unknown): Promise<void> {
+    return this.#saving.run(async () => {
+      const next = new Map(this.#until);
+      change(next);
+      try {
+        await this.#save(next);
+      } catch (cause) {
+        // The file may have been replaced, with only the sync failing.
+        await this.#save(this.#until).catch(() => undefined);
+        const message = `nothing was ${what}, because the state directory can't be written: ${messageOf(cause)}`;
+        throw new ConfetdError('data_dir', message, { cause });
+      }
+      this.#until = next;
+    });
+  }
+
+  /** Ending the last pause needs no free space. */
+  async #save(until: ReadonlyMap<string, number>): Promise<void> {
+    const { directory } = this.#deps;
+    if (until.size > 0) return directory.saveNote(NOTE, JSON.stringify(Object.fromEntries(until)));
+    await directory.remove(NOTE);
+    await directory.sync();
   }
 }

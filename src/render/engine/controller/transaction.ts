@@ -8,6 +8,7 @@ import type { Backups } from '../disk/backups.js';
 import type { FileWriter, Staged } from '../disk/file-writer.js';
 import type { FileNow, RenderFiles } from '../disk/files.js';
 import type { Journal, JournalEntry, Journals } from '../disk/journal.js';
+import type { Locks } from '../disk/locks.js';
 import { fingerprintOf, sha256 } from '../disk/observe.js';
 import { hasNewService } from '../file/definition.js';
 import { type ManagedFile, reloaderOf } from '../file/managed-file.js';
@@ -22,6 +23,7 @@ type OnChecked = (command: CommandRecord) => void;
 
 export interface TransactionDeps {
   readonly files: RenderFiles;
+  readonly locks: Locks;
   readonly writer: FileWriter;
   readonly backups: Backups;
   readonly journals: Journals;
@@ -65,10 +67,12 @@ export class Transaction {
 
   /** Writes a temporary file, checks it if there is an `onChecked` for the result, and backs up the destination. */
   async stage(replacement: Replacement, onChecked: OnChecked | undefined): Promise<void> {
-    const { writer, backups, reporter } = this.#deps;
+    const { locks, writer, backups, reporter } = this.#deps;
     const { file, resource, desired, observed } = replacement;
     const { dest } = file;
     const { content } = desired;
+    // Its directory may have been created since it was locked.
+    await locks.lock(dest);
     if (content !== undefined) {
       const checked =
         onChecked !== undefined && resource.checkCmd !== undefined
@@ -121,6 +125,11 @@ export class Transaction {
       onSwapped(replacement);
       await writer.sync(observed.path);
     });
+  }
+
+  /** Locks the files of the journal that an earlier process has left. */
+  async lock(): Promise<void> {
+    for (const dest of this.#entries.keys()) await this.#deps.locks.lock(dest);
   }
 
   /** Whether the earlier process has swapped all files. If so, that is durable now. */

@@ -62,6 +62,8 @@ export interface EvaluationRequest {
   readonly hasKeyChange: boolean;
   /** A preview may only render the file, and ignore the destination. */
   readonly isRenderOnly?: boolean;
+  /** Called first, unless the file is paused. If it fails, so does the evaluation. */
+  readonly acquire?: () => Promise<void>;
 }
 
 /**
@@ -95,6 +97,7 @@ export class Evaluator {
       await file.record.load();
       // A preview shows what the file would be without its pause.
       if (mode !== 'preview') enforce(pauses.reason(dest));
+      await request.acquire?.();
       const record = recordFor(file, keys, found);
       const desired = await this.#render(file, record, keys, request.hasKeyChange, found);
       if (request.isRenderOnly === true) return found;

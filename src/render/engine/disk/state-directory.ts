@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { ConfetdError, messageOf, systemCode } from '../../../lib/index.js';
 import type { Log } from '../../../lib/io/index.js';
 import type { FileNow, RenderFiles } from './files.js';
+import type { Locks } from './locks.js';
 
 /** The files that outlive the process: records, journals and notes. Each is replaced atomically and durably. */
 export class StateDirectory {
@@ -19,8 +20,8 @@ export class StateDirectory {
     this.#log = log;
   }
 
-  /** Creates the directory, and removes incomplete files left by a crash. Fails with `data_dir`. */
-  async open(): Promise<void> {
+  /** Creates and locks the directory, and removes incomplete files left by a crash. Fails with `data_dir` or `data_dir_in_use`. */
+  async open(locks: Pick<Locks, 'lockStateDirectory'>): Promise<void> {
     const { path } = this;
     if (path === undefined) return;
     try {
@@ -32,6 +33,7 @@ export class StateDirectory {
         { cause: error },
       );
     }
+    await locks.lockStateDirectory(path);
     for (const name of await this.list('.tmp')) await this.remove(name);
   }
 

@@ -125,7 +125,7 @@ describe('a rollback that cannot be written', () => {
     const rig = await started();
     rig.service.during = () => {
       rig.files.fail = (step, path) =>
-        step === 'create' && path.startsWith('/out/.x') ? systemError('ENOSPC', path) : undefined;
+        step === 'rename' && path === '/out/x' ? systemError('EIO', path) : undefined;
     };
     await rig.put({ '/a': 'bad' });
     rig.service.during = () => {};
@@ -154,7 +154,7 @@ it('a stalled rollback that an operator overrules still loads no file that fails
   const rig = await started({}, { verifyCmd: 'verify' });
   rig.onRun = () => {
     rig.files.fail = (step, path) =>
-      step === 'create' && path.startsWith('/out/.x') ? systemError('ENOSPC', path) : undefined;
+      step === 'rename' && path === '/out/x' ? systemError('EIO', path) : undefined;
     return 1;
   };
   await rig.put({ '/a': '2' });

@@ -1,5 +1,6 @@
 import { EventEmitter, once } from 'node:events';
 import { describe, expect, it } from 'vitest';
+import { systemError } from './memory-files.js';
 import { Rig, resource, sourceOf } from './rig.js';
 
 async function rigOf(): Promise<Rig> {
@@ -55,16 +56,16 @@ describe('a paused destination', () => {
     await rig.renderer.pause('/out/x', 1_000);
     await rig.renderer.idle();
     const disk = new EventEmitter();
-    const rename = rig.files.rename.bind(rig.files);
-    rig.files.rename = async (from, to) => {
-      if (to === '/state/pauses') await once(disk, 'ready');
-      return rename(from, to);
+    const remove = rig.files.remove.bind(rig.files);
+    rig.files.remove = async (path) => {
+      if (path === '/state/pauses') await once(disk, 'ready');
+      return remove(path);
     };
     await rig.advance(1_000);
     const saved = rig.renderer.shutdown().then(() => rig.files.read('/state/pauses'));
     await rig.clock.yield();
     disk.emit('ready');
-    expect(String((await saved)?.content)).toBe('{}');
+    expect(await saved).toBeUndefined();
   });
 
   it('stays paused across a restart, and in a one-shot of the same state directory', async () => {
@@ -96,6 +97,32 @@ describe('a paused destination', () => {
     await rig.renderer.idle();
     expect(rig.commands.length).toBe(before + 1);
     expect(rig.status('x')).toMatchObject({ state: 'up_to_date', pending: '' });
+  });
+
+  it.each(['create', 'sync directory'])(
+    'is not paused, not even after a restart, if the step %s fails',
+    async (failing) => {
+      const rig = await rigOf();
+      rig.files.fail = (step, path) => (step === failing ? systemError('ENOSPC', path) : undefined);
+      await expect(rig.renderer.pause('/out/x', 0)).rejects.toThrow('nothing was paused');
+      rig.files.fail = () => undefined;
+      await rig.put({ '/a': '2' });
+      expect([rig.out('x'), rig.files.text('/state/pauses')]).toEqual(['2', undefined]);
+    },
+  );
+
+  it('stays paused if resuming it fails, but ending the last pause needs no free space', async () => {
+    const rig = await rigOf();
+    await Promise.all([rig.renderer.pause('/out/x', 0), rig.renderer.pause('/out/y', 0)]);
+    await rig.put({ '/a': '2' });
+    rig.files.fail = (step, path) =>
+      step === 'create' && path.startsWith('/state/pauses') ? systemError('ENOSPC', path) : undefined;
+    await expect(rig.renderer.resume('/out/y')).rejects.toThrow('nothing was resumed');
+    await rig.renderer.resync();
+    expect(both(rig)).toEqual(['1', '1']);
+    await rig.renderer.resume('');
+    await rig.renderer.idle();
+    expect(both(rig)).toEqual(['2', '2']);
   });
 
   it('must exist, and must be paused to be resumed', async () => {

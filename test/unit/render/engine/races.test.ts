@@ -89,10 +89,10 @@ it('a resume that could not be saved is saved when it is repeated', async () => 
   const rig = new Rig({ source: sourceOf({ '/key': '1' }) }).template('a', '$/key');
   await rig.start(resource('a'));
   await rig.renderer.pause('/out/a', 0);
-  rig.files.fail = (step, path) => (step === 'create' ? systemError('ENOSPC', path) : undefined);
-  await expect(rig.renderer.resume('/out/a')).rejects.toThrow('ENOSPC');
+  rig.files.fail = (step, path) => (step === 'remove' ? systemError('EIO', path) : undefined);
+  await expect(rig.renderer.resume('/out/a')).rejects.toThrow('EIO');
   rig.files.fail = () => undefined;
-  await expect(rig.renderer.resume('/out/a')).rejects.toMatchObject({ code: 'not_found' });
+  await rig.renderer.resume('/out/a');
   await rig.renderer.shutdown(0);
   const next = await new Rig({ files: rig.files.reboot('all'), source: rig.source }).start(resource('a'));
   expect(next.status('a').lastError).toBe('');

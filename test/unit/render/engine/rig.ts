@@ -248,6 +248,7 @@ export class Rig {
       isWorldReadable?: (dest: string) => boolean;
       service?: SimulatedService;
       slots?: RolloutSlots;
+      deps?: Partial<RenderDeps>;
     } & Partial<RendererSettings> = {},
   ) {
     this.files = options.files ?? new MemoryFiles(['/c/templates', '/out', '/state']);
@@ -274,6 +275,7 @@ export class Rig {
       slots: options.slots,
       env: {},
       engine: (extension) => Promise.resolve(extension === '.hbs' ? this.engine : undefined),
+      ...options.deps,
     };
     this.renderer = new Renderer(this.source, this.deps, {
       templates: '/c/templates',

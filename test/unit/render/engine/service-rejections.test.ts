@@ -214,7 +214,8 @@ describe('a rejected file that can’t be replaced because the disk is full', ()
       isFull = true;
     };
     rig.files.fail = (step, path) => {
-      if (!isFull || step !== 'create' || !path.startsWith('/out')) return undefined;
+      if (!isFull || !['create', 'rename', 'overwrite'].includes(step) || !path.startsWith('/out'))
+        return undefined;
       tries++;
       return systemError('ENOSPC', path);
     };

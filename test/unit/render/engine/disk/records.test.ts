@@ -30,7 +30,7 @@ afterEach(() => rmSync(parent, { recursive: true, force: true }));
 
 async function open(path: string): Promise<Records> {
   const directory = new StateDirectory(files, path, log);
-  await directory.open();
+  await directory.open({ lockStateDirectory: async () => {} });
   return new Records({ directory, clock, log });
 }
 
