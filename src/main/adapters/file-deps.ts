@@ -1,6 +1,6 @@
 import { givenEnvironment } from '../../lib/index.js';
 import type { Clock, Log } from '../../lib/io/index.js';
-import { blockingDisk, NodeMemory, NodeRandom } from '../../lib/node/index.js';
+import { blockingDisk, makeTemporaryDirectory, NodeMemory, NodeRandom } from '../../lib/node/index.js';
 import { commandRunner } from '../../lib/subprocess/index.js';
 import type { RenderDeps } from '../../render/index.js';
 import { hostAccounts, isolatedFiles, isWorldReadable, NodeLocks } from '../../render/index.js';
@@ -16,6 +16,7 @@ export function fileDeps(clock: Clock, log: Log): Omit<RenderDeps, 'services'> {
     memory: new NodeMemory(),
     log,
     files,
+    makeTemporaryDirectory,
     createLocks: (lockLog) => new NodeLocks(lockLog),
     isWorldReadable,
     accounts: hostAccounts,

@@ -78,10 +78,10 @@ export function assemble(deps: RenderDeps, settings: AssemblySettings) {
   });
   const directory = new StateDirectory(files, stateDirectory, log);
   const records = new Records({ directory, clock, log });
-  const journals = new Journals(directory, log);
   const pauses = new Pauses({ directory, clock, log });
-  const backups = new Backups(files, stateDirectory);
-  const writer = new FileWriter({ files, backups, random, log });
+  const backups = new Backups(files, stateDirectory, deps.makeTemporaryDirectory);
+  const writer = new FileWriter({ files, backups, stateDirectory, random, log });
+  const journals = new Journals(directory, writer, log);
 
   const limited = (run: RunCommand): RunCommand => {
     const limit = pLimit(MAX_COMMANDS);
@@ -108,6 +108,7 @@ export function assemble(deps: RenderDeps, settings: AssemblySettings) {
   const definitions = new Definitions({
     templates,
     records,
+    backups,
     sensitivity,
     clock,
     log,

@@ -16,6 +16,8 @@ export interface RenderDeps {
   readonly memory?: Memory;
   readonly log: Log;
   readonly files: RenderFiles;
+  /** Creates a directory that only this user can enter. Without it and a state directory, no edit is kept. */
+  readonly makeTemporaryDirectory?: (prefix: string) => Promise<string>;
   /** Undefined if no other process can reach these files. */
   readonly createLocks?: (log: Log) => HostLocks;
   /**

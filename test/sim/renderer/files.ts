@@ -136,6 +136,11 @@ export class SimulatedFiles implements RenderFiles {
     return this.#change('remove', path, () => this.#disk.remove(path));
   }
 
+  /** Simulated directories are never removed. */
+  async removeIfEmpty(): Promise<boolean> {
+    return false;
+  }
+
   syncDirectory(directory: string): Promise<void> {
     return this.#change('sync', `${directory}/.`, () => this.#disk.syncDirectory(directory));
   }

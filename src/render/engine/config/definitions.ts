@@ -1,5 +1,6 @@
 import type { Clock, Log } from '../../../lib/io/index.js';
 import { type Resource, type TemplateSpec, templateId } from '../../confdir/index.js';
+import type { Backups } from '../disk/backups.js';
 import type { Records } from '../disk/records.js';
 import { type Definition, fingerprint } from '../file/definition.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
@@ -19,6 +20,7 @@ export interface DefinitionUpdate {
 export interface DefinitionsDeps {
   readonly templates: Templates;
   readonly records: Records;
+  readonly backups: Pick<Backups, 'remove'>;
   readonly sensitivity: Sensitivity;
   readonly clock: Pick<Clock, 'yield'>;
   readonly log: Log;
@@ -99,15 +101,15 @@ export class Definitions {
     return { changed, removed, errors: errors.all() };
   }
 
-  /** Forgets a file that was removed with its item. */
+  /** Forgets a file that was removed with its item, and removes its backups. */
   async prune(dest: string): Promise<void> {
-    const { records, sensitivity } = this.#deps;
+    const { records, backups, sensitivity } = this.#deps;
     this.#byDest.delete(dest);
     sensitivity.forget(dest);
     // A record that remains is pruned again after the next start.
-    await records
-      .of(dest)
-      .delete()
+    await backups
+      .remove(dest)
+      .then(() => records.of(dest).delete())
       .catch(() => undefined);
   }
 

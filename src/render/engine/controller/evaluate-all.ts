@@ -42,7 +42,7 @@ export interface Evaluated {
   readonly usable: Set<ManagedFile>;
 }
 
-/** The files for which this process has removed what earlier ones have staged. */
+/** The files for which this process has cleaned up after earlier ones. */
 const cleaned = new WeakSet<ManagedFile>();
 
 /** Never rejects. */
@@ -106,8 +106,10 @@ export async function evaluateAll(
   const evaluate = async (file: ManagedFile, dirty: Dirty): Promise<Finding> => {
     const acquire = async (): Promise<void> => {
       await locks.lock(file.dest);
-      if (!cleaned.has(file)) await writer.removeStale(file.resource);
+      if (cleaned.has(file)) return;
       cleaned.add(file);
+      if (await writer.recover(file.resource, file.record.value.applied?.sha256))
+        all.updates.push({ dest: file.dest, type: 'Outdated', item: file.resource.item });
     };
     const evaluation = await evaluator.evaluate(file, {
       snapshot,

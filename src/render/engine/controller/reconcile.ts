@@ -204,7 +204,7 @@ export class Reconcile {
 
   async #recover(): Promise<Event> {
     const { records, pauses } = this.#deps;
-    await this.#transaction.lock();
+    await this.#transaction.takeOver(this.#members);
     const entries = [...this.#transaction.entries.values()];
     await Promise.all(entries.map(({ dest }) => records.of(dest).load()));
     const files = this.#filesAt(destsOf(entries));

@@ -43,8 +43,10 @@ export class Transaction {
   readonly #staged = new Map<string, Staged>();
   /** By destination: the copies of the edits that the swap overwrites. */
   readonly #edits = new Map<string, string>();
+  /** By destination: the copies of previous versions, until the journal has them. */
+  readonly #copies = new Map<string, string>();
   #limit: LimitFunction | undefined;
-  #entries = new Map<string, JournalEntry>();
+  readonly #entries: Map<string, JournalEntry>;
   /** Set while the journal may exist on disk. */
   #journal: Journal | undefined;
 
@@ -65,9 +67,9 @@ export class Transaction {
     return this.#journal !== undefined;
   }
 
-  /** Writes a temporary file, checks it if there is an `onChecked` for the result, and backs up the destination. */
+  /** Writes a temporary file, checks it if there is an `onChecked` for the result, backs up the destination, and secures the way back. */
   async stage(replacement: Replacement, onChecked: OnChecked | undefined): Promise<void> {
-    const { locks, writer, backups, reporter } = this.#deps;
+    const { locks, writer } = this.#deps;
     const { file, resource, desired, observed } = replacement;
     const { dest } = file;
     const { content } = desired;
@@ -80,11 +82,16 @@ export class Transaction {
           : undefined;
       this.#staged.set(dest, checked ?? (await writer.stage(resource, observed, content)));
     }
-    if (observed.file === undefined) return;
-    const original =
-      file.record.value.applied === undefined ? await backups.keepOriginal(dest, observed.file) : undefined;
-    if (original !== undefined) reporter.onTakeover(resource, original);
-    await backups.rotate(dest, observed.file, resource.backup);
+    await this.#backUp(replacement);
+    if (!mayBeRejected(replacement)) return;
+    const { stageDir, inPlace } = resource;
+    const next = content && { content, mode: observed.wanted.mode };
+    const copy = await writer.secure(
+      { path: observed.path, stageDir, inPlace },
+      previousOf(replacement),
+      next,
+    );
+    if (copy !== undefined) this.#copies.set(dest, copy);
   }
 
   /** Copies the edit that the swap would overwrite. It looks again, because one may have been made during the checks. */
@@ -101,7 +108,11 @@ export class Transaction {
 
   /** Makes the journal durable, unless nothing follows the swap that a crash could prevent. */
   async begin(replacements: readonly Replacement[]): Promise<void> {
-    this.#entries = new Map(replacements.map((replacement) => [replacement.file.dest, entryOf(replacement)]));
+    for (const replacement of replacements) {
+      const { dest } = replacement.file;
+      this.#entries.set(dest, entryOf(replacement, this.#copies.get(dest)));
+      this.#copies.delete(dest);
+    }
     if (!replacements.some(({ file }) => needsJournal(file))) return;
     this.#journal = { group: this.#group, entries: [...this.#entries.values()] };
     await this.#deps.journals.save(this.#journal);
@@ -127,9 +138,16 @@ export class Transaction {
     });
   }
 
-  /** Locks the files of the journal that an earlier process has left. */
-  async lock(): Promise<void> {
-    for (const dest of this.#entries.keys()) await this.#deps.locks.lock(dest);
+  /** Locks the files of the journal that an earlier process has left. If that is damaged, restores those `members` that have a copy. */
+  async takeOver(members: Iterable<ManagedFile>): Promise<void> {
+    const { locks, writer } = this.#deps;
+    for (const dest of this.#entries.keys()) await locks.lock(dest);
+    if (this.#entries.size > 0) return;
+    for (const { dest, resource, record, destination } of members) {
+      await locks.lock(dest);
+      await writer.recover(resource, record.value.applied?.sha256);
+      destination.invalidate();
+    }
   }
 
   /** Whether the earlier process has swapped all files. If so, that is durable now. */
@@ -156,9 +174,14 @@ export class Transaction {
     await allEnded(dests.flatMap((dest) => this.#entries.get(dest) ?? []).map(restore));
   }
 
-  /** Removes the temporary files that weren't swapped in. */
+  /** Removes the temporary files that weren't swapped in, and their copies. */
   async discard(): Promise<void> {
-    await Promise.all([...this.#staged.values()].map((staged) => this.#deps.writer.discard(staged)));
+    const { writer } = this.#deps;
+    await Promise.all([
+      ...[...this.#staged.values()].map((staged) => writer.discard(staged)),
+      ...[...this.#copies.values()].map((copy) => writer.release(copy)),
+    ]);
+    this.#copies.clear();
     this.#staged.clear();
   }
 
@@ -169,6 +192,16 @@ export class Transaction {
     if (failure !== undefined) throw new ReasonError(failure);
     await this.#deps.journals.delete(this.#journal);
     this.#journal = undefined;
+  }
+
+  async #backUp({ file, resource, observed }: Replacement): Promise<void> {
+    const { backups, reporter } = this.#deps;
+    const { dest } = file;
+    if (observed.file === undefined) return;
+    const original =
+      file.record.value.applied === undefined ? await backups.keepOriginal(dest, observed.file) : undefined;
+    if (original !== undefined) reporter.onTakeover(resource, original);
+    await backups.rotate(dest, observed.file, resource.backup);
   }
 
   #limited<T>(check: () => Promise<T>): Promise<T> {
@@ -241,28 +274,38 @@ export function isLoadAssumed({ record, resource }: ManagedFile): boolean {
   return applied === undefined || loaded?.is !== 'Known' || !isProven || hasNewService(resource, applied);
 }
 
-function entryOf({ file, change, desired, observed }: Replacement): JournalEntry {
-  const { dest, stageDir, inPlace, item } = file.resource;
-  const found = observed.file;
+/** An edit by hand is never restored if the applied content is at hand. */
+function previousOf({ file, observed: { file: found } }: Replacement): JournalEntry['previous'] {
+  if (found === undefined) return undefined;
   const content = file.appliedContent && appliedContent(file, found);
+  return { content: content ?? found.content, mode: found.mode, uid: found.uid, gid: found.gid };
+}
+
+function entryOf(replacement: Replacement, copy: string | undefined): JournalEntry {
+  const { file, change, desired, observed } = replacement;
+  const { dest, stageDir, inPlace, item } = file.resource;
   return {
     dest,
     path: observed.path,
     stageDir,
     inPlace,
-    found: fingerprintOf(found),
-    previous: found && {
-      content: content ?? found.content,
-      mode: found.mode,
-      uid: found.uid,
-      gid: found.gid,
-    },
+    found: fingerprintOf(observed.file),
+    previous: previousOf(replacement),
+    copy,
     before: file.record.value.applied,
     after: desired.version,
     item,
     digest: change.digest,
     restoreOnFailure: change.restoreOnFailure,
   };
+}
+
+/** Whether something after the swap can ask for a rollback. */
+function mayBeRejected({ file, resource, change }: Replacement): boolean {
+  return (
+    needsJournal(file) &&
+    (change.restoreOnFailure || (resource.verifyCmd ?? resource.groupName) !== undefined)
+  );
 }
 
 /** A file that was made for an item must be recorded as such, or it would never be removed. */

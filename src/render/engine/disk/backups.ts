@@ -1,83 +1,125 @@
 import { dirname, join } from 'node:path';
-import { ConfetdError, messageOf, systemCode } from '../../../lib/index.js';
-import { type FileNow, type RenderFiles, withoutSetId } from './files.js';
+import { ConfetdError, Mutex, messageOf, systemCode } from '../../../lib/index.js';
+import { type Attributes, type FileNow, type RenderFiles, withoutSetId } from './files.js';
 
 /** Edits by hand that are kept for each destination. */
 const MAX_EDITS = 5;
 
+type Copy = Attributes & Pick<FileNow, 'content'>;
+
 /**
  * Copies of replaced files, under the path of their destination in the state directory. They aren't kept next to it,
- * because services that read a whole directory, such as logrotate, would read them too. Each method returns the path of
- * a new copy, or undefined if it has made none, and fails with `disk`.
+ * because services that read a whole directory, such as logrotate, would read them too. Saving a copy fails with
+ * `disk`.
  */
 export class Backups {
   readonly #files: RenderFiles;
   readonly #directory: string | undefined;
+  readonly #makeTemporaryDirectory: ((prefix: string) => Promise<string>) | undefined;
+  /** Where edits are kept without a state directory; undefined until there is one. */
+  #temporary: string | undefined;
+  readonly #creating = new Mutex();
 
-  /** Without a state directory there are no backups. */
-  constructor(files: RenderFiles, stateDirectory: string | undefined) {
+  /** Without a state directory, only edits are kept, in a temporary directory. */
+  constructor(
+    files: RenderFiles,
+    stateDirectory: string | undefined,
+    makeTemporaryDirectory?: (prefix: string) => Promise<string>,
+  ) {
     this.#files = files;
     this.#directory = stateDirectory && join(stateDirectory, 'backup');
+    this.#makeTemporaryDirectory = makeTemporaryDirectory;
   }
 
   /**
    * Saves a file as backup 1, after renumbering the older ones, of which `count` are kept in all. If backup 1 is
    * identical, nothing changes, so retries of a change that was rolled back don't displace older backups.
    */
-  rotate(dest: string, file: FileNow, count: number): Promise<string | undefined> {
-    if (count === 0) return Promise.resolve(undefined);
-    return this.#save(dest, 1, async (path) => {
-      if ((await this.#files.read(path))?.content.equals(file.content) === true) return false;
-      const temporary = await this.#write(`${path}.tmp`, file);
-      for (let number = count - 1; number >= 1; number--)
-        await this.#renameIfExists(this.#pathOf(dest, number), this.#pathOf(dest, number + 1));
-      await this.#files.rename(temporary, path);
-      return true;
-    });
+  async rotate(dest: string, file: FileNow, count: number): Promise<void> {
+    const directory = this.#directory;
+    if (count === 0 || directory === undefined) return;
+    await this.#saving(dest, () => this.#rotate(join(directory, dest), file, count));
   }
 
   /**
    * Saves a file that confetd replaces for the first time. The copy is never replaced: if the record of the file is
-   * lost, confetd's own version would pass for the original.
+   * lost, confetd's own version would pass for the original. Returns its path if it is new.
    */
-  keepOriginal(dest: string, file: FileNow): Promise<string | undefined> {
-    return this.#save(dest, 'orig', async (path) => {
-      if ((await this.#files.read(path)) !== undefined) return false;
+  async keepOriginal(dest: string, file: FileNow): Promise<string | undefined> {
+    if (this.#directory === undefined) return undefined;
+    const path = join(this.#directory, `${dest}.orig`);
+    return this.#saving(dest, async () => {
+      if ((await this.#files.read(path)) !== undefined) return undefined;
       await this.#files.rename(await this.#write(`${path}.tmp`, file), path);
-      return true;
+      await this.#files.syncDirectory(dirname(path));
+      return path;
     });
   }
 
   /**
-   * Saves an edit by hand that is about to be overwritten, whatever `backup` says. The copies of earlier edits are
-   * renumbered. Returns the path even if the copy was there already.
+   * Saves an edit by hand that is about to be overwritten, whatever `backup` says, and returns the path. The copies of
+   * earlier edits are renumbered. Only this user can read them: whoever made the edit has also chosen its mode and owner.
    */
-  async keepEdit(dest: string, file: FileNow): Promise<string | undefined> {
-    await this.rotate(`${dest}.edit`, file, MAX_EDITS);
-    return this.#directory && this.#pathOf(`${dest}.edit`, 1);
+  keepEdit(dest: string, { content }: FileNow): Promise<string | undefined> {
+    return this.#saving(dest, async () => {
+      const directory = this.#directory ?? (await this.#creating.run(() => this.#temporaryDirectory()));
+      if (directory === undefined) return undefined;
+      const copy = { content, mode: 0o600, uid: undefined, gid: undefined };
+      return this.#rotate(join(directory, `${dest}.edit`), copy, MAX_EDITS);
+    });
   }
 
-  async #save(
-    dest: string,
-    suffix: number | 'orig',
-    write: (path: string) => Promise<boolean>,
-  ): Promise<string | undefined> {
-    if (this.#directory === undefined) return undefined;
-    const path = this.#pathOf(dest, suffix);
+  /** Removes the backups and edits of a file that is gone for good. The original stays, since it wasn't confetd's. */
+  async remove(dest: string): Promise<void> {
+    const files = this.#files;
+    const directory = this.#directory ?? this.#temporary;
+    if (directory === undefined) return;
+    const base = join(directory, dest);
+    for (const series of [base, `${base}.edit`]) {
+      // An interrupted rotation leaves a gap of one.
+      for (let number = 1, missing = 0; missing < 2; number++) {
+        const path = `${series}.${number}`;
+        missing = ['missing', 'unknown'].includes(await files.version(path)) ? missing + 1 : 0;
+        if (missing === 0) await files.remove(path);
+      }
+    }
+    // Each item may have a directory of its own.
+    let parent = dirname(base);
+    while (parent !== directory && (await files.removeIfEmpty(parent))) parent = dirname(parent);
+  }
+
+  async #saving<T>(dest: string, save: () => Promise<T>): Promise<T> {
     try {
-      if (!(await write(path))) return undefined;
-      await this.#files.syncDirectory(dirname(path));
-      return path;
+      // `remove` may have taken away the directory that was just created.
+      return await save().catch((error: unknown) =>
+        systemCode(error) === 'ENOENT' ? save() : Promise.reject(error),
+      );
     } catch (cause) {
-      throw new ConfetdError('disk', `can't back up ${dest} to ${path}: ${messageOf(cause)}`, { cause });
+      const place = this.#directory === undefined ? '' : ` to ${this.#directory}`;
+      throw new ConfetdError('disk', `can't back up ${dest}${place}: ${messageOf(cause)}`, { cause });
     }
   }
 
-  #pathOf(dest: string, suffix: number | 'orig'): string {
-    return join(this.#directory ?? '', `${dest}.${suffix}`);
+  async #temporaryDirectory(): Promise<string | undefined> {
+    // After a cleanup of temporary files, any account could take the old name.
+    if (this.#temporary === undefined || (await this.#files.version(this.#temporary)) === 'missing')
+      this.#temporary = await this.#makeTemporaryDirectory?.('confetd-edits-');
+    return this.#temporary;
   }
 
-  async #write(path: string, { content, mode, uid, gid }: FileNow): Promise<string> {
+  /** Returns the path of number 1. */
+  async #rotate(series: string, file: Copy, count: number): Promise<string> {
+    const path = `${series}.1`;
+    if ((await this.#files.read(path))?.content.equals(file.content) === true) return path;
+    const temporary = await this.#write(`${path}.tmp`, file);
+    for (let number = count - 1; number >= 1; number--)
+      await this.#renameIfExists(`${series}.${number}`, `${series}.${number + 1}`);
+    await this.#files.rename(temporary, path);
+    await this.#files.syncDirectory(dirname(path));
+    return path;
+  }
+
+  async #write(path: string, { content, mode, uid, gid }: Copy): Promise<string> {
     const files = this.#files;
     await files.makeDirectory(dirname(path), 0o700);
     // A crash may have left one behind.

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { basename, dirname, join } from 'node:path';
-import { ConfetdError, systemCode } from '../../../lib/index.js';
+import { ConfetdError, messageOf, systemCode } from '../../../lib/index.js';
 import type { Log, Random } from '../../../lib/io/index.js';
 import type { Resource } from '../../confdir/index.js';
 import type { Backups } from './backups.js';
@@ -21,18 +21,27 @@ export interface Staged extends Destination {
   readonly content: Buffer;
 }
 
+type Previous = Pick<FileNow, 'content' | 'mode' | 'uid' | 'gid'>;
+
+/** A copy that has no previous version to hold. It only shows that a change is unfinished. */
+const EMPTY_COPY = { content: Buffer.alloc(0), mode: 0o600, uid: undefined, gid: undefined };
+
 /** All that is needed to undo a swap, whether or not it has happened. */
 export interface Restorable extends Destination, Pick<Resource, 'dest'> {
   /** The fingerprint of the file before the swap. */
   readonly found: string;
   /** The file to restore; undefined if there was none. */
-  readonly previous: Pick<FileNow, 'content' | 'mode' | 'uid' | 'gid'> | undefined;
+  readonly previous: Previous | undefined;
+  /** The path that {@link FileWriter.secure} has returned. */
+  readonly copy: string | undefined;
   readonly after: { readonly sha256: string };
 }
 
 export interface FileWriterDeps {
   readonly files: RenderFiles;
   readonly backups: Backups;
+  /** Undefined if there are no journals. */
+  readonly stateDirectory: string | undefined;
   readonly random: Random;
   readonly log: Log;
 }
@@ -51,9 +60,8 @@ export class FileWriter {
   async stage(resource: Resource, { path, file, wanted }: Observed, content: Buffer): Promise<Staged> {
     const { stageDir, inPlace, uid, gid, owner, group } = resource;
     if (stageDir !== undefined) await this.#checkStageDir(resource, stageDir, path);
-    const destination = { path, stageDir, inPlace };
     return this.#stage(
-      destination,
+      { path, stageDir, inPlace },
       file !== undefined,
       wanted,
       content,
@@ -73,8 +81,49 @@ export class FileWriter {
     return this.#deps.files.createCheckCopy(this.#temporaryPath(path, stageDir), wanted, content, like);
   }
 
+  /**
+   * Copies the previous version before a swap that may be undone, so that a restore is a rename and needs no free space.
+   * Without a journal, the copy also tells the next process that the change is unfinished: see {@link recover}. Returns its
+   * path. It isn't a hard link, which `RenderFiles` refuses in other accounts' directories and `in_place` would overwrite.
+   */
+  async secure(
+    destination: Destination,
+    previous: Previous | undefined,
+    next: Pick<Previous, 'content' | 'mode'> | undefined,
+  ): Promise<string | undefined> {
+    const { files, random, stateDirectory } = this.#deps;
+    if (previous === undefined && stateDirectory !== undefined) return undefined;
+    const stageDir = destination.stageDir ?? (await this.#copyDirectoryFor(destination.path));
+    const { content, ...attributes } = previous ?? EMPTY_COPY;
+    const staged = await this.#stage(
+      { ...destination, stageDir },
+      previous !== undefined,
+      attributes,
+      content,
+      false,
+    );
+    const { directory, beginning } = placeOf(destination.path, stageDir);
+    const copy = join(directory, `${beginning}${hex(random.uint32()).slice(1)}${endingOf(previous, next)}`);
+    try {
+      // It gets its name only when it is complete.
+      await files.rename(staged.temporary, copy);
+      if (stateDirectory === undefined) await files.syncDirectory(directory);
+    } catch (error) {
+      await Promise.all([this.discard(staged), this.discard({ temporary: copy })]);
+      throw error;
+    }
+    return copy;
+  }
+
+  /** Removes the copy of a previous version when its change has ended. Never fails. */
+  async release(copy: string): Promise<void> {
+    await this.discard({ temporary: copy });
+    // After a power loss, it would make the next process repeat the change.
+    if (this.#deps.stateDirectory === undefined) await this.sync(copy).catch(() => undefined);
+  }
+
   /** Never fails: a temporary file that remains is removed at the next start. */
-  discard({ temporary }: Staged): Promise<void> {
+  discard({ temporary }: Pick<Staged, 'temporary'>): Promise<void> {
     return this.#deps.files.remove(temporary).catch(() => undefined);
   }
 
@@ -117,7 +166,7 @@ export class FileWriter {
    * and is backed up otherwise, even if the resource wants no backups.
    */
   async restore(entry: Restorable, keepsEdit: boolean): Promise<void> {
-    const { backups, log } = this.#deps;
+    const { files, backups, stateDirectory, log } = this.#deps;
     const { dest, path, found, previous, after } = entry;
     const file = await this.#read(path);
     if (![found, fingerprintOf(previous)].includes(fingerprintOf(file))) {
@@ -128,20 +177,106 @@ export class FileWriter {
           log.warn({ dest, path: copy }, `${dest} was edited meanwhile: the edit is kept as ${copy}`);
       }
       if (previous === undefined) await this.remove(path);
-      else await this.#replace(entry, file !== undefined, previous);
+      else if (!(await this.#restoreCopy(entry, previous)))
+        await this.#replace(entry, file !== undefined, previous);
+      // The service may have loaded the rejected file, so the change is unfinished until it has been reloaded.
+      if (entry.copy !== undefined && stateDirectory === undefined)
+        await files.create(entry.copy, EMPTY_COPY, EMPTY_COPY.content).catch(() => undefined);
       log.warn({ dest }, `Target config ${dest} has been restored`);
     }
     await this.sync(path).catch(unlessMissing);
   }
 
-  /** Removes the temporary files that interrupted processes have left for a destination. Never fails. */
-  async removeStale({ dest, stageDir }: Resource): Promise<void> {
+  /**
+   * Cleans up after interrupted processes: removes their staged files, and undoes a swap that no journal has finished.
+   * `applied` is the digest in the file's record. Returns whether the service may have loaded something else than what is
+   * in place now. The destination must be locked. Never fails.
+   */
+  async recover(resource: Resource, applied: string | undefined): Promise<boolean> {
     const { files, log } = this.#deps;
+    const { dest, stageDir, inPlace } = resource;
+    // Observing the file reports a missing or inaccessible directory.
+    const path = await files.resolve(dest).catch(() => undefined);
+    if (path === undefined) return false;
+    let wasInterrupted = false;
+    for (const directory of new Set([stageDir, this.#copyDirectory ?? stageDir])) {
+      const { removed = [], copies = [] } =
+        (await this.#stale.remove(placeOf(path, directory)).catch(() => undefined)) ?? {};
+      for (const stale of removed) log.info({ dest, path: stale }, 'removed a stale staged file');
+      for (const copy of copies) {
+        const isUnfinished = await this.#undo({ dest, path, stageDir, inPlace, copy }, applied).catch(
+          (error: unknown) => {
+            log.warn(
+              { dest, path: copy },
+              `an interrupted change of ${dest} can't be undone: ${messageOf(error)}`,
+            );
+            return false;
+          },
+        );
+        wasInterrupted ||= isUnfinished;
+      }
+    }
+    return wasInterrupted;
+  }
+
+  /** Restores a copy if the file that was to replace it is still in place, and removes it otherwise. */
+  async #undo(
+    entry: Destination & { readonly dest: string; readonly copy: string },
+    applied: string | undefined,
+  ): Promise<boolean> {
+    const { stateDirectory, log } = this.#deps;
+    const { dest, path, copy } = entry;
+    const [saved, file] = await Promise.all([this.#read(copy), this.#read(path)]);
+    if (saved === undefined) return false;
+    // In a directory like /tmp, any account can create a file of that name.
+    const isGenuine = saved.uid === 0 || saved.uid === file?.uid;
+    const isUnfinished = isGenuine && applied !== sha256(file?.content);
+    const hadFile = copy.endsWith(endingOf(saved, file));
+    const isSwapped = isUnfinished && (hadFile || copy.endsWith(endingOf(undefined, file)));
+    if (isSwapped) {
+      const { content, mode, uid, gid } = saved;
+      if (hadFile) await this.swap({ ...entry, temporary: copy, attributes: { mode, uid, gid }, content });
+      else await this.remove(path);
+      await this.sync(path);
+      log.warn({ dest }, `a change of ${dest} was interrupted: the file has been restored`);
+    }
+    await this.release(copy);
+    return isSwapped || (isUnfinished && stateDirectory === undefined);
+  }
+
+  /** Returns false if the copy is missing, damaged or can't be moved. */
+  async #restoreCopy(entry: Restorable, { content, ...attributes }: Previous): Promise<boolean> {
+    const { copy: temporary, path } = entry;
+    if (temporary === undefined) return false;
     try {
-      for (const path of await this.#stale.remove(placeOf(await files.resolve(dest), stageDir)))
-        log.info({ dest, path }, 'removed a stale staged file');
+      if ((await this.#read(temporary))?.content.equals(content) !== true) return false;
+      await this.swap({ ...entry, temporary, attributes, content });
+    } catch (error) {
+      if (!['ENOSPC', 'EDQUOT'].includes(systemCode(error) ?? '')) return false;
+      // A file that is overwritten in place needs the space that the copy has reserved.
+      await this.discard({ temporary });
+      await this.#deps.files.overwrite(path, attributes, content);
+    }
+    return true;
+  }
+
+  get #copyDirectory(): string | undefined {
+    const { stateDirectory } = this.#deps;
+    return stateDirectory && join(stateDirectory, 'previous');
+  }
+
+  /** Some services read even the hidden files of a directory, so a copy is in the state directory if a rename allows it. */
+  async #copyDirectoryFor(path: string): Promise<string | undefined> {
+    const { files, stateDirectory } = this.#deps;
+    const directory = this.#copyDirectory;
+    if (stateDirectory === undefined || directory === undefined) return undefined;
+    try {
+      if (!(await files.canRename(stateDirectory, dirname(path)))) return undefined;
+      await files.makeDirectory(directory, 0o700);
+      return directory;
     } catch {
-      // Observing the file reports a missing or inaccessible directory.
+      // Saving the journal reports what is wrong with the state directory.
+      return undefined;
     }
   }
 
@@ -150,11 +285,7 @@ export class FileWriter {
     return this.#deps.files.read(path).catch(unlessMissing);
   }
 
-  async #replace(
-    destination: Destination,
-    exists: boolean,
-    previous: NonNullable<Restorable['previous']>,
-  ): Promise<void> {
+  async #replace(destination: Destination, exists: boolean, previous: Previous): Promise<void> {
     const { content, ...attributes } = previous;
     const staged = await this.#stage(destination, exists, attributes, content, false);
     await this.swap(staged).catch(async (error: unknown) => {
@@ -219,6 +350,17 @@ function placeOf(path: string, stageDir: string | undefined): StagingPlace {
   if (stageDir === undefined) return { directory: dirname(path), beginning: `.${name}.` };
   // Destinations with the same file name may share the directory.
   return { directory: stageDir, beginning: `.${name}-${hash('sha256', path).slice(0, 8)}.` };
+}
+
+/**
+ * The end of the name of a copy: a checksum of the copy and of the file that replaces it. A short secret can be found from
+ * its checksum by trying, so of a file that not everybody may read, only the size counts.
+ */
+function endingOf(...versions: readonly (Pick<Previous, 'content' | 'mode'> | undefined)[]): string {
+  const parts = versions.map(
+    (file) => file && ((file.mode & 0o004) === 0 ? file.content.length : sha256(file.content)),
+  );
+  return `${hash('sha256', parts.join()).slice(0, 8)}~`;
 }
 
 function unlessMissing(error: unknown): undefined {

@@ -76,6 +76,8 @@ export interface RenderFiles {
   syncDirectory(directory: string): Promise<void>;
   /** A missing file is not an error. */
   remove(path: string): Promise<void>;
+  /** Removes a directory. Returns false if it is missing or isn't empty. */
+  removeIfEmpty(directory: string): Promise<boolean>;
   /** Names in a directory; empty if it is missing. */
   list(directory: string): Promise<readonly string[]>;
   /** A text that changes whenever the file may have changed; 'missing' if there is no file, 'unknown' after any other error. */

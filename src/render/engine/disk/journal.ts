@@ -1,10 +1,11 @@
+import { hash } from 'node:crypto';
 import * as v from 'valibot';
 import { ConfetdError, messageOf, systemCode } from '../../../lib/index.js';
 import type { Log } from '../../../lib/io/index.js';
 import { parseJson } from '../../../lib/text/index.js';
 import type { Item } from '../../confdir/index.js';
 import type { FileVersion } from '../core/record.js';
-import type { Restorable } from './file-writer.js';
+import type { FileWriter, Restorable } from './file-writer.js';
 import { item, VERSION } from './record.js';
 import { nameOf, type StateDirectory } from './state-directory.js';
 
@@ -31,9 +32,9 @@ export interface JournalEntry extends Restorable {
   readonly restoreOnFailure: boolean;
 }
 
-/** A journal is one line of JSON, followed by the previous contents of its entries. */
+/** A journal is a line with the SHA-256 of all that follows, a line of JSON, and the previous contents of its entries. */
 const HeaderSchema = v.object({
-  version: v.literal(1),
+  version: v.literal(2),
   group: v.string(),
   entries: v.array(
     v.object({
@@ -45,6 +46,7 @@ const HeaderSchema = v.object({
       previous: v.optional(
         v.object({ mode: v.number(), uid: v.number(), gid: v.number(), bytes: v.number() }),
       ),
+      copy: v.optional(v.string()),
       before: v.optional(v.object(VERSION)),
       after: v.object(VERSION),
       item,
@@ -57,12 +59,14 @@ const HeaderSchema = v.object({
 /** Saves journals in the state directory, and hands out those that earlier processes have left. */
 export class Journals {
   readonly #directory: StateDirectory;
+  readonly #writer: Pick<FileWriter, 'release'>;
   readonly #log: Log;
   /** By the name of the file; undefined if it is damaged. */
   readonly #left = new Map<string, Journal | undefined>();
   readonly #groupByDest = new Map<string, string>();
 
-  constructor(directory: StateDirectory, log: Log) {
+  constructor(directory: StateDirectory, writer: Pick<FileWriter, 'release'>, log: Log) {
+    this.#writer = writer;
     this.#directory = directory;
     this.#log = log;
   }
@@ -79,7 +83,7 @@ export class Journals {
       if (journal === undefined)
         this.#log.warn(
           { path: this.#directory.pathOf(name) },
-          'render state is damaged: reloading once more',
+          'a journal is damaged, and ignored: its files are restored from their copies if there are any, and reloaded',
         );
       else for (const { dest } of journal.entries) this.#groupByDest.set(dest, journal.group);
     }
@@ -116,6 +120,7 @@ export class Journals {
           { dests },
           'a change of these files was interrupted, but they are no longer declared: they stay as they are',
         );
+      if (journal !== undefined) await this.#releaseCopies(journal);
       await this.#directory.remove(name).catch(() => undefined);
     }
   }
@@ -132,8 +137,10 @@ export class Journals {
       });
   }
 
-  /** Fails with `data_dir`. */
-  async delete({ group, entries }: Journal): Promise<void> {
+  /** Also removes the copies of the previous files. Fails with `data_dir`. */
+  async delete(journal: Journal): Promise<void> {
+    const { group, entries } = journal;
+    await this.#releaseCopies(journal);
     try {
       await this.#directory.remove(nameOf(group, EXTENSION));
       await this.#directory.sync();
@@ -144,11 +151,15 @@ export class Journals {
     }
     for (const { dest } of entries) this.#groupByDest.delete(dest);
   }
+
+  async #releaseCopies({ entries }: Journal): Promise<void> {
+    await Promise.all(entries.flatMap(({ copy }) => copy ?? []).map((copy) => this.#writer.release(copy)));
+  }
 }
 
 function encode({ group, entries }: Journal): Buffer {
   const header: v.InferInput<typeof HeaderSchema> = {
-    version: 1,
+    version: 2,
     group,
     entries: entries.map(({ previous, ...entry }) => ({
       ...entry,
@@ -161,23 +172,30 @@ function encode({ group, entries }: Journal): Buffer {
     })),
   };
   const contents = entries.flatMap(({ previous }) => previous?.content ?? []);
-  return Buffer.concat([Buffer.from(`${JSON.stringify(header)}\n`), ...contents]);
+  const body = Buffer.concat([Buffer.from(`${JSON.stringify(header)}\n`), ...contents]);
+  return Buffer.concat([Buffer.from(`${hash('sha256', body)}\n`), body]);
 }
 
-function decode(content: Buffer): Journal | undefined {
+function decode(file: Buffer): Journal | undefined {
+  const start = file.indexOf('\n') + 1;
+  const content = file.subarray(start);
+  if (file.toString('latin1', 0, start) !== `${hash('sha256', content)}\n`) return undefined;
   let end = content.indexOf('\n') + 1;
   const header = v.safeParse(HeaderSchema, parseJson(content.toString('utf8', 0, end)));
   if (!header.success) return undefined;
-  const entries = header.output.entries.map(({ stageDir, before, previous, ...entry }): JournalEntry => {
-    if (previous === undefined) return { ...entry, stageDir, before, previous };
-    const { bytes, ...attributes } = previous;
-    end += bytes;
-    return {
-      ...entry,
-      stageDir,
-      before,
-      previous: { ...attributes, content: content.subarray(end - bytes, end) },
-    };
-  });
+  const entries = header.output.entries.map(
+    ({ stageDir, copy, before, previous, ...entry }): JournalEntry => {
+      if (previous === undefined) return { ...entry, stageDir, copy, before, previous };
+      const { bytes, ...attributes } = previous;
+      end += bytes;
+      return {
+        ...entry,
+        stageDir,
+        copy,
+        before,
+        previous: { ...attributes, content: content.subarray(end - bytes, end) },
+      };
+    },
+  );
   return end === content.length ? { group: header.output.group, entries } : undefined;
 }

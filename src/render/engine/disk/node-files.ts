@@ -13,6 +13,7 @@ import {
   readdirSync,
   readFileSync,
   renameSync,
+  rmdirSync,
   type Stats,
   statSync,
   unlinkSync,
@@ -254,6 +255,16 @@ export class NodeRenderFiles implements RenderFiles {
 
   async remove(path: string): Promise<void> {
     ifThere(() => atName(path, ({ handle, stats }) => stats && unlinkSync(handle)));
+  }
+
+  async removeIfEmpty(directory: string): Promise<boolean> {
+    try {
+      atName(directory, ({ handle }) => rmdirSync(handle));
+      return true;
+    } catch (error) {
+      if (['ENOENT', 'ENOTEMPTY', 'EEXIST'].includes(systemCode(error) ?? '')) return false;
+      throw error;
+    }
   }
 
   async list(directory: string): Promise<readonly string[]> {

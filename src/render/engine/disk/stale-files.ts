@@ -3,6 +3,8 @@ import type { RenderFiles } from './files.js';
 
 /** The name of a staged file: a beginning that identifies its destination, a process ID and a random number. */
 const STAGED_NAME = /^(\..+\.)([0-9a-f]{8})[0-9a-f]{8}$/s;
+/** The name of a copy of a previous version: see `FileWriter.secure`. */
+const COPY_NAME = /^(\..+\.)[0-9a-f]{15}~$/s;
 /** Each item of a `for_each` may have a directory of its own, and items come and go. */
 const MAX_DIRECTORIES = 1_000;
 
@@ -14,7 +16,8 @@ export interface StagingPlace {
 
 interface StagedFile {
   readonly path: string;
-  readonly process: number;
+  /** Undefined for the copy of a previous version. */
+  readonly process: number | undefined;
 }
 
 type Files = Pick<RenderFiles, 'list' | 'remove' | 'process' | 'isRunning'>;
@@ -34,16 +37,22 @@ export class StaleFiles {
 
   /**
    * Removes the stale files of a destination that this process isn't working on yet, and returns their paths. Those of
-   * running processes stay, such as a one-shot run next to a daemon.
+   * running processes stay. So do the `copies` of previous versions, which are returned only once.
    */
-  async remove({ directory, beginning }: StagingPlace): Promise<readonly string[]> {
+  async remove({
+    directory,
+    beginning,
+  }: StagingPlace): Promise<{ readonly removed: readonly string[]; readonly copies: readonly string[] }> {
     const listing = await this.#listingOf(directory);
-    const stale = (listing.get(beginning) ?? []).filter(
-      ({ process }) => process === this.#files.process || !this.#files.isRunning(process),
-    );
+    const removed: string[] = [];
+    const copies: string[] = [];
+    for (const { path, process } of listing.get(beginning) ?? []) {
+      if (process === undefined) copies.push(path);
+      else if (process === this.#files.process || !this.#files.isRunning(process)) removed.push(path);
+    }
     listing.delete(beginning);
-    for (const { path } of stale) await this.#files.remove(path);
-    return stale.map(({ path }) => path);
+    for (const path of removed) await this.#files.remove(path);
+    return { removed, copies };
   }
 
   #listingOf(directory: string): Promise<Map<string, StagedFile[]>> {
@@ -60,10 +69,13 @@ export class StaleFiles {
   async #list(directory: string): Promise<Map<string, StagedFile[]>> {
     const listing = new Map<string, StagedFile[]>();
     for (const name of await this.#files.list(directory)) {
-      const [, beginning, process] = STAGED_NAME.exec(name) ?? [];
-      if (beginning === undefined || process === undefined) continue;
+      const [, beginning, process] = STAGED_NAME.exec(name) ?? COPY_NAME.exec(name) ?? [];
+      if (beginning === undefined) continue;
       const staged = listing.get(beginning) ?? [];
-      staged.push({ path: join(directory, name), process: Number.parseInt(process, 16) });
+      staged.push({
+        path: join(directory, name),
+        process: process === undefined ? undefined : Number.parseInt(process, 16),
+      });
       listing.set(beginning, staged);
     }
     return listing;

@@ -202,6 +202,11 @@ export class MemoryFiles implements RenderFiles {
     this.#names.delete(path);
   }
 
+  async removeIfEmpty(directory: string): Promise<boolean> {
+    const isUsed = [...this.#names.keys(), ...this.#directories].some((path) => dirname(path) === directory);
+    return !isUsed && this.#directories.delete(directory);
+  }
+
   async list(directory: string): Promise<readonly string[]> {
     return this.paths(directory).map((path) => basename(path));
   }

@@ -25,7 +25,7 @@ async function startWithoutKeys(files: MemoryFiles, ...resources: readonly Resou
   await rig.renderer.start();
   await rig.configure(...resources);
   await rig.renderer.idle();
-  expect(journals(files)).toEqual([]);
+  expect([journals(files), files.paths('/state/previous')]).toEqual([[], []]);
   return rig;
 }
 
@@ -57,10 +57,38 @@ describe('a journal that an earlier process has left, even without keys,', () =>
     expect([rig.out('x'), rig.commands]).toEqual(['new', []]);
   });
 
-  it('keeps the files and reloads once if it is damaged', async () => {
+  const damage = (files: MemoryFiles, paths: readonly string[], edit: (text: string) => string): void => {
+    expect(paths).toHaveLength(1);
+    for (const path of paths) files.put(path, edit(files.text(path) ?? ''));
+  };
+  const misspell = (text: string): string => text.replace('old\nline', 'odd\nline');
+
+  it.each([
+    ['is cut short', (text: string) => text.slice(0, -1)],
+    ['has another previous file', misspell],
+    ['has another path', (text: string) => text.replace('"path":"/out/x"', '"path":"/out/y"')],
+  ])('is ignored if it %s: the file is restored from its copy, and reloaded', async (_what, edit) => {
     const files = await killed(resource('x', SETTINGS));
-    for (const path of journals(files)) files.put(path, files.text(path)?.slice(0, -1) ?? '');
+    damage(files, journals(files), edit);
     const rig = await startWithoutKeys(files, resource('x', SETTINGS));
-    expect([rig.out('x'), rig.commands]).toEqual(['new', ['reload']]);
+    expect([rig.out('x'), files.paths('/out'), rig.commands]).toEqual(['old\nline', ['/out/x'], ['reload']]);
+    expect(rig.log.join()).toContain('a journal is damaged');
+  });
+
+  it('restores the file if its copy is damaged', async () => {
+    const files = await killed(resource('x', SETTINGS));
+    damage(files, files.paths('/state/previous'), misspell);
+    const rig = await startWithoutKeys(files, resource('x', { reloadCmd: 'other' }));
+    expect(rig.out('x')).toBe('old\nline');
+  });
+
+  it('leaves a file that has to pass its verification if both are damaged', async () => {
+    const files = await killed(resource('x', SETTINGS));
+    damage(files, journals(files), misspell);
+    damage(files, files.paths('/state/previous'), misspell);
+    const rig = new Rig({ files, source: sourceOf({ '/s/x': 'new' }, 2) });
+    rig.onRun = (command) => (command === 'verify' ? 1 : 0);
+    await rig.start(resource('x', SETTINGS));
+    expect([rig.out('x'), rig.status('x').state]).toEqual(['new', 'failed']);
   });
 });

@@ -10,9 +10,10 @@ it('removes only the staged files of the destination whose process has ended, or
   files.running.add(1).add(3);
   const stale = ['/out/.a.00000001cafe0000', '/out/.a.00000002cafe0000'];
   const others = ['/out/.a.00000003cafe0000', '/out/.a.b.00000002cafe0000', '/out/.a.swp', '/out/a'];
-  for (const path of [...stale, ...others]) files.put(path, '');
-  expect(await new StaleFiles(files).remove(A)).toEqual(stale);
-  expect(files.paths('/out')).toEqual(others);
+  const copies = ['/out/.a.00000002cafe000~'];
+  for (const path of [...stale, ...copies, ...others]) files.put(path, '');
+  expect(await new StaleFiles(files).remove(A)).toEqual({ removed: stale, copies });
+  expect(files.paths('/out')).toEqual([...copies, ...others]);
 });
 
 it('lists a directory again after that has failed', async () => {
@@ -21,7 +22,7 @@ it('lists a directory again after that has failed', async () => {
   vi.spyOn(files, 'list').mockRejectedValueOnce(new Error('EIO'));
   const stale = new StaleFiles(files);
   await expect(stale.remove(A)).rejects.toThrow('EIO');
-  expect(await stale.remove(A)).toHaveLength(1);
+  expect((await stale.remove(A)).removed).toHaveLength(1);
 });
 
 it('a start lists a directory once for all of its files', async () => {

@@ -1,0 +1,43 @@
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, describe, expect, test } from 'vitest';
+import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+import { smallDisk } from '../../support/small-disk.js';
+
+const disk = smallDisk(2);
+
+describe.skipIf(disk === undefined)('a disk that fills up during a verification that fails', () => {
+  const mounted = disk ?? '';
+  afterAll(() => void execFileSync('umount', ['-l', mounted]));
+
+  test.each([
+    ['without a state directory', [], ''],
+    ['with the state directory on it', ['--state-dir', join(mounted, 'state')], ''],
+    ['with the state directory elsewhere', ['--state-dir', 'state'], ''],
+    ['with in_place', [], 'in_place = true'],
+  ])('gets its previous file back %s', async (_name, args, setting) => {
+    for (const name of readdirSync(mounted)) rmSync(join(mounted, name), { recursive: true });
+    const directory = scratch();
+    const dest = join(mounted, 'out/a.conf');
+    const previous = 'previous\n'.repeat(20_000);
+    mkdirSync(join(mounted, 'out'));
+    writeFileSync(dest, previous);
+    writeFiles(directory, {
+      'templates/a.tmpl': 'broken',
+      'conf.d/a.toml': `[template]
+src = "a.tmpl"
+dest = "${dest}"
+verify_cmd = "cat /dev/zero >>${mounted}/filler; stat -f -c %a ${mounted} >${directory}/free; exit 1"
+${setting}
+`,
+    });
+    const { code, stderr } = await runConfetd(
+      ['--onetime', '--backend', 'env', '--confdir', directory, ...args],
+      { cwd: directory },
+    );
+    expect([code, readFileSync(join(directory, 'free'), 'utf8')], stderr).toEqual([1, '0\n']);
+    expect(readFileSync(dest, 'utf8') === previous, stderr).toBe(true);
+    expect(readdirSync(join(mounted, 'out'))).toEqual(['a.conf']);
+  });
+});
