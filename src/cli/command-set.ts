@@ -10,6 +10,7 @@ import {
   parseFlags,
   type Row,
   resolveSettings,
+  type Settings,
   wrapLines,
 } from '../lib/flags/index.js';
 import { ConfetdError, messageOf } from '../lib/index.js';
@@ -44,12 +45,19 @@ export function commandsFor<Invocation>() {
     ...help
   }: Partial<Pick<Command<Invocation>, 'synopsis' | 'description' | 'suggestions'>> & {
     readonly flags?: Flags;
-    readonly run: (invocation: Invocation, flags: FlagValues<Flags>) => Promise<void>;
+    readonly run: (
+      invocation: Invocation,
+      flags: FlagValues<Flags>,
+      origins: Settings<Flags>['origins'],
+    ) => Promise<void>;
   }): Command<Invocation> => ({
     synopsis: '',
     flags: flags ?? {},
     ...help,
-    start: (invocation, given) => run(invocation, resolveSettings(flags ?? ({} as Flags), given).values),
+    start: (invocation, given) => {
+      const { values, origins } = resolveSettings(flags ?? ({} as Flags), given);
+      return run(invocation, values, origins);
+    },
   });
 }
 

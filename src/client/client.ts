@@ -30,6 +30,7 @@ import type {
   ProposedKey,
   RenderPreviewResponse,
   RenderStatusResponse,
+  RenderWaitRequest,
   RenderWaitResponse,
 } from '../proto/generated/render.js';
 import type { CallOptions, Method } from './connection.js';
@@ -189,8 +190,11 @@ export class Client {
   async renderWait(
     revision: number,
     timeoutMs: number,
-    key: Buffer,
-    includesEarlier = false,
+    {
+      keys = [],
+      since = 0,
+      includesEarlier = false,
+    }: Partial<Pick<RenderWaitRequest, 'keys' | 'since' | 'includesEarlier'>> = {},
   ): Promise<RenderWaitResponse> {
     const { RenderService } = await import('../proto/generated/render.js');
     const connection = await this.#pool.readyAt(this.#pool.current, this.#pool.options.requestTimeoutMs);
@@ -198,7 +202,7 @@ export class Client {
     const options = { timeoutMs: timeoutMs + this.#pool.options.requestTimeoutMs };
     return await connection.unary(
       RenderService.wait,
-      { revision, timeoutMs, key, reveal: true, includesEarlier },
+      { revision, timeoutMs, keys, since, reveal: true, includesEarlier },
       options,
     );
   }

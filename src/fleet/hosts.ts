@@ -1,5 +1,6 @@
 import { withoutVolatile } from '../lib/text/index.js';
 import { STATES, type State } from '../proto/index.js';
+import { inSubtrees } from '../render/backends/index.js';
 import { ALIVE_PREFIX, FILES_PREFIX, HOSTS_PREFIX } from './keys.js';
 import { type HostReport, type ProblemFile, parseFiles, parseReport, type ReportedReason } from './report.js';
 
@@ -45,20 +46,18 @@ export type HostState = State | 'offline';
 export function hostState({ isAlive, report }: FleetHost): HostState {
   if (!isAlive || report === undefined) return 'offline';
   const hooks = (report.hooks ?? []).filter(({ state }) => state !== 'up_to_date');
-  return problemState(report, [...report.files, ...hooks]) ?? (report.pending > 0 ? 'pending' : 'up_to_date');
+  if (report.errors.length > 0) return 'failed';
+  return mostSevere([...report.files, ...hooks]) ?? (report.pending > 0 ? 'pending' : 'up_to_date');
 }
 
-function problemState(
-  { errors }: HostReport,
-  files: readonly { readonly state: State }[],
-): State | undefined {
-  return errors.length > 0 ? 'failed' : STATES.find((state) => files.some((file) => file.state === state));
+function mostSevere(files: readonly { readonly state: State }[]): State | undefined {
+  return STATES.find((state) => files.some((file) => file.state === state));
 }
 
 /**
  * Returns a host's state with regard to a change.
- * `newest` is the revision of the newest change that affects the host's files. `behind` lists the failed, blocked
- * and paused files, and the hooks, that lack their newest change.
+ * `newest` is the revision of the newest change that affects the host's files. `behind` lists the files and hooks that
+ * lack their part of the change, and the errors that concern it.
  */
 export function hostProgress(
   { isAlive, report }: FleetHost,
@@ -66,10 +65,27 @@ export function hostProgress(
   behind: readonly { readonly state: State }[],
 ): HostState {
   if (!isAlive) return 'offline';
-  if (report === undefined || report.revision < newest) return 'pending';
-  // A file that was blocked and now waits for a rollout slot is older than the report's revision.
-  const isPending = report.waiting.some(({ revision }) => revision < newest);
-  return problemState(report, behind) ?? (isPending ? 'pending' : 'up_to_date');
+  if (report === undefined) return 'pending';
+  if (report.revision >= newest) return mostSevere(behind) ?? 'up_to_date';
+  // The reported revision stands still while any file is pending, even one that the change doesn't concern.
+  const isProcessed = (report.received ?? 0) >= newest && report.waiting.length === report.pending;
+  return isProcessed && behind.length === 0 ? 'up_to_date' : 'pending';
+}
+
+/** Whether a host other than `local` may read a key, given that `local` doesn't. One with the same files doesn't either. */
+export function mayReadElsewhere(hosts: readonly FleetHost[], local: string, key: string): boolean {
+  const localFiles = hosts.find(({ name }) => name === local)?.files;
+  return hosts.some(({ name, report, files }) => {
+    if (name === local) return false;
+    if (report === undefined || report.hooks?.some(({ subtrees }) => inSubtrees(subtrees, key))) return true;
+    // Equal lists of files are the same array.
+    return files !== localFiles && inSubtrees(report.subtrees, key);
+  });
+}
+
+/** Whether a key, or a directory above it, is among the skipped keys of a report or a warning. */
+export function isSkipped(skipped: readonly string[], key: string): boolean {
+  return skipped.some((one) => (one.endsWith('/') ? key.startsWith(one) : key === one));
 }
 
 /** A problem of a file, or an error, that one or more hosts have in common. */

@@ -23,6 +23,8 @@ export {
   type HostState,
   hostProgress,
   hostState,
+  isSkipped,
+  mayReadElsewhere,
   parseHosts,
 } from './hosts.js';
 export { ALIVE_PREFIX, FILES_PREFIX, HOSTS_PREFIX } from './keys.js';

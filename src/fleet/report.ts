@@ -7,16 +7,19 @@ import type {
   ResourceStatus,
   Status,
 } from '../proto/generated/render.js';
-import { isProblem, reasonName, reasonNames, STATES, stateName } from '../proto/index.js';
+import { CAVEATS, caveatOf, isProblem, reasonName, reasonNames, STATES, stateName } from '../proto/index.js';
 
 /** The part of a host's status that is reported. */
 export interface ReportedStatus
-  extends Pick<RenderStatusResponse, 'configErrors' | 'sourceError' | 'sensitiveSubtrees'> {
+  extends Pick<RenderStatusResponse, 'configErrors' | 'sourceError' | 'sensitiveSubtrees'>,
+    Partial<Pick<RenderStatusResponse, 'configErrorSubtrees' | 'skippedKeys' | 'changedRevision'>> {
   readonly resources: readonly ReportedFile[];
   readonly hooks?: readonly ReportedHookStatus[];
 }
 
-interface ReportedFile extends Pick<ResourceStatus, 'name' | 'dest' | 'subtrees' | 'cause'> {
+interface ReportedFile
+  extends Pick<ResourceStatus, 'name' | 'dest' | 'subtrees' | 'cause'>,
+    Partial<Pick<ResourceStatus, 'reloadDue'>> {
   readonly status:
     | (Pick<Status, 'state' | 'appliedRevision'> & {
         readonly reason: ReasonFields | undefined;
@@ -77,7 +80,15 @@ const PendingFileSchema = v.object({
   revision: v.number(),
   reason: ReportedReasonSchema,
 });
-export type PendingFile = Readonly<v.InferOutput<typeof PendingFileSchema>>;
+
+const WaitingFileSchema = v.object({
+  ...PendingFileSchema.entries,
+  /** The paths under which the file's template may read keys; absent if they are those of the whole report. */
+  subtrees: v.optional(StringsSchema),
+  /** The file on disk has yet to be reloaded. */
+  reloadDue: v.optional(v.boolean()),
+});
+export type PendingFile = Readonly<v.InferOutput<typeof WaitingFileSchema>>;
 
 const ProblemFileSchema = v.object({
   ...PendingFileSchema.entries,
@@ -104,6 +115,8 @@ export type ReportedHook = Readonly<v.InferOutput<typeof ReportedHookSchema>>;
 const HostReportSchema = v.object({
   /** Every change up to this revision that affects the host's files has been applied, or is explained below. */
   revision: v.number(),
+  /** Set while pending files hold back `revision`: all other files have processed the changes up to this one. */
+  received: v.optional(v.number()),
   /** Number of the host's files. */
   total: v.number(),
   /** The paths under which the host's templates may read keys; '' selects every key. */
@@ -113,20 +126,28 @@ const HostReportSchema = v.object({
   /** The failed, blocked and paused files in that order, truncated to MAX_FILES. `problemCount` is their total number. */
   files: list(ProblemFileSchema),
   problemCount: v.number(),
+  /** The paths under which those that are left out may read keys; absent if none is. */
+  omittedSubtrees: v.optional(StringsSchema),
   /** The files whose change is pending, truncated if there are many. `pending` is their total number. */
-  waiting: list(PendingFileSchema),
+  waiting: list(WaitingFileSchema),
   pending: v.number(),
   /** The first warnings of files, such as `Unverified`; absent if there are none. */
   warnings: v.optional(list(FileWarningSchema)),
+  /** For each caveat, the paths under which the files with such a warning may read keys; absent if no file has one. */
+  caveats: v.optional(list(v.object({ caveat: v.picklist(CAVEATS), subtrees: StringsSchema }))),
+  /** The most recently written keys that are skipped, as in `RenderStatusResponse`; absent if there are none. */
+  skipped: v.optional(StringsSchema),
   /** The hooks, the most severe state first, truncated to MAX_HOOKS; absent if there are none. */
   hooks: v.optional(list(ReportedHookSchema)),
   /** The first errors of conf.d, the templates and the source of the keys. */
   errors: StringsSchema,
+  /** The paths of the keys that those errors concern; absent if they concern all. */
+  errorSubtrees: v.optional(StringsSchema),
 });
 /** The state of a host's files, as it is stored under `hosts/NAME`. */
 export type HostReport = Readonly<v.InferOutput<typeof HostReportSchema>>;
 
-/** Bounds for the size of a report: about 220 KB in the worst case. */
+/** Bounds for the size of a report: about 250 KB in the worst case. */
 const MAX_FILES = 20;
 const MAX_HOOKS = 20;
 const MAX_ERRORS = 5;
@@ -134,8 +155,9 @@ const MAX_WARNINGS = 5;
 const MAX_TEXT_LENGTH = 1_000;
 const MAX_SUBTREES = 50;
 const MAX_FILE_SUBTREES = 5;
-/** In characters of JSON: the pending files (200 typical ones), the subtrees of all hooks, and the list of all files. */
+/** In characters of JSON: the pending files (200 typical ones), the skipped keys, the subtrees of all hooks, and the list of all files. */
 const MAX_PENDING_LENGTH = 50_000;
+const MAX_SKIPPED_LENGTH = 10_000;
 const MAX_HOOK_SUBTREES_LENGTH = 100_000;
 const MAX_FILE_LIST_LENGTH = 100_000;
 
@@ -148,7 +170,23 @@ export function buildReport(status: ReportedStatus, revision: number): HostRepor
     })
     // Many paused files must not displace one that has failed.
     .sort((a, b) => STATES.indexOf(a.state) - STATES.indexOf(b.state));
-  const waiting = status.resources.filter((file) => stateName(file.status) === 'pending').map(summarizeFile);
+  const subtrees = subtreesOf(status.resources);
+  const waiting = status.resources
+    .filter((file) => stateName(file.status) === 'pending')
+    .map((file) => ({
+      ...summarizeFile(file),
+      ...(subtrees.some((subtree) => !file.subtrees.includes(subtree)) && {
+        subtrees: limitSubtrees(MAX_FILE_SUBTREES, file.subtrees),
+      }),
+      ...(file.reloadDue === true && { reloadDue: true }),
+    }));
+  const caveats = CAVEATS.flatMap((caveat) => {
+    const files = status.resources.filter(({ status }) =>
+      status?.warnings.some(({ code }) => caveatOf(reasonName(code)) === caveat),
+    );
+    return files.length === 0 ? [] : { caveat, subtrees: subtreesOf(files) };
+  });
+  const { changedRevision = 0, skippedKeys = [], configErrorSubtrees = [] } = status;
   const warnings = status.resources
     .flatMap(({ dest, status }) => (status?.warnings ?? []).map((warning) => ({ dest, warning })))
     .sort((a, b) => Number(isUnverified(b.warning)) - Number(isUnverified(a.warning)))
@@ -158,12 +196,12 @@ export function buildReport(status: ReportedStatus, revision: number): HostRepor
     .map(summarizeHook)
     .sort((a, b) => STATES.indexOf(a.state) - STATES.indexOf(b.state))
     .slice(0, MAX_HOOKS);
-  const subtrees = [...new Set(status.resources.flatMap((resource) => resource.subtrees))].sort();
   const errors = [...status.configErrors, ...(status.sourceError === '' ? [] : [status.sourceError])];
   return {
     revision,
+    ...(waiting.length > 0 && changedRevision > revision && { received: changedRevision }),
     total: status.resources.length,
-    subtrees: limitSubtrees(MAX_SUBTREES, subtrees),
+    subtrees,
     ...(status.sensitiveSubtrees.length > 0 && {
       sensitive: limitSubtrees(MAX_SUBTREES, status.sensitiveSubtrees),
     }),
@@ -174,12 +212,23 @@ export function buildReport(status: ReportedStatus, revision: number): HostRepor
       subtrees: limitSubtrees(MAX_FILE_SUBTREES, file.subtrees),
     })),
     problemCount: problemFiles.length,
+    ...(problemFiles.length > MAX_FILES && {
+      omittedSubtrees: subtreesOf(problemFiles.slice(MAX_FILES).map(({ file }) => file)),
+    }),
     waiting: limitJsonLength(MAX_PENDING_LENGTH, waiting),
     pending: waiting.length,
     ...(warnings.length > 0 && { warnings }),
+    ...(caveats.length > 0 && { caveats }),
+    ...(skippedKeys.length > 0 && { skipped: limitJsonLength(MAX_SKIPPED_LENGTH, skippedKeys) }),
     ...(hooks.length > 0 && { hooks: limitHookSubtrees(hooks) }),
     errors: errors.slice(0, MAX_ERRORS).map(truncateMiddle),
+    ...(status.sourceError === '' &&
+      configErrorSubtrees.length > 0 && { errorSubtrees: limitSubtrees(MAX_SUBTREES, configErrorSubtrees) }),
   };
+}
+
+function subtreesOf(files: readonly ReportedFile[]): readonly string[] {
+  return limitSubtrees(MAX_SUBTREES, [...new Set(files.flatMap(({ subtrees }) => subtrees))].sort());
 }
 
 /**
@@ -199,7 +248,7 @@ export function fingerprint({
     ...rest,
     files: files.map((file) => ({ ...file, reason: stable(file.reason) })),
     // A file that only waits for its reload has the store's latest revision, which writing a report would raise again.
-    waiting: waiting.map(({ dest, reason }) => [dest, reason]),
+    waiting: waiting.map(({ revision: _revision, ...file }) => file),
     warnings: warnings.map(({ dest, reason }) => [dest, stable(reason)]),
     // The revision of an idle hook follows that of the store, too.
     hooks: hooks.map(({ revision: _revision, reason, ...hook }) => [hook, reason && stable(reason)]),

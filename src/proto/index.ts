@@ -7,6 +7,15 @@
  */
 
 export {
+  CAVEATS,
+  type Caveat,
+  caveatOf,
+  type Finding,
+  findingOfProposal,
+  isFailure,
+  type Strictness,
+} from './contract.js';
+export {
   framed,
   framedParts,
   MESSAGE_PREFIX_BYTES,
@@ -19,6 +28,7 @@ export { createdAt, deleteOp, modifiedAt, putOp, rangeOp } from './operations.js
 export {
   describeTrigger,
   isProblem,
+  MAX_WAIT_KEYS,
   reasonName,
   reasonNames,
   STATES,

@@ -3,6 +3,9 @@
 import { TRIGGER_TEXT } from '../lib/text/index.js';
 import { Reason_Code, RenderReconcile_Trigger, type Status, Status_State } from './generated/render.js';
 
+/** The maximum number of `keys` in a `RenderWaitRequest`. */
+export const MAX_WAIT_KEYS = 1_000;
+
 /** The states of a file or a hook as JSON and the labels of metrics spell them, the most severe first. */
 export const STATES = ['failed', 'blocked', 'paused', 'pending', 'up_to_date'] as const;
 export type State = (typeof STATES)[number];

@@ -8,12 +8,13 @@ import { peer } from '../support/peers.js';
 const ROOT = resolve(import.meta.dirname, '../..');
 const SAMPLES = ['conf.d/changes.toml', 'conf.d/haproxy.toml', 'conf.d/nginx.toml', 'templates'];
 
-/** On a machine without nginx or HAProxy, `put --wait` warns that their checks were skipped. */
-function withoutSkippedChecks(stderr: string): string {
-  return stderr.replace(
-    /^warning: .*\/(nginx|haproxy)\.\w+: check skipped: .* is not installed\n/gm,
-    (line, name) => (peer(name) === undefined ? '' : line),
-  );
+/** nginx and HAProxy aren't running, which `put --wait` says. Where one is missing, it says that too. */
+function withoutNotes(stderr: string): string {
+  return stderr
+    .replace(/^warning: .*\/(nginx|haproxy)\.\w+: check skipped: .* is not installed\n/gm, (line, name) =>
+      peer(name) === undefined ? '' : line,
+    )
+    .replace(/^warning: .*\/(nginx|haproxy)\.\w+: .* It reads the file when it starts\n/gm, '');
 }
 
 /** A new user's first steps: running the samples against an empty store. */
@@ -80,7 +81,8 @@ describe('the samples', () => {
       '/services/web/c',
       '127.0.0.1:8003',
     );
-    expect([code, withoutSkippedChecks(stderr)]).toEqual([0, '']);
+    expect([code, withoutNotes(stderr)]).toEqual([0, '']);
+    expect(stderr.match(/It reads the file when it starts/g)).toHaveLength(2);
     expect(stdout).toMatch(/out\/nginx\.conf\s+rev 5\s+[\d.]+ m?s/);
     expect(stdout).toMatch(/out\/haproxy\.cfg\s+rev 5\s+[\d.]+ m?s/);
     // No polling is needed after --wait.
@@ -89,12 +91,12 @@ describe('the samples', () => {
     expect(elsewhere.stdout).toContain('no file changed');
   });
 
-  test('an invalid registration is skipped with a warning that names its key, and the others are still rendered', async () => {
+  test('an invalid registration is skipped with an error that names its key, and the others are still rendered', async () => {
     const warning = 'skipped "/services/web/d": its value must be IP:PORT';
     const status = async (): Promise<string> =>
       (await daemon.confetctl('render', 'status', '-w', 'fields')).stdout;
     const bad = await daemon.confetctl('put', '--wait', '/services/web/d', '1.2.3.4:1;\nevil on;');
-    expect(bad.code).toBe(0);
+    expect(bad.code).toBe(1);
     expect(bad.stderr).toContain(`nginx.conf: ${warning}`);
     expect(bad.stderr).toContain(`haproxy.cfg: ${warning}`);
     expect((await daemon.confetctl('put', '--wait', '/services/web/c', '127.0.0.1:8004')).code).toBe(0);
@@ -106,7 +108,7 @@ describe('the samples', () => {
     await eventually(() => expect(daemon.process.output.match(/its value must be/g)).toHaveLength(2));
 
     const again = await daemon.confetctl('put', '--wait', '/services/web/d', '127.0.0.1:8005');
-    expect([again.code, withoutSkippedChecks(again.stderr)]).toEqual([0, '']);
+    expect([again.code, withoutNotes(again.stderr)]).toEqual([0, '']);
     expect(await status()).not.toContain('/services/web/d');
     expect((await daemon.confetctl('del', '--wait', '/services/web/d')).code).toBe(0);
   });

@@ -1,5 +1,6 @@
 import { silentLog } from '../../lib/io/index.js';
 import { writeStderr } from '../../lib/node/index.js';
+import { isFailure } from '../../proto/index.js';
 import type { Snapshot } from '../../render/backends/index.js';
 import { isPrinted } from '../../render/confdir/index.js';
 import { type RenderDeps, renderOnce, terminal } from '../../render/index.js';
@@ -16,7 +17,7 @@ export async function writeOutputs(
 ): Promise<RenderResult> {
   const files = result.files.map(({ file }) => file);
   const hasFailed = files.some(
-    (file) => problemOf(file) !== undefined || (strict && file.warnings.length > 0),
+    (file) => problemOf(file) !== undefined || (file.warnings.length > 0 && isFailure('warning', { strict })),
   );
   const resources = files.map(({ resource }) => resource).filter((resource) => !isPrinted(resource));
   if (hasFailed || resources.length === 0) return result;

@@ -8,6 +8,7 @@ import {
   checkMockOutput,
   Previewer,
   printValidationResult,
+  type ValidationRequest,
   validateConfdir,
 } from '../../render/preview/index.js';
 import { renderDeps } from '../adapters/render-deps.js';
@@ -72,7 +73,7 @@ export async function runValidate(commandLine: ValidateCommandLine, env: NodeJS.
     }
   };
 
-  const checkMock = async (resources: readonly Resource[], others: readonly Resource[]) => {
+  const checkMock: ValidationRequest['checkMock'] = async (resources, rest) => {
     const abort = new AbortController();
     const removeSignalListeners = abortOnSignals(abort);
     try {
@@ -85,7 +86,7 @@ export async function runValidate(commandLine: ValidateCommandLine, env: NodeJS.
         keys,
         runsCheckCommands: !commandFlags['sync-only'],
         skipsMissingPrograms: commandFlags['skip-missing-programs'],
-        others,
+        ...rest,
       });
       signal.throwIfAborted();
       return checked;

@@ -83,7 +83,9 @@ export const DAEMON_FLAGS = {
   // Flags of the renderer, named as in confd.
   ...CONFD_FLAGS,
   ...CONFD_FORK_FLAGS,
-  strict: flag.boolean('exit at startup if conf.d or a template has a problem'),
+  strict: flag.boolean(
+    'exit at startup if conf.d or a template has a problem; with --onetime, any warning is a failure',
+  ),
   timeout: flag.seconds(
     'how long --onetime waits for the backend, and for another confetd that uses its files',
     10,

@@ -590,6 +590,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"host","number":5,"type":"string"},
     {"name":"hidden","number":6,"type":"int64"},
     {"name":"more_unchecked","jsonName":"moreUnchecked","number":7,"type":"int64"},
+    {"name":"unread_keys","jsonName":"unreadKeys","number":8,"type":"string","repeated":true},
   ],
   "confetdpb.PreviewedFile": [
     {"name":"dest","number":1,"type":"string"},
@@ -600,10 +601,12 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"effect","number":8,"type":"enum","typeName":"confetdpb.PreviewedFile.Effect"},
     {"name":"problem","number":9,"type":"message","typeName":"confetdpb.Reason"},
     {"name":"check","number":10,"type":"message","typeName":"confetdpb.FileCheck"},
+    {"name":"skipped","number":11,"type":"message","typeName":"confetdpb.Reason"},
   ],
   "confetdpb.FileCheck": [
     {"name":"result","number":1,"type":"enum","typeName":"confetdpb.FileCheck.Result"},
     {"name":"detail","number":2,"type":"string"},
+    {"name":"unavailable","number":3,"type":"bool"},
   ],
   "confetdpb.RenderWhyRequest": [
     {"name":"dest","number":1,"type":"string"},
@@ -753,6 +756,9 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"reported_as","jsonName":"reportedAs","number":16,"type":"string"},
     {"name":"hooks","number":20,"type":"message","typeName":"confetdpb.HookStatus","repeated":true},
     {"name":"hidden_hooks","jsonName":"hiddenHooks","number":21,"type":"int32"},
+    {"name":"skipped_keys","jsonName":"skippedKeys","number":22,"type":"string","repeated":true},
+    {"name":"config_error_subtrees","jsonName":"configErrorSubtrees","number":23,"type":"string","repeated":true},
+    {"name":"changed_revision","jsonName":"changedRevision","number":24,"type":"int64"},
   ],
   "confetdpb.HookStatus": [
     {"name":"name","number":1,"type":"string"},
@@ -840,9 +846,10 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
   "confetdpb.RenderWaitRequest": [
     {"name":"revision","number":1,"type":"int64"},
     {"name":"timeout_ms","jsonName":"timeoutMs","number":2,"type":"int64"},
-    {"name":"key","number":3,"type":"bytes"},
+    {"name":"keys","number":3,"type":"bytes","repeated":true},
     {"name":"reveal","number":4,"type":"bool"},
     {"name":"includes_earlier","jsonName":"includesEarlier","number":5,"type":"bool"},
+    {"name":"since","number":6,"type":"int64"},
   ],
   "confetdpb.RenderWaitResponse": [
     {"name":"files","number":1,"type":"message","typeName":"confetdpb.RenderedFile","repeated":true},
@@ -852,6 +859,8 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"notices","number":7,"type":"message","typeName":"confetdpb.RenderProblem","repeated":true},
     {"name":"more_notices","jsonName":"moreNotices","number":8,"type":"int64"},
     {"name":"hooks","number":10,"type":"string","repeated":true},
+    {"name":"unread","number":11,"type":"bool"},
+    {"name":"unread_keys","jsonName":"unreadKeys","number":12,"type":"string","repeated":true},
   ],
   "confetdpb.RenderProblem": [
     {"name":"dest","number":1,"type":"string"},
@@ -881,7 +890,7 @@ export const ENUMS: Readonly<Record<string, Readonly<Record<string, number>>>> =
   "confetdpb.Status.State": {"UNSPECIFIED":0,"UP_TO_DATE":1,"PENDING":2,"BLOCKED":3,"PAUSED":4,"FAILED":5},
   "confetdpb.Reason.Code": {"UNSPECIFIED":0,"APPLYING":1,"DEBOUNCING":2,"RATE_LIMITED":3,"RELOAD_LOOP":4,"ROLLOUT_WAIT":5,"HOOK_RUNNING":15,"HOOK_WAITING":16,"PAUSED":20,"ROLLOUT_PAUSED":21,"TOO_FEW_KEYS":30,"EMPTY_OUTPUT":31,"MODIFIED":32,"SOURCE_BEHIND":33,"SOURCE_CHANGED":34,"KEYS_MISSING":35,"GROUP_BLOCKED":36,"ROLLOUT_HALTED":37,"NOT_PRUNED":38,"SOURCE_CORRUPT":39,"CONFIG_INVALID":50,"TEMPLATE_FAILED":51,"WRITE_FAILED":52,"STATE_FAILED":53,"CHECK_FAILED":54,"VERIFY_FAILED":55,"RELOAD_FAILED":56,"RELOAD_INTERRUPTED":57,"SERVICE_CONFLICT":58,"SERVICE_UNREACHABLE":59,"SERVICE_REJECTED":60,"SERVICE_FAILED":61,"GROUP_ROLLED_BACK":62,"HOOK_FAILED":63,"SERVICE_CRASHED":64,"NOT_IN_FORCE":65,"UNVERIFIED":100,"NOT_RUNNING":101,"CHECK_SKIPPED":102,"CONFIG_IGNORED":103,"KEYS_SKIPPED":104,"NONDETERMINISTIC":105,"KEYS_DELETED":106,"OTHER_WRITER":107,"EDIT_OVERWRITTEN":108,"KEYS_UNUSED":110,"KEYS_ABSENT":111,"KEYS_RETAINED":112,"HOOK_GAP":120},
   "confetdpb.Exit.Type": {"UNSPECIFIED":0,"EXITED":1,"KILLED":2,"TIMED_OUT":3,"CANCELLED":4,"NOT_FOUND":5,"NOT_EXECUTABLE":6,"NOT_STARTED":7},
-  "confetdpb.PreviewedFile.Effect": {"UNSPECIFIED":0,"CHANGED":1,"NEW":2,"REMOVED":3,"BLOCKED":4,"FAILED":5},
+  "confetdpb.PreviewedFile.Effect": {"UNSPECIFIED":0,"CHANGED":1,"NEW":2,"REMOVED":3,"BLOCKED":4,"FAILED":5,"UNCHANGED":6},
   "confetdpb.FileCheck.Result": {"UNSPECIFIED":0,"PASSED":1,"FAILED":2,"UNCHECKED":3},
   "confetdpb.FileText.Omission": {"UNSPECIFIED":0,"SENSITIVE":1,"PRIVATE":2,"UNREADABLE":3,"FOREIGN":4},
   "confetdpb.RenderReconcile.Trigger": {"UNSPECIFIED":0,"CHANGE":1,"START":2,"KEYS":3,"CONFIGURATION":4,"RETRY":5,"RESYNC":6,"PAUSE":7,"RESUME":8,"ACCEPT":9,"GROUP":10},

@@ -177,11 +177,11 @@ export interface ProposedKey {
 export interface RenderPreviewResponse {
   /** Of the keys that the proposed values were compared with. */
   revision: number;
-  /** Files that would change, or that can't be rendered with these values. */
+  /** Files that would change, that can't be rendered with these values, or that would skip one of them. */
   files: PreviewedFile[];
   /** Further ones, which were left out because there are too many. Check lists failed, blocked and unchecked files first. */
   more: number;
-  /** What is wrong with the items of a for_each, each in one line. */
+  /** What is wrong with the items of a for_each, such as a proposed key that it would skip, each in one line. */
   errors: string[];
   /** The name of the host that has run the checks; empty for Preview. */
   host: string;
@@ -189,6 +189,8 @@ export interface RenderPreviewResponse {
   hidden: number;
   /** Check only: how many of `more` weren't checked. */
   moreUnchecked: number;
+  /** The keys with a proposed value that no file or hook of this host would read. */
+  unreadKeys: string[];
 }
 
 export interface PreviewedFile {
@@ -209,7 +211,11 @@ export interface PreviewedFile {
     | Reason
     | undefined;
   /** Always present in the response of Check, and never in that of Preview. */
-  check: FileCheck | undefined;
+  check:
+    | FileCheck
+    | undefined;
+  /** KEYS_SKIPPED, if its template would leave out a proposed value. */
+  skipped: Reason | undefined;
 }
 
 export enum PreviewedFile_Effect {
@@ -219,12 +225,16 @@ export enum PreviewedFile_Effect {
   REMOVED = 3,
   BLOCKED = 4,
   FAILED = 5,
+  /** UNCHANGED - It is only listed because of `skipped`. */
+  UNCHANGED = 6,
 }
 
 export interface FileCheck {
   result: FileCheck_Result;
   /** What the service has said, or why there was no check; redacted if it may quote a sensitive file. */
   detail: string;
+  /** UNCHECKED only: it has a check, or may have one, that couldn't run. */
+  unavailable: boolean;
 }
 
 export enum FileCheck_Result {
@@ -521,6 +531,12 @@ export interface RenderStatusResponse {
   hooks: HookStatus[];
   /** Hooks that the response leaves out, because the user may not read all of their keys. */
   hiddenHooks: number;
+  /** The most recently written keys that a template or a for_each skips. A directory ends with a slash. */
+  skippedKeys: string[];
+  /** The keys that the files with `config_errors` may read; '' is every key. */
+  configErrorSubtrees: string[];
+  /** The newest revision that has changed a key which a template may read, and that the states of the files reflect. */
+  changedRevision: number;
 }
 
 export interface HookStatus {
@@ -706,12 +722,17 @@ export interface RenderWaitRequest {
   revision: number;
   /** 0: the server's maximum. */
   timeoutMs: number;
-  /** The key that the caller has changed; empty: any. */
-  key: Buffer;
+  /**
+   * The keys of the caller's change, at most 10,000, including those that already had their values. Without any, or if
+   * the user may not write them, the change consists of the keys that its revisions have changed.
+   */
+  keys: Buffer[];
   /** Asks for errors that aren't redacted. Ignored if `reveal` would be refused in a RenderWhyRequest. */
   reveal: boolean;
   /** Waits for the files of earlier revisions too. By default, only those count that this revision has affected. */
   includesEarlier: boolean;
+  /** The first revision of a change that consists of several; 0: `revision`. Above `revision` if nothing was written. */
+  since: number;
 }
 
 export interface RenderWaitResponse {
@@ -720,8 +741,8 @@ export interface RenderWaitResponse {
   latencyMs: number;
   timedOut: boolean;
   /**
-   * Files that the revision concerns and that have failed or are blocked or paused, and errors of conf.d and templates
-   * that may read the key.
+   * Files that the change concerns and that have failed or are blocked or paused, errors of conf.d and templates that
+   * may read its keys, and KEYS_SKIPPED for each file that has left out one of its values.
    */
   problems: RenderProblem[];
   /** The same for other files and other errors of the configuration, and the warnings of the files that it concerns. */
@@ -730,6 +751,10 @@ export interface RenderWaitResponse {
   moreNotices: number;
   /** The hooks that have processed the revision. One that has failed on it is among the problems. */
   hooks: string[];
+  /** No file or hook reads any key of the change. */
+  unread: boolean;
+  /** Those of the request's `keys` that no file or hook reads. */
+  unreadKeys: string[];
 }
 
 export interface RenderProblem {
@@ -1284,7 +1309,7 @@ export const ProposedKey: MessageFns<ProposedKey> = {
 };
 
 function createBaseRenderPreviewResponse(): RenderPreviewResponse {
-  return { revision: 0, files: [], more: 0, errors: [], host: "", hidden: 0, moreUnchecked: 0 };
+  return { revision: 0, files: [], more: 0, errors: [], host: "", hidden: 0, moreUnchecked: 0, unreadKeys: [] };
 }
 
 export const RenderPreviewResponse: MessageFns<RenderPreviewResponse> = {
@@ -1309,6 +1334,9 @@ export const RenderPreviewResponse: MessageFns<RenderPreviewResponse> = {
     }
     if (message.moreUnchecked !== 0) {
       writer.uint32(56).int64(message.moreUnchecked);
+    }
+    for (const v of message.unreadKeys) {
+      writer.uint32(66).string(v!);
     }
     return writer;
   },
@@ -1368,6 +1396,12 @@ export const RenderPreviewResponse: MessageFns<RenderPreviewResponse> = {
             message.moreUnchecked = reader.int64Number();
             continue;
           }
+          case 8: {
+            if (tag !== 66) throw wrongWireType(tag);
+
+            message.unreadKeys.push(reader.string());
+            continue;
+          }
         }
         reader.skip(tag);
       }
@@ -1390,6 +1424,7 @@ export const RenderPreviewResponse: MessageFns<RenderPreviewResponse> = {
     message.host = object.host ?? "";
     message.hidden = object.hidden ?? 0;
     message.moreUnchecked = object.moreUnchecked ?? 0;
+    message.unreadKeys = object.unreadKeys?.map((e) => e) || [];
     return message;
   },
 };
@@ -1404,6 +1439,7 @@ function createBasePreviewedFile(): PreviewedFile {
     effect: 0,
     problem: undefined,
     check: undefined,
+    skipped: undefined,
   };
 }
 
@@ -1432,6 +1468,9 @@ export const PreviewedFile: MessageFns<PreviewedFile> = {
     }
     if (message.check !== undefined) {
       FileCheck.encode(message.check, writer.uint32(82).fork()).join();
+    }
+    if (message.skipped !== undefined) {
+      Reason.encode(message.skipped, writer.uint32(90).fork()).join();
     }
     return writer;
   },
@@ -1497,6 +1536,12 @@ export const PreviewedFile: MessageFns<PreviewedFile> = {
             message.check = FileCheck.decode(reader, reader.uint32());
             continue;
           }
+          case 11: {
+            if (tag !== 90) throw wrongWireType(tag);
+
+            message.skipped = Reason.decode(reader, reader.uint32());
+            continue;
+          }
         }
         reader.skip(tag);
       }
@@ -1524,12 +1569,15 @@ export const PreviewedFile: MessageFns<PreviewedFile> = {
     message.check = (object.check !== undefined && object.check !== null)
       ? FileCheck.fromPartial(object.check)
       : undefined;
+    message.skipped = (object.skipped !== undefined && object.skipped !== null)
+      ? Reason.fromPartial(object.skipped)
+      : undefined;
     return message;
   },
 };
 
 function createBaseFileCheck(): FileCheck {
-  return { result: 0, detail: "" };
+  return { result: 0, detail: "", unavailable: false };
 }
 
 export const FileCheck: MessageFns<FileCheck> = {
@@ -1539,6 +1587,9 @@ export const FileCheck: MessageFns<FileCheck> = {
     }
     if (message.detail !== "") {
       writer.uint32(18).string(message.detail);
+    }
+    if (message.unavailable !== false) {
+      writer.uint32(24).bool(message.unavailable);
     }
     return writer;
   },
@@ -1568,6 +1619,12 @@ export const FileCheck: MessageFns<FileCheck> = {
             message.detail = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 24) throw wrongWireType(tag);
+
+            message.unavailable = reader.bool();
+            continue;
+          }
         }
         reader.skip(tag);
       }
@@ -1585,6 +1642,7 @@ export const FileCheck: MessageFns<FileCheck> = {
     const message = createBaseFileCheck();
     message.result = object.result ?? 0;
     message.detail = object.detail ?? "";
+    message.unavailable = object.unavailable ?? false;
     return message;
   },
 };
@@ -3453,6 +3511,9 @@ function createBaseRenderStatusResponse(): RenderStatusResponse {
     reportedAs: "",
     hooks: [],
     hiddenHooks: 0,
+    skippedKeys: [],
+    configErrorSubtrees: [],
+    changedRevision: 0,
   };
 }
 
@@ -3514,6 +3575,15 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
     }
     if (message.hiddenHooks !== 0) {
       writer.uint32(168).int32(message.hiddenHooks);
+    }
+    for (const v of message.skippedKeys) {
+      writer.uint32(178).string(v!);
+    }
+    for (const v of message.configErrorSubtrees) {
+      writer.uint32(186).string(v!);
+    }
+    if (message.changedRevision !== 0) {
+      writer.uint32(192).int64(message.changedRevision);
     }
     return writer;
   },
@@ -3645,6 +3715,24 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
             message.hiddenHooks = reader.int32();
             continue;
           }
+          case 22: {
+            if (tag !== 178) throw wrongWireType(tag);
+
+            message.skippedKeys.push(reader.string());
+            continue;
+          }
+          case 23: {
+            if (tag !== 186) throw wrongWireType(tag);
+
+            message.configErrorSubtrees.push(reader.string());
+            continue;
+          }
+          case 24: {
+            if (tag !== 192) throw wrongWireType(tag);
+
+            message.changedRevision = reader.int64Number();
+            continue;
+          }
         }
         reader.skip(tag);
       }
@@ -3679,6 +3767,9 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
     message.reportedAs = object.reportedAs ?? "";
     message.hooks = object.hooks?.map((e) => HookStatus.fromPartial(e)) || [];
     message.hiddenHooks = object.hiddenHooks ?? 0;
+    message.skippedKeys = object.skippedKeys?.map((e) => e) || [];
+    message.configErrorSubtrees = object.configErrorSubtrees?.map((e) => e) || [];
+    message.changedRevision = object.changedRevision ?? 0;
     return message;
   },
 };
@@ -4784,7 +4875,7 @@ export const CommandStatus: MessageFns<CommandStatus> = {
 };
 
 function createBaseRenderWaitRequest(): RenderWaitRequest {
-  return { revision: 0, timeoutMs: 0, key: EMPTY, reveal: false, includesEarlier: false };
+  return { revision: 0, timeoutMs: 0, keys: [], reveal: false, includesEarlier: false, since: 0 };
 }
 
 export const RenderWaitRequest: MessageFns<RenderWaitRequest> = {
@@ -4795,14 +4886,17 @@ export const RenderWaitRequest: MessageFns<RenderWaitRequest> = {
     if (message.timeoutMs !== 0) {
       writer.uint32(16).int64(message.timeoutMs);
     }
-    if (message.key.length !== 0) {
-      writer.uint32(26).bytes(message.key);
+    for (const v of message.keys) {
+      writer.uint32(26).bytes(v!);
     }
     if (message.reveal !== false) {
       writer.uint32(32).bool(message.reveal);
     }
     if (message.includesEarlier !== false) {
       writer.uint32(40).bool(message.includesEarlier);
+    }
+    if (message.since !== 0) {
+      writer.uint32(48).int64(message.since);
     }
     return writer;
   },
@@ -4835,7 +4929,7 @@ export const RenderWaitRequest: MessageFns<RenderWaitRequest> = {
           case 3: {
             if (tag !== 26) throw wrongWireType(tag);
 
-            message.key = reader.bytes();
+            message.keys.push(reader.bytes());
             continue;
           }
           case 4: {
@@ -4848,6 +4942,12 @@ export const RenderWaitRequest: MessageFns<RenderWaitRequest> = {
             if (tag !== 40) throw wrongWireType(tag);
 
             message.includesEarlier = reader.bool();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) throw wrongWireType(tag);
+
+            message.since = reader.int64Number();
             continue;
           }
         }
@@ -4867,15 +4967,26 @@ export const RenderWaitRequest: MessageFns<RenderWaitRequest> = {
     const message = createBaseRenderWaitRequest();
     message.revision = object.revision ?? 0;
     message.timeoutMs = object.timeoutMs ?? 0;
-    message.key = object.key ?? EMPTY;
+    message.keys = object.keys?.map((e) => e) || [];
     message.reveal = object.reveal ?? false;
     message.includesEarlier = object.includesEarlier ?? false;
+    message.since = object.since ?? 0;
     return message;
   },
 };
 
 function createBaseRenderWaitResponse(): RenderWaitResponse {
-  return { files: [], latencyMs: 0, timedOut: false, problems: [], notices: [], moreNotices: 0, hooks: [] };
+  return {
+    files: [],
+    latencyMs: 0,
+    timedOut: false,
+    problems: [],
+    notices: [],
+    moreNotices: 0,
+    hooks: [],
+    unread: false,
+    unreadKeys: [],
+  };
 }
 
 export const RenderWaitResponse: MessageFns<RenderWaitResponse> = {
@@ -4900,6 +5011,12 @@ export const RenderWaitResponse: MessageFns<RenderWaitResponse> = {
     }
     for (const v of message.hooks) {
       writer.uint32(82).string(v!);
+    }
+    if (message.unread !== false) {
+      writer.uint32(88).bool(message.unread);
+    }
+    for (const v of message.unreadKeys) {
+      writer.uint32(98).string(v!);
     }
     return writer;
   },
@@ -4959,6 +5076,18 @@ export const RenderWaitResponse: MessageFns<RenderWaitResponse> = {
             message.hooks.push(reader.string());
             continue;
           }
+          case 11: {
+            if (tag !== 88) throw wrongWireType(tag);
+
+            message.unread = reader.bool();
+            continue;
+          }
+          case 12: {
+            if (tag !== 98) throw wrongWireType(tag);
+
+            message.unreadKeys.push(reader.string());
+            continue;
+          }
         }
         reader.skip(tag);
       }
@@ -4981,6 +5110,8 @@ export const RenderWaitResponse: MessageFns<RenderWaitResponse> = {
     message.notices = object.notices?.map((e) => RenderProblem.fromPartial(e)) || [];
     message.moreNotices = object.moreNotices ?? 0;
     message.hooks = object.hooks?.map((e) => e) || [];
+    message.unread = object.unread ?? false;
+    message.unreadKeys = object.unreadKeys?.map((e) => e) || [];
     return message;
   },
 };

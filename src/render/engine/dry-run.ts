@@ -1,10 +1,10 @@
 import { Mirror, type Snapshot } from '../backends/index.js';
 import type { ReservedDirectory, Resource } from '../confdir/index.js';
-import type { Dependencies } from '../template/index.js';
+import { type Dependencies, describeSkipped, type SkippedKey } from '../template/index.js';
 import { type Assembly, assemble } from './assembly.js';
 import type { Expanded } from './config/expansion.js';
 import type { Templates } from './config/templates.js';
-import type { Reason } from './core/reasons.js';
+import type { Reason, Warning } from './core/reasons.js';
 import { stateOf } from './core/status.js';
 import type { RenderDeps } from './deps.js';
 import type { Evaluation } from './desired/evaluator.js';
@@ -39,7 +39,9 @@ export interface PreviewFile {
   /** Why the file can't be rendered or compared; undefined if it can. */
   readonly failure: Reason | undefined;
   /** The warnings that the daemon would have, such as about keys that the template has skipped. */
-  readonly warnings: readonly string[];
+  readonly warnings: readonly { readonly code: Warning['code']; readonly message: string }[];
+  /** All keys that the template has skipped. */
+  readonly skipped: ReadonlyMap<string, SkippedKey>;
   /** The keys that the render looked up; undefined if it failed before that. */
   readonly dependencies: Dependencies | undefined;
   /** The observed state of the destination; undefined if it wasn't requested or can't be inspected. */
@@ -98,9 +100,16 @@ export class DryRun {
       );
       if (unguarded.desired !== undefined) ({ desired, observed, reason } = unguarded);
     }
-    const warnings = [...evaluation.warnings.values()].flatMap((warning) =>
-      warning === undefined || warning.code === 'KeysSkipped' ? [] : describeReason(warning, resource.dest),
-    );
+    const { skipped } = file.renderer;
+    const warnings = [...evaluation.warnings.values()].flatMap((warning) => {
+      if (warning === undefined) return [];
+      const { code } = warning;
+      const messages =
+        code === 'KeysSkipped'
+          ? describeSkipped([...skipped.values()]).lines
+          : [describeReason(warning, resource.dest)];
+      return messages.map((message) => ({ code, message }));
+    });
     const failure = isGuard(reason) ? undefined : reason;
     return {
       resource,
@@ -110,7 +119,8 @@ export class DryRun {
         failure?.code === 'TemplateFailed' && template === undefined
           ? { ...failure, position: errorPosition }
           : failure,
-      warnings: [...(desired?.warnings ?? []), ...warnings],
+      warnings,
+      skipped,
       dependencies: file.renderer.dependencies,
       observed,
       isPrivate: file.renderer.inputs.isPrivate || observed === undefined,

@@ -20,6 +20,7 @@ export { checkFailure, type SwappedFile, verifyCommands } from './commands/check
 export { firstPosition } from './commands/diagnostics.js';
 export { lastLines, missingProgram } from './commands/output.js';
 export type { Expanded } from './config/expansion.js';
+export { skippedItem } from './config/items.js';
 export { TextDisk } from './config/saved-templates.js';
 export { Templates } from './config/templates.js';
 export type { RolloutSlots, SlotDecision, SlotRequest } from './controller/rollout-slots.js';
@@ -48,5 +49,7 @@ export { encodeReason } from './status/encode.js';
 export type { Activity, RenderEvent } from './status/events.js';
 export { hookEvent, withHookOutcomes, withHooks } from './status/hooks.js';
 export { describeReason } from './status/messages.js';
+export { skippedOfChange } from './status/skipped.js';
 export type { RenderSummary } from './status/summary.js';
 export { terminal } from './status/terminal.js';
+export type { WaitOptions } from './status/waits.js';

@@ -1,4 +1,5 @@
 import { dirname } from 'node:path';
+import { caveatOf, isFailure } from '../../proto/index.js';
 import { combinedSubtrees, Mirror, type Source } from '../backends/index.js';
 import { type Resource, reservedDirectories } from '../confdir/index.js';
 import { type Assembly, assemble } from './assembly.js';
@@ -11,7 +12,7 @@ import type { RenderDeps } from './deps.js';
 import type { ManagedFile } from './file/managed-file.js';
 import type { RenderOptions } from './options.js';
 import type { Activity, RenderEvent } from './status/events.js';
-import { editBeforeLoad, factsOf } from './status/file-status.js';
+import { changeWarnings, editBeforeLoad, factsOf } from './status/file-status.js';
 import { describeReason } from './status/messages.js';
 import type { Schedule } from './status/reports.js';
 
@@ -45,7 +46,7 @@ export interface OnceFile {
 }
 
 export interface OnceResult {
-  /** Whether all files are up to date. */
+  /** Whether all files are up to date, and with `strict`, without a warning. */
   readonly ok: boolean;
   readonly revision: number;
   readonly files: readonly OnceFile[];
@@ -126,11 +127,25 @@ async function run(
   );
   // The service may have been restarted since an earlier run.
   await Promise.all([...controller.serviceGroups].map((group) => group.recheckNotInForce()));
+  // Only this tells whether the service of an unchanged file runs.
+  if (parts.options.strict)
+    await Promise.all([...controller.serviceGroups].map((group) => group.checkHealth()));
   const managed = [...controller.files];
   for (const file of managed) if (controller.isPruned(file)) await definitions.prune(file.dest);
 
   const files = managed.map((file) => summarize(file, controller.scheduleOf(file)));
-  const hasProblems = expanded.errors.length > 0 || (parts.options.strict && expanded.warnings.length > 0);
+  const { strict } = parts.options;
+  // `--sync-only` is the user's own choice here, so it doesn't count as a check that couldn't run.
+  const fatal = managed.flatMap((file) =>
+    [...file.warnings, ...changeWarnings(file, controller.scheduleOf(file).health, false)]
+      .filter(({ code }) => isFailure(caveatOf(code) ?? 'warning', { strict }))
+      .map((warning) => ({ dest: file.dest, warning })),
+  );
+  for (const { dest, warning } of fatal)
+    log.error({ dest }, `--strict: ${dest}: ${describeReason(warning, dest)}`);
+  const hasProblems =
+    expanded.errors.length + fatal.length > 0 ||
+    (expanded.warnings.length > 0 && isFailure('warning', { strict }));
   return {
     ok: !hasProblems && files.every(({ state }) => state === 'UpToDate'),
     revision: snapshot.revision,

@@ -40,6 +40,7 @@ import { Progress } from './status/progress.js';
 import type { FileReport } from './status/reports.js';
 import { awaitsReloads, type RenderSummary, summaryText } from './status/summary.js';
 import { readFileTexts } from './status/texts.js';
+import type { WaitOptions } from './status/waits.js';
 import { why } from './status/why.js';
 
 export interface RendererSettings {
@@ -283,22 +284,19 @@ export class Renderer {
   }
 
   /**
-   * Resolves when the files that `revision` affects, or with `includesEarlier` all files up to it, have been applied or
-   * have failed, or after `timeoutMs`. Configuration errors count as failures if the affected files may read `key`; '' stands for any key.
+   * Resolves when the files that a change affects, or with `includesEarlier` all files up to `revision`, have been applied
+   * or have failed, or after `timeoutMs`. Configuration errors count as failures if their files may read one of its keys.
    * With `reveal`, the problems aren't redacted. The notices may concern other changes, and always are.
    */
   async wait(
     revision: number,
     timeoutMs: number,
-    key = '',
+    options: WaitOptions = {},
     reveal = false,
-    includesEarlier = false,
   ): Promise<RenderWaitResponse> {
     const done = new AbortController();
     void this.#feed.catchUp(revision, done.signal);
-    const waited = await this.#progress
-      .wait({ revision, timeoutMs, key, includesEarlier })
-      .finally(() => done.abort());
+    const waited = await this.#progress.wait({ ...options, revision, timeoutMs }).finally(() => done.abort());
     return reveal ? { ...waited, problems: this.#redactions.reveal(waited.problems) } : waited;
   }
 

@@ -17,12 +17,20 @@ export interface HookSetDeps extends Omit<HookWorkerDeps, 'save'> {
   readonly notes: Notes;
 }
 
+/** See `RenderWaitRequest`. */
+interface AwaitedChange {
+  readonly keys?: readonly string[];
+  readonly since?: number;
+  readonly includesEarlier?: boolean;
+}
+
 /** No store has this origin, so a hook that starts here is notified of a gap. */
 const LOST_CHECKPOINT: Checkpoint = { origin: '', revision: 0, subtrees: [] };
 
 /** What a caller that waits for a revision learns about a hook that it concerns. */
 export interface HookOutcome {
-  readonly outcome: WaitOutcome;
+  /** `deliveredEarlier`: it reads the keys, but they already had their values. */
+  readonly outcome: WaitOutcome | 'deliveredEarlier';
   readonly report: HookReport;
 }
 
@@ -70,18 +78,29 @@ export class HookSet {
   }
 
   /**
-   * Waits until the hooks that read `key` ('' for any) have processed the changes up to `revision`. Hooks that had
-   * nothing to do for it are left out of the result, unless they have failed.
+   * Waits until the hooks that read a change, or with `includesEarlier` all hooks, have processed the changes up to
+   * `revision`. Hooks that have nothing to do with it are left out of the result, unless they have failed.
    */
-  async wait(revision: number, key: string, signal: AbortSignal): Promise<readonly HookOutcome[]> {
+  async wait(
+    revision: number,
+    { keys = [], since = revision, includesEarlier = false }: AwaitedChange,
+    signal: AbortSignal,
+  ): Promise<readonly HookOutcome[]> {
     // Each worker listens to the signal.
     setMaxListeners(0, signal);
     const workers = await this.#mutex.run(async () => this.#workers ?? []);
-    const concerned = workers.filter(({ hook }) => key === '' || isHookKey(hook.subtrees, key));
-    const outcomes = concerned.map(async (worker) => {
-      const outcome = await worker.wait(revision, signal);
-      const report = worker.report();
-      return outcome === 'delivered' && report.wantedRevision < revision ? [] : [{ outcome, report }];
+    const outcomes = workers.map(async (worker): Promise<readonly HookOutcome[]> => {
+      if (keys.length > 0) {
+        if (!keys.some((key) => isHookKey(worker.hook.subtrees, key))) return [];
+        const outcome = await worker.wait(revision, signal);
+        if (outcome === 'delivered' && !worker.hasEventsIn(since, revision))
+          return [{ outcome: 'deliveredEarlier', report: worker.report() }];
+        // A key that already had its value may be what the hook is stuck on.
+        return [{ outcome: outcome === 'failedEarlier' ? 'failed' : outcome, report: worker.report() }];
+      }
+      const outcome = await worker.wait(revision, signal, includesEarlier ? undefined : since);
+      const isUnrelated = outcome === 'delivered' && !worker.hasEventsIn(since, revision);
+      return isUnrelated ? [] : [{ outcome, report: worker.report() }];
     });
     return (await Promise.all(outcomes)).flat();
   }

@@ -36,6 +36,9 @@ export interface HookWorkerDeps {
 /** How the wait for a revision ends. `failedEarlier`: the hook is stuck on older changes, and the revision has none for it. */
 export type WaitOutcome = 'delivered' | 'failed' | 'failedEarlier' | 'aborted';
 
+/** Number of batches whose revisions are remembered separately. */
+const MAX_EVENT_RANGES = 1_024;
+
 /** Consecutive failed runs. */
 interface Failure {
   readonly run: HookRun;
@@ -72,6 +75,8 @@ export class HookWorker {
   #failure: Failure | undefined;
   #lastRun: HookRun | undefined;
   #newestEventRevision = 0;
+  /** The revisions of the batches that had events or a gap, ascending. The first range may stand for many. */
+  readonly #eventRanges: { from: number; readonly to: number }[] = [];
   #idleSave: Timer | undefined;
   #idlePublish: Timer | undefined;
   /** Ends the current sleep of the main loop. */
@@ -147,12 +152,20 @@ export class HookWorker {
     return true;
   }
 
-  /** Resolves when the changes up to `revision` have been delivered or can't be, or when the signal aborts. */
-  wait(revision: number, signal: AbortSignal): Promise<WaitOutcome> {
+  /** Whether it may have received an event of one of these revisions. */
+  hasEventsIn(from: number, to: number): boolean {
+    return from <= to && this.#eventRanges.some((range) => range.from <= to && from <= range.to);
+  }
+
+  /**
+   * Resolves when the changes up to `revision` have been delivered or can't be, or when the signal aborts. With `since`,
+   * it also does as soon as the revisions from that one on are known to have no event for the hook.
+   */
+  wait(revision: number, signal: AbortSignal, since?: number): Promise<WaitOutcome> {
     void this.#subscription?.catchUp?.(revision, signal);
     return new Promise((resolve) => {
       const check = (): void => {
-        const outcome = this.#outcome(revision) ?? (signal.aborted ? 'aborted' : undefined);
+        const outcome = this.#outcome(revision, since) ?? (signal.aborted ? 'aborted' : undefined);
         if (outcome === undefined) return;
         this.#waiters.delete(check);
         signal.removeEventListener('abort', check);
@@ -176,6 +189,16 @@ export class HookWorker {
     this.#checkWaiters();
   }
 
+  #noteEvents({ events, gap, revision }: HookBatch): void {
+    this.#newestEventRevision = events.at(-1)?.modRevision || revision;
+    const ranges = this.#eventRanges;
+    if (gap === undefined) ranges.push({ from: events[0]?.modRevision ?? 0, to: this.#newestEventRevision });
+    else ranges.push({ from: 0, to: revision });
+    if (ranges.length <= MAX_EVENT_RANGES) return;
+    ranges.shift();
+    if (ranges[0] !== undefined) ranges[0].from = 0;
+  }
+
   #state(): HookState {
     const { clock } = this.#deps;
     const activity = this.#activity;
@@ -188,12 +211,14 @@ export class HookWorker {
     return activity.is === 'Idle' && !this.#backlog.isEmpty ? { is: 'Running' } : activity;
   }
 
-  #outcome(revision: number): WaitOutcome | undefined {
+  #outcome(revision: number, since: number | undefined): WaitOutcome | undefined {
     const received = this.#feed?.checkpoint?.revision;
     // The revisions of a source without history aren't those that the caller knows.
     const hasHistory = this.#deps.source.canResume === true;
     const wanted = hasHistory ? revision : received;
     if (received !== undefined && wanted !== undefined) {
+      if (hasHistory && since !== undefined && received >= wanted && !this.hasEventsIn(since, revision))
+        return this.#failure === undefined ? 'delivered' : 'failedEarlier';
       const own = this.#checkpoint;
       const isDelivered =
         own !== undefined && own.origin === this.#feed?.checkpoint?.origin && own.revision >= wanted;
@@ -314,7 +339,7 @@ export class HookWorker {
       );
     }
     const hasWork = batch.events.length > 0 || batch.gap !== undefined;
-    if (hasWork) this.#newestEventRevision = batch.events.at(-1)?.modRevision || batch.revision;
+    if (hasWork) this.#noteEvents(batch);
     if (hasWork || this.#activity.is === 'Starting') this.#wakeUp.abort();
     this.#advanceIfIdle();
     this.#checkWaiters();

@@ -5,6 +5,7 @@ import {
   type RenderPreviewResponse,
   FileCheck_Result as Result,
 } from '../../proto/generated/render.js';
+import { findingOfProposal } from '../../proto/index.js';
 import {
   cleanKey,
   combinedSubtrees,
@@ -17,7 +18,17 @@ import type { Resource } from '../confdir/index.js';
 import { type Redact, type RenderOptions, sharingGroups } from '../engine/index.js';
 import type { Verdict } from './checks.js';
 import { byDest, type Previewer, type PreviewFile, problemOf } from './previewer.js';
-import { compareFiles, MAX_DIFF_CHARACTERS, MAX_FILES, type ProposedKey, withKeys } from './proposal.js';
+import {
+  compareFiles,
+  MAX_DIFF_CHARACTERS,
+  MAX_FILES,
+  namesOutside,
+  type ProposedKey,
+  unreadNames,
+  withKeys,
+  withSkippedItems,
+  writtenNames,
+} from './proposal.js';
 
 export type OutdatedFile = Pick<Resource, 'dest' | 'subtrees'> & { readonly sensitive: boolean };
 
@@ -31,7 +42,6 @@ export interface CheckProposalDeps {
   readonly options: Partial<Pick<RenderOptions, 'syncOnly' | 'skipsUnavailable'>>;
 }
 
-const MAX_ERRORS = 50;
 const REDACTED =
   '[redacted, because it may quote a file that is sensitive, or hidden from this user: see confetd validate --mock FILE --reveal]';
 const redact: Redact = (text, summary) =>
@@ -50,8 +60,16 @@ export async function checkProposedKeys(
     keys.some(({ key }) => inSubtrees(subtrees, key));
   const affected = declared.filter(dependsOnKeys);
   const unknown = await reportOutdated(outdated.filter(dependsOnKeys), mayRead);
+  const written = writtenNames(keys);
   if (affected.length === 0)
-    return { ...listFiles(unknown.files), revision: 0, errors: [], host: '', hidden: unknown.hidden };
+    return {
+      ...listFiles(unknown.files),
+      revision: 0,
+      errors: [],
+      host: '',
+      hidden: unknown.hidden,
+      unreadKeys: namesOutside(outdated, written),
+    };
   // The other files of the same services are rendered too, since the disk may lag behind their keys: a new certificate is
   // rolled back until its private key arrives.
   const groups = new Set(affected.flatMap(sharingGroups));
@@ -77,12 +95,15 @@ export async function checkProposedKeys(
 
   const changed = all.flatMap((resource) => {
     const [oldFile, newFile] = [oldFiles.get(resource.dest), newFiles.get(resource.dest)];
-    const file = compareFiles(oldFile, newFile);
+    const file = compareFiles(oldFile, newFile, written);
     if (file?.effect !== Effect.FAILED) return file ?? [];
     // A related file, or another item, may have been failing all along.
     return mayChange(resource) && !isOtherFailingItem(oldFile, keys) ? file : [];
   });
   const changedDests = new Set(changed.map(({ dest }) => dest));
+  const checkedDests = new Set(
+    changed.flatMap(({ dest, effect }) => (effect === Effect.UNCHANGED ? [] : dest)),
+  );
   const pruning = new Set<string | undefined>(
     related.filter(({ forEach }) => forEach?.prune).map(({ name }) => name),
   );
@@ -96,7 +117,7 @@ export async function checkProposedKeys(
     ? undefined
     : await previewer.check({
         files,
-        isChecked: ({ resource }) => changedDests.has(resource.dest),
+        isChecked: ({ resource }) => checkedDests.has(resource.dest),
         // Which services read an outdated file is unknown, so any output may quote it.
         secret: (await hasSecrets(outdated, mayRead))
           ? all
@@ -109,14 +130,22 @@ export async function checkProposedKeys(
         skipsMissingPrograms: options.skipsUnavailable === true,
         revision: snapshot.revision,
       });
+  const withChecks = new Set(
+    all.flatMap(({ dest, checkCmd, verifyCmd }) => ((checkCmd ?? verifyCmd) === undefined ? [] : dest)),
+  );
   const knownErrors = new Set(before.errors);
   return {
     ...listFiles([
-      ...changed.map((file) => ({ ...file, check: fileCheck(file, verdicts) })),
+      ...changed.map((file) => ({ ...file, check: fileCheck(file, verdicts, withChecks) })),
       ...unknown.files.filter(({ dest }) => !changedDests.has(dest)),
     ]),
     revision: snapshot.revision,
-    errors: after.errors.filter((error) => !knownErrors.has(error)).slice(0, MAX_ERRORS),
+    errors: withSkippedItems(
+      after.errors.filter((error) => !knownErrors.has(error)),
+      affected,
+      written,
+    ),
+    unreadKeys: namesOutside([...outdated, ...hidden], unreadNames(written, [...newFiles.values()])),
     host: '',
     hidden: hidden.filter(mayChange).length + unknown.hidden,
   };
@@ -146,6 +175,7 @@ async function reportOutdated(
   const isReadable = await mayRead(outdated.map(({ subtrees }) => subtrees));
   const check = {
     result: Result.UNCHECKED,
+    unavailable: true,
     detail: 'its configuration has an error: see confetctl render status',
   };
   const files = outdated
@@ -161,14 +191,21 @@ const RESULTS = { passed: Result.PASSED, failed: Result.FAILED, unchecked: Resul
 function fileCheck(
   { dest, effect }: PreviewedFile,
   verdicts: ReadonlyMap<string, Verdict> | undefined,
+  withChecks: ReadonlySet<string>,
 ): FileCheck {
-  const unchecked = (detail: string): FileCheck => ({ result: Result.UNCHECKED, detail });
+  const unchecked = (detail: string, unavailable = false): FileCheck => ({
+    result: Result.UNCHECKED,
+    detail,
+    unavailable,
+  });
   if (effect === Effect.FAILED) return unchecked("it can't be rendered");
   if (effect === Effect.BLOCKED) return unchecked('it would be blocked');
-  if (verdicts === undefined) return unchecked('--sync-only runs no commands');
+  if (effect === Effect.UNCHANGED) return unchecked("it wouldn't change");
+  if (verdicts === undefined) return unchecked('--sync-only runs no commands', withChecks.has(dest));
   const verdict = verdicts.get(dest);
   if (verdict === undefined) return unchecked('it has no check');
-  return { result: RESULTS[verdict.result], detail: verdict.result === 'passed' ? '' : verdict.detail };
+  const detail = verdict.result === 'passed' ? '' : verdict.detail;
+  return { result: RESULTS[verdict.result], detail, unavailable: verdict.result === 'unchecked' };
 }
 
 /** Bounds the response. The worst files come first, and a long diff is left out instead of its file. */
@@ -188,8 +225,9 @@ function listFiles(
   return { files, more: rest.length, moreUnchecked };
 }
 
-function severity({ effect, check }: PreviewedFile): number {
-  if (effect === Effect.FAILED || check?.result === Result.FAILED) return 3;
-  if (effect === Effect.BLOCKED) return 2;
-  return check?.result === Result.UNCHECKED ? 1 : 0;
+/** No file with a finding may be displaced by one with a lesser finding, since only the listed ones decide. */
+function severity(file: PreviewedFile): number {
+  const finding = findingOfProposal(file);
+  if (finding !== undefined) return finding === 'unchecked' ? 2 : 3;
+  return file.check?.result === Result.UNCHECKED ? 1 : 0;
 }

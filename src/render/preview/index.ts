@@ -14,7 +14,7 @@ export { requireHistory } from './key-changes.js';
 export { importVerify } from './lazy.js';
 export { printDocument, withoutPosition } from './output.js';
 export { Previewer, problemOf } from './previewer.js';
-export { type ProposedKey, previewProposedKeys } from './proposal.js';
+export { namesOutside, type ProposedKey, previewProposedKeys } from './proposal.js';
 export {
   changedDests,
   printRenderResult,
@@ -30,5 +30,6 @@ export {
   checkBackendKeys,
   checkMockOutput,
   printValidationResult,
+  type ValidationRequest,
   validateConfdir,
 } from './validate-command.js';

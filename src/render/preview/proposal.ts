@@ -4,9 +4,9 @@ import {
   type RenderPreviewResponse,
 } from '../../proto/generated/render.js';
 import type { Change, Snapshot, Subtree } from '../backends/index.js';
-import { combinedSubtrees, inSubtrees, withStoreChanges } from '../backends/index.js';
+import { cleanKey, combinedSubtrees, inSubtrees, withStoreChanges } from '../backends/index.js';
 import type { Resource } from '../confdir/index.js';
-import { encodeReason, type Reason, unifiedDiff } from '../engine/index.js';
+import { encodeReason, type Reason, skippedItem, skippedOfChange, unifiedDiff } from '../engine/index.js';
 import { byDest, type Previewer, type PreviewFile } from './previewer.js';
 
 /** A key with its proposed value, which is undefined if the key would be deleted. */
@@ -20,6 +20,7 @@ export const MAX_FILES = 50;
 export const MAX_DIFF_CHARACTERS = 500_000;
 
 const NO_CHECKS = { host: '', hidden: 0, moreUnchecked: 0 };
+const MAX_ERRORS = 50;
 
 /** Loads the keys at a revision; 0 stands for the newest one. */
 type LoadSnapshot = (subtrees: readonly Subtree[], revision: number) => Promise<Snapshot>;
@@ -35,8 +36,10 @@ export async function previewProposedKeys(
   keys: readonly ProposedKey[],
   changedAt = 0,
 ): Promise<RenderPreviewResponse> {
+  const written = changedAt > 0 ? [] : writtenNames(keys);
   const affected = resources.filter(({ subtrees }) => keys.some(({ key }) => inSubtrees(subtrees, key)));
-  if (affected.length === 0) return { ...NO_CHECKS, revision: 0, files: [], more: 0, errors: [] };
+  if (affected.length === 0)
+    return { ...NO_CHECKS, revision: 0, files: [], more: 0, errors: [], unreadKeys: written };
   const subtrees = combinedSubtrees(affected);
   const snapshot = await load(subtrees, Math.max(0, changedAt - 1));
   const changed = changedAt > 0 ? await load(subtrees, changedAt) : withKeys(snapshot, keys);
@@ -51,13 +54,59 @@ export async function previewProposedKeys(
   let more = 0;
   let remainingCharacters = MAX_DIFF_CHARACTERS;
   for (const dest of new Set([...newFiles.keys(), ...oldFiles.keys()])) {
-    const file = compareFiles(oldFiles.get(dest), newFiles.get(dest));
+    const file = compareFiles(oldFiles.get(dest), newFiles.get(dest), written);
     if (file === undefined) continue;
     remainingCharacters -= file.diff?.length ?? 0;
     if (files.length < MAX_FILES && remainingCharacters >= 0) files.push(file);
     else more++;
   }
-  return { ...NO_CHECKS, revision: snapshot.revision, files, more, errors: [...after.errors] };
+  return {
+    ...NO_CHECKS,
+    revision: snapshot.revision,
+    files,
+    more,
+    errors: withSkippedItems(after.errors, affected, written),
+    unreadKeys: unreadNames(written, [...newFiles.values()]),
+  };
+}
+
+/** The names of the keys that would get a value. */
+export function writtenNames(keys: readonly ProposedKey[]): string[] {
+  return keys.flatMap(({ key, value }) => (value === undefined ? [] : cleanKey(key)));
+}
+
+/** Adds an error for each of the names that a `for_each` would skip, and bounds their number. */
+export function withSkippedItems(
+  errors: readonly string[],
+  declared: readonly Resource[],
+  names: readonly string[],
+): string[] {
+  const parents = declared.filter(({ forEach }) => forEach !== undefined);
+  const skipped = parents.flatMap((parent) =>
+    names.flatMap((name) => skippedItem(parent, name)?.message ?? []),
+  );
+  return [...new Set([...errors, ...skipped])].slice(0, MAX_ERRORS);
+}
+
+/** Those of the names that are in the subtrees of none of these files or hooks. */
+export function namesOutside(
+  readers: readonly Pick<Resource, 'subtrees'>[],
+  names: readonly string[],
+): string[] {
+  const subtrees = combinedSubtrees(readers);
+  return names.filter((name) => !inSubtrees(subtrees, name));
+}
+
+/** Those of the names that no file reads. A file that can't be rendered may read all of its `keys`. */
+export function unreadNames(names: readonly string[], files: readonly PreviewFile[]): string[] {
+  const unread = new Set(names);
+  for (const { resource, dependencies, failure } of files) {
+    const lookups = failure === undefined ? dependencies : undefined;
+    if (resource.item !== undefined) unread.delete(resource.prefix + resource.item.key);
+    for (const name of unread)
+      if (lookups?.isAffectedBy(name) ?? inSubtrees(resource.subtrees, name)) unread.delete(name);
+  }
+  return [...unread];
 }
 
 export function withKeys(snapshot: Snapshot, keys: readonly ProposedKey[]): Snapshot {
@@ -70,10 +119,11 @@ export function withKeys(snapshot: Snapshot, keys: readonly ProposedKey[]): Snap
   return withStoreChanges(snapshot, changes);
 }
 
-/** Returns undefined if the file stays as it is. */
+/** Returns undefined if the file stays as it is, and skips none of the `written` names. */
 export function compareFiles(
   before: PreviewFile | undefined,
   after: PreviewFile | undefined,
+  written: readonly string[],
 ): PreviewedFile | undefined {
   const file = after ?? before;
   if (file === undefined) return undefined;
@@ -83,13 +133,15 @@ export function compareFiles(
   const isKnown = before === undefined || before.failure === undefined;
   const diffIsPrivate = (isKnown && before?.isPrivate === true) || after?.isPrivate === true;
   const sensitive = file.isSensitive;
-  const common = { dest, subtrees, diffIsPrivate, sensitive, check: undefined };
+  const warning = after && skippedOfChange(after.skipped, written);
+  const skipped = warning && encodeReason(warning, dest);
+  const common = { dest, subtrees, diffIsPrivate, sensitive, skipped, check: undefined };
   const { failure, blocked, content } = after ?? {};
   const withProblem = (reason: Reason) => ({ ...common, problem: encodeReason(reason, dest) });
   if (failure !== undefined) return { ...withProblem(failure), effect: Effect.FAILED, diff: '' };
   const oldContent = before?.content;
   if (isKnown && (oldContent === undefined ? content === undefined : content?.equals(oldContent) === true))
-    return undefined;
+    return skipped && { ...common, effect: Effect.UNCHANGED, problem: undefined, diff: '' };
   const diff = isKnown && !sensitive ? unifiedDiff(dest, oldContent, content) : '';
   if (blocked !== undefined) return { ...withProblem(blocked), effect: Effect.BLOCKED, diff };
   const effect = content === undefined ? Effect.REMOVED : before === undefined ? Effect.NEW : Effect.CHANGED;

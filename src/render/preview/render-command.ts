@@ -4,6 +4,7 @@ import { explainProblem } from './compare.js';
 // The work and the output of `confetd render`. Its flags are in main/commands/render.ts.
 
 import { writeStderr, writeStdout } from '../../lib/node/index.js';
+import { isFailure } from '../../proto/index.js';
 import type { Snapshot, Source } from '../backends/index.js';
 import { combinedSubtrees } from '../backends/index.js';
 import type { Problem, Resource } from '../confdir/index.js';
@@ -130,12 +131,15 @@ export function printRenderResult(
   const { between, strict } = options;
   const warnings = [
     ...result.warnings,
-    ...files.flatMap(({ file }) => file.warnings.map((warning) => `${file.resource.dest}: ${warning}`)),
+    ...files.flatMap(({ file }) => file.warnings.map(({ message }) => `${file.resource.dest}: ${message}`)),
   ];
   const failures = files.flatMap(({ file, difference }) => describeFailure(file, difference) ?? []);
   const isConfdirBroken = !options.hasSelection && problems.some((problem) => isFatal(problem, strict));
   const ok =
-    failures.length === 0 && errors.length === 0 && !isConfdirBroken && !(strict && warnings.length > 0);
+    failures.length === 0 &&
+    errors.length === 0 &&
+    !isConfdirBroken &&
+    !(warnings.length > 0 && isFailure('warning', { strict }));
   if (options.json) {
     printDocument({
       ok,

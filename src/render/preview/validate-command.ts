@@ -4,11 +4,12 @@ import { existsSync } from 'node:fs';
 import { dirname, isAbsolute, join } from 'node:path';
 import { ConfetdError, messageOf } from '../../lib/index.js';
 import { writeStdout } from '../../lib/node/index.js';
-import { plural } from '../../lib/text/index.js';
-import type { Snapshot, Source } from '../backends/index.js';
+import { goQuote, plural } from '../../lib/text/index.js';
+import { type Finding, isFailure } from '../../proto/index.js';
+import { cleanKey, type Snapshot, type Source } from '../backends/index.js';
 import {
+  fileProblem,
   formatProblem,
-  isFatal,
   type LoadOptions,
   load,
   type Problem,
@@ -22,6 +23,7 @@ import { documentHeader, documentProblems, fileDocument } from './document.js';
 import { locateReason } from './locate-error.js';
 import { printDocument } from './output.js';
 import { type Previewer, type PreviewFile, type PreviewOptions, problemOf } from './previewer.js';
+import { namesOutside, unreadNames } from './proposal.js';
 import { validateTemplates } from './validation.js';
 
 export interface ValidationRequest {
@@ -37,7 +39,10 @@ export interface ValidationRequest {
   readonly checkBackend: ((resources: readonly Resource[]) => Promise<readonly Problem[]>) | undefined;
   /** Runs {@link checkMockOutput}; undefined to render nothing. */
   readonly checkMock:
-    | ((resources: readonly Resource[], others: readonly Resource[]) => Promise<CheckedFiles>)
+    | ((
+        resources: readonly Resource[],
+        rest: Pick<MockData, 'others' | 'otherReaders'>,
+      ) => Promise<CheckedFiles>)
     | undefined;
 }
 
@@ -81,10 +86,13 @@ export async function validateConfdir(request: ValidationRequest): Promise<Valid
   if (checkMock === undefined) {
     files.push(...valid.map((resource) => unrenderedFile(resource, 'ok', templateProblems)));
   } else {
-    const rendered = await checkMock(
-      valid,
-      generation.resources.filter(({ position }) => !isSelected(position.file)),
-    );
+    const others = generation.resources.filter(({ position }) => !isSelected(position.file));
+    const isComplete = problems.every(({ severity }) => severity !== 'error');
+    const rendered = await checkMock(valid, {
+      others,
+      // What has an error may read any key.
+      otherReaders: isComplete ? [...others, ...generation.hooks] : [{ subtrees: [''] }],
+    });
     files.push(...rendered.files);
     problems.push(...rendered.problems);
   }
@@ -153,6 +161,8 @@ export interface MockData {
   readonly skipsMissingPrograms?: boolean;
   /** Resources that aren't validated, but whose files the checks may need. */
   readonly others?: readonly Resource[];
+  /** All else that may read the keys, such as hooks. */
+  readonly otherReaders?: readonly Pick<Resource, 'subtrees'>[];
 }
 
 /** Renders the resources with mock keys, ignoring the files on disk, and checks the output. */
@@ -165,7 +175,10 @@ export async function checkMockOutput(
   const preview = await previewer.at(keys, resources);
   const rendered = await preview.render(() => true, { disk: false, ignoreGroups: true });
   const files: FileDocument[] = [];
-  const problems = [...preview.problems];
+  // The only warnings of a `for_each` are about keys that it skips.
+  const problems = preview.problems.map((problem) =>
+    problem.severity === 'warning' ? { ...problem, severity: severityOf('skipped') } : problem,
+  );
   const verdicts = mock.runsCheckCommands ? await runChecks(previewer, rendered, mock) : undefined;
   const reported = new Set<Verdict>();
   for (const file of rendered) {
@@ -189,7 +202,18 @@ export async function checkMockOutput(
     const message = `${path} has no item for for_each = ${JSON.stringify(forEach.glob)}: nothing was rendered`;
     problems.push({ severity: 'warning', ...position, message });
   }
+  const names = keys.pairs.map(({ key }) => cleanKey(key));
+  const [unread, ...more] = namesOutside(mock.otherReaders ?? [], unreadNames(names, rendered));
+  if (unread !== undefined && problems.every(({ severity }) => severity !== 'error')) {
+    const rest = more.length === 0 ? '' : ` and ${plural(more.length, 'other key')}`;
+    problems.push(fileProblem(path, `no file or hook reads ${goQuote(unread)}${rest}`, severityOf('unread')));
+  }
   return { files, problems };
+}
+
+/** The mock keys are the change that is validated. With `--strict`, the warnings fail it too. */
+function severityOf(finding: Finding): Problem['severity'] {
+  return isFailure(finding, {}) ? 'error' : 'warning';
 }
 
 function renderedFileProblems({ resource, blocked, failure, warnings }: PreviewFile): readonly Problem[] {
@@ -197,9 +221,11 @@ function renderedFileProblems({ resource, blocked, failure, warnings }: PreviewF
   const problems: Problem[] = [];
   if (failure !== undefined) problems.push(locateReason(failure, describeReason(failure, dest), resource));
   else if (blocked !== undefined)
-    problems.push({ severity: 'warning', ...position, message: describeReason(blocked, dest) });
-  for (const warning of warnings)
-    problems.push({ severity: 'warning', ...position, message: `${dest}: ${warning}` });
+    problems.push({ severity: severityOf('failed'), ...position, message: describeReason(blocked, dest) });
+  for (const { code, message } of warnings) {
+    const severity = severityOf(code === 'KeysSkipped' ? 'skipped' : 'warning');
+    problems.push({ severity, ...position, message: `${dest}: ${message}` });
+  }
   return problems;
 }
 
@@ -227,7 +253,9 @@ async function runChecks(
 function verdictProblems({ dest, position }: Resource, verdict: Verdict | undefined): readonly Problem[] {
   if (verdict === undefined || verdict.result === 'passed') return [];
   if (verdict.result === 'unchecked')
-    return [{ severity: 'warning', ...position, message: `${dest} is unchecked: ${verdict.detail}` }];
+    return [
+      { severity: severityOf('unchecked'), ...position, message: `${dest} is unchecked: ${verdict.detail}` },
+    ];
   const advice = verdict.missingProgram ? '\nInstall the program, or add --skip-missing-programs' : '';
   return [{ severity: 'error', ...position, message: `${dest}: ${verdict.detail}${advice}` }];
 }
@@ -242,7 +270,9 @@ export function printValidationResult(
   { templates, files, problems }: ValidationResult,
   { json, strict }: { readonly json: boolean; readonly strict: boolean },
 ): boolean {
-  const ok = !problems.some((problem) => isFatal(problem, strict));
+  const ok = !problems.some(({ severity }) =>
+    isFailure(severity === 'error' ? 'failed' : 'warning', { strict }),
+  );
   const errors = documentProblems(problems, 'error');
   const warnings = documentProblems(problems, 'warning');
   if (json) {

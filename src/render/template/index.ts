@@ -20,12 +20,14 @@ export { type Lookup, LookupCache, MissingLookups, type Resolver } from './looku
 export { CurrentTemplate, Quarantine, type QuarantineData } from './quarantine.js';
 export { renderWithLookups } from './render-with-lookups.js';
 export { nodeResolver } from './resolver.js';
+export { describeSkipped } from './skipped-keys.js';
 export type {
   Delimiters,
   Dependencies,
   KeyView,
   RenderContext,
   RenderResult,
+  SkippedKey,
   Template,
   TemplateDisk,
   TemplateEngine,

@@ -3,7 +3,7 @@ import { isStoredPair, withKeys } from './error-keys.js';
 import { type FunctionContext, FunctionError } from './function.js';
 import { LookupTracker } from './lookups.js';
 import { MemoryBudget } from './memory-budget.js';
-import { SkippedKeys } from './skipped-keys.js';
+import { describeSkipped, SkippedKeys } from './skipped-keys.js';
 import type { KeyView, RenderContext, RenderResult } from './types.js';
 import { isList, type KeyValue, type Value } from './values.js';
 
@@ -63,7 +63,9 @@ export abstract class RenderRun implements FunctionContext {
       if (text.length > LARGE_VALUE_LENGTH) this.checkLimits();
       const missing = this.lookups.missing();
       if (missing !== undefined) throw missing;
-      return { text, warnings: this.skipped.warnings() };
+      const { all: skipped } = this.skipped;
+      if (skipped.size === 0) return { text, warnings: [] };
+      return { text, warnings: describeSkipped([...skipped.values()]).lines, skipped };
     } catch (error) {
       this.#memory?.release();
       // An error caused by placeholder results isn't an error of the template.

@@ -1,50 +1,48 @@
 import { compareBytes, goQuote, truncated } from '../../lib/text/index.js';
-import type { KeyView } from './types.js';
+import type { KeyView, SkippedKey } from './types.js';
 
-/** Maximum number of keys that the warnings of one render name. */
+/** Maximum number of keys that one warning names. */
 const MAX_LISTED_KEYS = 5;
 const MAX_KEY_CHARACTERS = 200;
-
-interface SkippedKey {
-  readonly key: string;
-  readonly reason: string;
-  readonly revision: number;
-}
 
 /** The keys that functions such as `validGets` have left out of one render, because a name or value is invalid. */
 export class SkippedKeys {
   readonly #keys: KeyView;
-  /** A template may read a key several times, but it counts once. */
-  readonly #seen = new Set<string>();
-  /**
-   * The most recently written skipped keys, newest first, so that a user who has just put an invalid key finds it in
-   * the warnings.
-   */
-  readonly #listed: SkippedKey[] = [];
+  /** By `SkippedKey.key`. A template may read a key several times, but it counts once. */
+  readonly all = new Map<string, SkippedKey>();
 
   constructor(keys: KeyView) {
     this.#keys = keys;
   }
 
-  /** `key` is a key as the template sees it, or a directory with a trailing slash. `reason` must not quote a value. */
-  add(key: string, reason: string): void {
-    if (this.#seen.has(key)) return;
-    this.#seen.add(key);
-    this.#listed.push({ key, reason, revision: this.#keys.modRevision(key) });
-    this.#listed.sort((a, b) => b.revision - a.revision).splice(MAX_LISTED_KEYS);
-  }
-
-  /** Returns one line for each listed key, and one with the number of remaining keys. */
-  warnings(): readonly string[] {
-    const lines = this.#listed
-      .toSorted((a, b) => compareBytes(a.key, b.key))
-      .map(({ key, reason }) => `skipped ${quotedKey(this.#keys, key)}: ${reason}`);
-    const omitted = this.#seen.size - lines.length;
-    return omitted === 0 ? lines : [...lines, `skipped ${omitted} more`];
+  /** `path` is a key as the template sees it, or a directory with a trailing slash. `reason` must not quote a value. */
+  add(path: string, reason: string): void {
+    const key = this.#keys.prefix + path;
+    if (!this.all.has(key)) this.all.set(key, { key, reason, revision: this.#keys.modRevision(path) });
   }
 }
 
+/**
+ * Returns the most recently written of the keys, so that a user who has just put an invalid key finds it, with one line
+ * for each, and one with the number of remaining keys.
+ */
+export function describeSkipped(skipped: readonly SkippedKey[]): {
+  readonly keys: readonly string[];
+  readonly lines: readonly string[];
+} {
+  const listed = skipped
+    .toSorted((a, b) => b.revision - a.revision)
+    .slice(0, MAX_LISTED_KEYS)
+    .sort((a, b) => compareBytes(a.key, b.key));
+  const lines = listed.map(({ key, reason }) => `skipped ${quotedKey({ prefix: '' }, key)}: ${reason}`);
+  const omitted = skipped.length - listed.length;
+  return {
+    keys: listed.map(({ key }) => key),
+    lines: omitted === 0 ? lines : [...lines, `skipped ${omitted} more`],
+  };
+}
+
 /** Quotes a key for a message, with the prefix that it has in the backend. */
-export function quotedKey({ prefix }: KeyView, key: string): string {
+export function quotedKey({ prefix }: Pick<KeyView, 'prefix'>, key: string): string {
   return goQuote(truncated(prefix + key, MAX_KEY_CHARACTERS));
 }

@@ -74,6 +74,17 @@ export interface RenderResult {
   readonly text: string;
   /** A few lines about the keys that the template has skipped. They name keys, but never contain values. */
   readonly warnings: readonly string[];
+  /** All of those keys, by `SkippedKey.key`; absent if there are none. */
+  readonly skipped?: ReadonlyMap<string, SkippedKey>;
+}
+
+/** A key that a function such as `validGets` has left out. */
+export interface SkippedKey {
+  /** With the resource's prefix. A directory ends with a slash. */
+  readonly key: string;
+  readonly reason: string;
+  /** Of its last change; 0 if the source doesn't say. */
+  readonly revision: number;
 }
 
 /** A compiled template. Rendering is synchronous and depends only on the context. */

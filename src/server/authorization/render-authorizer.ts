@@ -12,6 +12,8 @@ export interface RenderAuthorizer {
   method<Request, Response>(spec: UnarySpec<Request, Response>): Method<Request, Response>;
   /** Whether the principal may access all of these subtrees: the keys, and those below them, that a template may read. */
   allows(principal: Principal, subtrees: readonly string[], access: KeyAccess['access']): boolean;
+  /** Whether the principal may write exactly these keys. */
+  mayWrite(principal: Principal, keys: readonly Buffer[]): boolean;
   /** Rejects unless the caller may have the services' checks run on its own values of these keys. */
   authorizeCheck(principal: Principal, keys: readonly Buffer[], caller: Caller): Promise<void>;
   /** False if a caller may be anyone who reaches the port. */
@@ -33,6 +35,13 @@ export function memberRenderAuthorizer(
       [...ranges, ...slashless].every((range) => isAllowed(range) || !member.hasVersions(range))
     );
   };
+  const mayWrite: RenderAuthorizer['mayWrite'] = ({ user }, keys) =>
+    !authRules.isEnabled ||
+    authRules.isRoot(user) ||
+    authRules.allows(
+      user,
+      keys.map((key): KeyAccess => ({ key: key.toString('latin1'), end: '', access: 'write' })),
+    );
   return {
     method: (spec) => gate.method({ ...spec, learner: () => true }),
     allows({ user }, subtrees, access) {
@@ -40,12 +49,9 @@ export function memberRenderAuthorizer(
       // Only root may access a file whose template reads no keys.
       return subtrees.length > 0 && subtrees.every((subtree) => allowsSubtree(user, subtree, access));
     },
-    async authorizeCheck({ user }, keys) {
-      if (!authRules.isEnabled || authRules.isRoot(user)) return;
-      const writes = keys.map(
-        (key): KeyAccess => ({ key: key.toString('latin1'), end: '', access: 'write' }),
-      );
-      if (!authRules.allows(user, writes)) throw etcdError('permissionDenied');
+    mayWrite,
+    async authorizeCheck(principal, keys) {
+      if (!mayWrite(principal, keys)) throw etcdError('permissionDenied');
     },
     authenticatesCallers: () => authRules.isEnabled,
   };
@@ -98,6 +104,8 @@ export function localRenderAuthorizer(hasStoreCredentials: boolean): RenderAutho
         `confetd: this daemon has no users, so only ${who} may change what it does: run the command there`,
       );
     },
+    // Whoever may see the status of a file may also learn which keys it reads.
+    mayWrite: (principal) => principal === LOCAL_OPERATOR,
     // This daemon can't tell who may write the keys, and a check runs programs with its privileges.
     async authorizeCheck(principal, _keys, caller) {
       if (principal === LOCAL_OPERATOR && (await isRootOrOwnAccount(caller))) return;

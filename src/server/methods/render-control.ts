@@ -36,16 +36,18 @@ export interface RenderControl {
   /** Retries a file or a hook now, or all failed ones for ''. Returns their paths and names. */
   retry(dest: string): Promise<readonly string[]>;
   /**
-   * Resolves when all files affected by changes up to `revision` have been applied or have failed, or after `timeoutMs`
-   * (which must be positive) with `timedOut`. `key` is the key that the caller has changed, '' for any. With `reveal`, the
-   * errors aren't redacted.
+   * Resolves when all files that a change affects have been applied or have failed, or after `timeoutMs` (which must be
+   * positive) with `timedOut`. See `RenderWaitRequest`. With `reveal`, the errors aren't redacted.
    */
   wait(
     revision: number,
     timeoutMs: number,
-    key: string,
+    change: {
+      readonly keys?: readonly string[];
+      readonly since?: number;
+      readonly includesEarlier?: boolean;
+    },
     reveal?: boolean,
-    includesEarlier?: boolean,
   ): Promise<RenderWaitResponse>;
   /** Shows how files would change if keys had other values. */
   preview(request: RenderPreviewRequest): Promise<RenderPreviewResponse>;

@@ -15,6 +15,7 @@ import {
   type ServiceStatus,
   type Status,
 } from '../../proto/generated/render.js';
+import { caveatOf, reasonName } from '../../proto/index.js';
 import { maySee, type Origin, type Viewer, WHOLE_HOST } from '../authorization/visibility.js';
 import type { FileOrigins } from './render-control.js';
 
@@ -41,6 +42,7 @@ const UNQUOTING_CODES: ReadonlySet<Code> = new Set([
   Code.CONFIG_IGNORED,
   Code.KEYS_DELETED,
   Code.OTHER_WRITER,
+  Code.EDIT_OVERWRITTEN,
   Code.KEYS_UNUSED,
   Code.KEYS_ABSENT,
   Code.KEYS_RETAINED,
@@ -73,6 +75,8 @@ const SUMMARIES: Readonly<Partial<Record<Code, string>>> = {
   [Code.SERVICE_FAILED]: 'its service rejected its files',
   [Code.SERVICE_CRASHED]: 'its service has crashed',
   [Code.NOT_IN_FORCE]: 'not in force until its service is restarted',
+  [Code.KEYS_SKIPPED]: 'its template skips keys',
+  [Code.CHECK_SKIPPED]: 'check skipped',
   [Code.UNVERIFIED]: 'unverified',
   [Code.NOT_RUNNING]: "its service isn't running",
 };
@@ -121,15 +125,16 @@ export class Redactor {
       hooks,
       hiddenHooks: status.hooks.length - hooks.length,
       registrations: status.registrations.filter(({ key }) => this.#shows({ subtrees: [key] })),
+      skippedKeys: status.skippedKeys.filter((key) => this.#shows({ subtrees: [key.replace(/\/$/, '')] })),
     };
     if (this.#shows(WHOLE_HOST)) return visible;
     // The error may name this daemon's user and its key range.
     const showsSourceError = status.sourceError === '' || this.#viewer.isUser;
     const sourceError = showsSourceError ? status.sourceError : 'this user may not see the reason';
-    return { ...visible, sourceError, configErrors: [], warnings: [] };
+    return { ...visible, sourceError, configErrors: [], configErrorSubtrees: [], warnings: [] };
   }
 
-  /** The writer of a key learns which hidden files and hooks have failed, but not why. */
+  /** The writer of a key learns which hidden files and hooks have failed or aren't confirmed, but not why. */
   wait(result: RenderWaitResponse, hooks: RenderStatusResponse['hooks']): RenderWaitResponse {
     const hookNamed = (dest: string) => hooks.find(({ name }) => name === dest);
     const isShown = ({ dest }: RenderProblem): boolean =>
@@ -146,7 +151,7 @@ export class Redactor {
     return {
       ...result,
       problems: [...result.problems.filter(isShown).map(redact), ...hidden.values()],
-      notices: result.notices.filter(isShown).map(redact),
+      notices: result.notices.flatMap((notice) => (isShown(notice) ? redact(notice) : hideNotice(notice))),
       moreNotices: this.#shows(WHOLE_HOST) ? result.moreNotices : 0,
     };
   }
@@ -229,6 +234,13 @@ function hideProblem(problem: RenderProblem): RenderProblem {
   };
 }
 
+/** Keeps only the code of a warning that `--strict` has to know of. */
+function hideNotice({ dest, state, reason }: RenderProblem): readonly RenderProblem[] {
+  if (reason === undefined || caveatOf(reasonName(reason.code)) === undefined) return [];
+  const { code } = reason;
+  return [{ dest, state, reason: Reason.fromPartial({ code, message: SUMMARIES[code] ?? '' }) }];
+}
+
 /** Without an exit status, the outcome is the reason that a service has given. */
 function redactCommand(command: CommandStatus | undefined, note: string | undefined) {
   return command === undefined || note === undefined || command.exit !== undefined
@@ -265,6 +277,12 @@ export function redactPreview(viewer: Viewer, preview: RenderPreviewResponse): R
       return {
         ...shown,
         problem: file.problem && Reason.fromPartial({ message: PRIVATE }),
+        skipped:
+          file.skipped &&
+          Reason.fromPartial({
+            code: file.skipped.code,
+            message: `${SUMMARIES[Code.KEYS_SKIPPED]}: ${PRIVATE}`,
+          }),
         check: file.check && { ...file.check, detail: file.check.detail && PRIVATE },
       };
     });

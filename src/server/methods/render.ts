@@ -1,6 +1,7 @@
 import { ConfetdError, codeOf, etcdError } from '../../lib/index.js';
 import { byteText } from '../../lib/text/index.js';
-import type { RenderPreviewRequest, RenderService } from '../../proto/generated/render.js';
+import type { RenderPreviewRequest, RenderService, RenderWaitRequest } from '../../proto/generated/render.js';
+import { MAX_WAIT_KEYS } from '../../proto/index.js';
 import type { Caller, Principal } from '../../store/auth/index.js';
 import type { RenderAuthorizer } from '../authorization/render-authorizer.js';
 import { maySee, type Viewer, viewerOf, WHOLE_HOST } from '../authorization/visibility.js';
@@ -52,12 +53,15 @@ export function renderMethods(
     }),
     wait: authorizer.method({
       permission: 'user',
-      check: ({ revision, timeoutMs }) => checkNotNegative('revision and timeout_ms', revision, timeoutMs),
-      run: async ({ revision, timeoutMs, key, reveal, includesEarlier }, principal, caller) => {
+      check: checkWait,
+      run: async ({ revision, timeoutMs, keys, since, reveal, includesEarlier }, principal, caller) => {
         const limitMs = Math.min(timeoutMs || DEFAULT_WAIT_MS, MAX_WAIT_MS);
         const viewer = { ...(await identify(principal, caller)), asksForSecrets: reveal };
         const isRevealed = maySee(viewer, 'secrets', WHOLE_HOST);
-        const result = await render.wait(revision, limitMs, byteText(key), isRevealed, includesEarlier);
+        // The response tells which keys the templates read.
+        const names = authorizer.mayWrite(principal, keys) ? keys.map((key) => byteText(key)) : [];
+        const change = { keys: names, since: since || revision, includesEarlier };
+        const result = await render.wait(revision, limitMs, change, isRevealed);
         if (seesAllQuotes(viewer) || result.problems.length + result.notices.length === 0) return result;
         return (await redactorFor(viewer)).wait(result, (await render.status()).hooks);
       },
@@ -151,6 +155,12 @@ export function renderMethods(
       },
     }),
   };
+}
+
+function checkWait({ revision, timeoutMs, since, keys }: RenderWaitRequest): void {
+  checkNotNegative('revision, since and timeout_ms', revision, since, timeoutMs);
+  if (keys.length > MAX_WAIT_KEYS)
+    throw new ConfetdError('invalid_argument', `confetd: a wait has at most ${MAX_WAIT_KEYS} keys`);
 }
 
 function checkPreview({ keys, revision }: RenderPreviewRequest): void {

@@ -1,6 +1,8 @@
 import type { ReasonFields, ReportedStatus } from '../../fleet/index.js';
 import {
   type ChangedKey,
+  FileCheck_Result,
+  PreviewedFile_Effect,
   type PreviewedFile as PreviewedFileMessage,
   type Reason,
   Reason_Code,
@@ -11,7 +13,7 @@ import {
   type Status,
   Status_State,
 } from '../../proto/generated/render.js';
-import { type State, stateName } from '../../proto/index.js';
+import { findingOfProposal, isFailure, type State, stateName } from '../../proto/index.js';
 import { toBase64 } from '../model/bytes.js';
 import { call, type GatewayJson, GRPC_CODE, RpcError, toEnum, toNumber } from './gateway.js';
 import type { KeyWrite } from './kv.js';
@@ -33,6 +35,7 @@ export async function fetchRenderStatus(): Promise<LocalStatus> {
     swaps: new Map(status.resources?.map(({ dest = '', swaps }) => [dest, toNumber(swaps)])),
     sourceError: status.source_error ?? '',
     configErrors: [...(status.config_errors ?? [])],
+    skippedKeys: [...(status.skipped_keys ?? [])],
     sensitiveSubtrees: [...(status.sensitive_subtrees ?? [])],
     hooks: (status.hooks ?? []).map((hook) => ({
       name: hook.name ?? '',
@@ -154,6 +157,22 @@ export async function runFileAction(
 export type PreviewedFile = GatewayJson<PreviewedFileMessage>;
 
 export type Preview = GatewayJson<RenderPreviewResponse>;
+
+/** Whether `confetctl apply` would refuse the change. */
+export function isRejectedPreview({ files = [], errors = [] }: Preview): boolean {
+  const findings = files.flatMap(
+    ({ effect, skipped, check }) =>
+      findingOfProposal({
+        effect: toEnum(PreviewedFile_Effect, effect),
+        skipped,
+        check: check && {
+          result: toEnum(FileCheck_Result, check.result),
+          unavailable: check.unavailable === true,
+        },
+      }) ?? [],
+  );
+  return errors.length > 0 || findings.some((finding) => isFailure(finding, {}));
+}
 
 /** Longer than the serving host's own timeout for a preview. */
 const PREVIEW_TIMEOUT_MS = 35_000;

@@ -1,4 +1,5 @@
-import { buildReport, type FleetHost, type HostReport, listFiles } from '../../fleet/index.js';
+import { buildReport, type FleetHost, type HostReport, isSkipped, listFiles } from '../../fleet/index.js';
+import { cleanKey } from '../../render/backends/index.js';
 import type { LocalStatus } from '../api/render.js';
 import type { Badge } from './badges.js';
 
@@ -27,6 +28,13 @@ export function toHostView(host: FleetHost): HostView {
 export function localHostView(name: string, status: LocalStatus): HostView {
   const report = buildReport(status, status.revision);
   return toHostView({ name, isAlive: true, report, files: listFiles(status) });
+}
+
+/** The names of the running hosts on which a template or a `for_each` leaves out a key. */
+export function hostsThatSkip(views: readonly HostView[], key: string): readonly string[] {
+  return views
+    .filter(({ host }) => host.isAlive && isSkipped(host.report?.skipped ?? [], cleanKey(key)))
+    .map(({ host }) => host.name);
 }
 
 /** Returns the badge of the host itself; undefined if the host has applied everything. */

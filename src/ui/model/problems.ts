@@ -153,7 +153,48 @@ export function summarizeFleet(
   const count = files === 1 ? 'The file is' : `All ${files.toLocaleString('en')} files are`;
   return isRollingOut || views.some(({ isBehind }) => isBehind)
     ? `A change is being applied on ${hostList}`
-    : `${count} up to date on ${hostList}`;
+    : `${count} up to date on ${hostList}${describeWarnings(views)}`;
+}
+
+/** Qualifies "up to date"; '' if there is no warning. */
+function describeWarnings(views: readonly HostView[]): string {
+  const reports = views.flatMap(({ host }) => host.report ?? []);
+  if (reports.some(({ caveats }) => caveats?.some(({ caveat }) => caveat === 'unconfirmed')))
+    return ', but a service is stopped or unverified';
+  return reports.some(({ warnings, skipped }) => (warnings ?? skipped) !== undefined)
+    ? ', with warnings'
+    : '';
+}
+
+/** A warning that one or more hosts have. */
+export interface FleetWarning {
+  /** Undefined if the reports don't say which file has it. */
+  readonly dest: string | undefined;
+  readonly message: string;
+  readonly hosts: readonly string[];
+}
+
+/** Groups the warnings of the running hosts. */
+export function findWarnings(views: readonly HostView[]): readonly FleetWarning[] {
+  const warnings = new Map<string, FleetWarning & { readonly hosts: string[] }>();
+  for (const { name, isAlive, report } of views.map(({ host }) => host)) {
+    if (!isAlive || report === undefined) continue;
+    const { warnings: ofFiles = [], skipped = [] } = report;
+    const own: Omit<FleetWarning, 'hosts'>[] = ofFiles.map(({ dest, reason }) => ({
+      dest,
+      message: reason.message,
+    }));
+    // A `for_each` has no file to warn about, and a report has only the first warnings.
+    if (skipped.length > 0 && !ofFiles.some(({ reason }) => reason.code === 'KeysSkipped'))
+      own.push({ dest: undefined, message: `keys are skipped, such as ${JSON.stringify(skipped[0])}` });
+    for (const { dest, message } of own) {
+      const key = JSON.stringify([dest, withoutVolatile(message)]);
+      const warning = warnings.get(key) ?? { dest, message, hosts: [] };
+      warning.hosts.push(name);
+      warnings.set(key, warning);
+    }
+  }
+  return [...warnings.values()];
 }
 
 /** Says how many of the failed files have stopped a rollout; '' if none has. */

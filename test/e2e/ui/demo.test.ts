@@ -100,6 +100,30 @@ describe.skipIf(CHROMIUM === undefined)('the link of --demo', () => {
   });
 });
 
+test.skipIf(CHROMIUM === undefined)('the page shows a skipped key, and refuses to save one', async () => {
+  const cwd = scratch();
+  writeFiles(cwd, {
+    'templates/a.tmpl': '{{range validGets "/ports/*" "port"}}{{.Value}}{{end}}\n',
+    'conf.d/a.toml': '[template]\nsrc = "a.tmpl"\ndest = "a.conf"\nkeys = ["/ports"]\n',
+  });
+  const daemon = await Daemon.start({ cwd, args: ['--demo', '--confdir', '.'] });
+  await daemon.confetctl(...LONG_TIMEOUT_FLAGS, 'put', '--wait', '/ports/bad', 'nope');
+  await using opened = await openPage(await linkOf(daemon));
+  const { page } = opened;
+  await page.getByRole('heading', { name: 'The file is up to date on default, with warnings' }).waitFor();
+  await page.getByText('a.conf: skipped "/ports/bad"').waitFor();
+
+  await page.goto(`${daemon.url}/ui#keys=/ports/bad`);
+  await page.getByText('this key is skipped on default').waitFor();
+  await button(page, 'Edit').click();
+  await valueField(page).fill('still no port');
+  await page.getByText('skips the new value').waitFor();
+  await button(page, 'Save').click();
+  await button(page, 'Save anyway').waitFor();
+  expect((await daemon.confetctl('get', '--print-value-only', '/ports/bad')).stdout).toBe('nope\n');
+  await daemon.stop();
+});
+
 describe.skipIf(CHROMIUM === undefined || peer('nginx') === undefined)('working with keys', () => {
   let daemon: Daemon;
   let nginxConf: string;

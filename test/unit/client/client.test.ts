@@ -181,7 +181,7 @@ describe('calls', () => {
     const endpoints = [UNREACHABLE, await daemon('a', grpcStatus.UNAVAILABLE), await daemon('b', undefined)];
     const client = createClient(endpoints);
     expect((await client.renderStatus()).source).toBe('a');
-    await expect(client.renderWait(5, 1_000, Buffer.alloc(0))).rejects.toMatchObject({ code: 'unavailable' });
+    await expect(client.renderWait(5, 1_000)).rejects.toMatchObject({ code: 'unavailable' });
     expect(hosts).toEqual(['a']);
   });
 

@@ -34,6 +34,9 @@ test('a daemon without a member serves its renderer, and nothing else', async ()
           hiddenHooks: 0,
           sensitiveSubtrees: [],
           reportedAs: '',
+          skippedKeys: [],
+          configErrorSubtrees: [],
+          changedRevision: 0,
         }),
       why: () => Promise.reject(new Error('not used')),
       wait: () =>
@@ -44,6 +47,8 @@ test('a daemon without a member serves its renderer, and nothing else', async ()
           problems: [],
           notices: [],
           moreNotices: 0,
+          unread: false,
+          unreadKeys: [],
           hooks: [],
         }),
       pause: async (dest, forMs) => void commands.push(`pause ${dest} ${forMs}`),

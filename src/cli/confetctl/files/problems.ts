@@ -1,8 +1,8 @@
 // The problems and warnings that `put --wait` and `render wait` print.
 
 import type { GoJson } from '../../../lib/text/index.js';
-import { type RenderProblem, Status_State } from '../../../proto/generated/render.js';
-import { stateName } from '../../../proto/index.js';
+import { Reason_Code, type RenderProblem, Status_State } from '../../../proto/generated/render.js';
+import { caveatOf, type Finding, reasonName, stateName } from '../../../proto/index.js';
 import type { Invocation } from '../command.js';
 import { reasonJson } from './json.js';
 import { shortenPathsIn } from './paths.js';
@@ -33,6 +33,15 @@ function describeProblem({ dest, state, reason }: RenderProblem): string {
 /** Whether a notice is the warning of a file, such as `Unverified`, and not the problem of another one. */
 export function isWarning({ state }: RenderProblem): boolean {
   return state === Status_State.UNSPECIFIED;
+}
+
+export function findingOfProblem({ reason }: RenderProblem): Finding {
+  return reason?.code === Reason_Code.KEYS_SKIPPED ? 'skipped' : 'failed';
+}
+
+/** Undefined for a notice that says nothing about the change. */
+export function findingOfNotice({ reason }: RenderProblem): Finding | undefined {
+  return reason && caveatOf(reasonName(reason.code));
 }
 
 export function problemJson(problem: RenderProblem): GoJson {

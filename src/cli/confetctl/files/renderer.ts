@@ -5,6 +5,7 @@ import type { RenderWaitResponse } from '../../../proto/generated/render.js';
 import { stateName } from '../../../proto/index.js';
 import { formatMilliseconds } from '../../output/time.js';
 import { abbreviateList, formatElapsed } from '../../progress.js';
+import { type Change, waitRequestOf } from '../change.js';
 import type { Invocation } from '../command.js';
 import { ifImplemented } from '../request.js';
 import { shortenPath } from './paths.js';
@@ -32,15 +33,14 @@ export interface ChangedFile {
 
 /**
  * Waits, for at most `timeoutMs`, until the daemon's renderer has processed everything up to a revision, and shows
- * progress on a terminal. `key` is the changed key; empty if there may be several. Without one, the files of earlier
- * revisions are waited for too.
+ * progress on a terminal. With a `change`, only the files that it concerns are waited for.
  * @throws `unimplemented` if the server has no renderer.
  */
 export async function awaitRender(
   invocation: Invocation,
   revision: number,
   timeoutMs: number,
-  key?: Buffer,
+  change?: Change,
 ): Promise<RenderWaitResponse> {
   const { clock } = invocation.deps;
   const client = await invocation.client();
@@ -56,17 +56,13 @@ export async function awaitRender(
     const suffix = files === '' ? '' : `: ${files}`;
     return `waiting for revision ${revision} to be rendered for ${formatElapsed(elapsedMs)}${suffix}`;
   });
+  const request = change === undefined ? { includesEarlier: true } : waitRequestOf(change);
   const deadlineMs = clock.monotonicMs() + timeoutMs;
   try {
     for (;;) {
       const remainingMs = Math.max(1, Math.round(deadlineMs - clock.monotonicMs()));
       const requestedMs = Math.min(remainingMs, MAX_CALL_MS);
-      const response = await client.renderWait(
-        revision,
-        requestedMs,
-        key ?? Buffer.alloc(0),
-        key === undefined,
-      );
+      const response = await client.renderWait(revision, requestedMs, request);
       // A daemon that is shutting down returns early; retrying immediately would be a busy loop.
       const returnedEarly =
         deadlineMs - clock.monotonicMs() > remainingMs - requestedMs + EARLY_RETURN_TOLERANCE_MS;

@@ -15,21 +15,23 @@ import { jsonLine } from '../../output/json-line.js';
 import { textOrJson } from '../../output/printer.js';
 import { abbreviateList } from '../../progress.js';
 import { revisionArgument } from '../arguments.js';
+import { enforceContract } from '../change.js';
 import { badArguments, command } from '../command.js';
 import { ifImplemented } from '../request.js';
 import { shortenPath } from './paths.js';
-import { isWarning, printProblems, problemJson } from './problems.js';
+import { findingOfNotice, isWarning, printProblems, problemJson } from './problems.js';
 import { awaitRender, type ChangedFile, callRenderer, fileLines, filesJson } from './renderer.js';
 
 export const renderWait = command({
-  synopsis: '[REVISION] [--timeout 30s]',
+  synopsis: '[REVISION] [--timeout 30s] [--strict]',
   description:
     'The default is the newest revision. Prints the files that REVISION changed, and those that earlier revisions changed during the wait.\n' +
     'The exit code is 1 if a file or a hook has failed or is blocked or paused, if conf.d or a template has an error, or on timeout.',
   flags: {
     timeout: flag.seconds('maximum time to wait', 30, { synonyms: ['wait-timeout'] }),
+    strict: flag.boolean('also fail if a file has a warning, such as that its service is stopped'),
   },
-  async run(invocation, { timeout }) {
+  async run(invocation, { timeout, strict }) {
     const requested = revisionArgument(invocation, 'render wait');
     if (timeout < 0) throw badArguments('--timeout must not be negative');
     const format = textOrJson(invocation.globals['write-out'], formatText, formatJson);
@@ -50,6 +52,11 @@ export const renderWait = command({
         `${plural(result.failedCount, 'file')} could not be brought to revision ${revision}: see confetctl render status`,
       );
     }
+    enforceContract(
+      result.warnings.map((warning) => findingOfNotice(warning) ?? 'warning'),
+      { strict },
+      (clause) => `revision ${revision} was rendered, but ${clause}: see confetctl render status`,
+    );
   },
 });
 

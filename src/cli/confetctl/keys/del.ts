@@ -6,7 +6,7 @@ import { goQuote } from '../../output/text.js';
 import { keyRange, RANGE_FLAGS, utf8 } from '../arguments.js';
 import { badArguments, command } from '../command.js';
 import { withReport } from '../report.js';
-import { ANY_KEY, validateWaitFlags, WAIT_FLAGS, waitIfRequested } from './wait-flags.js';
+import { validateWaitFlags, WAIT_FLAGS, waitIfRequested } from './wait-flags.js';
 
 /** As in etcdctl, the user gets time to cancel the deletion of a range, because a second argument is often a mistake. */
 const RANGE_DELETE_DELAY_MS = 2_000;
@@ -46,10 +46,16 @@ export const del = command({
     const printer = await invocation.printer();
     const client = await invocation.client();
     const response = await client.deleteRange(request);
-    const key = request.rangeEnd.length === 0 ? request.key : ANY_KEY;
+    const revision = response.header?.revision ?? 0;
+    const change = {
+      revision,
+      since: response.deleted > 0 ? revision : undefined,
+      written: [],
+      deleted: request.rangeEnd.length === 0 ? [request.key] : undefined,
+    };
     await withReport(invocation, async (report) => {
       await report(printer.del(response), deleteRangeJson(response));
-      await waitIfRequested(invocation, report, flags, response.header?.revision ?? 0, key);
+      await waitIfRequested(invocation, report, flags, change);
     });
   },
 });

@@ -51,7 +51,9 @@ export const put = command({
   flags: {
     ...PUT_FLAGS,
     ttl: flag.seconds('delete the key after this time, by attaching it to a new lease; 0: never'),
-    check: flag.boolean('first show how files would change, and store the key only if their checks pass'),
+    check: flag.boolean(
+      'first show how files would change, and store the key only if their checks run and pass',
+    ),
     ...WAIT_FLAGS,
   },
   async run(invocation, flags) {
@@ -67,13 +69,25 @@ export const put = command({
     const choosesLease = flags.ttl > 0 || request.lease !== 0n || request.ignoreLease;
     await withReport(invocation, async (report) => {
       const writer = flags.check
-        ? await (await import('./apply/checked-put.js')).reviewPut(invocation, report, request, choosesLease)
+        ? await (await import('./apply/checked-put.js')).reviewPut(
+            invocation,
+            report,
+            request,
+            choosesLease,
+            flags,
+          )
         : client;
       const lease =
         flags.ttl > 0 ? (await client.leaseGrant({ TTL: Math.ceil(flags.ttl / 1_000) })).ID : request.lease;
       const response = await writer.put({ ...request, lease });
       await report(printer.put(response), putJson(response));
-      await waitIfRequested(invocation, report, flags, response.header?.revision ?? 0, request.key);
+      const revision = response.header?.revision ?? 0;
+      await waitIfRequested(invocation, report, flags, {
+        revision,
+        since: revision,
+        written: [request.key],
+        deleted: [],
+      });
     });
   },
 });

@@ -7,7 +7,7 @@ import { onlyArgument, prefixRange, utf8 } from '../arguments.js';
 import { badArguments, command } from '../command.js';
 import { type Report, withReport } from '../report.js';
 import { MAX_TXN_OPS_FLAG, readRanges, revisionsText, splitIntoTransactions } from './bulk.js';
-import { ANY_KEY, validateWaitFlags, WAIT_FLAGS, waitIfRequested } from './wait-flags.js';
+import { validateWaitFlags, WAIT_FLAGS, waitIfRequested } from './wait-flags.js';
 
 /** Limit for the keys and values of one transaction; etcd rejects requests of more than 1.5 MiB. */
 const MAX_TXN_BYTES = 1024 * 1024;
@@ -47,8 +47,14 @@ export const rollback = command({
     const revisions = await applyChanges(client, changes, flags['max-txn-ops']);
     await withReport(invocation, async (report) => {
       await reportSummary(report, changes, revisions);
-      const last = revisions.at(-1);
-      if (last !== undefined) await waitIfRequested(invocation, report, flags, last, ANY_KEY, revisions[0]);
+      // Keys that are already restored may not have been applied.
+      const unchanged = changes.length === 0 ? [...latest.pairs].map(({ key }) => key) : [];
+      await waitIfRequested(invocation, report, flags, {
+        revision: revisions.at(-1) ?? latest.revision,
+        since: revisions[0],
+        written: [...unchanged, ...changes.filter(({ put }) => put !== undefined).map(({ key }) => key)],
+        deleted: changes.filter(({ put }) => put === undefined).map(({ key }) => key),
+      });
     });
   },
 });

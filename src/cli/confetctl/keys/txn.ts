@@ -4,9 +4,11 @@ import {
   Compare_CompareTarget as CompareTarget,
   type RequestOp,
   Compare_CompareResult as Result,
+  type TxnResponse,
 } from '../../../proto/generated/etcd_rpc.js';
 import { EXIT, ExitError } from '../../exit-error.js';
 import { txnJson } from '../../output/json.js';
+import type { Change } from '../change.js';
 import { badArguments, command } from '../command.js';
 import { readLines } from '../lines.js';
 import { withReport } from '../report.js';
@@ -14,7 +16,7 @@ import { goUnquote, parseTokens, tokenize } from '../tokenize.js';
 import { DEL_FLAGS, delRequest } from './del.js';
 import { GET_FLAGS, getRequest } from './get.js';
 import { PUT_FLAGS, putRequest } from './put.js';
-import { ANY_KEY, validateWaitFlags, WAIT_FLAGS, waitIfRequested } from './wait-flags.js';
+import { validateWaitFlags, WAIT_FLAGS, waitIfRequested } from './wait-flags.js';
 
 export const txn = command({
   synopsis: '[-i]',
@@ -44,10 +46,35 @@ export const txn = command({
     const response = await client.txn({ compare, success, failure });
     await withReport(invocation, async (report) => {
       await report(printer.txn(response), txnJson(response));
-      await waitIfRequested(invocation, report, flags, response.header?.revision ?? 0, ANY_KEY);
+      await waitIfRequested(
+        invocation,
+        report,
+        flags,
+        changeOf(response.succeeded ? success : failure, response),
+      );
     });
   },
 });
+
+/** `ops` are the requests that have run. */
+function changeOf(ops: readonly RequestOp[], { header, responses }: TxnResponse): Change {
+  const written = ops.flatMap(({ request }) => (request?.$case === 'requestPut' ? [request.value.key] : []));
+  const deletions = ops.flatMap(({ request }) =>
+    request?.$case === 'requestDeleteRange' ? request.value : [],
+  );
+  const hasDeleted = responses.some(
+    ({ response }) => response?.$case === 'responseDeleteRange' && response.value.deleted > 0,
+  );
+  const revision = header?.revision ?? 0;
+  return {
+    revision,
+    since: written.length > 0 || hasDeleted ? revision : undefined,
+    written,
+    deleted: deletions.some(({ rangeEnd }) => rangeEnd.length > 0)
+      ? undefined
+      : deletions.map(({ key }) => key),
+  };
+}
 
 /** Reads lines up to the next empty line. */
 async function readSection(lines: AsyncGenerator<string, void>): Promise<string[]> {

@@ -154,7 +154,10 @@ async function waitUntilDrained(
   async function waitUntilRendered(endpoint: string, revision: number): Promise<void> {
     const client = await invocation.createClient([endpoint], requestTimeoutMs);
     try {
-      await unlessAborted(client.renderWait(revision, RENDER_TIMEOUT_MS, Buffer.from(key, 'utf8')), signal);
+      await unlessAborted(
+        client.renderWait(revision, RENDER_TIMEOUT_MS, { keys: [Buffer.from(key, 'utf8')] }),
+        signal,
+      );
     } catch {
       // etcd has no renderer, and a host that is down needs none.
     } finally {

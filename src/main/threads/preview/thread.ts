@@ -8,6 +8,7 @@ import { EmbeddedSource, openSource } from '../../../render/backends/index.js';
 import { load, watchPaths } from '../../../render/confdir/index.js';
 import {
   checkProposedKeys,
+  namesOutside,
   type OutdatedFile,
   Previewer,
   type ProposedKey,
@@ -40,7 +41,7 @@ async function preview(keys: readonly ProposedKey[], revision: number): Promise<
   // Never aborted: on a timeout, the main thread terminates this thread.
   const { signal } = new AbortController();
   const { confdir, options } = settings;
-  const { resources } = await load(confdir, { ...settings, env });
+  const { resources, hooks } = await load(confdir, { ...settings, env });
   const previewer = new Previewer({ deps, confdir, strict: options.strict === true, signal });
   const loadKeys = (subtrees: readonly Subtree[], atRevision: number) => {
     if (atRevision === 0) return source.load(subtrees, signal);
@@ -50,7 +51,8 @@ async function preview(keys: readonly ProposedKey[], revision: number): Promise<
       signal,
     );
   };
-  return await previewProposedKeys(previewer, resources, loadKeys, keys, revision);
+  const response = await previewProposedKeys(previewer, resources, loadKeys, keys, revision);
+  return { ...response, unreadKeys: namesOutside(hooks, response.unreadKeys) };
 }
 
 async function check(
@@ -64,8 +66,8 @@ async function check(
     const { signal } = abort;
     const source = await sourcePromise;
     const { confdir, options } = settings;
-    const { resources } = await load(confdir, { ...settings, env });
-    return await checkProposedKeys(
+    const { resources, hooks } = await load(confdir, { ...settings, env });
+    const response = await checkProposedKeys(
       {
         previewer: new Previewer({ deps, confdir, strict: options.strict === true, signal }),
         load: (subtrees) => source.load(subtrees, signal),
@@ -76,6 +78,7 @@ async function check(
       resources,
       keys,
     );
+    return { ...response, unreadKeys: namesOutside(hooks, response.unreadKeys) };
   } finally {
     timer.cancel();
   }

@@ -59,11 +59,11 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
       const { renderer, hooks } = await session();
       return renderer.summary(withHooks(renderer.status(), hooks.reports()));
     },
-    wait: async (revision, timeoutMs, key, reveal, includesEarlier) => {
+    wait: async (revision, timeoutMs, options, reveal) => {
       const { renderer, hooks } = await refreshedSession();
       const results = await Promise.all([
-        renderer.wait(revision, timeoutMs, key, reveal, includesEarlier),
-        withDeadline(deps.clock, timeoutMs, undefined, (signal) => hooks.wait(revision, key, signal)),
+        renderer.wait(revision, timeoutMs, options, reveal),
+        withDeadline(deps.clock, timeoutMs, undefined, (signal) => hooks.wait(revision, options, signal)),
       ]);
       return withHookOutcomes(...results);
     },

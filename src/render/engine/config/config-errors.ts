@@ -1,6 +1,6 @@
 import { type ErrorPosition, isWithin } from '../../../lib/index.js';
 import type { Subtree } from '../../backends/index.js';
-import { inSubtrees, outermostSubtrees } from '../../backends/index.js';
+import { outermostSubtrees } from '../../backends/index.js';
 import type { Generation, Resource } from '../../confdir/index.js';
 import { formatProblem } from '../../confdir/index.js';
 
@@ -59,9 +59,4 @@ export function errorsOf({ problems, resources, rejected = [] }: Generation): re
 /** Whether the error prevents the current version of a resource from being used. */
 export function concerns({ file }: ConfigError, { position, srcPath }: Resource): boolean {
   return file !== undefined && (isWithin(file, position.file) || file === srcPath);
-}
-
-/** Whether the affected files may read a key; '' stands for any key. */
-export function mayRead({ subtrees }: ConfigError, key: string): boolean {
-  return key === '' || inSubtrees(subtrees, key);
 }

@@ -111,26 +111,42 @@ function matchAbove({ prefix, forEach }: Resource, name: string): string | undef
 export interface SkipWarning extends ConfigError {
   readonly resource: string;
   readonly dest: string;
+  /** The key or directory that it names, with the resource's prefix; undefined if it only counts some. */
+  readonly key: string | undefined;
+}
+
+/** The warning about the match that a name of the mirror belongs to; undefined unless the `for_each` skips that. */
+export function skippedItem(resource: Resource, name: string): SkipWarning | undefined {
+  const key = matchAbove(resource, name);
+  return key === undefined || itemNameError(resource, key) === undefined
+    ? undefined
+    : skipWarning(resource, key);
 }
 
 /** Returns a warning for each of the first few skipped keys, and one that counts the others. */
 function skipWarnings(resource: Resource, skipped: readonly string[]): readonly SkipWarning[] {
-  const { name, dest, position, prefix, forEach } = resource;
-  const warning = (what: string, subtree: string): SkipWarning => ({
-    resource: name,
-    dest,
-    message: `${position.file}:${position.line}: for_each skips ${what}`,
-    position,
-    subtrees: [subtree],
-  });
-  const named = skipped.slice(0, MAX_NAMED).map((key) => {
-    const shown = goQuote(truncated(prefix + key, MAX_SHOWN_CHARACTERS));
-    return warning(`the key ${shown}: ${itemNameError(resource, key)}`, prefix + key);
-  });
+  const named = skipped.slice(0, MAX_NAMED).map((key) => skipWarning(resource, key));
   const more = skipped.length - named.length;
   if (more === 0) return named;
   return [
     ...named,
-    warning(`${more} more keys whose names aren't allowed: rename or delete them`, forEach?.root ?? ''),
+    warningOf(resource, `${more} more keys whose names aren't allowed: rename or delete them`),
   ];
+}
+
+function skipWarning(resource: Resource, key: string): SkipWarning {
+  const name = resource.prefix + key;
+  const shown = goQuote(truncated(name, MAX_SHOWN_CHARACTERS));
+  return warningOf(resource, `the key ${shown}: ${itemNameError(resource, key)}`, name);
+}
+
+function warningOf({ name, dest, position, forEach }: Resource, what: string, key?: string): SkipWarning {
+  return {
+    resource: name,
+    dest,
+    key,
+    message: `${position.file}:${position.line}: for_each skips ${what}`,
+    position,
+    subtrees: [key ?? forEach?.root ?? ''],
+  };
 }

@@ -1,7 +1,7 @@
 import { Mutex, messageOf } from '../../../lib/index.js';
 import type { Clock, Log } from '../../../lib/io/index.js';
 import type { Mirror } from '../../backends/index.js';
-import { formatProblem, type Generation, templateId } from '../../confdir/index.js';
+import { formatProblem, type Generation, type Resource, templateId } from '../../confdir/index.js';
 import type { Journals } from '../disk/journal.js';
 import type { KeysChanged, Range } from '../keys/changes.js';
 import type { RenderEvent } from '../status/events.js';
@@ -40,7 +40,7 @@ export class Loader {
   #confdErrors: readonly ConfigError[] = [];
   #templateErrors: readonly ConfigError[] = [];
   #itemErrors: readonly ConfigError[] = [];
-  #warnings: readonly ConfigError[] = [];
+  #warnings: Expanded['warnings'] = [];
   /** Revisions since which the items may have changed: queued, and being processed. */
   #queued: Range | undefined;
   #running: Range | undefined;
@@ -60,8 +60,13 @@ export class Loader {
   }
 
   /** The current warnings about keys that a `for_each` skips. */
-  get warnings(): readonly ConfigError[] {
+  get warnings(): Expanded['warnings'] {
     return this.#warnings;
+  }
+
+  /** The resources that have a `for_each`. */
+  get parents(): readonly Resource[] {
+    return this.#deps.expansion.parents;
   }
 
   /** The first revision whose effect on items hasn't been applied yet; undefined if all have. */

@@ -180,8 +180,8 @@ export type Warning =
   | { readonly code: 'ConfigIgnored'; readonly detail: string }
   /** The last run of a hook was notified that changes may be missing from its input. */
   | { readonly code: 'HookGap'; readonly gap: 'compacted' | 'no_history' | 'replaced' }
-  /** The template has left out keys that it can't use. */
-  | { readonly code: 'KeysSkipped'; readonly detail: string }
+  /** A template or a `for_each` has left out keys that it can't use. `keys` are the ones that `detail` names. */
+  | { readonly code: 'KeysSkipped'; readonly keys: readonly string[]; readonly detail: string }
   | EntryWarning
   /** The last key of these entries of `keys` was deleted; without any, the last key that the template reads. */
   | { readonly code: 'KeysDeleted'; readonly keys: readonly string[]; readonly backend?: string | undefined }

@@ -20,6 +20,7 @@ import type { Desired } from '../file/replacement.js';
 import type { Mode, RenderOptions } from '../options.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
 import type { Reporter } from '../status/reporter.js';
+import { skippedWarning } from '../status/skipped.js';
 import { isDrift } from './drift.js';
 import type { Stamp } from './file-renderer.js';
 import { countKeys, entriesRead, type KeyLookups } from './key-guard.js';
@@ -133,7 +134,7 @@ export class Evaluator {
     if (absent) {
       enforce(guard.checkSource(record, keys));
       const version = versionOf(file, keys, { revision, nowMs: clock.wallMs(), sha256: '' });
-      found.desired = { content: undefined, version, revision, warnings: [] };
+      found.desired = { content: undefined, version, revision };
       return found.desired;
     }
     if (template === undefined)
@@ -144,14 +145,9 @@ export class Evaluator {
     );
 
     const state = { hasKeyChange, isEdited: isRedefined(definition, record.applied) };
-    const { content, stamp, warnings } = await renderer.render(
-      { resource, template, keys },
-      record.applied,
-      state,
-    );
-    found.desired = { content, version: versionOf(file, keys, stamp), revision, warnings };
-    if (warnings.length > 0)
-      found.warnings.set('skipped keys', { code: 'KeysSkipped', detail: warnings.join('; ') });
+    const { content, stamp } = await renderer.render({ resource, template, keys }, record.applied, state);
+    found.desired = { content, version: versionOf(file, keys, stamp), revision };
+    found.warnings.set('skipped keys', skippedWarning([...renderer.skipped.values()]));
     found.warnings.set('nondeterminism', renderer.nondeterminism(resource));
     enforce(emptyOutput({ refuseEmpty, content }));
     await validate(resource, content, sensitivity);

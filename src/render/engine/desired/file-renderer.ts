@@ -2,7 +2,13 @@ import { ConfetdError } from '../../../lib/index.js';
 import { bytesOf, printableLine } from '../../../lib/text/index.js';
 import type { Mirror } from '../../backends/index.js';
 import type { Resource } from '../../confdir/index.js';
-import type { Dependencies, RenderContext, RenderResult, Template } from '../../template/index.js';
+import type {
+  Dependencies,
+  RenderContext,
+  RenderResult,
+  SkippedKey,
+  Template,
+} from '../../template/index.js';
 import { LookupCache, MissingLookups, renderWithLookups } from '../../template/index.js';
 import type { Warning } from '../core/reasons.js';
 import type { FileVersion } from '../core/record.js';
@@ -13,6 +19,7 @@ import type { Sensitivity } from '../sensitive/sensitivity.js';
 import { Inputs } from './inputs.js';
 
 export const LOOKUP_TIMEOUT_MS = 5_000;
+const NONE_SKIPPED: ReadonlyMap<string, SkippedKey> = new Map();
 
 /** The revision and the time that a template has seen, and the digest of its text. */
 export type Stamp = Pick<FileVersion, 'revision' | 'nowMs' | 'sha256'>;
@@ -20,8 +27,6 @@ export type Stamp = Pick<FileVersion, 'revision' | 'nowMs' | 'sha256'>;
 export interface Rendered {
   readonly content: Buffer;
   readonly stamp: Stamp;
-  /** See {@link RenderResult}. */
-  readonly warnings: readonly string[];
 }
 
 /** The keys must not change, because a render with lookups is asynchronous. */
@@ -47,6 +52,7 @@ export class FileRenderer {
   #inputs = new Inputs();
   #stamp: Stamp | undefined;
   #lacksKey = false;
+  #skipped = NONE_SKIPPED;
   /** Renders in a row whose text was new only because of what they looked up. */
   #unstable = 0;
   /** The error of a render that ran into its timeout. With the same inputs, it would only do so again. */
@@ -59,6 +65,11 @@ export class FileRenderer {
   /** The keys that the last render looked up, even if it failed; undefined before the first. */
   get dependencies(): Dependencies | undefined {
     return this.#dependencies;
+  }
+
+  /** The keys that the last render has left out; none if it failed. */
+  get skipped(): ReadonlyMap<string, SkippedKey> {
+    return this.#skipped;
   }
 
   /** What the last render read apart from keys. */
@@ -137,8 +148,10 @@ export class FileRenderer {
       }
       const content = bytesOf(result.text);
       this.#stamp = { revision, nowMs, sha256: sha256(content) };
-      return { content, stamp: this.#stamp, warnings: result.warnings };
+      this.#skipped = result.skipped ?? NONE_SKIPPED;
+      return { content, stamp: this.#stamp };
     } catch (thrown) {
+      this.#skipped = NONE_SKIPPED;
       const error = withVariable(sensitivity.redactError(resource, thrown), view.missing);
       if (hasTimedOut) this.#timeout = { error };
       throw error;

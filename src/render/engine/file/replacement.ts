@@ -12,8 +12,6 @@ export interface Desired {
   readonly version: FileVersion;
   /** Of the keys that it was rendered from. That of `version` is older if they haven't changed since. */
   readonly revision: number;
-  /** See `RenderResult` in template/. */
-  readonly warnings: readonly string[];
 }
 
 /** A file that differs, with all that is needed to replace it. */

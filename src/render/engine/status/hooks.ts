@@ -3,6 +3,7 @@ import type {
   RenderStatusResponse,
   RenderWaitResponse,
 } from '../../../proto/generated/render.js';
+import { inSubtrees } from '../../backends/index.js';
 import type { HookOutcome, HookReport, HookRun, HookState } from '../../hooks/index.js';
 import type { Reason, Warning } from '../core/reasons.js';
 import { stateOf } from '../core/status.js';
@@ -53,8 +54,13 @@ export function withHookOutcomes(
         { dest: hook.name, state: encodeState(stateOf(reason)), reason: encodeReason(reason, hook.name) },
       ];
     });
+  const readers = outcomes
+    .filter(({ outcome }) => outcome !== 'failedEarlier')
+    .map(({ report }) => report.hook);
   return {
     ...files,
+    unread: files.unread && readers.length === 0,
+    unreadKeys: files.unreadKeys.filter((key) => !readers.some(({ subtrees }) => inSubtrees(subtrees, key))),
     timedOut: files.timedOut || outcomes.some(({ outcome }) => outcome === 'aborted'),
     problems: [...files.problems, ...problemsWith('failed')],
     notices: [...files.notices, ...problemsWith('failedEarlier')],

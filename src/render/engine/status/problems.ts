@@ -3,6 +3,7 @@ import {
   type RenderWaitResponse,
   Status_State,
 } from '../../../proto/generated/render.js';
+import { caveatOf } from '../../../proto/index.js';
 import type { Reason, Warning } from '../core/reasons.js';
 import { stateOf } from '../core/status.js';
 import { encodeReason, encodeState } from './encode.js';
@@ -21,7 +22,7 @@ const MAX_NOTICES = 100;
 export function encodeProblems(
   problems: readonly Problem[],
   notices: readonly Problem[],
-): Omit<RenderWaitResponse, 'files' | 'hooks' | 'latencyMs' | 'timedOut'> {
+): Omit<RenderWaitResponse, 'files' | 'hooks' | 'latencyMs' | 'timedOut' | 'unread' | 'unreadKeys'> {
   const fileErrors = new Set(problems.filter(({ dest }) => dest !== '').map(errorOf));
   const failures = problems.filter((problem) => problem.dest !== '' || !fileErrors.has(errorOf(problem)));
   const reported = new Set(failures.map((problem) => JSON.stringify(problem)));
@@ -47,7 +48,7 @@ export function encodeProblems(
 
 function rank(problem: Problem): number {
   if ('reason' in problem) return 2;
-  return problem.warning.code === 'Unverified' ? 0 : 1;
+  return caveatOf(problem.warning.code) === undefined ? 1 : 0;
 }
 
 /** The error of the configuration that a problem may go back to. */

@@ -4,8 +4,9 @@ import type {
   RenderWaitResponse,
   ResourceStatus,
 } from '../../../proto/generated/render.js';
-import { inSubtrees, type Mirror } from '../../backends/index.js';
-import { type ConfigError, concerns, mayRead } from '../config/config-errors.js';
+import { type Mirror, outermostSubtrees } from '../../backends/index.js';
+import { type ConfigError, concerns } from '../config/config-errors.js';
+import { skippedItem } from '../config/items.js';
 import type { Loader } from '../config/loader.js';
 import { reasonOfFile, stateOf } from '../core/status.js';
 import type { ManagedFile } from '../file/managed-file.js';
@@ -18,18 +19,25 @@ import { Milestones } from './milestones.js';
 import { encodeProblems, type Problem } from './problems.js';
 import type { Reporter } from './reporter.js';
 import type { FileReport } from './reports.js';
-import { type WaitedFiles, type WaitRequest, Waits } from './waits.js';
+import { skippedOfChange } from './skipped.js';
+import { type RevisionReport, type WaitedFiles, type WaitRequest, Waits } from './waits.js';
 
 export interface ProgressDeps {
   readonly clock: Clock;
-  readonly mirror: Pick<Mirror, 'revision'>;
+  readonly mirror: Pick<Mirror, 'revision' | 'get'>;
   readonly feed: Pick<KeyFeed, 'loaded' | 'state'>;
-  readonly loader: Pick<Loader, 'errors' | 'warnings' | 'pendingRevision' | 'isEmpty' | 'isCurrent'>;
+  readonly loader: Pick<
+    Loader,
+    'errors' | 'warnings' | 'parents' | 'pendingRevision' | 'isEmpty' | 'isCurrent'
+  >;
   readonly controller: WaitedFiles;
   readonly sensitivity: Pick<Sensitivity, 'isSensitive'>;
   readonly reporter: Pick<Reporter, 'emit' | 'meters'>;
   readonly options: Pick<RenderOptions, 'syncOnly'>;
 }
+
+/** Bounds the skipped keys in the status, and the warnings about skipped items in the response to a wait. */
+const MAX_SKIPPED = 100;
 
 /** Follows how far a daemon has got, and answers those who ask for its status or wait for a revision. */
 export class Progress {
@@ -38,6 +46,8 @@ export class Progress {
   readonly #milestones: Milestones;
   /** The newest revision that changed a key which a template may read, until it is processed. */
   #pendingRevision: number | undefined;
+  /** The same revision, also after it has been processed. */
+  #changedRevision = 0;
 
   constructor(deps: ProgressDeps) {
     this.#deps = deps;
@@ -50,7 +60,7 @@ export class Progress {
     const { range, names } = keys;
     if (names === undefined || names.size > 0) {
       if (this.#pendingRevision === undefined) this.#deps.reporter.emit({ type: 'pending' });
-      this.#pendingRevision = range.to;
+      this.#pendingRevision = this.#changedRevision = range.to;
     }
     this.#waits.onCommitted(keys);
   }
@@ -81,6 +91,9 @@ export class Progress {
       resources: [...controller.files].map((file) => this.statusOf(file, errors)),
       ...feed.state.fields,
       configErrors: errors.map(({ message }) => message),
+      configErrorSubtrees: [...outermostSubtrees(errors.flatMap(({ subtrees }) => subtrees))],
+      skippedKeys: this.#skippedKeys(),
+      changedRevision: Math.max(0, Math.min(this.#changedRevision, this.#expandedRevision())),
       filesKnown: this.#areFilesKnown,
       histograms: reporter.meters.snapshot(),
       // The daemon adds what it has to say about itself.
@@ -108,8 +121,10 @@ export class Progress {
   /** See `Renderer.wait`. */
   async wait(request: WaitRequest): Promise<RenderWaitResponse> {
     const { loader } = this.#deps;
-    const { key } = request;
-    const { problems, affected, ...progress } = await this.#waits.wait(request);
+    const report = await this.#waits.wait(request);
+    const { problems, affected, change, ...progress } = report;
+    const mayRead = ({ subtrees }: Pick<ConfigError, 'subtrees'>): boolean =>
+      request.includesEarlier === true || subtrees.some(change.hasKeyIn);
     const invalid = ({ message }: ConfigError): Problem => ({
       dest: '',
       reason: { code: 'ConfigInvalid', detail: message },
@@ -119,13 +134,19 @@ export class Progress {
       warning: { code: 'ConfigIgnored', detail: message },
     });
     const files = [...this.#deps.controller.files];
+    const skipped = request.includesEarlier === true ? [] : this.#skippedOf(report, request.revision);
+    const skipping = new Set(skipped.map(({ dest }) => dest));
+    const failures = [...problems, ...skipped, ...loader.errors.filter(mayRead).map(invalid)];
     const notices = [
-      ...loader.errors.filter((error) => !mayRead(error, key)).map(invalid),
-      ...loader.warnings.filter((warning) => mayRead(warning, key)).map(ignored),
-      ...files.flatMap((file) => this.#noticesOf(file, key, affected.has(file))),
-    ];
-    const failures = [...problems, ...loader.errors.filter((error) => mayRead(error, key)).map(invalid)];
-    return { ...progress, hooks: [], ...encodeProblems(failures, notices) };
+      ...loader.errors.filter((error) => !mayRead(error)).map(invalid),
+      ...loader.warnings.filter(mayRead).map(ignored),
+      ...files.flatMap((file) =>
+        this.#noticesOf(file, mayRead(file.resource), request.includesEarlier === true || affected.has(file)),
+      ),
+    ].filter((notice) => !(skipping.has(notice.dest) && isAboutSkippedKeys(notice)));
+    // What has failed on a key may well read it.
+    const unread = failures.length > 0 ? { unread: false, unreadKeys: [] } : {};
+    return { ...progress, ...unread, hooks: [], ...encodeProblems(failures, notices) };
   }
 
   /** Answers all waiting callers, since there will be no more outcomes. */
@@ -147,12 +168,51 @@ export class Progress {
     return Math.min(loader.isEmpty ? Number.POSITIVE_INFINITY : received, pending - 1);
   }
 
-  #noticesOf(file: ManagedFile, key: string, isAffected: boolean): readonly Problem[] {
+  /** The most recently written keys that are skipped, and the matches that a `for_each` skips. */
+  #skippedKeys(): string[] {
+    const { controller, loader } = this.#deps;
+    const named = [...controller.files].flatMap(({ warnings, renderer }) =>
+      warnings.flatMap((warning) =>
+        warning.code === 'KeysSkipped' ? warning.keys.flatMap((key) => renderer.skipped.get(key) ?? []) : [],
+      ),
+    );
+    const keys = [
+      ...loader.warnings.flatMap(({ key }) => (key === undefined ? [] : [key, `${key}/`])),
+      ...named.sort((a, b) => b.revision - a.revision).map(({ key }) => key),
+    ];
+    return [...new Set(keys)].slice(0, MAX_SKIPPED);
+  }
+
+  /** The values of a change that a template or a `for_each` leaves out. Deleted keys and later values don't count. */
+  #skippedOf({ change, affected, problems }: RevisionReport, revision: number): readonly Problem[] {
+    const { mirror, loader } = this.#deps;
+    const failed = new Set(problems.map(({ dest }) => dest));
+    const skipping = [...affected].filter(
+      ({ dest, renderer }) => renderer.skipped.size > 0 && !failed.has(dest),
+    );
+    if (skipping.length + loader.warnings.length === 0) return [];
+    const names = [...(change.names ?? [])].filter(
+      (name) => (mirror.get(name)?.modRevision ?? Number.POSITIVE_INFINITY) <= revision,
+    );
+    const ofFiles = skipping.flatMap(({ dest, renderer }) => {
+      const warning = skippedOfChange(renderer.skipped, names);
+      return warning === undefined ? [] : { dest, warning };
+    });
+    const items = loader.parents.flatMap((parent) =>
+      names.flatMap((name) => skippedItem(parent, name) ?? []),
+    );
+    const ofItems = [...new Map(items.map(({ message, key = '' }) => [message, key]))]
+      .slice(0, MAX_SKIPPED)
+      .map(([detail, key]): Problem => ({ dest: '', warning: { code: 'KeysSkipped', keys: [key], detail } }));
+    return [...ofFiles, ...ofItems];
+  }
+
+  /** `isRead`: the file's `keys` include one of the change. */
+  #noticesOf(file: ManagedFile, isRead: boolean, isAffected: boolean): readonly Problem[] {
     const { controller, options } = this.#deps;
-    const { dest, subtrees } = file.resource;
+    const { dest } = file;
     const schedule = controller.scheduleOf(file);
     const reason = reasonOfFile(factsOf(file, schedule));
-    const isRead = key === '' || inSubtrees(subtrees, key);
     const warnings = [
       ...file.warnings.filter(({ code }) =>
         code === 'EditOverwritten'
@@ -166,4 +226,11 @@ export class Progress {
       ...warnings.map((warning) => ({ dest, warning })),
     ];
   }
+}
+
+/** `ConfigIgnored` without a file is the warning of a `for_each`. */
+function isAboutSkippedKeys(notice: Problem): boolean {
+  return (
+    'warning' in notice && notice.warning.code === (notice.dest === '' ? 'ConfigIgnored' : 'KeysSkipped')
+  );
 }

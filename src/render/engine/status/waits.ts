@@ -1,7 +1,7 @@
 import { ConfetdError } from '../../../lib/index.js';
 import type { Clock } from '../../../lib/io/index.js';
 import type { RenderWaitResponse } from '../../../proto/generated/render.js';
-import { inSubtree, inSubtrees, textPrefix } from '../../backends/index.js';
+import { cleanKey, inSubtrees, textPrefix } from '../../backends/index.js';
 import type { Reason } from '../core/reasons.js';
 import { reasonOfFile, stateOf } from '../core/status.js';
 import type { Definition } from '../file/definition.js';
@@ -23,17 +23,32 @@ export interface WaitedFiles {
   nextDefinitionOf(file: ManagedFile): Definition | undefined;
 }
 
-export interface WaitRequest {
+/** Describes the caller's change further. See `RenderWaitRequest`. */
+export interface WaitOptions {
+  /** The keys of the change. Without any, they are those that its revisions have changed. */
+  readonly keys?: readonly string[];
+  /** The first revision of the change; by default, its only one. */
+  readonly since?: number;
+  /** Also waits for files that only earlier revisions have affected. */
+  readonly includesEarlier?: boolean;
+}
+
+export interface WaitRequest extends WaitOptions {
   readonly revision: number;
   readonly timeoutMs: number;
-  /** The key or prefix that the caller has changed; '' for any. It is needed only if the revision's keys aren't known. */
-  readonly key: string;
-  /** Also waits for files that only earlier revisions have affected. */
-  readonly includesEarlier: boolean;
+}
+
+/** The keys of a change, as far as they are known. */
+export interface ChangedNames {
+  /** Undefined if the change is no longer remembered, or hasn't arrived. It may then have changed any key. */
+  readonly names: ReadonlySet<string> | undefined;
+  hasKeyIn(this: void, subtree: string): boolean;
 }
 
 /** What has become of the files that a revision affects. */
-export interface RevisionReport extends Pick<RenderWaitResponse, 'files' | 'latencyMs' | 'timedOut'> {
+export interface RevisionReport
+  extends Pick<RenderWaitResponse, 'files' | 'latencyMs' | 'timedOut' | 'unread' | 'unreadKeys'> {
+  readonly change: ChangedNames;
   /** Whether or not they had to be written. */
   readonly affected: ReadonlySet<ManagedFile>;
   readonly problems: readonly { readonly dest: string; readonly reason: Reason }[];
@@ -43,6 +58,7 @@ type Commit = Pick<KeysChanged, 'range' | 'names' | 'namesByRevision' | 'committ
 
 /** The files that a revision may affect. Until a file has been rendered, it isn't certain which keys it reads. */
 interface Readers {
+  readonly change: ChangedNames;
   readonly files: readonly ManagedFile[];
   isAffected(file: ManagedFile): boolean;
 }
@@ -153,15 +169,32 @@ export class Waits {
     return this.#commits.find(({ range }) => range.from <= revision && revision <= range.to);
   }
 
-  #readersOf({ revision, key }: WaitRequest): Readers {
+  #changeOf({ revision, since = revision, keys = [] }: WaitRequest): ChangedNames {
+    const names = keys.length > 0 ? new Set(keys.map(cleanKey)) : this.#namesOf(since, revision);
+    return { names, hasKeyIn: names === undefined ? () => true : subtreeTest(names) };
+  }
+
+  /** The keys that these revisions have changed; undefined if that isn't known for one of them. */
+  #namesOf(from: number, to: number): ReadonlySet<string> | undefined {
+    if (from > to) return new Set();
+    if (this.#commitOf(from) === undefined || this.#commitOf(to) === undefined) return undefined;
+    const parts = this.#commits
+      .filter(({ range }) => range.from <= to && from <= range.to)
+      .flatMap(({ names, namesByRevision }) =>
+        namesByRevision === undefined
+          ? [names]
+          : [...namesByRevision].filter(([one]) => from <= one && one <= to).map(([, some]) => some),
+      );
+    if (parts.length === 1) return parts[0];
+    return parts.includes(undefined) ? undefined : new Set(parts.flatMap((some) => [...(some ?? [])]));
+  }
+
+  #readersOf(request: WaitRequest): Readers {
+    const { revision, since = revision } = request;
     const { files } = this.#controller;
-    const commit = this.#commitOf(revision);
-    const names =
-      commit?.namesByRevision === undefined
-        ? commit?.names
-        : (commit.namesByRevision.get(revision) ?? new Set());
+    const change = this.#changeOf(request);
+    const { names, hasKeyIn } = change;
     const lookedUp = new Map(names === undefined ? [] : files.candidates(names));
-    const hasKeyIn = names === undefined ? (subtree: string) => overlaps(subtree, key) : subtreeTest(names);
     // The index has the lookups of the last render. A file that is dirty gets new ones, and one that is behind has older ones.
     const unindexed = new Set([...files].filter(({ isDirty, reason }) => isDirty || reason !== undefined));
     const namesFor = (file: ManagedFile): readonly Iterable<string>[] => [
@@ -172,7 +205,7 @@ export class Waits {
     const isAffected = (file: ManagedFile): boolean => {
       const { item, prefix, subtrees, absent } = file.resource;
       // The revision may have added or deleted its item.
-      if (item !== undefined && (absent || file.firstRevision >= revision) && hasKeyIn(prefix + item.key))
+      if (item !== undefined && (absent || file.firstRevision >= since) && hasKeyIn(prefix + item.key))
         return true;
       if (this.#controller.nextDefinitionOf(file)?.resource.subtrees.some(hasKeyIn) === true) return true;
       if (absent) return false;
@@ -187,34 +220,56 @@ export class Waits {
       return false;
     };
     const removed = [...this.#removed].filter(
-      (file) => !files.has(file) && (file.finished?.revision ?? 0) >= revision,
+      (file) => !files.has(file) && (file.finished?.revision ?? 0) >= since,
     );
     return {
+      change,
       files: [...files, ...removed].filter(isAffected),
       // A render that fails doesn't show that the file has ceased to read a key.
       isAffected: (file) => file.reason?.code === 'TemplateFailed' || isAffected(file),
     };
   }
 
-  #report({ request: { revision }, progress }: Waiter, timedOut: boolean): RevisionReport {
+  #report({ request, progress }: Waiter, timedOut: boolean): RevisionReport {
+    const { revision, since: first = revision, keys = [] } = request;
+    const change = progress?.readers.change ?? this.#changeOf(request);
     const affected = progress?.readers.files.filter(progress.readers.isAffected) ?? [];
     const done = affected.filter((file) => !this.#isPending(file, revision));
     const committedAtMs = this.#commitOf(revision)?.committedAtMs;
     const since = (atMs = 0): number => (committedAtMs === undefined ? 0 : Math.max(0, atMs - committedAtMs));
     return {
       files: done.flatMap(({ dest, written }) =>
-        written === undefined || written.revision < revision
+        written === undefined || written.revision < first
           ? []
           : { dest, revision: written.revision, latencyMs: since(written.swappedAtMs) },
       ),
       latencyMs: done.reduce((longest, { finished }) => Math.max(longest, since(finished?.endedAtMs)), 0),
       timedOut,
+      change,
+      unread: !timedOut && affected.length === 0,
+      unreadKeys: timedOut ? [] : this.#unreadOf(keys, affected),
       affected: new Set(affected),
       problems: done.flatMap((file) => {
         const reason = this.#problemOf(file, revision);
         return reason === undefined ? [] : { dest: file.dest, reason };
       }),
     };
+  }
+
+  /** Those of the keys that no template has looked up, and that aren't the item of one of the `affected` files. */
+  #unreadOf(keys: readonly string[], affected: readonly ManagedFile[]): string[] {
+    const names = new Set(keys.map(cleanKey));
+    const unread = new Set(names);
+    for (const [file, some] of this.#controller.files.candidates(names)) {
+      const { relevantLookups, appliedLookups, resource } = file;
+      const isRead = (name: string): boolean =>
+        (relevantLookups?.isAffectedBy(name) ?? inSubtrees(resource.subtrees, name)) ||
+        appliedLookups?.isAffectedBy(name) === true;
+      for (const name of some === names ? unread : some) if (isRead(name)) unread.delete(name);
+    }
+    for (const { resource } of affected)
+      if (resource.item !== undefined) unread.delete(resource.prefix + resource.item.key);
+    return [...unread];
   }
 
   /** Why a file that is done isn't in use with a revision. What later revisions have made of it doesn't count. */
@@ -234,11 +289,6 @@ export class Waits {
     });
     return stateOf(reason) === 'Pending' ? undefined : reason;
   }
-}
-
-/** Whether a key of a subtree may be `key`, or begin with it. */
-function overlaps(subtree: string, key: string): boolean {
-  return inSubtree(subtree, key) || subtree.startsWith(key);
 }
 
 /** Returns a test of whether a subtree has one of the names, whose cost doesn't depend on their number. */

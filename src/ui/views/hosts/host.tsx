@@ -4,7 +4,7 @@ import { linkTo } from '../../route.js';
 import { hosts, problems } from '../../state.js';
 import { StatusBadge } from '../badge.js';
 import { Hooks } from './hook-list.js';
-import { FileWarning, Problems } from './problems.js';
+import { Problems, Warnings } from './problems.js';
 
 /** One host: its problems and its files. */
 export function HostPage({ name }: { readonly name: string }) {
@@ -29,9 +29,7 @@ export function HostPage({ name }: { readonly name: string }) {
             : `${host.report.total} ${host.report.total === 1 ? 'file' : 'files'}`}
         </p>
         <Problems problems={hostProblems} offline={state === 'offline' ? [view] : []} />
-        {host.report?.warnings?.map(({ dest, reason }) => (
-          <FileWarning key={dest + reason.message} message={`${dest}: ${reason.message}`} />
-        ))}
+        <Warnings views={[view]} />
       </section>
       <section>
         <h2>Files</h2>

@@ -4,7 +4,7 @@ import { changes, cluster, heading, hosts, localStatus, problems, session } from
 import { Changes } from '../changes.js';
 import { Grid } from './grid.js';
 import { Hooks } from './hook-list.js';
-import { Problems } from './problems.js';
+import { Problems, Warnings } from './problems.js';
 
 /** The default view: problems, all files on all hosts, and recent changes. */
 export function OverviewPage() {
@@ -33,6 +33,7 @@ export function OverviewPage() {
           problems={withoutHaltedRollouts(problems.value)}
           offline={views.filter(({ host }) => !host.isAlive)}
         />
+        <Warnings views={views} />
       </section>
       {hasFiles && <Grid hosts={views} />}
       <Hooks views={views} />

@@ -5,7 +5,7 @@ import { fetchFileDetails } from '../../api/render.js';
 import { displayOutput, encodeUtf8 } from '../../model/bytes.js';
 import { invertDiff, parseUnifiedDiff } from '../../model/diff.js';
 import type { HostView } from '../../model/host.js';
-import { type Problem, statePredicate } from '../../model/problems.js';
+import { findWarnings, type Problem, statePredicate } from '../../model/problems.js';
 import { formatList, shortPath } from '../../model/text.js';
 import { linkTo } from '../../route.js';
 import { isServingHost } from '../../state.js';
@@ -107,6 +107,25 @@ function ManualEditDiff({ dest, reason }: { readonly dest: string; readonly reas
 /** A warning of a file, such as that its service hasn't proved that it uses the file. */
 export function FileWarning({ message }: { readonly message: string }) {
   return <p class="warning">Warning: {displayOutput(message)}</p>;
+}
+
+/** The warnings of these hosts. */
+export function Warnings({ views }: { readonly views: readonly HostView[] }) {
+  const warnings = findWarnings(views);
+  const omitted = warnings.length - MAX_PROBLEMS;
+  return (
+    <>
+      {warnings.slice(0, MAX_PROBLEMS).map(({ dest, message, hosts }) => (
+        <FileWarning
+          key={JSON.stringify([dest, message])}
+          message={[views.length > 1 ? formatList(hosts) : undefined, dest, message]
+            .filter((part) => part !== undefined)
+            .join(': ')}
+        />
+      ))}
+      {omitted > 0 && <p class="muted">and {omitted} more warnings: see each host below</p>}
+    </>
+  );
 }
 
 function HostNames({ names }: { readonly names: readonly string[] }) {

@@ -5,10 +5,12 @@ import { type Change, fetchHistory } from '../../api/history.js';
 import { type KeyValue, readRange } from '../../api/kv.js';
 import { isSensitive, setMasked } from '../../masking.js';
 import { decodeUtf8, displayLine, displayMultiline, encodeUtf8, isEditable } from '../../model/bytes.js';
+import { hostsThatSkip } from '../../model/host.js';
 import { formatJson } from '../../model/json.js';
+import { formatList } from '../../model/text.js';
 import { pendingEditOf, pendingEdits, removePendingEdit } from '../../pending-edits.js';
 import { linkTo } from '../../route.js';
-import { changes, cluster, localStatus, session } from '../../state.js';
+import { changes, cluster, hosts, localStatus, session } from '../../state.js';
 import { ChangeTable, LoadOlderButton } from '../changes.js';
 import { useAsync } from '../hooks.js';
 import { MaskedKey } from '../masked.js';
@@ -53,6 +55,7 @@ export function KeyDetails({ name }: { readonly name: ByteString }) {
           <code title={displayLine(name, 2_000)}>{displayLine(name)}</code>
         </h1>
         <UsedIn name={name} />
+        <Skipped name={name} />
         {error !== '' && <p class="failed">{error}</p>}
         {openEdit.value !== undefined ? (
           <KeyEditor
@@ -102,6 +105,18 @@ export function KeyDetails({ name }: { readonly name: ByteString }) {
         startEdit={canWrite && openEdit.value === undefined ? startEdit : undefined}
       />
     </>
+  );
+}
+
+function Skipped({ name }: { readonly name: ByteString }) {
+  const key = decodeUtf8(name);
+  const names = key === undefined ? [] : hostsThatSkip(hosts.value, key);
+  if (names.length === 0) return null;
+  return (
+    <p class="warning">
+      Warning: this key is skipped on {formatList(names)}, because its name or its value isn’t valid.{' '}
+      <a {...linkTo({ view: 'host', host: names[0] ?? '' })}>See why</a>.
+    </p>
   );
 }
 

@@ -1,8 +1,9 @@
+import { mayReadElsewhere } from '../../../fleet/index.js';
 import type { ByteString } from '../../../lib/index.js';
 import { inKeyRanges } from '../../../render/backends/index.js';
 import { toNumber } from '../../api/gateway.js';
 import type { KeyWrite } from '../../api/kv.js';
-import { fetchPreview, type Preview, type PreviewedFile } from '../../api/render.js';
+import { fetchPreview, isRejectedPreview, type Preview, type PreviewedFile } from '../../api/render.js';
 import { decodeUtf8, displayOutput } from '../../model/bytes.js';
 import { parseUnifiedDiff } from '../../model/diff.js';
 import { copiesOf } from '../../model/grid.js';
@@ -10,7 +11,7 @@ import { type FileImpact, fileImpact, keptRevision } from '../../model/impact.js
 import { formatList } from '../../model/text.js';
 import { MAX_TXN_KEYS, type Transaction } from '../../model/transactions.js';
 import { fetchChangesSince } from '../../recent-changes.js';
-import { cluster, hosts, localStatus, session } from '../../state.js';
+import { cluster, hosts, isServingHost, localStatus, session } from '../../state.js';
 import { Diff } from '../diff.js';
 import { type AsyncResult, useAsync } from '../hooks.js';
 import { MaskedDiff } from '../masked.js';
@@ -51,7 +52,10 @@ export function useImpact(preview: Preview | undefined, writes: readonly KeyWrit
   const impacts = new Map(previewed.map((file) => [file, fileImpact(file, hosts.value, writes, known)]));
   const of = (file: PreviewedFile) => impacts.get(file) ?? { changing: [], unchanged: [] };
   const files = previewed.filter(
-    (file) => !isStopped(file) && (of(file).changing.length > 0 || of(file).unchanged.length === 0),
+    (file) =>
+      !isStopped(file) &&
+      file.effect !== 'UNCHANGED' &&
+      (of(file).changing.length > 0 || of(file).unchanged.length === 0),
   );
   const changing = [...new Set(files.flatMap((file) => of(file).changing))];
   return { of, files, hosts: changing, isLoading: since !== undefined && !history.isCurrent };
@@ -62,19 +66,12 @@ function isStopped({ effect, check }: PreviewedFile): boolean {
   return effect === 'FAILED' || effect === 'BLOCKED' || check?.result === 'FAILED';
 }
 
-/** Whether `confetctl apply` would refuse the change. */
-export function hasFailed({ files = [], errors = [] }: Preview): boolean {
-  return (
-    errors.length > 0 || files.some(({ effect, check }) => effect === 'FAILED' || check?.result === 'FAILED')
-  );
-}
-
 /** Sums up the result of the services' checks. */
 export function CheckSummary({ response }: { readonly response: Preview }) {
   const { files = [], more, more_unchecked: moreUnchecked, hidden } = response;
   // The response has the machine's name for a member without one, which the page calls "default".
   const host = localStatus.value?.reportedAs || cluster.value?.name;
-  if (hasFailed(response))
+  if (isRejectedPreview(response))
     return (
       <p class="alert">
         <b>The check failed on {host}.</b> Nothing was saved.
@@ -139,7 +136,11 @@ interface PreviewedFilesProps extends Pick<ChangePreviewProps, 'impact' | 'write
   readonly preview: Preview;
 }
 
-function PreviewedFiles({ preview: { files = [], more, errors = [] }, impact, writes }: PreviewedFilesProps) {
+function PreviewedFiles({ preview, impact, writes }: PreviewedFilesProps) {
+  const { files = [], more, errors = [], unread_keys: unreadKeys = [] } = preview;
+  const reporting = hosts.value.map(({ host }) => host);
+  const local = reporting.find(({ name }) => isServingHost(name))?.name ?? '';
+  const unread = unreadKeys.filter((key) => !mayReadElsewhere(reporting, local, key));
   const count = impact.files.length + toNumber(more);
   const hostNames = impact.hosts;
   const otherHosts = hostsWithOtherFiles(files, writes);
@@ -161,6 +162,7 @@ function PreviewedFiles({ preview: { files = [], more, errors = [] }, impact, wr
           {displayOutput(error)}
         </p>
       ))}
+      {unread.length > 0 && <p class="warning">No file or hook reads {displayOutput(formatList(unread))}.</p>}
       {otherHosts.length > 0 && (
         <p class="muted">
           {formatList(otherHosts)} may use {writes.length > 1 ? 'these keys' : 'this key'} in other files,
@@ -182,6 +184,7 @@ function FileDiff({ file, impact }: { readonly file: PreviewedFile; readonly imp
     dest = '',
     effect,
     problem,
+    skipped,
     check,
     diff,
     diff_is_private: diffIsPrivate,
@@ -201,7 +204,8 @@ function FileDiff({ file, impact }: { readonly file: PreviewedFile; readonly imp
         ? PRIVATE_DIFF_NOTICE
         : undefined;
   const shownDiff = notice === undefined && !isUnchanged ? (diff ?? '') : '';
-  const output = problem?.message ?? (check?.result === 'PASSED' ? '' : (check?.detail ?? ''));
+  const verdict = check?.result === 'PASSED' || effect === 'UNCHANGED' ? undefined : check?.detail;
+  const output = [problem?.message ?? verdict, skipped?.message].filter((text) => text).join('\n');
   // Errors may quote values, as the diff does. Those of a sensitive file arrive redacted.
   const details = (
     <>
@@ -234,9 +238,10 @@ function FileDiff({ file, impact }: { readonly file: PreviewedFile; readonly imp
   );
 }
 
-function Verdict({ file: { effect, check } }: { readonly file: PreviewedFile }) {
+function Verdict({ file: { effect, check, skipped } }: { readonly file: PreviewedFile }) {
   if (effect === 'FAILED') return <span class="failed">can’t be rendered</span>;
   if (effect === 'BLOCKED') return <span class="blocked">is blocked</span>;
+  if (skipped !== undefined) return <span class="failed">skips the new value</span>;
   if (check === undefined) return null;
   if (check.result === 'FAILED') return <span class="failed">fails its check</span>;
   return check.result === 'PASSED' ? (

@@ -3,13 +3,13 @@ import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import { GRPC_CODE, RpcError } from '../../api/gateway.js';
 import { compareAndSwap, type KeyValue, type KeyWrite } from '../../api/kv.js';
-import { fetchCheck, fetchPreview, type Preview } from '../../api/render.js';
+import { fetchCheck, fetchPreview, isRejectedPreview, type Preview } from '../../api/render.js';
 import { displayLine } from '../../model/bytes.js';
 import { connection } from '../../state.js';
 import { ErrorAlert } from '../controls.js';
 import { errorMessage, useAction, useAsync } from '../hooks.js';
 import { ShortValue } from '../masked.js';
-import { ChangePreview, CheckSummary, hasFailed, useImpact } from './preview.js';
+import { ChangePreview, CheckSummary, useImpact } from './preview.js';
 
 interface SaveFormProps {
   /** The pending writes, each with the version of the key that it is based on. */
@@ -135,7 +135,7 @@ async function checkWrites(writes: readonly KeyWrite[]): Promise<CheckState> {
 }
 
 function isRejected(check: CheckState): boolean {
-  return check.type === 'error' || (check.type === 'finished' && hasFailed(check.response));
+  return check.type === 'error' || (check.type === 'finished' && isRejectedPreview(check.response));
 }
 
 function ConflictAlert({ conflict, isSingle }: { readonly conflict: Conflict; readonly isSingle: boolean }) {

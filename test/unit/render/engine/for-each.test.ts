@@ -375,12 +375,12 @@ describe('a key whose name is not allowed', () => {
   it('is reported once, to whoever waits for it, and until it is deleted', async () => {
     const rig = await rigOf({ '/sites/a': '1', '/port': '80' });
     const revision = await rig.put({ '/sites/a b/x': '1' });
-    expect(await rig.wait(revision, 1_000, '/sites/a b/x')).toMatchObject({
-      errors: [],
-      warnings: [expect.stringContaining('"/sites/a b"')],
+    expect(await rig.wait(revision, 1_000, { keys: ['/sites/a b/x'] })).toMatchObject({
+      errors: [expect.stringContaining('"/sites/a b"')],
+      warnings: [],
     });
     const next = await rig.put({ '/sites/b': '1' });
-    expect(await rig.wait(next, 1_000, '/sites/b')).toMatchObject({ errors: [], warnings: [] });
+    expect(await rig.wait(next, 1_000, { keys: ['/sites/b'] })).toMatchObject({ errors: [], warnings: [] });
     expect(rig.events.filter(({ type }) => type === 'warning')).toHaveLength(1);
     await rig.put({ '/sites/a b/x': null });
     expect(warnings(rig)).toEqual([]);

@@ -73,9 +73,9 @@ it('one item too many is reported once, and the other files still follow their k
   expect(rig.lines.slice(logged)).toEqual([
     { level: 'error', message: expect.stringContaining('more than 10000 items') },
   ]);
-  expect((await rig.wait(revision, 1, '/sites/site/port')).errors).toHaveLength(1);
+  expect((await rig.wait(revision, 1, { keys: ['/sites/site/port'] })).errors).toHaveLength(1);
 
   const next = await rig.put({ '/sites/s7/port': '81' });
-  expect(await rig.wait(next, 1, '/sites/s7/port')).toMatchObject({ errors: [] });
+  expect(await rig.wait(next, 1, { keys: ['/sites/s7/port'] })).toMatchObject({ errors: [] });
   expect([rig.out('s7'), rig.out('site')]).toEqual(['81', undefined]);
 });

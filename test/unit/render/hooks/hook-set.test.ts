@@ -208,7 +208,7 @@ describe('an operator', () => {
   test('waits for the hooks of a key, without waiting for their backoff', async () => {
     const { source, clock, host } = await stuck();
     const wait = async (key: string) => {
-      const waited = host.hooks.wait(await source.put(key), key, new AbortController().signal);
+      const waited = host.hooks.wait(await source.put(key), { keys: [key] }, new AbortController().signal);
       await clock.advance(100);
       return (await waited).map(({ outcome }) => outcome);
     };
@@ -223,7 +223,7 @@ describe('an operator', () => {
     ['/b/1', 'failedEarlier'],
   ])('that waits for any key after a change of %s gets the outcome %s', async (key, outcome) => {
     const { source, clock, host } = await stuck();
-    const waited = host.hooks.wait(await source.put(key), '', new AbortController().signal);
+    const waited = host.hooks.wait(await source.put(key), {}, new AbortController().signal);
     await clock.advance(100);
     expect(await waited).toMatchObject([{ outcome }]);
   });

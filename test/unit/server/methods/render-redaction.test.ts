@@ -1,6 +1,12 @@
-import { expect, test } from 'vitest';
-import { Reason_Code as Code, Status, Status_State } from '../../../../src/proto/generated/render.js';
-import { redactStatus } from '../../../../src/server/methods/render-redaction.js';
+import { describe, expect, test } from 'vitest';
+import {
+  Reason_Code as Code,
+  RenderStatusResponse,
+  RenderWaitResponse,
+  Status,
+  Status_State,
+} from '../../../../src/proto/generated/render.js';
+import { Redactor, redactStatus } from '../../../../src/server/methods/render-redaction.js';
 
 test('a public status keeps its state and codes, but no text of a reason or a warning', () => {
   const cause = { code: Code.CHECK_FAILED, message: 'secret', output: 'secret', exit: { program: 'secret' } };
@@ -15,5 +21,51 @@ test('a public status keeps its state and codes, but no text of a reason or a wa
     state: Status_State.BLOCKED,
     reason: { code: Code.GROUP_BLOCKED, message: 'hidden' },
     warnings: [{ code: Code.RELOAD_LOOP }],
+  });
+});
+
+describe('for a user who may read only /web', () => {
+  const redactor = new Redactor(
+    {
+      mayRead: (subtrees) => subtrees.every((one) => one.startsWith('/web')),
+      isUser: true,
+      isOperator: false,
+      hasPageToken: false,
+      asksForSecrets: false,
+    },
+    {
+      files: new Map([
+        ['/etc/web', { subtrees: ['/web'], isPrivate: false, groups: ['nginx'] }],
+        ['/etc/db', { subtrees: ['/db'], isPrivate: false, groups: ['nginx'] }],
+      ]),
+      groups: new Map([['nginx', [['/web'], ['/db']]]]),
+    },
+  );
+
+  const noticesFor = (dest: string, code: Code) =>
+    redactor.wait(
+      RenderWaitResponse.fromPartial({ notices: [{ dest, reason: { code, message: '/state/copy' } }] }),
+      [],
+    ).notices;
+
+  test('whoever sees a file learns where its overwritten edit is kept, even if it shares a service with hidden files', () => {
+    expect(noticesFor('/etc/web', Code.EDIT_OVERWRITTEN)).toMatchObject([
+      { reason: { message: '/state/copy' } },
+    ]);
+    expect(noticesFor('/etc/db', Code.EDIT_OVERWRITTEN)).toEqual([]);
+  });
+
+  test('the writer of a key learns that the service of a hidden file is stopped, and no more', () => {
+    expect(noticesFor('/etc/db', Code.NOT_RUNNING)).toMatchObject([
+      { reason: { code: Code.NOT_RUNNING, message: "its service isn't running" } },
+    ]);
+  });
+
+  test('the status names only those skipped keys that the user may read', () => {
+    const status = RenderStatusResponse.fromPartial({
+      skippedKeys: ['/web/a', '/db/a'],
+      configErrorSubtrees: ['/db'],
+    });
+    expect(redactor.status(status)).toMatchObject({ skippedKeys: ['/web/a'], configErrorSubtrees: [] });
   });
 });

@@ -115,7 +115,7 @@ describe('in a cluster with users', () => {
     expect((await methods.status({}, as('root'))).resources).toHaveLength(4);
     expect(
       await methods.wait(
-        { revision: 1, timeoutMs: 1, key: Buffer.alloc(0), reveal: false, includesEarlier: false },
+        { revision: 1, timeoutMs: 1, keys: [], since: 0, reveal: false, includesEarlier: false },
         as('web'),
       ),
     ).toMatchObject({
@@ -186,7 +186,7 @@ describe('in a cluster with users', () => {
       const gate = new MemberGate(by, new NodeClock(), 1_000);
       const { status, wait, why } = renderMethods(served, memberRenderAuthorizer(gate, by));
       const waited = await wait(
-        { revision: 1, timeoutMs: 1, key: Buffer.alloc(0), reveal: false, includesEarlier: false },
+        { revision: 1, timeoutMs: 1, keys: [], since: 0, reveal: false, includesEarlier: false },
         caller,
       );
       expect(waited.problems).toMatchObject([{ reason: { code: reason.code, rolledBack: true } }]);
@@ -389,7 +389,7 @@ test('a daemon that logs in to its store shows its files only to root and its ow
     why({ dest: '/etc/db', resource: '', limit: 1, reveal: false, texts: false }, remote),
   ).rejects.toThrow(DENIED);
   const waited = await wait(
-    { revision: 1, timeoutMs: 1, key: Buffer.alloc(0), reveal: false, includesEarlier: false },
+    { revision: 1, timeoutMs: 1, keys: [], since: 0, reveal: false, includesEarlier: false },
     remote,
   );
   expect(JSON.stringify(waited)).not.toMatch(/exit 1|secret|wrong/);

@@ -1,7 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { hostBadge, toHostView } from '../../../../src/ui/model/host.js';
+import type { HostReport } from '../../../../src/fleet/report.js';
+import { hostBadge, hostsThatSkip, toHostView } from '../../../../src/ui/model/host.js';
 import {
   findProblems,
+  findWarnings,
   problemAdvice,
   summarizeFleet,
   withoutHaltedRollouts,
@@ -112,4 +114,25 @@ test('a host that waits for a rollout slot shows the reported files as waiting, 
   expect([...waitingHost('a').badges]).toEqual([['/web.conf', 'pending']]);
   expect(findProblems([waitingHost('a')])).toEqual([]);
   expect(headingFor(waitingHost('a'))).toBe('A change is being applied on a');
+});
+
+test('warnings qualify the heading, and are listed once for all hosts', () => {
+  const withReport = (name: string, fields: Partial<HostReport>) => {
+    const { host: healthy } = host(name, ['/x']);
+    return toHostView({ ...healthy, report: healthy.report && { ...healthy.report, ...fields } });
+  };
+  const stopped = {
+    warnings: [{ dest: '/x', reason: { code: 'NotRunning', message: 'stopped' } }],
+    caveats: [{ caveat: 'unconfirmed', subtrees: [''] }],
+  } as const;
+  const views = [withReport('a', stopped), withReport('b', stopped)];
+  expect(headingFor(...views)).toBe(
+    'All 2 files are up to date on 2 hosts, but a service is stopped or unverified',
+  );
+  expect(findWarnings(views)).toEqual([{ dest: '/x', message: 'stopped', hosts: ['a', 'b'] }]);
+
+  const skipping = withReport('c', { skipped: ['/sites/a b/'] });
+  expect(headingFor(skipping)).toBe('The file is up to date on c, with warnings');
+  expect(findWarnings([skipping])).toMatchObject([{ message: expect.stringContaining('/sites/a b/') }]);
+  expect(hostsThatSkip([...views, skipping], '/sites/a b/port')).toEqual(['c']);
 });

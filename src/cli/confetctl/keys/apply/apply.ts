@@ -9,10 +9,10 @@ import { badArguments, command, type Invocation } from '../../command.js';
 import { readHosts } from '../../hosts/reports.js';
 import { withReport } from '../../report.js';
 import { explainPrefixDenial, MAX_TXN_OPS_FLAG, rangesUnder, revisionsText } from '../bulk.js';
-import { ANY_KEY, validateWaitFlags, WAIT_FLAGS, waitIfRequested } from '../wait-flags.js';
+import { validateWaitFlags, WAIT_FLAGS, waitIfRequested } from '../wait-flags.js';
 import { readInput } from './input.js';
 import { type Plan, planChanges } from './plan.js';
-import { review, tooLargeToCheck } from './review.js';
+import { DISABLED, review, tooLargeToCheck } from './review.js';
 import { undoAdvice } from './undo.js';
 import {
   explainLimit,
@@ -24,25 +24,32 @@ import {
 } from './write.js';
 
 export const apply = command({
-  synopsis: 'FILE|- [--prefix P [--prune]] [--dry-run] [--wait]',
+  synopsis: 'FILE|- [--prefix P [--prune]] [--dry-run] [--wait] [--strict]',
   description:
     'The file is YAML or JSON, such as `export` writes. First shows how keys and rendered files would change, and has the host at the endpoint run the services’ checks. Writes nothing if a check fails, or if a key is changed meanwhile.',
   flags: {
     prefix: flag.string('the path under which all keys of the file must be'),
     prune: flag.boolean('delete the other keys under --prefix, except leased ones'),
-    check: flag.boolean('run the checks; --check=false writes the keys without them', { default: true }),
+    check: flag.boolean(
+      'if given, a check that can’t run fails; --check=false writes the keys without checks',
+      { default: true },
+    ),
     'dry-run': flag.boolean('show and check the changes without writing them'),
     wait: flag.boolean('wait until all hosts have applied the change'),
     'wait-timeout': WAIT_FLAGS['wait-timeout'],
+    strict: WAIT_FLAGS.strict,
     batches: flag.boolean("write what exceeds one transaction in several, which isn't atomic"),
     ...MAX_TXN_OPS_FLAG,
   },
-  async run(invocation, flags) {
+  async run(invocation, flags, origins) {
     const { deps, globals } = invocation;
     const path = onlyArgument(invocation, 'apply needs one file, or - for standard input');
     if (flags.prune && flags.prefix === '')
       throw badArguments('--prune needs --prefix, the path under which keys may be deleted');
     validateWaitFlags({ ...flags, fleet: false });
+    // The checks run by default, but only an explicit --check insists on them.
+    const strictness = { strict: flags.strict, check: flags.check && origins.check === 'flag' };
+    const waitFlags = { ...flags, ...strictness, fleet: true };
     // Fails for other formats before anything is written.
     textOrJson(globals['write-out'], 'text', 'json');
     const desired = await readInput(deps, path, flags.prefix);
@@ -57,12 +64,28 @@ export const apply = command({
 
     await withReport(invocation, async (report) => {
       await report('', { keys: [], unchanged: plan.unchanged.length, check: null, revisions: [] });
-      if (plan.changes.length === 0)
-        return await report(`nothing to do: ${plural(plan.unchanged.length, 'key')} unchanged\n`, {});
+      if (plan.changes.length === 0) {
+        await report(`nothing to do: ${plural(plan.unchanged.length, 'key')} unchanged\n`, {});
+        if (flags['dry-run']) return;
+        // An earlier run may have stored keys that weren't applied.
+        const written = plan.unchanged.map(({ key }) => key);
+        return await waitIfRequested(invocation, report, waitFlags, {
+          revision: plan.revision,
+          since: undefined,
+          written,
+          modRevisions: plan.unchanged.map(({ modRevision }) => modRevision),
+          deleted: [],
+        });
+      }
       const transactions = toTransactions(plan, limits, flags.batches);
       const count = transactions.writes.length;
-      const skipReason = flags.check ? tooLargeToCheck(plan.changes, limits.maxBytes) : '--check is false';
-      await review(invocation, report, plan.changes, skipReason);
+      await review(
+        invocation,
+        report,
+        plan.changes,
+        strictness,
+        flags.check ? tooLargeToCheck(plan.changes, limits.maxBytes) : DISABLED,
+      );
       if (count > 1)
         await deps.stderr(
           `warning: ${count} transactions are not atomic: hosts may render the states between them\n`,
@@ -75,7 +98,12 @@ export const apply = command({
       await report(`${revisionsText(revisions)}: ${countsText(plan)}\n`, { revisions });
       const [first = 0, last = 0] = [revisions[0], revisions.at(-1)];
       try {
-        await waitIfRequested(invocation, report, { ...flags, fleet: true }, last, ANY_KEY, first);
+        await waitIfRequested(invocation, report, waitFlags, {
+          revision: last,
+          since: first,
+          written: plan.changes.filter(({ value }) => value !== undefined).map(({ key }) => key),
+          deleted: plan.changes.filter(({ value }) => value === undefined).map(({ key }) => key),
+        });
       } catch (error) {
         throw failure(`${messageOf(error)}\n${undo(first)}`);
       }

@@ -1,6 +1,6 @@
 import type { Client } from '../../../../client/index.js';
 import type { PutRequest } from '../../../../proto/generated/etcd_rpc.js';
-import { modifiedAt, putOp } from '../../../../proto/index.js';
+import { modifiedAt, putOp, type Strictness } from '../../../../proto/index.js';
 import { failure } from '../../../exit-error.js';
 import type { Invocation } from '../../command.js';
 import type { Report } from '../../report.js';
@@ -17,12 +17,13 @@ export async function reviewPut(
   report: Report,
   { key, value }: PutRequest,
   choosesLease: boolean,
+  strictness: Strictness,
 ): Promise<Pick<Client, 'put'>> {
   const client = await invocation.client();
   const [before] = (await client.range({ key })).kvs;
   const changes = [{ key, before, value }];
   if (!choosesLease) rejectLeased(changes, 'keep its lease with --ignore-lease, or delete it first');
-  await review(invocation, report, changes);
+  await review(invocation, report, changes, strictness);
   return {
     async put(request) {
       const { header, responses } = await client.txn({

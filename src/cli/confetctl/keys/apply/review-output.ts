@@ -7,13 +7,20 @@ import {
 } from '../../../../proto/generated/render.js';
 import { asLines, goQuote } from '../../../output/text.js';
 import { excerpts, quotedIfNeeded } from '../../../output/value-change.js';
+import { unreadText } from '../../change.js';
 import { enumJson, reasonJson } from '../../files/json.js';
 import { shortenPath } from '../../files/paths.js';
 import type { KeyChange } from './plan.js';
 
 export type CheckOutcome =
   | { readonly type: 'checked'; readonly response: RenderPreviewResponse }
-  | { readonly type: 'skipped'; readonly reason: string };
+  | SkippedCheck;
+
+/** `disabled`: the user doesn't want one. */
+export interface SkippedCheck {
+  readonly type: 'disabled' | 'unavailable';
+  readonly reason: string;
+}
 
 type IsMasked = (key: Buffer) => boolean;
 
@@ -37,13 +44,15 @@ export function changesJson(changes: readonly KeyChange[], isMasked: IsMasked): 
 }
 
 export function checkText(outcome: CheckOutcome): string {
-  if (outcome.type === 'skipped') return `\nnothing was checked: ${outcome.reason}\n`;
-  const { files, errors } = outcome.response;
-  const sections = [...files.map(fileLines), errors, summaryLines(outcome.response)];
+  if (outcome.type !== 'checked') return `\nnothing was checked: ${outcome.reason}\n`;
+  const { files, errors, unreadKeys, host } = outcome.response;
+  const unread = unreadKeys.length === 0 ? [] : [unreadText(unreadKeys, `on ${host}`)];
+  const sections = [...files.map(fileLines), errors, unread, summaryLines(outcome.response)];
   return sections.map((lines) => (lines.length === 0 ? '' : `\n${asLines(lines)}`)).join('');
 }
 
 const EFFECTS: Readonly<Record<number, string>> = {
+  [Effect.UNCHANGED]: 'would not change',
   [Effect.NEW]: 'would be created',
   [Effect.REMOVED]: 'would be removed',
   [Effect.BLOCKED]: 'would be blocked',
@@ -55,7 +64,7 @@ const RESULTS: Readonly<Record<number, string>> = {
   [Result.FAILED]: 'check FAILED',
 };
 
-function fileLines({ dest, effect, problem, check, diff, sensitive }: PreviewedFile): string[] {
+function fileLines({ dest, effect, problem, skipped, check, diff, sensitive }: PreviewedFile): string[] {
   const result = RESULTS[check?.result ?? Result.UNCHECKED] ?? 'not checked';
   const verdict = check?.detail ? `${result}: ${check.detail}` : result;
   const details = [
@@ -63,7 +72,8 @@ function fileLines({ dest, effect, problem, check, diff, sensitive }: PreviewedF
       ? '(sensitive: no diff is shown)'
       : (diff ?? '(too large for a diff, or not text)').replace(DIFF_HEADER, ''),
     problem?.message ?? '',
-    effect === Effect.FAILED ? '' : verdict,
+    effect === Effect.FAILED || effect === Effect.UNCHANGED ? '' : verdict,
+    skipped?.message ?? '',
   ];
   return [
     `${printableLine(shortenPath(dest))} ${EFFECTS[effect] ?? 'would change'}`,
@@ -99,18 +109,27 @@ function summaryLines({ files, host, more, moreUnchecked, hidden, errors }: Rend
 }
 
 export function checkJson(outcome: CheckOutcome): GoJson {
-  if (outcome.type === 'skipped') return { host: null, skipped: outcome.reason, files: [] };
-  const { host, files, errors, more, moreUnchecked, hidden } = outcome.response;
-  return { host, files: files.map(fileJson), errors, more, more_unchecked: moreUnchecked, hidden };
+  if (outcome.type !== 'checked') return { host: null, skipped: outcome.reason, files: [] };
+  const { host, files, errors, more, moreUnchecked, hidden, unreadKeys } = outcome.response;
+  return {
+    host,
+    files: files.map(fileJson),
+    errors,
+    more,
+    more_unchecked: moreUnchecked,
+    hidden,
+    unread_keys: unreadKeys,
+  };
 }
 
-function fileJson({ dest, effect, diff, sensitive, problem, check }: PreviewedFile): GoJson {
+function fileJson({ dest, effect, diff, sensitive, problem, skipped, check }: PreviewedFile): GoJson {
   return {
     dest,
     effect: enumJson(Effect, effect),
     diff: diff || null,
     sensitive,
     reason: reasonJson(problem),
+    skipped: reasonJson(skipped),
     result: enumJson(Result, check?.result ?? Result.UNCHECKED),
     detail: check?.detail ?? '',
   };

@@ -1,43 +1,51 @@
 // What `apply` and `put --check` do before they write: show the changes, and have a host check its files with them.
 
 import type { Client } from '../../../../client/index.js';
+import { type FleetHost, mayReadElsewhere } from '../../../../fleet/index.js';
 import { codeOf, messageOf } from '../../../../lib/index.js';
-import { byteText, humanBytes, plural } from '../../../../lib/text/index.js';
-import {
-  FileCheck_Result,
-  type PreviewedFile,
-  PreviewedFile_Effect,
-  type RenderPreviewResponse,
-} from '../../../../proto/generated/render.js';
+import { byteText, humanBytes } from '../../../../lib/text/index.js';
+import { type Finding, findingOfProposal, type Strictness } from '../../../../proto/index.js';
 import { inSubtrees } from '../../../../render/backends/index.js';
 import { failure } from '../../../exit-error.js';
 import { formatElapsed } from '../../../progress.js';
+import { enforceContract } from '../../change.js';
 import type { Invocation } from '../../command.js';
 import { parseHostReports, RESERVED_RANGE } from '../../hosts/reports.js';
 import type { Report } from '../../report.js';
 import type { KeyChange } from './plan.js';
-import { type CheckOutcome, changesJson, changesText, checkJson, checkText } from './review-output.js';
+import {
+  type CheckOutcome,
+  changesJson,
+  changesText,
+  checkJson,
+  checkText,
+  type SkippedCheck,
+} from './review-output.js';
 
 /** An upper bound for what a request needs for each proposed key, besides the key and its value. */
 const KEY_OVERHEAD_BYTES = 12;
 
+export const DISABLED: SkippedCheck = { type: 'disabled', reason: '--check is false' };
+
 /**
- * Reports the changes and the results of the checks, and fails if a check or a template fails. With a `skipReason`, no
- * check is run.
+ * Reports the changes and the results of the checks, and fails if what they find is a failure. With `skipped`, no check
+ * is run.
  */
 export async function review(
   invocation: Invocation,
   report: Report,
   changes: readonly KeyChange[],
-  skipReason?: string,
+  strictness: Strictness,
+  skipped?: SkippedCheck,
 ): Promise<void> {
   const client = await invocation.client();
-  const outcome: CheckOutcome =
-    skipReason === undefined ? await check(invocation, changes) : { type: 'skipped', reason: skipReason };
+  const reports = await client.range(RESERVED_RANGE).catch(undefinedFor('permission_denied'));
+  const hosts = reports && parseHostReports(reports.kvs);
+  const outcome = skipped ?? (await check(invocation, changes, hosts ?? []));
   const files = outcome.type === 'checked' ? outcome.response.files : [];
   // A file that the changes would create isn't in the status of its host yet.
   const sensitive = [
-    ...(await sensitiveSubtrees(client)),
+    ...(await sensitiveSubtrees(client, hosts)),
     ...files.flatMap((file) => (file.sensitive ? file.subtrees : [])),
   ];
   const isMasked = (key: Buffer): boolean => inSubtrees(sensitive, byteText(key));
@@ -45,31 +53,56 @@ export async function review(
     keys: changesJson(changes, isMasked),
     check: checkJson(outcome),
   });
-  if (outcome.type === 'checked') rejectFailures(outcome.response);
+  const where = outcome.type === 'checked' ? ` on ${outcome.response.host}` : '';
+  enforceContract(findingsOf(outcome), strictness, (clause, finding) => {
+    const advice = finding === 'unchecked' ? 'see why above' : 'correct the keys';
+    return `nothing was written, because ${clause}${where}: ${advice}, or skip the checks with --check=false`;
+  });
+}
+
+function findingsOf(outcome: CheckOutcome): readonly Finding[] {
+  if (outcome.type !== 'checked') return outcome.type === 'unavailable' ? ['unchecked'] : [];
+  const { files, errors, hidden, unreadKeys } = outcome.response;
+  const findings: (Finding | undefined)[] = [
+    ...files.map(findingOfProposal),
+    errors.length > 0 ? 'failed' : undefined,
+    hidden > 0 ? 'unchecked' : undefined,
+    unreadKeys.length > 0 ? 'unread' : undefined,
+  ];
+  return findings.filter((finding) => finding !== undefined);
 }
 
 /**
  * Says why the changes are too large for a check, if they are. A part of them would give files that no host is meant
  * to keep.
  */
-export function tooLargeToCheck(changes: readonly KeyChange[], maxBytes: number): string | undefined {
+export function tooLargeToCheck(changes: readonly KeyChange[], maxBytes: number): SkippedCheck | undefined {
   const bytes = changes.reduce(
     (sum, { key, value }) => sum + key.length + (value?.length ?? 0) + KEY_OVERHEAD_BYTES,
     0,
   );
   if (bytes <= maxBytes) return undefined;
-  return `the changes have ${humanBytes(bytes)}, and a check is one request of at most ${humanBytes(maxBytes)} (--max-request-bytes)`;
+  return {
+    type: 'unavailable',
+    reason: `the changes have ${humanBytes(bytes)}, and a check is one request of at most ${humanBytes(maxBytes)} (--max-request-bytes)`,
+  };
 }
 
-async function check(invocation: Invocation, changes: readonly KeyChange[]): Promise<CheckOutcome> {
+async function check(
+  invocation: Invocation,
+  changes: readonly KeyChange[],
+  hosts: readonly FleetHost[],
+): Promise<CheckOutcome> {
   const client = await invocation.client();
   const keys = changes.map(({ key, value }) => ({ key, value }));
   const progress = invocation.progress();
   progress.show((elapsedMs) => `checking the files for ${formatElapsed(elapsedMs)}`);
   try {
-    return { type: 'checked', response: await client.renderCheck(keys) };
+    const response = await client.renderCheck(keys);
+    const unreadKeys = response.unreadKeys.filter((name) => !mayReadElsewhere(hosts, response.host, name));
+    return { type: 'checked', response: { ...response, unreadKeys } };
   } catch (error) {
-    if (codeOf(error) === 'unimplemented') return { type: 'skipped', reason: NO_FILES };
+    if (codeOf(error) === 'unimplemented') return { type: 'unavailable', reason: NO_FILES };
     throw failure(`nothing was written, because the files could not be checked: ${messageOf(error)}`);
   } finally {
     progress.done();
@@ -79,14 +112,14 @@ async function check(invocation: Invocation, changes: readonly KeyChange[]): Pro
 const NO_FILES = 'this server renders no files; to check them, use the endpoint of a host that does';
 
 /** Returns the keys that a sensitive file or hook of any host may read; `''`, every key, if that is unknown. */
-async function sensitiveSubtrees(client: Client): Promise<readonly string[]> {
-  const [local, reports] = await Promise.all([
-    client.renderStatus().catch(undefinedFor('unimplemented')),
-    client.range(RESERVED_RANGE).catch(undefinedFor('permission_denied')),
-  ]);
-  if (reports === undefined && (local === undefined || (await client.memberList()).members.length > 1))
+async function sensitiveSubtrees(
+  client: Client,
+  hosts: readonly FleetHost[] | undefined,
+): Promise<readonly string[]> {
+  const local = await client.renderStatus().catch(undefinedFor('unimplemented'));
+  if (hosts === undefined && (local === undefined || (await client.memberList()).members.length > 1))
     return [''];
-  const reported = parseHostReports(reports?.kvs ?? []).flatMap(({ report }) => report?.sensitive ?? []);
+  const reported = (hosts ?? []).flatMap(({ report }) => report?.sensitive ?? []);
   return [...new Set([...(local?.sensitiveSubtrees ?? []), ...reported])];
 }
 
@@ -95,16 +128,4 @@ function undefinedFor(code: 'unimplemented' | 'permission_denied'): (error: unkn
     if (codeOf(error) !== code) throw error;
     return undefined;
   };
-}
-
-function rejectFailures({ files, errors, host }: RenderPreviewResponse): void {
-  const count = files.filter(hasFailed).length + errors.length;
-  if (count > 0)
-    throw failure(
-      `nothing was written, because ${plural(count, 'file')} would fail on ${host}: correct the keys, or skip the checks with --check=false`,
-    );
-}
-
-function hasFailed({ effect, check }: PreviewedFile): boolean {
-  return effect === PreviewedFile_Effect.FAILED || check?.result === FileCheck_Result.FAILED;
 }

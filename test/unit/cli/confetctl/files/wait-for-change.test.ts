@@ -93,9 +93,9 @@ describe('a daemon that renders', () => {
   test('del and txn wait as put does', async () => {
     response = RenderWaitResponse.fromPartial({ files: [{ dest: 'a', revision: 8, latencyMs: 1 }] });
     expect(await run('del', '--wait', '/a')).toMatchObject({ exitCode: 0, stdout: '1\na  rev 8  1.0 ms\n' });
-    expect([lastRequest?.revision, String(lastRequest?.key)]).toEqual([8, '/a']);
+    expect([lastRequest?.revision, String(lastRequest?.keys)]).toEqual([8, '/a']);
     await run('del', '--wait', '--prefix', '/a');
-    expect(lastRequest?.key).toEqual(Buffer.alloc(0));
+    expect(lastRequest?.keys).toEqual([]);
     const txn = ['txn', '--wait', '--endpoints', server.endpoint];
     expect(await confetctl(txn, '\nput a 1\n\n\n')).toMatchObject({
       exitCode: 0,
@@ -120,8 +120,9 @@ describe('a daemon that renders', () => {
     expect(lastRequest).toEqual({
       revision: 7,
       timeoutMs: 30_000,
+      keys: [Buffer.from('/services/web/a')],
+      since: 7,
       includesEarlier: false,
-      key: Buffer.from('/services/web/a'),
       reveal: true,
     });
     const { stdout: json } = await run('put', '--wait', '--wait-timeout=2s', 'k', 'v', '-w', 'json');
@@ -136,10 +137,7 @@ describe('a daemon that renders', () => {
   test('put --wait reports that no file changed', async () => {
     response = RenderWaitResponse.fromPartial({ latencyMs: 0.4 });
     const { stdout, exitCode } = await run('put', '--wait', '/nobody', 'v');
-    expect([stdout, exitCode]).toEqual([
-      'OK\nno file changed: none depends on /nobody, or their contents are the same  0.4 ms\n',
-      0,
-    ]);
+    expect([stdout, exitCode]).toEqual(['OK\nno file changed: the contents are the same  0.4 ms\n', 0]);
   });
 
   test('an error in another resource is only a warning', async () => {

@@ -281,3 +281,36 @@ test('rollout status says HALTED only as long as that affects a host', async () 
     /^web +rev 50 +was halted, but no longer affects any host\n$/,
   );
 });
+
+const WAITING = {
+  dest: '/slow',
+  name: 'slow',
+  revision: OLD,
+  reason: { code: 'RateLimited', message: 'later' },
+} as const;
+const HELD_BACK = { revision: OLD, received: REVISION, subtrees: ['/web', '/db'], pending: 1 };
+
+test.each<[string, Partial<HostReport>, number, number]>([
+  ['an unrelated file is pending', { ...HELD_BACK, waiting: [{ ...WAITING, subtrees: ['/db'] }] }, 0, 0],
+  ['its file is pending', { ...HELD_BACK, waiting: [{ ...WAITING, subtrees: ['/web'] }] }, 1, 1],
+  [
+    'its file waits for a reload',
+    { pending: 1, waiting: [{ ...WAITING, revision: REVISION, reloadDue: true }] },
+    1,
+    1,
+  ],
+  ['an unrelated template is broken', { errors: ['broken'], errorSubtrees: ['/db'] }, 0, 0],
+  ['its template is broken', { errors: ['broken'], errorSubtrees: ['/web'] }, 1, 1],
+  ['its file may be among the unlisted problems', { problemCount: 1, omittedSubtrees: ['/web'] }, 1, 1],
+  ['its value is skipped', { skipped: ['/web/a'] }, 1, 1],
+  ['its directory is skipped', { skipped: ['/web/'] }, 1, 1],
+  ['another value is skipped', { skipped: ['/web/ab'] }, 0, 0],
+  ['its service is stopped', { caveats: [{ caveat: 'unconfirmed', subtrees: ['/web'] }] }, 0, 1],
+  ['an unrelated service is stopped', { caveats: [{ caveat: 'unconfirmed', subtrees: ['/db'] }] }, 0, 0],
+  ['no file reads the key', { subtrees: ['/db'] }, 0, 1],
+])('put --wait --fleet, if %s', async (_name, report, byDefault, ifStrict) => {
+  const put = async (...flags: string[]) =>
+    (await fleet({ m1: report }, 'put', '--wait', '--fleet', '--timeout=1ms', '/web/a', '1', ...flags))
+      .exitCode;
+  expect([await put(), await put('--strict')]).toEqual([byDefault, ifStrict]);
+});

@@ -104,13 +104,13 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     store.put({ '/app/v': '1' });
     const connection = connect();
     expect(await connection.call('start', settings())).toEqual([]);
-    expect(summarizeWait(await connection.call('wait', 1, 10_000, ''))).toMatchObject({
+    expect(summarizeWait(await connection.call('wait', 1, 10_000, {}))).toMatchObject({
       timedOut: false,
       errors: [],
     });
     expect(await out('a')).toBe('v=1\n');
     store.put({ '/app/v': '2', '/elsewhere': 'x' });
-    expect(summarizeWait(await connection.call('wait', 2, 10_000, ''))).toMatchObject({
+    expect(summarizeWait(await connection.call('wait', 2, 10_000, {}))).toMatchObject({
       files: [{ dest: join(directory, 'a.out'), revision: 2 }],
       timedOut: false,
       errors: [],
@@ -138,19 +138,19 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     store.put({ '/app/v': '1' });
     const connection = connect();
     await connection.call('start', settings());
-    summarizeWait(await connection.call('wait', 1, 10_000, ''));
+    summarizeWait(await connection.call('wait', 1, 10_000, {}));
     // The revision of a put at another member, which this member has yet to apply.
-    const waiting = connection.call('wait', 3, 10_000, '');
+    const waiting = connection.call('wait', 3, 10_000, {});
     store.put({ '/app/v': '2' });
-    summarizeWait(await connection.call('wait', 2, 10_000, ''));
-    expect(await Promise.race([waiting, connection.call('wait', 2, 10_000, '').then(() => 'open')])).toBe(
+    summarizeWait(await connection.call('wait', 2, 10_000, {}));
+    expect(await Promise.race([waiting, connection.call('wait', 2, 10_000, {}).then(() => 'open')])).toBe(
       'open',
     );
     store.put({ '/app/v': '3' });
     expect(await waiting).toMatchObject({ files: [{ revision: 3 }], timedOut: false });
     expect(await out('a')).toBe('3');
     // A snapshot from the leader brings several revisions at once.
-    const jumped = connection.call('wait', 5, 10_000, '');
+    const jumped = connection.call('wait', 5, 10_000, {});
     store.install(4, { '/app/v': '7' });
     expect(await jumped).toMatchObject({ files: [{ revision: 7 }], timedOut: false });
     expect(await out('a')).toBe('7');
@@ -164,13 +164,13 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     store.put({ '/app/v': '1' });
     const connection = connect();
     await connection.call('start', settings());
-    summarizeWait(await connection.call('wait', 1, 10_000, ''));
+    summarizeWait(await connection.call('wait', 1, 10_000, {}));
     await declare('b', 'b {{getv "/app/v"}}');
     await writeFile(join(directory, 'conf.d/hook.toml'), '[[hook]]\ncommand = "true"');
     await writeFile(join(directory, 'conf.d/a.toml'), 'src = = 1');
     await connection.call('reload');
     store.put({ '/app/v': '2' });
-    summarizeWait(await connection.call('wait', 2, 10_000, ''));
+    summarizeWait(await connection.call('wait', 2, 10_000, {}));
     expect([await out('a'), await out('b')]).toEqual(['2', 'b 2']);
     const { configErrors } = await connection.call('status');
     expect(configErrors).toHaveLength(1);
@@ -195,14 +195,16 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     store.put({ '/app/v': '1' });
     let connection = connect();
     await connection.call('start', settings());
-    summarizeWait(await connection.call('wait', 1, 10_000, ''));
+    summarizeWait(await connection.call('wait', 1, 10_000, {}));
     await rm(join(directory, 'templates/part.hbs'));
     await writeFile(join(directory, 'conf.d/b.toml'), 'mode = 0644');
     await writeFile(join(directory, 'templates/b.hbs'), 'b2 {{getv "/app/v"}}');
     for (const value of ['2', '3']) {
       connection = await restarted(connection);
       store.put({ '/app/v': value });
-      const { errors } = summarizeWait(await connection.call('wait', store.revision, 10_000, '/app/v'));
+      const { errors } = summarizeWait(
+        await connection.call('wait', store.revision, 10_000, { keys: ['/app/v'] }),
+      );
       expect([await out('a'), await out('b')]).toEqual([`part ${value}`, `b2 ${value}`]);
       expect(errors).toEqual([
         expect.stringContaining('conf.d/b.toml:1:'),
@@ -214,7 +216,7 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     await rm(join(directory, 'conf.d/b.toml'));
     await connection.call('reload');
     store.put({ '/app/v': '4' });
-    expect(summarizeWait(await connection.call('wait', store.revision, 10_000, ''))).toMatchObject({
+    expect(summarizeWait(await connection.call('wait', store.revision, 10_000, {}))).toMatchObject({
       errors: [],
     });
     expect([await out('a'), await out('b')]).toEqual(['new 4', 'b2 3']);
@@ -230,11 +232,11 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     store.put({ '/app/v': '1' });
     let connection = connect();
     await connection.call('start', settings());
-    summarizeWait(await connection.call('wait', 1, 10_000, ''));
+    summarizeWait(await connection.call('wait', 1, 10_000, {}));
     await writeFile(join(directory, 'templates/a.hbs'), '{{#if}}');
     connection = await restarted(connection);
     store.put({ '/app/v': '2', '/app/w': '1' });
-    const { errors } = summarizeWait(await connection.call('wait', 2, 10_000, ''));
+    const { errors } = summarizeWait(await connection.call('wait', 2, 10_000, {}));
     expect(errors).toEqual([expect.stringContaining('a.hbs:1:')]);
     expect([await out('v'), await out('w')]).toEqual(['v 2', 'w 1']);
     await connection.shutdown(1000);
@@ -248,15 +250,15 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     await writeFile(join(directory, 'templates/a.hbs'), '{{#if}}');
     await connection.call('reload');
     const error = expect.stringContaining('templates/a.hbs:1:');
-    expect(summarizeWait(await connection.call('wait', 1, 10_000, '/app/other'))).toMatchObject({
+    expect(summarizeWait(await connection.call('wait', 1, 10_000, { keys: ['/app/other'] }))).toMatchObject({
       errors: [error],
       warnings: [],
     });
-    expect(summarizeWait(await connection.call('wait', 1, 10_000, '/elsewhere'))).toMatchObject({
+    expect(summarizeWait(await connection.call('wait', 1, 10_000, { keys: ['/elsewhere'] }))).toMatchObject({
       errors: [],
       warnings: [error],
     });
-    expect(summarizeWait(await connection.call('wait', 1, 10_000, ''))).toMatchObject({
+    expect(summarizeWait(await connection.call('wait', 1, 10_000, {}))).toMatchObject({
       errors: [error],
       warnings: [],
     });
@@ -265,7 +267,7 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     // The keys of a file that was never valid are unknown.
     await writeFile(join(directory, 'conf.d/new.toml'), 'broken');
     await connection.call('reload');
-    expect(summarizeWait(await connection.call('wait', 1, 10_000, '/elsewhere')).errors).toEqual([
+    expect(summarizeWait(await connection.call('wait', 1, 10_000, { keys: ['/elsewhere'] })).errors).toEqual([
       expect.stringContaining('new.toml:1:'),
     ]);
     await connection.shutdown(1000);
@@ -285,7 +287,7 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     store.put({ '/app/v': '1' });
     const connection = connect();
     await connection.call('start', settings({ watchFiles: true }));
-    summarizeWait(await connection.call('wait', 1, 10_000, ''));
+    summarizeWait(await connection.call('wait', 1, 10_000, {}));
     const rewritten = new Promise<void>((resolve) => {
       const look = setInterval(() => {
         if (events.filter(({ type }) => type === 'written').length < 2) return;
@@ -305,7 +307,7 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     await expect(connection.call('accept', '/nowhere')).rejects.toMatchObject({ code: 'not_found' });
     await declare('a', '{{getv "/app/v"}}');
     await connection.call('reload');
-    const waiting = connection.call('wait', 5, 60_000, '');
+    const waiting = connection.call('wait', 5, 60_000, {});
     connection.close('its thread exited');
     await expect(waiting).rejects.toThrow('the renderer has stopped: its thread exited');
   });
@@ -318,7 +320,7 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
       'start',
       settings({ source: { type: 'file', paths: [join(directory, 'keys.yaml')] } }),
     );
-    summarizeWait(await connection.call('wait', 1, 10_000, ''));
+    summarizeWait(await connection.call('wait', 1, 10_000, {}));
     expect(await out('a')).toBe('from a file');
     await connection.shutdown(1000);
   });

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
+import { inSubtrees } from '../../../../../src/render/backends/subtree.js';
 import type { Generation, Resource } from '../../../../../src/render/confdir/types.js';
-import { errorsOf, mayRead } from '../../../../../src/render/engine/config/config-errors.js';
+import { errorsOf } from '../../../../../src/render/engine/config/config-errors.js';
 
 const resource = (file: string, service: string | undefined, subtree: string) =>
   ({
@@ -25,7 +26,7 @@ it('an error concerns the keys of its file, or of the services that use the reci
   };
   const read = ['/a/1', '/b/1', '/c/1'].map((key) =>
     errorsOf(generation)
-      .filter((error) => mayRead(error, key))
+      .filter(({ subtrees }) => inSubtrees(subtrees, key))
       .map(({ file }) => file),
   );
   expect(read).toEqual([

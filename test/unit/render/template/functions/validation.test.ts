@@ -16,7 +16,8 @@ describe.each([
       .sort((a, b) => (a.key < b.key ? -1 : 1));
     const mirror = new Mirror({ origin: 'test', revision: pairs.length, pairs });
     const view = new MirrorView(mirror, { prefix: '/prod', subtrees: ['/prod'] });
-    return (await compile(source)).render({ ...renderContext({}), keys: view });
+    const { text, warnings } = (await compile(source)).render({ ...renderContext({}), keys: view });
+    return { text, warnings };
   }
 
   test('a skipped key is reported once, with its prefix and without its value', async () => {

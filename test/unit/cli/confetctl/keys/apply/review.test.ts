@@ -123,6 +123,7 @@ test.each<[string, Checked | status, string]>([
     { files: [{ dest: '/etc/a', effect: Effect.FAILED, problem: { message: 'no key' } }] },
     'no key',
   ],
+  ['a file would be blocked', { files: [{ dest: '/etc/a', effect: Effect.BLOCKED }] }, 'would be blocked'],
   ['an item of a for_each is invalid', { errors: ['bad item'] }, 'bad item'],
   ['the host is busy', status.RESOURCE_EXHAUSTED, 'could not be checked: confetd: no'],
   ['the user may not run the checks', status.PERMISSION_DENIED, 'could not be checked: confetd: no'],
@@ -180,4 +181,17 @@ test('--check=false writes keys whose check would fail, and says that nothing wa
     writes: 1,
     stdout: expect.stringContaining('nothing was checked: --check is false'),
   });
+});
+
+test.each<[string, Checked | status]>([
+  ['the server is an etcd', status.UNIMPLEMENTED],
+  ['a file is hidden from the user', { hidden: 1 }],
+  [
+    'a check can’t run',
+    { files: [{ dest: '/etc/a', check: { result: Result.UNCHECKED, unavailable: true } }] },
+  ],
+])('only --check and --strict write nothing if %s', async (_name, check) => {
+  expect(await apply({ check })).toMatchObject({ exitCode: 0, writes: 1 });
+  for (const flag of ['--check', '--strict'])
+    expect(await apply({ check }, flag)).toMatchObject({ exitCode: 1, writes: 0 });
 });

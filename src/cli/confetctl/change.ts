@@ -1,0 +1,88 @@
+// The change that a command waits for, and the error with which its findings end the command.
+
+import { byteText, goQuote } from '../../lib/text/index.js';
+import type { RenderWaitRequest } from '../../proto/generated/render.js';
+import { type Finding, isFailure, MAX_WAIT_KEYS, type Strictness } from '../../proto/index.js';
+import { cleanKey } from '../../render/backends/index.js';
+import { failure } from '../exit-error.js';
+import { abbreviateList } from '../progress.js';
+
+/** What a command has asked the store to do. */
+export interface Change {
+  /** Its last revision; if nothing was written, that of the store. */
+  readonly revision: number;
+  /** Its first revision; undefined if nothing was written, because the keys already were as requested. */
+  readonly since: number | undefined;
+  readonly written: readonly Buffer[];
+  /** If nothing was written: the revision of the last change of each of `written`. */
+  readonly modRevisions?: readonly number[];
+  /** Undefined if it deletes a range, whose keys only the store knows. */
+  readonly deleted: readonly Buffer[] | undefined;
+}
+
+/** A third of the server's default limit for a request. */
+const MAX_KEY_BYTES = 500_000;
+
+/** Describes a change to a renderer. Without keys, it has to remember what the revisions have changed. */
+export function waitRequestOf({
+  revision,
+  since,
+  written,
+  deleted,
+}: Change): Pick<RenderWaitRequest, 'keys' | 'since'> {
+  const keys = deleted === undefined ? [] : [...written, ...deleted];
+  const fits =
+    keys.length <= MAX_WAIT_KEYS && keys.reduce((sum, { length }) => sum + length, 0) <= MAX_KEY_BYTES;
+  // Keys that already had their values may have got them at any revision.
+  return fits ? { keys, since: since ?? revision + 1 } : { keys: [], since: since ?? 1 };
+}
+
+/** The names under which templates see keys. */
+export function namesOf(keys: readonly Buffer[]): string[] {
+  return keys.map((key) => cleanKey(byteText(key)));
+}
+
+/** Says that nothing reads these names, or without any, the keys of the change. `where` is such as `on web1`. */
+export function unreadText(names: readonly string[], where: string): string {
+  const keys =
+    names.length === 0 ? 'the keys of this change' : abbreviateList(names.map((name) => goQuote(name)));
+  return `no file or hook ${where} reads ${keys}`;
+}
+
+/**
+ * Says what is unread about a change; undefined if nothing is. A deleted key that was unread is only worth mentioning
+ * if the whole change is.
+ */
+export function describeUnread(
+  change: Change,
+  { unread, unreadKeys }: { readonly unread: boolean; readonly unreadKeys: readonly string[] },
+  where: string,
+): string | undefined {
+  if (unread && unreadKeys.length === 0 && change.since === undefined) return 'no key was changed';
+  if (unread) return unreadText(unreadKeys, where);
+  const written = new Set(namesOf(change.written));
+  const names = unreadKeys.filter((name) => written.has(name));
+  return names.length === 0 ? undefined : unreadText(names, where);
+}
+
+const FINDINGS: Readonly<Record<Finding, string>> = {
+  failed: 'there are errors',
+  skipped: 'a value is skipped',
+  unchecked: 'a check could not run',
+  unconfirmed: 'a service is stopped or unverified',
+  unread: 'a key is read by no file or hook',
+  warning: 'there are warnings',
+};
+
+/** Fails if one of the findings is a failure. `message` gets a clause that describes the most severe one. */
+export function enforceContract(
+  findings: readonly Finding[],
+  strictness: Strictness,
+  message: (clause: string, finding: Finding) => string,
+): void {
+  const bySeverity = Object.keys(FINDINGS) as Finding[];
+  const finding = bySeverity.find((one) => findings.includes(one) && isFailure(one, strictness));
+  if (finding === undefined) return;
+  const flag = isFailure(finding, {}) ? '' : `--${strictness.strict === true ? 'strict' : 'check'}: `;
+  throw failure(flag + message(FINDINGS[finding], finding));
+}

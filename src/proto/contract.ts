@@ -1,0 +1,65 @@
+// Decides what counts as success for `--wait`, `--check`, `apply`, `validate`, one-shots and the web page. They only
+// collect findings. docs/reference/exit-codes.md has the same table for users.
+
+import { type FileCheck, FileCheck_Result, PreviewedFile_Effect } from './generated/render.js';
+import type { ReasonName } from './render-status.js';
+
+/** What a command has found out about its change, other than that it was applied. */
+export type Finding =
+  /** A file or a hook that reads the change has failed, or is blocked or paused, or would be. */
+  | 'failed'
+  /** A template or a `for_each` leaves out a value of the change. */
+  | 'skipped'
+  /** A file has a check that couldn't run. */
+  | 'unchecked'
+  /** A file is written, but its service is stopped, or nothing proves that it has loaded the file. */
+  | 'unconfirmed'
+  /** No file or hook reads a key of the change. */
+  | 'unread'
+  /** Any other warning. Only a command that concerns all files counts these. */
+  | 'warning';
+
+/** Which of the flags `--check` and `--strict` the user has given. */
+export interface Strictness {
+  readonly check?: boolean;
+  readonly strict?: boolean;
+}
+
+export function isFailure(finding: Finding, { check = false, strict = false }: Strictness): boolean {
+  switch (finding) {
+    case 'failed':
+    case 'skipped':
+      return true;
+    case 'unchecked':
+      return check || strict;
+    case 'unconfirmed':
+    case 'unread':
+    case 'warning':
+      return strict;
+  }
+}
+
+/** The findings that a warning of a file stands for if a change concerns that file. */
+export const CAVEATS = ['unconfirmed', 'unchecked'] as const satisfies readonly Finding[];
+export type Caveat = (typeof CAVEATS)[number];
+
+/** Undefined for a warning that doesn't put in doubt that the file's service runs with it. */
+export function caveatOf(warning: ReasonName): Caveat | undefined {
+  if (warning === 'NotRunning' || warning === 'Unverified') return 'unconfirmed';
+  return warning === 'CheckSkipped' ? 'unchecked' : undefined;
+}
+
+/** The fields of a `PreviewedFile` that decide its findings. */
+export interface ProposedFileResult {
+  readonly effect: PreviewedFile_Effect;
+  readonly skipped: object | undefined;
+  readonly check: Pick<FileCheck, 'result' | 'unavailable'> | undefined;
+}
+
+/** The most severe finding about a file with proposed values; undefined if there is none. */
+export function findingOfProposal({ effect, skipped, check }: ProposedFileResult): Finding | undefined {
+  const { FAILED, BLOCKED } = PreviewedFile_Effect;
+  if (effect === FAILED || effect === BLOCKED || check?.result === FileCheck_Result.FAILED) return 'failed';
+  if (skipped !== undefined) return 'skipped';
+  return check?.unavailable === true ? 'unchecked' : undefined;
+}

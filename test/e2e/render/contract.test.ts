@@ -1,0 +1,149 @@
+// The table in docs/reference/exit-codes.md, with real processes.
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { Daemon, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+
+const resource = (name: string, more = ''): string =>
+  `[template]\nsrc = "${name}.tmpl"\ndest = "${name}.out"\nkeys = ["/${name}"]\n${more}\n`;
+
+/** `app` belongs to a service that never runs. */
+const FILES = {
+  'templates/web.tmpl':
+    '{{range validGets "/web/servers/*" "port"}}{{.Value}} {{end}}{{getv "/web/mode" ""}}\n',
+  'conf.d/web.toml': resource('web'),
+  'templates/app.tmpl': '{{getv "/app/v" ""}}\n',
+  'conf.d/app.toml': resource('app', 'service = { name = "app", config = "app.out", pid_file = "app.pid" }'),
+  'services/app.toml':
+    'programs = ["confetd-no-such-app"]\nreload_cmd = "true"\nproof = { exit = true }\n[settings]\nconfig = "/etc/app.conf"\npid_file = "/run/app.pid"\n',
+};
+
+describe('a daemon', () => {
+  let directory: string;
+  let daemon: Daemon;
+  const run = (line: string) => daemon.confetctl(...line.split(' '));
+  const stored = async (key: string) => (await run(`get --print-value-only ${key}`)).stdout.trim();
+  const apply = (keys: object, flags: string) => {
+    writeFileSync(join(directory, 'keys.json'), JSON.stringify(keys));
+    return run(`apply ${directory}/keys.json ${flags}`.trim());
+  };
+
+  beforeAll(async () => {
+    directory = scratch();
+    writeFiles(directory, {
+      ...FILES,
+      'templates/plain.tmpl': '{{getv "/plain/v" ""}}\n',
+      'conf.d/plain.toml': resource('plain', 'reload_cmd = "true"'),
+      'templates/slow.tmpl': '{{getv "/slow/v" ""}}\n',
+      'conf.d/slow.toml': resource('slow', 'reload_cmd = "true # slow"\nmin_reload_interval = "10m"'),
+      'templates/lone.tmpl': '{{getv "/lone/v" ""}}\n',
+      'conf.d/lone.toml': resource('lone', 'check_cmd = "confetd-no-such-check {{.src}}"'),
+      'templates/broken.tmpl': '{{if}}',
+      'conf.d/broken.toml': resource('broken'),
+      'templates/site.tmpl': 'site\n',
+      'conf.d/site.toml': '[template]\nsrc = "site.tmpl"\nfor_each = "/sites/*"\ndest = "{{name}}.site"\n',
+      'conf.d/hook.toml': `[[hook]]\nkeys = ["/jobs"]\ncommand = "until test -e ${directory}/go; do sleep 0.1; done"\n`,
+    });
+    daemon = await Daemon.start({ cwd: directory, args: ['--demo', '--confdir', '.'] });
+    await run('render wait');
+  });
+  afterAll(async () => {
+    writeFileSync(join(directory, 'go'), '');
+    await daemon?.stop();
+  });
+
+  test('a pending file, a broken template and a running hook neither fail nor delay other changes', async () => {
+    await run('put /slow/v 1');
+    await run('put /jobs/a 1');
+    expect(await run('put --wait --strict /plain/v 1')).toMatchObject({ code: 0 });
+    expect(await apply({ plain: { v: 2 } }, '--wait --strict')).toMatchObject({ code: 0 });
+    expect(await run('del --wait --strict --prefix /plain/')).toMatchObject({ code: 0 });
+    expect(await run('put --wait /broken/v 1')).toMatchObject({ code: 1 });
+  });
+
+  test('a skipped value is not stored with a check, and fails a wait without one', async () => {
+    const skipped = expect.stringContaining('skipped "/web/servers/a"');
+    expect(await run('put --check /web/servers/a http')).toMatchObject({ code: 1, stdout: skipped });
+    expect(await apply({ web: { servers: { a: 'http' } } }, '')).toMatchObject({ code: 1, stdout: skipped });
+    expect(await stored('/web/servers/a')).toBe('');
+    expect(await run('put --wait /web/servers/a http')).toMatchObject({ code: 1, stderr: skipped });
+    // Repeating a change doesn't make it a success.
+    expect(await apply({ web: { servers: { a: 'http' } } }, '--wait')).toMatchObject({
+      code: 1,
+      stderr: skipped,
+    });
+    expect(await run('put --check --wait --strict /web/servers/b 80')).toMatchObject({
+      code: 0,
+      stderr: skipped,
+    });
+    expect(await run('del --wait --strict /web/servers/a')).toMatchObject({ code: 0 });
+  });
+
+  test('so is a key that a for_each skips', async () => {
+    const skipped = expect.stringContaining('for_each skips the key "/sites/a*"');
+    expect(await run('put --check /sites/a*/v 1')).toMatchObject({ code: 1, stdout: skipped });
+    expect(await run('put --wait /sites/a*/v 1')).toMatchObject({ code: 1, stderr: skipped });
+    expect(await run('put --check --wait --strict /sites/b 1')).toMatchObject({ code: 0 });
+    expect(await run('del --wait /sites/a*/v')).toMatchObject({ code: 0 });
+  });
+
+  test('a key that nothing reads is named, and fails --strict', async () => {
+    const unread = expect.stringMatching(/no file or hook on .* reads "\/web\/mod"\n/);
+    expect(await run('put --wait /web/mod x')).toMatchObject({ code: 0, stderr: unread });
+    expect(await run('put --wait --strict /web/mod y')).toMatchObject({ code: 1, stderr: unread });
+    expect(await apply({ web: { mod: 'z', mode: 'z' } }, '--strict')).toMatchObject({
+      code: 1,
+      stdout: unread,
+    });
+    expect(await stored('/web/mode')).toBe('');
+    expect(await apply({ web: { mod: 'z', mode: 'z' } }, '--wait')).toMatchObject({
+      code: 0,
+      stderr: unread,
+    });
+    expect(await run('put --wait --strict /web/mode z')).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining('no file changed: the contents are the same'),
+    });
+  });
+
+  test('a stopped service is named, and fails --strict', async () => {
+    const stopped = expect.stringContaining('It reads the file when it starts');
+    expect(await run('put --wait /app/v 1')).toMatchObject({ code: 0, stderr: stopped });
+    expect(await run('put --wait --strict /app/v 2')).toMatchObject({ code: 1, stderr: stopped });
+    expect(readFileSync(join(directory, 'app.out'), 'utf8')).toBe('2\n');
+  });
+
+  test('a check that can’t run fails --check and --strict, and is only reported without them', async () => {
+    expect(await run('put --check /lone/v 1')).toMatchObject({ code: 1 });
+    for (const flag of ['--check', '--strict'])
+      expect(await apply({ lone: { v: 1 } }, flag)).toMatchObject({ code: 1 });
+    expect(await stored('/lone/v')).toBe('');
+    expect(await apply({ lone: { v: 1 } }, '--wait')).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining('not checked'),
+    });
+    expect(await run('put --wait --strict /lone/v 2')).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('check skipped'),
+    });
+  });
+});
+
+test.each([
+  ['--onetime --backend file --file keys.json', { app: { v: 1 } }, 0, 'It reads the file when it starts'],
+  ['validate --mock keys.json', { web: { mod: 1 } }, 0, 'no file or hook reads "/web/mod"'],
+  ['validate --mock keys.json', { web: { servers: { a: 'http' } } }, 1, 'skipped "/web/servers/a"'],
+])('confetd %s with %j exits with %i, and fails with --strict', async (command, keys, code, message) => {
+  const cwd = scratch();
+  writeFiles(cwd, { ...FILES, 'keys.json': JSON.stringify(keys) });
+  for (const [flags, expected] of [
+    [[], code],
+    [['--strict'], 1],
+  ] as const) {
+    const result = await runConfetd([...command.split(' '), '--confdir', '.', ...flags], { cwd });
+    expect([result.code, result.stdout + result.stderr]).toEqual([
+      expected,
+      expect.stringContaining(message),
+    ]);
+  }
+});
