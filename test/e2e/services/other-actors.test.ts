@@ -76,6 +76,14 @@ describe.skipIf(peer('nginx') === undefined)('with an nginx that others work on 
     expect(await sites.serves('a')).toBe('2');
   });
 
+  test('a file that was written before its resource named the service is loaded once it does', async () => {
+    const sites = await startSites({ settings: () => ({ a: '' }) });
+    await sites.put('a', '2');
+    expect(await sites.serves('a')).toBe('1');
+    await sites.configure('a', serviceOf(sites.directory));
+    expect([(await sites.status('a')).state, await sites.serves('a')]).toEqual(['up_to_date', '2']);
+  });
+
   test('render retry FILE reloads a file that is up to date, each time', async () => {
     const sites = await startSites();
     for (let round = 0; round < 2; round++) {
