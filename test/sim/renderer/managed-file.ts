@@ -1,5 +1,6 @@
 import type { Confd, Destination, FileConfig, ProgramConfig } from './confd.js';
 import { parse, SHARED_KEY } from './content.js';
+import { STATE_DIRECTORY } from './host.js';
 import type { Program } from './program.js';
 import type { World } from './world.js';
 
@@ -65,6 +66,13 @@ export class ManagedFile implements Destination {
     if (this.loaded === this.text) return true;
     if (this.believed.has(this.text)) this.#world.count('answers excused by a limit');
     return this.believed.has(this.text);
+  }
+
+  /** See "Limits" in life-of-a-file.md: the file of a deleted item stays if the running process has no record of it. */
+  get mayBeLeft(): boolean {
+    const { process, hasState } = this.#world.host;
+    if (!this.isItem || process === undefined || this.writtenAtMs > process.startedAtMs) return false;
+    return !hasState || process.unreadable.has(STATE_DIRECTORY);
   }
 
   /** `isHidden`: nothing shows confetd that this has happened. */

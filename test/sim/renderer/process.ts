@@ -5,6 +5,7 @@ import type { World } from './world.js';
 /** One run of confetd. Once it is dead, nothing that it waits for ever happens. */
 export class Process {
   readonly id: number;
+  readonly startedAtMs: number;
   /** For what happens outside of the renderer, but ends with the process. */
   readonly clock: ProcessClock;
   /** The renderer's clock, which keeps track of its timers. */
@@ -23,6 +24,7 @@ export class Process {
   constructor(world: World, id: number) {
     this.#world = world;
     this.id = id;
+    this.startedAtMs = world.clock.monotonicMs();
     const clock = new ProcessClock(world.clock);
     this.clock = clock;
     this.rendererClock = {

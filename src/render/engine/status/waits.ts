@@ -162,7 +162,10 @@ export class Waits {
     // What has happened after it has matched the revision, such as a pause, doesn't stand in for the reload.
     const result = file.matchedRevision >= revision ? undefined : file.reason;
     const hasFailed = (result ?? file.reloadFailure) !== undefined;
-    return !hasFailed && this.#controller.scheduleOf(file).dueReload !== undefined;
+    // The service may have loaded an edit instead, which the next reconcile either replaces or reports.
+    const isInDoubt =
+      file.isDirty && file.resource.service !== undefined && file.record.value.loaded?.is === 'Unknown';
+    return !hasFailed && (isInDoubt || this.#controller.scheduleOf(file).dueReload !== undefined);
   }
 
   #commitOf(revision: number): Commit | undefined {

@@ -7,7 +7,7 @@ import type {
 import { type ReasonName, reasonName, stateName } from '../../../../src/proto/render-status.js';
 import type { OnceResult, RenderEvent } from '../../../../src/render/engine/index.js';
 import { SHARED_KEY } from '../content.js';
-import { type Daemon, STATE_DIRECTORY } from '../host.js';
+import type { Daemon } from '../host.js';
 import type { ManagedFile, Text } from '../managed-file.js';
 import type { World } from '../world.js';
 
@@ -181,8 +181,7 @@ export class AnswerCheck {
         const { dest, key, text, loaded, program } = file;
         if (program === undefined || file.isMoving || file.editedAtMs >= beganAtMs) continue;
         // confetd removes only the files that it knows as its own.
-        const mayStay = file.isForeign || !host.hasState || host.process?.unreadable.has(STATE_DIRECTORY);
-        if (file.isItem && keys.value(key, revision) === undefined && mayStay === true) continue;
+        if (keys.value(key, revision) === undefined && (file.isForeign || file.mayBeLeft)) continue;
         // The exit code says nothing about a service that is down or gives no proof: a warning does.
         const isLoaded = file.isUnproven || program.state !== 'running' || file.seemsLoaded;
         world.check(

@@ -1,5 +1,4 @@
 import { LOOK_MS } from '../files.js';
-import { STATE_DIRECTORY } from '../host.js';
 import type { ManagedFile } from '../managed-file.js';
 import type { Program } from '../program.js';
 import type { World } from '../world.js';
@@ -31,7 +30,6 @@ export class ReloadCheck {
   #pauseCount = 0;
   /** Services that have rejected their last reload. They may have loaded the files all the same. */
   readonly #rejections = new Map<string, 'rejected' | 'restored'>();
-  #startedAtMs = 0;
   readonly #endedAtMs = new Map<Program, number>();
 
   constructor(world: World) {
@@ -102,15 +100,15 @@ export class ReloadCheck {
 
   #checkGroup({ name }: Program, files: readonly ManagedFile[]): void {
     const grouped = files.filter(({ treatment }) => treatment?.file.isGrouped);
-    if (grouped.length === 0 || grouped.some(({ isForeign }) => isForeign)) return;
+    if (
+      grouped.length === 0 ||
+      grouped.some(({ isForeign, editedAtMs, writtenAtMs }) => isForeign || editedAtMs > writtenAtMs)
+    )
+      return;
     if (grouped.every(({ text }) => text === undefined)) return;
-    // See "Limits" in life-of-a-file.md: if the record of a deleted item was unreadable, its file stays until the next start.
-    const { process } = this.#world.host;
-    const mayBeLeft = ({ isItem, writtenAtMs }: ManagedFile): boolean =>
-      isItem && process?.unreadable.has(STATE_DIRECTORY) === true && writtenAtMs < this.#startedAtMs;
     const [first = [], ...others] = grouped.map((file) => [
       ...file.revisionsOf(file.text),
-      ...(mayBeLeft(file) ? file.revisionsOf(undefined) : []),
+      ...(file.mayBeLeft ? file.revisionsOf(undefined) : []),
     ]);
     const isUnited = first.some((revision) => others.every((revisions) => revisions.includes(revision)));
     if (isUnited) this.#reunited.add(name);
@@ -165,7 +163,6 @@ export class ReloadCheck {
 
   /** Recovery may repeat a reload. Those of the previous process have ended with it. */
   onStart(): void {
-    this.#startedAtMs = this.#world.clock.monotonicMs();
     this.#reloading.clear();
     this.#reunited.clear();
     this.#rejections.clear();

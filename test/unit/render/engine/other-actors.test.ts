@@ -178,6 +178,17 @@ it('a file that its service has ignored is reloaded once it has a reload_cmd ins
   expect([rig.commands, rig.status('x').state]).toEqual([['reload'], 'up_to_date']);
 });
 
+it('a wait does not succeed while the service runs with an edit, and the next change is pending', async () => {
+  const rig = await started();
+  rig.service.during = () => {
+    rig.service.during = () => {};
+    rig.files.put('/out/x', 'by hand');
+    rig.source.put({ '/a': '3' });
+  };
+  const waited = rig.wait(rig.source.put({ '/a': '2' }), 1_000);
+  expect(await waited.then(({ errors }) => [errors, rig.out('x')])).toEqual([[], '3']);
+});
+
 it('asking for the status changes no file and reloads nothing', async () => {
   const rig = await started();
   const { reloads } = rig.service;
