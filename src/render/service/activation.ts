@@ -1,6 +1,7 @@
 import { truncated } from '../../lib/text/index.js';
-import { Attempt, type AttemptOptions, type AttemptResult, isRunning, type Progress } from './attempt.js';
+import { Attempt, type AttemptOptions, isRunning, type Progress } from './attempt.js';
 import { type Comparison, compareFiles } from './compare.js';
+import { errorLines, reportsHostError } from './host-errors.js';
 import type { ProcessLookup } from './process/find.js';
 import { processKey } from './process/tree.js';
 import { STOPPING } from './proof/prove.js';
@@ -9,7 +10,7 @@ import { canRestart } from './reload.js';
 import { contentDigest, type ReplacedVersions } from './replaced-versions.js';
 import { type Load, loadingOf, loadKey, planLoads, planStart } from './roles.js';
 import { compareStartupSettings, type StartupSettings } from './startup-settings.js';
-import { StepRecorder } from './steps.js';
+import type { StepRecorder } from './steps.js';
 import type { FileChange, NotInForce, ServiceResult, ServiceSpec, ServiceStep } from './types.js';
 
 const MAX_QUOTE_LENGTH = 100;
@@ -35,6 +36,7 @@ interface ActivationOptions
   /** By `loadKey`: see `AttemptOptions.preSwapPoll`. */
   readonly preSwapPolls: ReadonlyMap<string, ProofPoll>;
   readonly replaced: ReplacedVersions;
+  readonly steps: StepRecorder;
 }
 
 /** A file of the change, and what is known of whether the service runs with it. */
@@ -58,9 +60,9 @@ export class Activation {
   readonly #process: string;
 
   constructor(options: ActivationOptions) {
-    const { change, host, lookup } = options;
+    const { change, steps, lookup } = options;
     this.#options = options;
-    this.#progress = { steps: new StepRecorder(host.clock), hasBegun: false, baselineProbeError: undefined };
+    this.#progress = { steps, hasBegun: false, baselineProbeError: undefined };
     this.#redact = change.redact ?? ((text) => text);
     this.#process = lookup.state === 'running' ? processKey(lookup.main) : '';
     this.#subjects = change.files.map((given) => {
@@ -70,7 +72,7 @@ export class Activation {
     });
   }
 
-  get steps(): readonly ServiceStep[] {
+  get #steps(): readonly ServiceStep[] {
     return this.#progress.steps.recorded;
   }
 
@@ -92,7 +94,17 @@ export class Activation {
         : this.#conclude(result);
     result = await this.#attempt({ spec, files: change.files }).monitor(result);
     const isFinal = result.status !== 'rejected' && !signal.aborted;
-    return { ...result, steps: this.steps, ...(isFinal && { notInForce: this.#findNotInForce(result) }) };
+    return isFinal ? { ...result, notInForce: this.#findNotInForce(result) } : result;
+  }
+
+  /**
+   * Whether a reload has been rejected, with this output, for something other than the files. A service that has exited
+   * because of them isn't given them again, and neither is one whose probe has failed.
+   */
+  async mayHeal({ status, notified, output }: ServiceResult): Promise<boolean> {
+    const last = this.#steps.at(-1)?.type;
+    if (status !== 'rejected' || !notified || (last !== 'reload' && last !== 'proof')) return false;
+    return (errorLines(output).length === 0 || reportsHostError(output)) && this.#hasSurvived();
   }
 
   #startupSettings(file: FileChange): StartupSettings {
@@ -127,8 +139,14 @@ export class Activation {
   }
 
   /** Stops at the first load that fails. */
-  async #loadAll(loads: readonly Load[]): Promise<AttemptResult> {
-    let all: AttemptResult = { status: 'active', reason: '', output: '', notified: false };
+  async #loadAll(loads: readonly Load[]): Promise<ServiceResult> {
+    let all: ServiceResult = {
+      status: 'active',
+      reason: '',
+      output: '',
+      notified: false,
+      steps: this.#steps,
+    };
     for (const load of loads) {
       const own = await this.#attempt(load, load === loads.at(-1)).run();
       const result = (await this.#isExpectedRejection(load, own))
@@ -176,14 +194,14 @@ export class Activation {
   }
 
   /** Some services log an error at a reload for a setting that takes a restart. That is no fault of the file. */
-  async #isExpectedRejection(load: Load, { status, notified }: AttemptResult): Promise<boolean> {
-    const isOfReload = status === 'rejected' && notified && this.steps.at(-1)?.type !== 'probe';
+  async #isExpectedRejection(load: Load, { status, notified }: ServiceResult): Promise<boolean> {
+    const isOfReload = status === 'rejected' && notified && this.#steps.at(-1)?.type !== 'probe';
     return isOfReload && this.#isPartial(load) && this.#hasSurvived();
   }
 
   /** The restored files aren't to blame for a probe that still fails if the service hasn't taken them. */
-  async #explainFailedProbe(result: AttemptResult): Promise<AttemptResult> {
-    if (this.steps.at(-1)?.type !== 'probe' || !(await this.#hasSurvived())) return result;
+  async #explainFailedProbe(result: ServiceResult): Promise<ServiceResult> {
+    if (this.#steps.at(-1)?.type !== 'probe' || !(await this.#hasSurvived())) return result;
     await this.#compare();
     return this.#first('different') === undefined ? result : { ...result, status: 'unverified' };
   }
@@ -249,7 +267,7 @@ export class Activation {
   }
 
   /** Corrects the result of the proof by that of the comparison. */
-  #conclude(result: AttemptResult): AttemptResult {
+  #conclude(result: ServiceResult): ServiceResult {
     const [difference, unknown] = [this.#first('different'), this.#first('unknown')];
     // A restart is the last resort, so nothing would ever put this file into force.
     if (difference !== undefined && this.#hasStarted && this.#options.change.purpose === 'change')
@@ -266,7 +284,7 @@ export class Activation {
     const isProven =
       this.#subjects.length > 0 &&
       this.#subjects.every((subject) => this.#isProvenByComparison(subject)) &&
-      this.steps.findLast(({ type }) => type === 'probe')?.ok !== false;
+      this.#steps.findLast(({ type }) => type === 'probe')?.ok !== false;
     return result.status === 'unverified' && isProven
       ? { ...result, status: 'active', reason: 'it runs with what the files say' }
       : result;
@@ -278,7 +296,7 @@ export class Activation {
     return comparison?.state === 'same' && (proof.type === 'exit' || reload === undefined);
   }
 
-  #findNotInForce(result: AttemptResult): ReadonlyMap<string, NotInForce> {
+  #findNotInForce(result: ServiceResult): ReadonlyMap<string, NotInForce> {
     const { replaced } = this.#options;
     const found = new Map<string, NotInForce>();
     for (const subject of this.#subjects) {
@@ -302,6 +320,6 @@ export class Activation {
 }
 
 /** The later result, with what the service has seen and said during the earlier one. */
-function merged(earlier: AttemptResult, later: AttemptResult): AttemptResult {
+function merged(earlier: ServiceResult, later: ServiceResult): ServiceResult {
   return { ...later, output: earlier.output + later.output, notified: earlier.notified || later.notified };
 }

@@ -4,16 +4,17 @@ import { commandText } from '../../lib/subprocess/index.js';
 import { type Address, addedAddresses, listenAddresses } from './addresses.js';
 import type { StartInspector } from './check/inspector.js';
 import type { Host, ProcessInfo } from './host.js';
+import { isShortage } from './host-errors.js';
 import { type OldWorkers, seesWorkers } from './old-workers.js';
 import { pollUntil } from './poll.js';
 import { BASELINE_ATTEMPTS, type ProbeResult, probe } from './probe.js';
 import { findMainProcess, findUnitProcess, type NotRunning, type ProcessLookup } from './process/find.js';
 import { describeUnresponsiveSystemd, findUnit, resetStartLimit, type Unit } from './process/systemd.js';
 import { describeObservationError, prove, STOPPING } from './proof/prove.js';
-import type { LiveUpdateResult, ProofPoll, ProofStrategy } from './proof/strategy.js';
+import type { ProofPoll, ProofStrategy } from './proof/strategy.js';
 import { type ReloadResult, reload, reloadByCommand } from './reload.js';
 import { type StartTask, startService } from './start.js';
-import type { StepRecorder } from './steps.js';
+import type { StepRecorder, StepResult } from './steps.js';
 import type { ServiceChange, ServiceResult, ServiceSpec } from './types.js';
 
 /**
@@ -27,8 +28,8 @@ const HEALTH_CHECK_INTERVAL_MS = 1_000;
 const RECOVERY_MS = 3_000;
 
 /** A live update can't be resumed: it isn't known how far it got. */
-const RESUMED: LiveUpdateResult = {
-  complete: false,
+const RESUMED: StepResult = {
+  ok: false,
   text: "it takes a reload: an earlier change wasn't completed, so the state of the running process isn't known",
 };
 
@@ -88,8 +89,6 @@ export interface AttemptOptions {
   readonly signal: AbortSignal;
 }
 
-export type AttemptResult = Omit<ServiceResult, 'steps' | 'notInForce'>;
-
 /**
  * One attempt to activate the files that are in place: finds the service, then updates, reloads or starts it, runs the
  * proof and the probe, and monitors its health.
@@ -114,14 +113,14 @@ export class Attempt {
       (change.purpose === 'rollback' ? RECOVERY_MS : 0);
   }
 
-  async run(): Promise<AttemptResult> {
+  async run(): Promise<ServiceResult> {
     const result = await this.#apply();
     this.#progress.hasBegun = true;
     return result;
   }
 
   /** Follows the service's health for as long as the change asks, after the last attempt has ended with `result`. */
-  async monitor(result: AttemptResult): Promise<AttemptResult> {
+  async monitor(result: ServiceResult): Promise<ServiceResult> {
     const { purpose, healthyForMs = 0 } = this.#options.change;
     // An unverified change is monitored too: its health is all that is known about it.
     const isMonitored = isRunning(result) && purpose === 'change' && healthyForMs > 0;
@@ -129,10 +128,10 @@ export class Attempt {
   }
 
   /** Checks the service's health for `forMs`, and returns the first failure, or else `result`. */
-  async #monitorHealth(result: AttemptResult, forMs: number): Promise<AttemptResult> {
+  async #monitorHealth(result: ServiceResult, forMs: number): Promise<ServiceResult> {
     const { host, signal } = this.#options;
     const untilMs = host.clock.monotonicMs() + forMs;
-    let unhealthy: AttemptResult | undefined;
+    let unhealthy: ServiceResult | undefined;
     await this.#steps.record('health', async () => {
       while (unhealthy === undefined && !signal.aborted && host.clock.monotonicMs() < untilMs) {
         await sleep(
@@ -149,7 +148,7 @@ export class Attempt {
     return unhealthy ?? result;
   }
 
-  async #checkHealth(result: AttemptResult): Promise<AttemptResult | undefined> {
+  async #checkHealth(result: ServiceResult): Promise<ServiceResult | undefined> {
     const { spec, host, state, signal } = this.#options;
     if (state.lastMain !== undefined) {
       const current = await this.#findAgain(state.lastMain);
@@ -161,48 +160,46 @@ export class Attempt {
     return probed.ok || signal.aborted ? undefined : probeFailed(result, probed);
   }
 
-  async #apply(): Promise<AttemptResult> {
+  async #apply(): Promise<ServiceResult> {
     const { lookup, isCrashLooping } = this.#options;
     if (lookup.state === 'running')
       return isCrashLooping ? this.#restartCrashLoop(lookup.main) : this.#update(lookup.main);
     if (lookup.state === 'oneshot') return this.#reloadUnit(lookup.unit);
-    if (lookup.state === 'unknown')
-      return { status: 'rejected', reason: lookup.reason, output: '', notified: false };
+    if (lookup.state === 'unknown') return this.#result('rejected', lookup.reason);
     return this.#startIfCrashed(lookup);
   }
 
   /** Starts a service that has crashed, but not one that was stopped on purpose. */
-  async #startIfCrashed(lookup: NotRunning): Promise<AttemptResult> {
+  async #startIfCrashed(lookup: NotRunning): Promise<ServiceResult> {
     const { state, change, signal } = this.#options;
     // Otherwise the first client would find out whether the files are valid, when it is too late for a rollback.
     if (lookup.state === 'stopped' && lookup.unit?.sockets !== undefined)
       return this.#start(await this.#captureStartBaseline(), lookup, signal);
     return lookup.state === 'crashed' || state.hasCrashed || change.isRestarting === true
       ? this.#recover(lookup, lookup.reason)
-      : leftStopped(lookup);
+      : this.#result('stopped', describeStopped(lookup));
   }
 
   /**
    * The process of a crash loop will exit because of the files that it was started with. After a reload, that would be
    * blamed on the new ones, which are probably the correction.
    */
-  async #restartCrashLoop(main: ProcessInfo): Promise<AttemptResult> {
+  async #restartCrashLoop(main: ProcessInfo): Promise<ServiceResult> {
     this.#options.state.lastMain = main;
     const result = await this.#reload(main, await this.#captureStartBaseline());
     return { ...result, reason: `it was in a crash loop, which takes a restart: ${result.reason}` };
   }
 
   /** Applies the change by a live update if the service supports that, and otherwise by a reload. */
-  async #update(main: ProcessInfo): Promise<AttemptResult> {
+  async #update(main: ProcessInfo): Promise<ServiceResult> {
     const { spec, strategy, change, state } = this.#options;
     state.lastMain = main;
     state.hasCrashed = false;
     if (!(await this.#waitForOtherReload(main))) {
-      if (this.#options.signal.aborted)
-        return { status: 'unverified', reason: STOPPING, output: '', notified: false };
+      if (this.#options.signal.aborted) return this.#result('unverified', STOPPING);
       // That reload may have read the new files.
       const reason = `another reload didn't finish within ${formatSeconds(spec.reloadTimeoutMs)}`;
-      return { status: 'rejected', reason, output: '', notified: true };
+      return this.#result('rejected', reason, { notified: true, mayHeal: true });
     }
     if (change.purpose === 'rollback') return this.#rollBack(main);
     if (!this.#progress.hasBegun) await this.#recordBaseline(main);
@@ -213,21 +210,33 @@ export class Attempt {
     if (update === undefined) return this.#reload(main);
     // An incomplete update may have changed the process, so a rollback has to reload it even if this reload isn't sent.
     if (!update.ok) return { ...(await this.#reload(main)), notified: true };
-    return this.#probe({ status: 'active', reason: update.text, output: '', notified: true });
+    return this.#probe(this.#result('active', update.text, { notified: true }));
   }
 
-  /** Resolves with whether no reload is under way any more. Every later one reads the files that are in place. */
+  /**
+   * Resolves with whether no reload is under way any more. One that is may have read the previous files, and its end
+   * would pass for the proof of this change. Every later one reads the files that are in place.
+   */
   async #waitForOtherReload(main: ProcessInfo): Promise<boolean> {
     const { spec, host, strategy, signal } = this.#options;
-    if (strategy.isReloading === undefined || spec.reload === 'restart') return true;
-    const isIdle = async (): Promise<boolean> => (await strategy.isReloading?.(main)) === false;
+    // An exit code is about confetd's own command.
+    if (typeof spec.reload !== 'object' || spec.proof.type === 'exit') return true;
+    // Most services show a reload only by being busy. One that is always busy has finished it by the proof's timeout.
+    if (spec.proof.type !== 'haproxy')
+      await pollUntil(
+        async () => !(await host.processes.isBusy(main.pid)),
+        this.#timeoutMs,
+        host.clock,
+        signal,
+      );
+    const isIdle = async (): Promise<boolean> => (await strategy.isReloading?.(main)) !== true;
     return pollUntil(isIdle, spec.reloadTimeoutMs, host.clock, signal);
   }
 
   /** Runs a live update as a step. Resolves with undefined if it had nothing to do. */
   #recordUpdate(
-    update: (deadline: AbortSignal) => Promise<LiveUpdateResult | undefined> | undefined,
-  ): Promise<{ readonly ok: boolean; readonly text: string } | undefined> {
+    update: (deadline: AbortSignal) => Promise<StepResult | undefined> | undefined,
+  ): Promise<StepResult | undefined> {
     return this.#steps.record('update', async () => {
       const finished = await this.#withTimeout(async (deadline) => ({ result: await update(deadline) }));
       if (finished === undefined) {
@@ -235,14 +244,12 @@ export class Attempt {
         return { ok: false, text: this.#options.signal.aborted ? STOPPING : timeout };
       }
       const { result } = finished;
-      return (
-        result && { ok: result.complete, text: result.complete ? result.text : this.#redact(result.text) }
-      );
+      return result?.ok === false ? { ok: false, text: this.#redact(result.text) } : result;
     });
   }
 
   /** Corrects what a service has kept from before, although it has loaded the files. */
-  async #correct(result: AttemptResult, main: ProcessInfo): Promise<AttemptResult> {
+  async #correct(result: ServiceResult, main: ProcessInfo): Promise<ServiceResult> {
     const { spec, strategy, change } = this.#options;
     if (strategy.correct === undefined || result.status !== 'active') return result;
     const update = await this.#recordUpdate((deadline) =>
@@ -285,7 +292,7 @@ export class Attempt {
    * Reloads the previous files. If the change made the service crash, systemd may be in the middle of restarting it.
    * The reload signal then kills the new process and the unit appears to be stopped on purpose, so it is started here.
    */
-  async #rollBack(main: ProcessInfo): Promise<AttemptResult> {
+  async #rollBack(main: ProcessInfo): Promise<ServiceResult> {
     const result = await this.#reload(main);
     if (result.status !== 'stopped' || main.pid === this.#options.state.pidBeforeChange) return result;
     const current = await this.#find();
@@ -293,22 +300,21 @@ export class Attempt {
     return this.#recover(current, 'it was reloaded during its start');
   }
 
-  async #reload(main: ProcessInfo, baseline = this.#options.preSwapPoll): Promise<AttemptResult> {
+  async #reload(main: ProcessInfo, baseline = this.#options.preSwapPoll): Promise<ServiceResult> {
     const { spec, host, change, signal } = this.#options;
     // This precedes the baseline of the proof, because it also clears the unit's NRestarts.
     await this.#resetStartLimitForCommand();
     const poll = baseline ?? (await this.#captureBaseline(main));
-    if (signal.aborted) return { status: 'unverified', reason: STOPPING, output: '', notified: false };
+    if (signal.aborted) return this.#result('unverified', STOPPING);
     if (poll === undefined) {
       const reason = `it didn't respond within ${formatSeconds(this.#timeoutMs)}, so it wasn't reloaded`;
-      return { status: 'rejected', reason, output: '', notified: false };
+      return this.#result('rejected', reason);
     }
     const unit = spec.reload === 'restart' ? await findUnit(spec, host, signal) : undefined;
-    if (unit?.state === 'unknown')
-      return { status: 'rejected', reason: describeUnresponsiveSystemd(unit), output: '', notified: false };
+    if (unit?.state === 'unknown') return this.#result('rejected', describeUnresponsiveSystemd(unit));
     if (unit?.disabledAs === 'masked') {
       const reason = `it has to be restarted, but ${unit.name} is masked: unmask or stop it`;
-      return { status: 'rejected', reason, output: '', notified: false };
+      return this.#result('rejected', reason);
     }
     // A restart can't be aborted, because nothing else would start the service.
     const restart = () => this.#start(poll, { unit, exitedPid: main.pid }, new AbortController().signal);
@@ -318,11 +324,14 @@ export class Attempt {
     if (seesWorkers(spec)) this.#childrenBeforeReload = await host.processes.children(main.pid);
     const { ok, text, output, notified } = await this.#steps.record('reload', () => this.#sendReload(main));
     if (ok) return spec.reload === 'restart' ? restart() : this.#prove(poll, main, output);
-    if (signal.aborted) return { status: 'unverified', reason: STOPPING, output, notified };
+    if (signal.aborted) return this.#result('unverified', STOPPING, { output, notified });
     const current = await this.#findAgain(main);
-    if (!isNotRunning(current)) return { status: 'rejected', reason: text, output, notified };
+    if (!isNotRunning(current)) return this.#result('rejected', text, { output, notified });
     if (!notified) return this.#startIfCrashed(current);
-    return this.#rejectedOrStopped(current, { reason: `${text}, and it has exited`, output, notified });
+    return this.#rejectedOrStopped(
+      current,
+      this.#result('rejected', `${text}, and it has exited`, { output, notified }),
+    );
   }
 
   /** Prefers the strategy's way of reloading to a signal, which has no result. */
@@ -361,11 +370,7 @@ export class Attempt {
    * a clean stop. During a reload it indicates nothing, because some services, such as sshd, also remove their PID file
    * when they exit on a bad configuration.
    */
-  #rejectedOrStopped(
-    lookup: ProcessLookup,
-    result: Omit<AttemptResult, 'status'>,
-    hadPidFile = false,
-  ): AttemptResult {
+  #rejectedOrStopped(lookup: ProcessLookup, result: ServiceResult, hadPidFile = false): ServiceResult {
     const { state } = this.#options;
     const appearsStopped = lookup.state === 'stopped';
     if (appearsStopped && (lookup.unit === undefined ? hadPidFile : lookup.unit.state === 'inactive'))
@@ -375,7 +380,7 @@ export class Attempt {
   }
 
   /** Reloads a unit that has no process. Its state is the only proof. */
-  async #reloadUnit(unit: Unit): Promise<AttemptResult> {
+  async #reloadUnit(unit: Unit): Promise<ServiceResult> {
     const { spec, host, signal } = this.#options;
     const { name } = unit;
     await resetStartLimit(unit, host, signal);
@@ -385,23 +390,23 @@ export class Attempt {
     const { ok, text, output, notified } = await this.#steps.record('reload', () =>
       reloadByCommand(command, this.#options, undefined, signal),
     );
-    if (signal.aborted) return { status: 'unverified', reason: STOPPING, output, notified };
+    if (signal.aborted) return this.#result('unverified', STOPPING, { output, notified });
     const { unit: reloaded, main } = await findUnitProcess(spec, host, signal);
     const { state, mainPid } = reloaded ?? {};
     if (!ok || state !== 'active')
-      return { status: 'rejected', reason: ok ? `${name} is ${state}` : text, output, notified };
+      return this.#result('rejected', ok ? `${name} is ${state}` : text, { output, notified });
     // /proc may hide the processes of other users.
     if (mainPid !== undefined && main === undefined) {
       const reason = `confetd can't see process ${mainPid} of ${name}: run confetd as root or as the user of the service`;
-      return this.#probe({ status: 'unverified', reason, output, notified });
+      return this.#probe(this.#result('unverified', reason, { output, notified }));
     }
-    return this.#probe({ status: 'active', reason: `${name} is active`, output, notified });
+    return this.#probe(this.#result('active', `${name} is active`, { output, notified }));
   }
 
   /** Starts a service that has crashed, unless the operator has disabled its unit. */
-  async #recover(lookup: NotRunning, cause: string): Promise<AttemptResult> {
+  async #recover(lookup: NotRunning, cause: string): Promise<ServiceResult> {
     if (lookup.unit !== undefined && isDisabledByOperator(lookup.unit, this.#options.change))
-      return leftStopped(lookup);
+      return this.#result('stopped', describeStopped(lookup));
     const result = await this.#start(await this.#captureStartBaseline(), lookup, this.#options.signal);
     const summary = isRunning(result) ? ' and was started again' : ', and starting it again failed';
     return { ...result, reason: `it had exited (${cause})${summary}: ${result.reason}` };
@@ -412,7 +417,7 @@ export class Attempt {
     poll: ProofPoll,
     { unit, exitedPid }: Pick<StartTask, 'unit' | 'exitedPid'>,
     signal: AbortSignal,
-  ): Promise<AttemptResult> {
+  ): Promise<ServiceResult> {
     const { spec, host, inspector, state, change, isInOtherContainer } = this.#options;
     const find = () => this.#find().then(mainProcess);
     const task = {
@@ -428,15 +433,16 @@ export class Attempt {
     };
     const started = await this.#steps.record('start', () => startService(task, signal));
     const { ok, main, launched, text: reason, output } = started;
-    if (started.isDenied === true) return { status: 'rejected', reason, output, notified: false };
-    if (ok && main === undefined) return this.#probe({ status: 'active', reason, output, notified: true });
+    if (started.isDenied === true) return this.#result('rejected', reason, { output });
+    if (ok && main === undefined)
+      return this.#probe(this.#result('active', reason, { output, notified: true }));
     if (main === undefined) {
-      if (signal.aborted) return { status: 'unverified', reason: STOPPING, output, notified: true };
+      if (signal.aborted) return this.#result('unverified', STOPPING, { output, notified: true });
       state.hasCrashed = (await this.#find()).state === 'stopped';
       // A new file isn't rolled back merely because confetd has no way to start the service.
       const canStart = unit !== undefined || (spec.startCmd !== undefined && !isInOtherContainer);
       const status = change.purpose === 'rollback' || canStart ? 'rejected' : 'stopped';
-      return { status, reason, output, notified: true };
+      return this.#result(status, reason, { output, notified: true });
     }
     state.lastMain = main;
     try {
@@ -448,7 +454,7 @@ export class Attempt {
   }
 
   /** Runs the proof and then the probe. `output` is that of the reload or start command. */
-  async #prove(poll: ProofPoll, reloaded: ProcessInfo, output: string): Promise<AttemptResult> {
+  async #prove(poll: ProofPoll, reloaded: ProcessInfo, output: string): Promise<ServiceResult> {
     const { spec, host, state, change, signal } = this.#options;
     const task = {
       host,
@@ -470,13 +476,13 @@ export class Attempt {
     const { status, reason, main } = proof;
     if (status === 'active') state.oldWorkers.recordReload(this.#childrenBeforeReload);
     state.reloadsInPlace = status === 'active' && main?.pid === state.pidBeforeChange;
-    const result = { status, reason, output: `${output}${proof.output}`, notified: true };
+    const result = this.#result(status, reason, { output: `${output}${proof.output}`, notified: true });
     if (main === undefined) return this.#rejectedOrStopped(await this.#find(), result);
     state.lastMain = main;
     return status === 'rejected' || signal.aborted ? result : this.#probe(await this.#correct(result, main));
   }
 
-  async #probe(result: AttemptResult): Promise<AttemptResult> {
+  async #probe(result: ServiceResult): Promise<ServiceResult> {
     const { spec, host, state, signal } = this.#options;
     if (spec.probe === undefined || !this.#options.isLast) return result;
     const before = await this.#find();
@@ -501,7 +507,7 @@ export class Attempt {
   }
 
   /**
-   * Captures the proof's baseline before a reload. If that fails, the change will be unverified. Resolves with
+   * Captures the proof's baseline before a reload. If that is impossible, the change will be unverified. Resolves with
    * undefined if the service doesn't respond in time.
    */
   async #captureBaseline(main: ProcessInfo): Promise<ProofPoll | undefined> {
@@ -511,6 +517,7 @@ export class Attempt {
       const poll = await this.#withTimeout((deadline) => strategy.captureBaseline(main, deadline, change));
       if (poll !== undefined || change.purpose === 'change') return poll;
     } catch (error) {
+      if (isShortage(error)) throw error;
       return unverifiablePoll(describeObservationError(error));
     }
     // The service hangs. If it responds after the rollback, it has loaded the previous files.
@@ -526,6 +533,14 @@ export class Attempt {
     } catch (error) {
       return unverifiablePoll(describeObservationError(error));
     }
+  }
+
+  #result(
+    status: ServiceResult['status'],
+    reason: string,
+    seen?: Partial<Pick<ServiceResult, 'output' | 'notified' | 'mayHeal'>>,
+  ): ServiceResult {
+    return { status, reason, output: '', notified: false, steps: this.#steps.recorded, ...seen };
   }
 
   /** Resolves with undefined if the call exceeds the timeout of the proof. */
@@ -556,7 +571,7 @@ export class Attempt {
   }
 }
 
-export function isRunning({ status }: AttemptResult): boolean {
+export function isRunning({ status }: ServiceResult): boolean {
   return status === 'active' || status === 'unverified';
 }
 
@@ -578,11 +593,7 @@ function isDisabledByOperator({ state, disabledAs }: Unit, { purpose, isResumed 
   return disabledAs === 'masked' || (disabledAs === 'disabled' && !wasRunning);
 }
 
-function leftStopped(lookup: NotRunning): AttemptResult {
-  return { status: 'stopped', reason: describeStopped(lookup), output: '', notified: false };
-}
-
-function probeFailed(result: AttemptResult, { text, output }: Omit<ProbeResult, 'ok'>): AttemptResult {
+function probeFailed(result: ServiceResult, { text, output }: Omit<ProbeResult, 'ok'>): ServiceResult {
   const reason = `the probe failed: ${text}`;
   return { ...result, status: 'rejected', reason, output: result.output + output };
 }

@@ -1,4 +1,7 @@
 // Tells failures that lie in the state of the host, and may end by themselves, from those that lie in a file.
+import { systemCode } from '../../lib/index.js';
+
+const SHORTAGES = ['EMFILE', 'ENFILE', 'ENOMEM', 'ENOBUFS', 'EAGAIN', 'EIO'];
 
 /** The texts of strerror(3) and of failed name lookups, as programs print them. */
 const HOST_ERROR = new RegExp(
@@ -33,4 +36,12 @@ export function errorLines(output: string): readonly string[] {
 /** Whether a program says that it has failed for lack of something on the host, such as a file, a port or a name. */
 export function reportsHostError(output: string): boolean {
   return errorLines(output).some((line) => HOST_ERROR.test(line));
+}
+
+/**
+ * Whether a system call of confetd has failed for lack of descriptors, memory or the like. That says nothing about the
+ * service, so it must not pass for a missing process or file, or for a lasting lack of a proof.
+ */
+export function isShortage(error: unknown): boolean {
+  return SHORTAGES.includes(systemCode(error) ?? '');
 }

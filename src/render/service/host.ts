@@ -62,6 +62,7 @@ export interface HostAccounts {
   group(name: string): Promise<number | undefined>;
 }
 
+/** Any call fails if confetd lacks descriptors or memory: see `isShortage`. */
 export interface Processes {
   /** Whether processes can be seen at all: false without /proc. */
   visible(): Promise<boolean>;
@@ -104,6 +105,10 @@ export interface Processes {
   handles(pid: number, signal: NodeJS.Signals): Promise<boolean>;
   /** Whether a signal would reach a handler of the process at once: it is caught, and not blocked. */
   catches(pid: number, signal: NodeJS.Signals): Promise<boolean>;
+  /** Whether a process has a handler for a signal, but blocks it for now. */
+  defers(pid: number, signal: NodeJS.Signals): Promise<boolean>;
+  /** Whether a thread of a process is running, or waits for a processor or a disk. */
+  isBusy(pid: number): Promise<boolean>;
   /** @throws a system error such as EPERM, or ESRCH if the process has exited, even if its PID has been reused. */
   signal(process: ProcessInfo, signal: NodeJS.Signals): void;
 }

@@ -114,7 +114,7 @@ async function runReload(
     ok,
     text,
     output,
-    notified: exit.type !== 'notFound' && exit.type !== 'notExecutable',
+    notified: !['notFound', 'notExecutable', 'notStarted'].includes(exit.type),
   };
 }
 

@@ -19,6 +19,7 @@ import { ReplacedVersions } from './replaced-versions.js';
 import { review } from './review.js';
 import { loadKey, planLoads } from './roles.js';
 import { findSocketUnits, withIgnoredPorts, withSocketUnits } from './socket-activation.js';
+import { StepRecorder } from './steps.js';
 import type {
   CheckContext,
   FileChange,
@@ -99,10 +100,13 @@ class ManagedService implements Service {
   }
 
   async health(): Promise<Health> {
-    if (!(await this.#host.processes.visible())) return { status: 'unknown', reason: NO_PROC };
     const state = this.#state;
     const wasApplying = this.#isApplying;
-    const health = await this.#inspect((signal) => this.#observer.health(this.#spec, state.lastMain, signal));
+    const health = await this.#inspect<Health>(async (signal) =>
+      (await this.#host.processes.visible())
+        ? this.#observer.health(this.#spec, state.lastMain, signal)
+        : { status: 'unknown', reason: NO_PROC },
+    );
     if (health === undefined) return { status: 'unknown', reason: "its process can't be looked up" };
     if (health.status === 'running') return health;
     // confetd may be restarting the service itself, and the result of the change will tell more.
@@ -233,12 +237,12 @@ class ManagedService implements Service {
     const preSwapProbe = this.#preSwapProbe;
     this.#preSwapPolls = new Map();
     this.#preSwapProbe = undefined;
-    if (!(await host.processes.visible())) {
-      const reason = `${NO_PROC} and has not reloaded it: mount /proc, or set a reload_cmd`;
-      return { status: 'unverified', reason, output: '', notified: false, steps: [] };
-    }
-    let activation: Activation | undefined;
+    const steps = new StepRecorder(host.clock);
     try {
+      if (!(await host.processes.visible())) {
+        const reason = `${NO_PROC} and has not reloaded it: mount /proc, or set a reload_cmd`;
+        return { status: 'unverified', reason, output: '', notified: false, steps: [] };
+      }
       const lookup = await this.#observer.observe(configured, state.lastMain, signal);
       const logFile = await this.#findLogFile(lookup).catch(() => configured.logFile);
       const sockets = await findSocketUnits(configured, lookup, host, signal);
@@ -247,12 +251,13 @@ class ManagedService implements Service {
         this.#observer.isCrashLooping &&
         lookup.state === 'running' &&
         (await canRestart(spec, host, lookup.main, signal));
-      activation = new Activation({
+      const activation = new Activation({
         spec,
         host,
         inspector: this.#inspector,
         strategyOf: (load) => this.#strategyOf(load),
         replaced: this.#replaced,
+        steps,
         state,
         change,
         lookup,
@@ -269,10 +274,15 @@ class ManagedService implements Service {
       const [answer, log] = [result.output.trimEnd(), await readLogTail()];
       // A service may log what it answers to a reload.
       const output = log.includes(answer) ? log : `${answer}\n${log}`.trimEnd();
-      return { ...result, output };
+      const logged = { ...result, output };
+      return (await activation.mayHeal(logged)) ? { ...logged, mayHeal: true } : logged;
     } catch (error) {
       const reason = `it can't be observed: ${describeObservationError(error)}`;
-      return { status: 'unverified', reason, output: '', notified: true, steps: activation?.steps ?? [] };
+      // Nothing shows that it runs with the files, so they are rolled back, or their reload stays due.
+      const notified = steps.hasActed;
+      // A restart may have been cut short, so the next attempt starts the service if it finds none.
+      state.hasCrashed ||= notified;
+      return { status: 'rejected', reason, output: '', notified, mayHeal: true, steps: steps.recorded };
     }
   }
 

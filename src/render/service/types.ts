@@ -225,7 +225,7 @@ export interface ServiceChange {
 export interface ServiceResult {
   /**
    * - `active`: the service runs with the files.
-   * - `rejected`: it doesn't, and may have exited.
+   * - `rejected`: it doesn't, and may have exited; or an error has kept confetd from reloading or observing it.
    * - `stopped`: it was stopped on purpose and has been left stopped; it will read the files when it starts.
    * - `unverified`: there is no way to tell on this host whether it has loaded the files.
    */
@@ -237,8 +237,8 @@ export interface ServiceResult {
   /** Whether the service may have seen the change. If not, a rollback needs no reload. */
   readonly notified: boolean;
   /**
-   * With `rejected`: the service still runs, and may accept the same files later. It lacks something on the host, such as
-   * a port or another file, or it hasn't said why it didn't load them.
+   * With `rejected`: the service may accept the same files later. It lacks something on the host, such as a port or
+   * another file, or nothing says why it didn't load them.
    */
   readonly mayHeal?: boolean;
   /** What was done, in order. */

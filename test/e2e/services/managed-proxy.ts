@@ -11,16 +11,18 @@ interface Setup {
   readonly files?: (directory: string, service: string) => Record<string, string>;
   /** Whether the daemon finds a program `unshare` that fails, so that it has no sandbox. */
   readonly lacksSandbox?: boolean;
+  /** More variables for the daemon. */
+  readonly env?: Record<string, string>;
 }
 
 /** Starts a proxy, and a daemon that renders its main file from the keys below /main. Both end with the test. */
-export async function startManagedProxy(kind: ProxyKind, { sites, files, lacksSandbox }: Setup) {
+export async function startManagedProxy(kind: ProxyKind, { sites, files, lacksSandbox, env: more }: Setup) {
   const directory = scratch();
   const port = await claimPort();
   const service = kind.service(directory);
   const template = kind.config(sites(port, directory));
   writeFiles(directory, {
-    [kind.file]: template.replace(/\{\{.*?"([^"]*)"\}\}/g, '$1'),
+    [kind.file]: template.replace(/\{\{.*?"([^"]*)"\}\}(\{\{end\}\})?/g, '$1'),
     ...resourceFiles(directory, kind.file, template, ['/main'], `service = ${service}`),
     ...files?.(directory, service),
   });
@@ -30,7 +32,7 @@ export async function startManagedProxy(kind: ProxyKind, { sites, files, lacksSa
   const master = kind.start(directory);
   onTestFinished(async () => void (await master.end('SIGTERM')));
   await eventually(() => page(), { what: () => master.output });
-  const env = { PATH: `${directory}:${process.env.PATH}` };
+  const env = { ...more, PATH: `${directory}:${process.env.PATH}` };
   const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory], env });
   onTestFinished(async () => void (await daemon.stop()));
   await daemon.confetctl('render', 'wait');

@@ -1,12 +1,14 @@
 import { generateKeyPairSync } from 'node:crypto';
+import { once } from 'node:events';
 import { statSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { join } from 'node:path';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { claimPort, writeFiles } from '../../support/daemon.js';
 import { CAN_ISOLATE } from '../../support/isolated-host.js';
 import { peer } from '../../support/peers.js';
 import { startManagedProxy } from './managed-proxy.js';
-import { NGINX, resourceFiles } from './proxies.js';
+import { HAPROXY, NGINX, resourceFiles } from './proxies.js';
 import { issueKeyPair, servedSerial } from './tls.js';
 
 /** An nginx that includes the fragments a.site and b.site, which are the values of /a and /b. */
@@ -140,3 +142,42 @@ exit 1`,
   },
   120_000,
 );
+
+describe.each([
+  [
+    'nginx',
+    NGINX,
+    (port: number, more: string) => `server { listen 127.0.0.1:${port}; ${more} return 200 "main"; }`,
+  ],
+  [
+    'HAProxy',
+    HAPROXY,
+    (port: number, more: string) =>
+      `frontend web\n  bind 127.0.0.1:${port}\n  ${more}\n  http-request return status 200 content-type text/plain string main`,
+  ],
+])('a port that is busy for %s', (_title, kind, sites) => {
+  test.skipIf(peer(kind.name) === undefined).each([
+    ['before the swap', false],
+    ['only at the reload', true],
+  ])(
+    'is bound once it is free, if that is found %s',
+    async (_name, isHidden) => {
+      const port = await claimPort();
+      const other = createServer().listen(port, '127.0.0.1');
+      onTestFinished(() => void other.close());
+      await once(other, 'listening');
+      const proxy = await startManagedProxy(kind, { sites: (own) => sites(own, '{{getv "/main/line" ""}}') });
+      // The patterns of the recipes don't find a directive whose name is in quotation marks.
+      const quote = isHidden ? '"' : '';
+      const line =
+        kind === NGINX
+          ? `${quote}listen${quote} 127.0.0.1:${port};`
+          : `${quote}bind${quote} 127.0.0.1:${port}`;
+      expect((await proxy.put('/main/line', line)).code).toBe(1);
+      expect((await proxy.status()).reason.code).toBe(isHidden ? 'ServiceRejected' : 'ServiceConflict');
+      other.close();
+      await proxy.until(async () => expect(await proxy.page('', port)).toBe('main'), 200_000);
+    },
+    240_000,
+  );
+});

@@ -276,7 +276,7 @@ export class Reconcile {
       role: resource.role,
       allowsRestart: resource.allowsRestart,
       before: spec && appliedContent(file, observed.file),
-      isBeforeAssumed: isLoadAssumed(file),
+      isBeforeAssumed: isLoadAssumed({ file, observed }),
       after: desired.content,
     }));
     const { method, pressure, conflicts } = await service.prepare(files);
@@ -567,7 +567,7 @@ export class Reconcile {
     return {
       ...common,
       before: outdated === undefined ? appliedContent(file, replacement.observed.file) : undefined,
-      isBeforeAssumed: isLoadAssumed(file),
+      isBeforeAssumed: isLoadAssumed(replacement),
       isNew: replacement.observed.file === undefined && !record.value.applied?.sha256,
       after: replacement.desired.content,
     };

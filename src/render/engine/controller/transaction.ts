@@ -266,12 +266,16 @@ export function appliedContent(
   );
 }
 
-/** Whether nothing shows that the service runs with the applied content, so that no runtime update can start from it. */
-export function isLoadAssumed({ record, resource }: ManagedFile): boolean {
-  const { applied, loaded, service, notInForce } = record.value;
+/**
+ * Whether nothing shows that the service runs with the applied content, so that no runtime update can start from it.
+ * That includes a file that has been written to: a reload that is still in progress may have read other content.
+ */
+export function isLoadAssumed({ file, observed }: Pick<Replacement, 'file' | 'observed'>): boolean {
+  const { applied, loaded, service, notInForce } = file.record.value;
   const isProven =
     service !== undefined && (service.restored ?? service).status !== 'unverified' && !notInForce;
-  return applied === undefined || loaded?.is !== 'Known' || !isProven || hasNewService(resource, applied);
+  const isKnown = loaded?.is === 'Known' && loaded.stat === observed.version;
+  return applied === undefined || !isKnown || !isProven || hasNewService(file.resource, applied);
 }
 
 /** An edit by hand is never restored if the applied content is at hand. */

@@ -3,7 +3,7 @@
 import { messageOf, runInSlices } from '../../../lib/index.js';
 import { plural } from '../../../lib/text/index.js';
 import type { Host, ProcessInfo } from '../host.js';
-import type { LiveUpdateResult } from '../proof/strategy.js';
+import type { StepResult } from '../steps.js';
 import type { FileChange } from '../types.js';
 import {
   assertNoSharedHost,
@@ -99,11 +99,11 @@ export class DataUpdate {
   }
 
   /** If this fails, the process may have a part of the change, and the reload that follows completes it. */
-  async run(plan: DataPlan): Promise<LiveUpdateResult> {
+  async run(plan: DataPlan): Promise<StepResult> {
     try {
-      return { complete: true, text: (await this.#apply(plan)).join('; ') };
+      return { ok: true, text: (await this.#apply(plan)).join('; ') };
     } catch (error) {
-      return { complete: false, text: `can't change the running process: ${messageOf(error)}` };
+      return { ok: false, text: `can't change the running process: ${messageOf(error)}` };
     }
   }
 

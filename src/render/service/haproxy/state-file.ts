@@ -1,6 +1,6 @@
 import { messageOf } from '../../../lib/index.js';
 import type { Host, ProcessInfo } from '../host.js';
-import type { LiveUpdateResult } from '../proof/strategy.js';
+import type { StepResult } from '../steps.js';
 import type { FileChange } from '../types.js';
 import type { CommandSocket, RunningServer } from './command-socket.js';
 import { type Backend, parseConfiguration, type ServerLine } from './configuration.js';
@@ -27,7 +27,7 @@ export async function correctLoadedState(
   changes: readonly FileChange[],
   config: string | undefined,
   { host, main, connect, signal }: CorrectionDeps,
-): Promise<LiveUpdateResult | undefined> {
+): Promise<StepResult | undefined> {
   const texts = new Map<string, Buffer>();
   for (const file of changes)
     if (file.after !== undefined && !hasDataRole(file)) texts.set(file.dest, file.after);
@@ -50,10 +50,10 @@ export async function correctLoadedState(
     for (const backend of [...texts.values()].flatMap((text) => parseConfiguration(text)?.backends ?? []))
       count += await correctBackend(backend, socket, signal);
     if (count === 0) return undefined;
-    return { complete: true, text: `outdated values from its server state file: ${count} corrected` };
+    return { ok: true, text: `outdated values from its server state file: ${count} corrected` };
   } catch (error) {
     const text = `its servers may have outdated ports from its server state file, and confetd can't correct them (${messageOf(error)}): compare "show servers state" with the file`;
-    return { complete: false, text };
+    return { ok: false, text };
   }
 }
 

@@ -1,7 +1,8 @@
 import { messageOf, systemCode } from '../../../lib/index.js';
 import { sleep, withDeadline } from '../../../lib/io/index.js';
 import type { Host, ProcessInfo, Sockets } from '../host.js';
-import type { LiveUpdateResult, ProofStrategy } from '../proof/strategy.js';
+import type { ProofStrategy } from '../proof/strategy.js';
+import type { StepResult } from '../steps.js';
 import type { FileChange } from '../types.js';
 import { type BackendChange, serverChanges } from './changes.js';
 import { CommandSocket, type ProcessList, processList } from './command-socket.js';
@@ -101,9 +102,10 @@ export function haproxyStrategy(configured: string, host: Host): ProofStrategy {
     main: ProcessInfo,
     signal: AbortSignal,
   ): Promise<UpdatePlan | undefined> {
-    const changed = files.filter(({ before, after }) => after === undefined || !before?.equals(after));
     // Without a change, the reload was requested explicitly.
-    if (changed.length === 0) return undefined;
+    if (!files.some(differs)) return undefined;
+    // A repaired file is as before, but HAProxy may run with the edit.
+    const changed = files.filter((file) => differs(file) || file.isBeforeAssumed === true);
     const found = await waitForSocket(main, signal);
     // The lack of a socket is reported only for a change that some version could have taken without a reload.
     if (
@@ -124,15 +126,15 @@ export function haproxyStrategy(configured: string, host: Host): ProofStrategy {
   async function runUpdate(
     { socket, dataUpdate, data, servers }: UpdatePlan,
     signal: AbortSignal,
-  ): Promise<LiveUpdateResult> {
+  ): Promise<StepResult> {
     const results = [await dataUpdate.run(data)];
-    if (servers !== undefined && results[0]?.complete) {
+    if (servers !== undefined && results[0]?.ok) {
       await draining.pause();
       results.push(await new ServerUpdate(socket, draining, signal).run(servers));
       draining.deleteInBackground(socket);
     }
     return {
-      complete: results.every(({ complete }) => complete),
+      ok: results.every(({ ok }) => ok),
       text: results.flatMap(({ text }) => text || []).join('; '),
     };
   }
@@ -169,11 +171,11 @@ export function haproxyStrategy(configured: string, host: Host): ProofStrategy {
       try {
         plan = await planUpdate(files, main, signal);
       } catch (error) {
-        return { complete: false, text: `it takes a reload: ${messageOf(error)}` };
+        return { ok: false, text: `it takes a reload: ${messageOf(error)}` };
       }
       if (plan === undefined) return undefined;
       const update = await runUpdate(plan, signal);
-      if (needsCommands(plan)) lastFailedUpdate = update.complete ? undefined : main;
+      if (needsCommands(plan)) lastFailedUpdate = update.ok ? undefined : main;
       return update;
     },
 
@@ -185,6 +187,10 @@ export function haproxyStrategy(configured: string, host: Host): ProofStrategy {
         signal,
       }),
   };
+}
+
+function differs({ before, after }: FileChange): boolean {
+  return after === undefined || !before?.equals(after);
 }
 
 function askMaster({ path, sockets }: SocketInfo): AskMaster {

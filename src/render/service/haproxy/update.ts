@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '../../../lib/index.js';
-import type { LiveUpdateResult } from '../proof/strategy.js';
+import type { StepResult } from '../steps.js';
 import { type BackendChange, mayQueueForBackup, usableServers } from './changes.js';
 import type { CommandSocket, RunningServer } from './command-socket.js';
 import { parseServerLine, type ServerLine } from './configuration.js';
@@ -36,7 +36,7 @@ export class ServerUpdate {
     this.#signal = signal;
   }
 
-  async run(changes: readonly BackendChange[]): Promise<LiveUpdateResult> {
+  async run(changes: readonly BackendChange[]): Promise<StepResult> {
     try {
       if (this.#draining.size > MAX_DRAINING)
         throw new Error('too many removed servers still have connections');
@@ -54,9 +54,9 @@ export class ServerUpdate {
       for (const { name, removed } of changes) for (const server of removed) await this.#remove(name, server);
       await this.#draining.delete(this.#socket, this.#signal);
       for (const change of changes) await this.#verify(change);
-      return { complete: true, text: this.#describe(changes) };
+      return { ok: true, text: this.#describe(changes) };
     } catch (error) {
-      return { complete: false, text: `can't change the running process: ${messageOf(error)}` };
+      return { ok: false, text: `can't change the running process: ${messageOf(error)}` };
     }
   }
 

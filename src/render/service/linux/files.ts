@@ -12,6 +12,7 @@ import {
 } from '../../../lib/node/index.js';
 import { searchPath } from '../../../lib/subprocess/index.js';
 import type { HostFiles } from '../host.js';
+import { isShortage } from '../host-errors.js';
 
 const MAX_SMALL_BYTES = 4 * 1024;
 const MAX_TAIL_BYTES = 16 * 1024;
@@ -75,6 +76,7 @@ export const hostFiles: HostFiles = {
     } catch (error) {
       const code = systemCode(error);
       if (code === 'ENOENT') return { text: '', end: 0 };
+      if (isShortage(error)) throw error;
       if (code === 'ELOOP') throw new Error(`${path} is a link: set log_file to the file itself`);
       throw new Error(`can't read ${path}: ${messageOf(error)}`);
     }

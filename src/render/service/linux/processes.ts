@@ -4,6 +4,7 @@ import { setImmediate } from 'node:timers/promises';
 import { systemCode } from '../../../lib/index.js';
 import { isTrusted } from '../../../lib/node/index.js';
 import type { Processes, ProcessInfo } from '../host.js';
+import { isShortage } from '../host-errors.js';
 import { memoryLimit } from './memory.js';
 import { readProcessStart } from './process-start.js';
 
@@ -85,6 +86,17 @@ export const linuxProcesses: Processes = {
   catches(pid, signal) {
     const masks = masksWith(signal, read(`/proc/${pid}/status`));
     return Promise.resolve(masks.includes('Cgt') && !masks.includes('Blk'));
+  },
+
+  defers(pid, signal) {
+    const masks = masksWith(signal, read(`/proc/${pid}/status`));
+    return Promise.resolve(masks.includes('Cgt') && masks.includes('Blk'));
+  },
+
+  async isBusy(pid) {
+    const threads = orElse(() => readdirSync(`/proc/${pid}/task`), []);
+    const stats = await mapInBatches(threads, (thread) => read(`/proc/${pid}/task/${thread}/stat`));
+    return stats.some((stat) => /^[RD]/.test(stat.slice(stat.lastIndexOf(')') + 2)));
   },
 
   signal({ pid, started }, signal) {
@@ -198,10 +210,11 @@ function readLink(path: string): string {
   return orElse(() => readlinkSync(path), '');
 }
 
-function orElse(action: () => string, fallback: string): string {
+function orElse<T>(action: () => T, fallback: T): T {
   try {
     return action();
-  } catch {
+  } catch (error) {
+    if (isShortage(error)) throw error;
     return fallback;
   }
 }

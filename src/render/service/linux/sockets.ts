@@ -7,6 +7,7 @@ import { endianness } from 'node:os';
 import { systemCode, systemError } from '../../../lib/index.js';
 import { describeUser, withSocket } from '../../../lib/node/index.js';
 import type { Listener, Sockets } from '../host.js';
+import { isShortage } from '../host-errors.js';
 import { socketInodes } from './processes.js';
 
 const MAX_RESPONSE_BYTES = 16 << 20;
@@ -107,7 +108,9 @@ async function readListeners(pid: number | 'self'): Promise<readonly Listener[]>
 /** Reads in chunks and stops early, because the table also lists every connection of a busy host. */
 async function readTable(path: string, protocol: Listener['protocol']): Promise<readonly Listener[]> {
   const found: Listener[] = [];
-  const file = await open(path).catch(() => undefined);
+  const file = await open(path).catch((error: unknown) => {
+    if (isShortage(error)) throw error;
+  });
   // A kernel without IPv6 has no such table.
   if (file === undefined) return found;
   try {

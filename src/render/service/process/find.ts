@@ -1,5 +1,6 @@
 import { messageOf } from '../../../lib/index.js';
 import type { Host, ProcessInfo } from '../host.js';
+import { isShortage } from '../host-errors.js';
 import type { ServiceSpec } from '../types.js';
 import { SHARE_PROCESSES, signOfOtherContainer, type UnmatchedPid } from './other-container.js';
 import { runsProgram, searchByProgram } from './search.js';
@@ -185,6 +186,7 @@ async function readPidFile(spec: ServiceSpec, host: Host): Promise<PidFile> {
     const survivors = (await host.processes.all()).filter(({ group }) => group === pid);
     return (await isOwnedByFileOwner(survivors)) ? { problem, stale, unmatched, exitedPid: pid } : foreign;
   } catch (error) {
+    if (isShortage(error)) throw error;
     return { problem: `the PID file ${path} can't be read (${messageOf(error)})`, stale: false };
   }
 }

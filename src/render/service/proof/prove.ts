@@ -2,6 +2,8 @@ import { formatSeconds, messageOf, systemCode } from '../../../lib/index.js';
 import { type Clock, sleep, unlessAborted, withDeadline } from '../../../lib/io/index.js';
 import type { Address } from '../addresses.js';
 import type { Host, ProcessInfo } from '../host.js';
+import { isShortage } from '../host-errors.js';
+import type { ServiceResult } from '../types.js';
 import type { PollResult, ProofPoll } from './strategy.js';
 
 const MIN_POLL_INTERVAL_MS = 10;
@@ -33,19 +35,15 @@ interface ProofTask {
   readonly redact: (text: string) => string;
 }
 
-interface ProofResult {
-  readonly status: 'active' | 'rejected' | 'unverified';
-  readonly reason: string;
-  readonly output: string;
-  /** The main process after the proof; undefined if the service has exited. */
-  readonly main: ProcessInfo | undefined;
-}
-
 /**
  * Runs a proof, which verifies that a reload took effect: polls the service until it has loaded or rejected its files,
- * has exited, or the proof times out.
+ * has exited, or the proof times out. `main` is the main process after that; undefined if the service has exited.
  */
-export async function prove(task: ProofTask, main: ProcessInfo, signal: AbortSignal): Promise<ProofResult> {
+export async function prove(
+  task: ProofTask,
+  main: ProcessInfo,
+  signal: AbortSignal,
+): Promise<Pick<ServiceResult, 'status' | 'reason' | 'output'> & { readonly main: ProcessInfo | undefined }> {
   const { clock } = task.host;
   const start = clock.monotonicMs();
   const monitor = new LivenessMonitor(main, task.find, clock);
@@ -97,7 +95,10 @@ async function pollUntilFinal(
   while (!deadline.aborted && !monitor.hasExited) {
     if (await monitor.check()) {
       const polled = poll(monitor.main, deadline).catch(
-        (error): PollResult => ({ state: 'unverified', reason: describeObservationError(error) }),
+        (error): PollResult => ({
+          state: isShortage(error) ? 'pending' : 'unverified',
+          reason: describeObservationError(error),
+        }),
       );
       last = (await unlessAborted(polled, deadline)) ?? last;
       if (last.state === 'active') last = await requireListeners(last, task, monitor.main);

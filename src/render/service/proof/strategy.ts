@@ -1,11 +1,12 @@
 import type { ProcessInfo } from '../host.js';
 import type { ReloadResult } from '../reload.js';
+import type { StepResult } from '../steps.js';
 import type { FileChange, ServiceChange } from '../types.js';
 
 /**
  * Verifies that a running service has loaded its new files. There is one implementation for each type of `Proof`, and
  * one instance for each service. Its methods are never called concurrently. If one rejects, the change is unverified,
- * with the error's message as the reason.
+ * with the error's message as the reason, unless that error is a shortage: see `isShortage`.
  */
 export interface ProofStrategy {
   /**
@@ -33,23 +34,23 @@ export interface ProofStrategy {
   canUpdate?(files: readonly FileChange[], main: ProcessInfo, signal: AbortSignal): Promise<boolean>;
   /**
    * Performs a live update: applies the files that are in place to the running process without a reload. Returns
-   * undefined, having changed nothing, if that isn't possible. A reload follows unless the update is complete.
+   * undefined, having changed nothing, if that isn't possible. A reload follows unless the result is `ok`.
    */
   update?(
     files: readonly FileChange[],
     main: ProcessInfo,
     signal: AbortSignal,
-  ): Promise<LiveUpdateResult | undefined>;
+  ): Promise<StepResult | undefined>;
   /**
    * Called after the service has loaded its files, of which `config` is the main one. Corrects what it has kept from
-   * before. Returns undefined if there was nothing. Unless the result is complete, the change is unverified.
+   * before. Returns undefined if there was nothing. Unless the result is `ok`, the change is unverified.
    */
   correct?(
     files: readonly FileChange[],
     config: string | undefined,
     main: ProcessInfo,
     signal: AbortSignal,
-  ): Promise<LiveUpdateResult | undefined>;
+  ): Promise<StepResult | undefined>;
 }
 
 /**
@@ -69,11 +70,4 @@ export interface PollResult {
   readonly quote?: string;
   /** Details for the operator that aren't in the service's log file. */
   readonly output?: string;
-}
-
-export interface LiveUpdateResult {
-  /** Whether the running process now matches the files. */
-  readonly complete: boolean;
-  /** What was changed, or why it isn't complete. */
-  readonly text: string;
 }

@@ -1,4 +1,5 @@
 import type { Host, Listener, ProcessInfo } from '../host.js';
+import { isShortage } from '../host-errors.js';
 import { processKey } from '../process/tree.js';
 import { describeObservationError } from './prove.js';
 import type { ProofStrategy } from './strategy.js';
@@ -12,6 +13,9 @@ export function workersStrategy(title: string, host: Host): ProofStrategy {
     return children.filter((_child, index) => pattern.test(titles[index] ?? ''));
   };
   return {
+    // nginx blocks its signals except while it waits for them, so also while a reload waits for a port or for DNS.
+    isReloading: (main) => host.processes.defers(main.pid, 'SIGHUP'),
+
     async captureBaseline(before) {
       // All children count as old: one that was just forked doesn't have a worker's title yet.
       const old = new Set(
@@ -38,6 +42,7 @@ export function workersStrategy(title: string, host: Host): ProofStrategy {
               return { state: 'pending', reason: `${reason}, but old ones still listen` };
           }
         } catch (error) {
+          if (isShortage(error)) throw error;
           // Without permission to see their sockets, it is still a proof if the old workers exit or change their titles.
           return { state: 'pending', reason: describeObservationError(error), isInconclusive: true };
         }

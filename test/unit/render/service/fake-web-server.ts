@@ -49,7 +49,7 @@ export class FakeWebServer {
     if (/broken|deadly/.test(text)) return { exitCode: 1, output: `web: ${text}\n` };
     this.main = this.#host.start('web', { onSignal: (signal) => this.#onSignal(signal) });
     this.#host.texts.set(PID_FILE, `${this.main.pid}`);
-    this.#load(text);
+    this.load(text);
     return { exitCode: 0, output: '' };
   }
 
@@ -71,12 +71,13 @@ export class FakeWebServer {
         this.#unresponsiveUntilMs = clock.monotonicMs() + UNRESPONSIVE_MS;
         texts.set(LOG, `${texts.get(LOG)}web: ${text}\n`);
       } else if (text.includes('deadly')) this.crash();
-      else this.#load(text);
+      else this.load(text);
       if (text.includes('late')) clock.schedule(300, () => this.crash());
     });
   }
 
-  #load(text: string): void {
+  /** Replaces the workers and the sockets, as at the end of a reload. */
+  load(text: string): void {
     const { main } = this;
     if (main === undefined) return;
     for (const { pid, parent } of [...this.#host.running.values()])

@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { sleep } from '../../../../src/lib/io/clock.js';
+import type { Proof } from '../../../../src/render/service/types.js';
 import { CONFIG, webSpec } from './fake-web-server.js';
 import { apply, filesWith, host, newHost, services, setSpec, spec, steps, web } from './service-fixture.js';
 import { systemError } from './simulated-host.js';
@@ -382,4 +383,129 @@ test('there is one object for each service, and one call at a time', async () =>
   await Promise.all([apply('second'), apply('third')]);
   expect(signalled).toHaveLength(2);
   expect((signalled[1] ?? 0) - (signalled[0] ?? 0)).toBeGreaterThan(500);
+});
+
+describe('an error in confetd', () => {
+  const failOnce = (): Promise<never> => Promise.reject(systemError('EMFILE'));
+
+  test.each([
+    ['whether processes are visible', () => vi.spyOn(host.processes, 'visible')],
+    ['the PID file', () => vi.spyOn(host.files, 'read')],
+    ['the workers', () => vi.spyOn(host.processes, 'children')],
+    ['the signal handlers', () => vi.spyOn(host.processes, 'defers')],
+  ])(
+    'while it reads %s leaves the service unreached, and the next attempt reloads it',
+    async (_what, spy) => {
+      spy().mockImplementationOnce(failOnce);
+      expect(await apply('second')).toMatchObject({ status: 'rejected', notified: false });
+      expect(web.loaded).toBe('first');
+      expect(await apply('second')).toMatchObject({ status: 'active' });
+    },
+  );
+
+  test('is no success whichever call it hits, unless the service has the files', async () => {
+    for (let failing = 0, calls = 1; failing < calls; failing++) {
+      newHost();
+      calls = 0;
+      for (const part of [host.processes, host.files, host.sockets] as unknown as Record<
+        string,
+        () => unknown
+      >[])
+        for (const [name, call] of Object.entries(part))
+          part[name] = (...args) => (calls++ === failing && name !== 'signal' ? failOnce() : call(...args));
+      const { status, notified, mayHeal } = await apply('second');
+      if (status === 'rejected') expect(mayHeal, `call ${failing}`).toBe(true);
+      else expect([status, web.loaded], `call ${failing}`).toEqual(['active', 'second']);
+      await host.finish(sleep(host.clock, 1_000));
+      if (!notified) expect(web.loaded).toBe('first');
+    }
+  });
+
+  test('that lasts from the signal on is a failure that is retried', async () => {
+    vi.spyOn(host.processes, 'commandLine').mockImplementation(failOnce);
+    expect(await apply('second')).toMatchObject({ status: 'rejected', notified: true, mayHeal: true });
+  });
+
+  test('that keeps the reload command from starting leaves the service unreached', async () => {
+    setSpec({ ...webSpec, reload: { command: 'web reload' } });
+    const exit = { type: 'notStarted', program: 'web', error: 'spawn EAGAIN' } as const;
+    host.commands.set('web reload', () => ({ ok: false, exit }));
+    expect(await apply('second')).toMatchObject({ status: 'rejected', notified: false });
+  });
+
+  test('between the stop and the start of a restart has the rollback start the service', async () => {
+    setSpec({ ...webSpec, reload: 'restart' });
+    vi.spyOn(host, 'launch').mockImplementationOnce(failOnce);
+    expect(await apply('second')).toMatchObject({ status: 'rejected', notified: true });
+    expect(await apply('first', { purpose: 'rollback' })).toMatchObject({ status: 'active' });
+  });
+
+  test('makes the health unknown', async () => {
+    vi.spyOn(host.processes, 'visible').mockImplementationOnce(failOnce);
+    expect(await host.finish(services(spec).health())).toMatchObject({ status: 'unknown' });
+  });
+});
+
+test.each([
+  ['it names an error in the file', 'broken', webSpec.logFile, undefined],
+  ['a port is in use', 'broken: Address already in use', webSpec.logFile, true],
+  ['nothing says why', 'broken', undefined, true],
+  ['it has exited', 'deadly', undefined, undefined],
+])('whether a rejection may heal if %s', async (_case, text, logFile, mayHeal) => {
+  setSpec({ ...webSpec, logFile });
+  const result = await apply(text);
+  expect([result.status, result.mayHeal]).toEqual(['rejected', mayHeal]);
+});
+
+describe("the end of somebody else's reload, which has read the previous files,", () => {
+  const LOADED = 'configuration loaded';
+  const PROOFS: readonly [string, Proof, 'busyUntilMs' | 'blocksSignalsUntilMs'][] = [
+    ['workers of a process that blocks its signals', webSpec.proof, 'blocksSignalsUntilMs'],
+    ['workers', webSpec.proof, 'busyUntilMs'],
+    ['sockets', { type: 'sockets' }, 'busyUntilMs'],
+    ['log', { type: 'log', loaded: LOADED, refused: undefined }, 'busyUntilMs'],
+    [
+      'query',
+      { type: 'query', query: { http: 'http://web/' }, changes: '.+', refused: undefined },
+      'busyUntilMs',
+    ],
+  ];
+
+  test.each(PROOFS)('is no proof by %s', async (_name, proof, sign) => {
+    setSpec({ ...webSpec, proof });
+    const { main } = web;
+    if (main === undefined) throw new Error('it has not started');
+    let loads = 0;
+    const finishLoad = (): void => {
+      web.load('listen 80');
+      host.texts.set(webSpec.logFile ?? '', `${LOADED}\n`.repeat(++loads));
+    };
+    host.pages.set('http://web/', () => ({ text: `load ${loads}` }));
+    finishLoad();
+    main[sign] = host.clock.monotonicMs() + 1_000;
+    host.clock.schedule(999, finishLoad);
+    expect(await apply('broken')).toMatchObject({ status: 'rejected' });
+  });
+
+  test('is not waited for beyond the timeout of the proof, if the service is always busy', async () => {
+    if (web.main !== undefined) web.main.busyUntilMs = Number.POSITIVE_INFINITY;
+    expect(await apply('second')).toMatchObject({ status: 'active' });
+  });
+});
+
+test('the generation changes with a reload and with a start under the same PID, but not when old workers exit', async () => {
+  const generation = async () => (await host.finish(services(spec).health())).generation;
+  const pid = web.main?.pid ?? 0;
+  const old = await host.processes.children(pid);
+  const first = await generation();
+  host.start('web', { parent: pid });
+  const reloaded = await generation();
+  for (const worker of old) host.kill(worker.pid);
+  expect(await generation()).toBe(reloaded);
+  host.kill(pid);
+  host.start('web', { pid });
+  const restarted = await generation();
+  host.kill(pid);
+  host.start('web', { pid });
+  expect(new Set([first, reloaded, restarted, await generation()]).size).toBe(4);
 });

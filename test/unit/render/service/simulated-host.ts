@@ -18,6 +18,7 @@ export interface SimulatedProcess extends ProcessInfo {
   /** When it has installed its signal handlers, in the clock's time. */
   handlesSignalsAtMs?: number;
   blocksSignalsUntilMs?: number;
+  busyUntilMs?: number;
   /** Its PIDs from this namespace to its own. */
   readonly pids: readonly number[];
   readonly sockets: Set<number>;
@@ -172,6 +173,9 @@ export class SimulatedHost implements Host {
       Promise.resolve(this.clock.monotonicMs() >= (this.running.get(pid)?.handlesSignalsAtMs ?? 0)),
     catches: (pid) =>
       Promise.resolve(this.clock.monotonicMs() >= (this.running.get(pid)?.blocksSignalsUntilMs ?? 0)),
+    defers: (pid) =>
+      Promise.resolve(this.clock.monotonicMs() < (this.running.get(pid)?.blocksSignalsUntilMs ?? 0)),
+    isBusy: (pid) => Promise.resolve(this.clock.monotonicMs() < (this.running.get(pid)?.busyUntilMs ?? 0)),
     signal: ({ pid, started }, signal) => {
       const info = this.running.get(pid);
       if (info?.started !== started) throw systemError('ESRCH');

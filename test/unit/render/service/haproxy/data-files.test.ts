@@ -56,7 +56,7 @@ describe('maps', () => {
   });
 
   test('a map is compared before its commit, and the cache of lookups is emptied after it', async () => {
-    expect(await update(change())).toEqual({ complete: true, text: 'map without a reload: 2 lines' });
+    expect(await update(change())).toEqual({ ok: true, text: 'map without a reload: 2 lines' });
     expect(requests.slice(requests.indexOf('prepare map /a.map\n') + 1)).toEqual([
       'add map @7 /a.map <<\na 2\nb 3\n\n',
       'show map @7 /a.map\n',
@@ -68,6 +68,12 @@ describe('maps', () => {
     ]);
   });
 
+  test('a map takes a reload if it comes with the repair of a configuration that HAProxy may have loaded', async () => {
+    const unchanged = replaced('/haproxy.cfg', 'main', 'global\n', 'global\n');
+    expect(await update(change(), unchanged)).toMatchObject({ ok: true });
+    expect(await update(change(), { ...unchanged, isBeforeAssumed: true })).not.toMatchObject({ ok: true });
+  });
+
   test.each([
     [/^add/, '', 'add map: no response'],
     [/^add/, new Error('write EPIPE'), 'write EPIPE'],
@@ -77,7 +83,7 @@ describe('maps', () => {
   ])('an update that is cut off at %s is cleared and never committed', async (pattern, response, reason) => {
     responses.unshift([pattern, response]);
     expect(await update(change())).toEqual({
-      complete: false,
+      ok: false,
       text: expect.stringContaining(reason),
     });
     expect(sent('commit')).toEqual([]);
@@ -129,7 +135,7 @@ describe('maps', () => {
   test('a socket without permission takes a reload, and the reason says so', async () => {
     responses = [[/./, systemError('EACCES')]];
     expect(await update(change())).toEqual({
-      complete: false,
+      ok: false,
       text: "it takes a reload: confetd has no permission to use HAProxy's socket",
     });
   });
@@ -143,7 +149,7 @@ describe('maps', () => {
   test('a map that HAProxy doesn’t list is never taken for a configuration', async () => {
     const file = replaced('/b.map', 'map', 'cache c\n/a https://x/#one\n', 'cache c\n/a https://x/#two\n');
     expect(await update(file)).toMatchObject({
-      complete: false,
+      ok: false,
       text: expect.stringContaining("doesn't list /b.map"),
     });
   });
@@ -153,7 +159,7 @@ describe('maps', () => {
     expect((await update(change()))?.text).toContain("user 99, who doesn't own /a.map");
     expect(sent('add')).toEqual([]);
     host.owners.set('/a.map', 99);
-    expect(await update(change())).toMatchObject({ complete: true });
+    expect(await update(change())).toMatchObject({ ok: true });
   });
 
   test('so is a socket of another user, whatever has become of the process', async () => {
@@ -168,7 +174,7 @@ describe('maps', () => {
       if (text.startsWith('prepare')) host.owners.set(SOCKET, 99);
       return respond(text);
     });
-    expect(await update(change())).toMatchObject({ complete: false });
+    expect(await update(change())).toMatchObject({ ok: false });
     expect(sent('add')).toEqual([]);
   });
 
@@ -235,7 +241,7 @@ describe('certificates', () => {
 
   test('a certificate that has gone into another transaction isn’t committed', async () => {
     responses.unshift([/^set/, 'Transaction updated for certificate /b.pem!\n\n']);
-    expect(await update(change())).toMatchObject({ complete: false });
+    expect(await update(change())).toMatchObject({ ok: false });
     expect(sent('commit')).toEqual([]);
   });
 
@@ -243,7 +249,7 @@ describe('certificates', () => {
     const line = pair.key.split('\n')[1] ?? '';
     responses.unshift([/^set/, `Unknown command: '${line}'\n`]);
     expect(await update(change())).toMatchObject({
-      complete: false,
+      ok: false,
       text: expect.not.stringContaining(line),
     });
   });

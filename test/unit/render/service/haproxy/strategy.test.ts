@@ -289,7 +289,7 @@ test('a stats socket is enough to change servers', async () => {
   const files = [{ dest: 'haproxy.cfg', before: file('a'), after: file('a', 'b') }];
   const strategy = haproxyStrategy(STATS, host);
   expect(await strategy.canUpdate?.(files, main, forever)).toBe(true);
-  expect(await strategy.update?.(files, main, forever)).toMatchObject({ complete: false });
+  expect(await strategy.update?.(files, main, forever)).toMatchObject({ ok: false });
   expect(requests.at(-1)).toMatch(/^add server web\/b 10\.0\.0\.1:80 /);
 });
 
@@ -323,7 +323,7 @@ test('after a rejected command, changes count as reloads until HAProxy accepts o
   const canUpdate = () => strategy.canUpdate?.(heavier, main, forever);
 
   expect(await canUpdate()).toBe(true);
-  expect(await strategy.update?.(heavier, main, forever)).toMatchObject({ complete: false });
+  expect(await strategy.update?.(heavier, main, forever)).toMatchObject({ ok: false });
   expect(await canUpdate()).toBe(false);
   // This is a reload, so it doesn't show whether commands are allowed.
   expect(await strategy.canUpdate?.(comment, main, forever)).toBe(false);
@@ -335,7 +335,7 @@ test('after a rejected command, changes count as reloads until HAProxy accepts o
   expect(await canUpdate()).toBe(true);
   main = failedMain;
   isAllowed = true;
-  expect(await strategy.update?.(heavier, main, forever)).toMatchObject({ complete: true });
+  expect(await strategy.update?.(heavier, main, forever)).toMatchObject({ ok: true });
   expect(await canUpdate()).toBe(true);
 });
 
@@ -349,7 +349,7 @@ test('a socket without permission is the reason for a reload, and for not trusti
     return [{ dest: 'haproxy.cfg', before: file(1), after: file(2) }];
   };
   const strategy = haproxyStrategy(STATS, host);
-  const refusal = { complete: false, text: expect.stringContaining("no permission to use HAProxy's socket") };
+  const refusal = { ok: false, text: expect.stringContaining("no permission to use HAProxy's socket") };
   expect(await strategy.canUpdate?.(change(''), main, forever)).toBe(false);
   expect(await strategy.update?.(change(''), main, forever)).toEqual(refusal);
   expect(await strategy.correct?.(change(''), undefined, main, forever)).toBeUndefined();

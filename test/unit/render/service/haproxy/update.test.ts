@@ -4,7 +4,7 @@ import { serverChanges } from '../../../../../src/render/service/haproxy/changes
 import { CommandSocket } from '../../../../../src/render/service/haproxy/command-socket.js';
 import { DrainingServers } from '../../../../../src/render/service/haproxy/draining-servers.js';
 import { ServerUpdate } from '../../../../../src/render/service/haproxy/update.js';
-import type { LiveUpdateResult } from '../../../../../src/render/service/proof/strategy.js';
+import type { StepResult } from '../../../../../src/render/service/steps.js';
 import { VirtualClock } from '../../../../sim/clock.js';
 import { FakeHaproxy, type FakeServer } from './fake-haproxy.js';
 
@@ -55,7 +55,7 @@ class Rig {
   }
 
   /** Replaces the file. Resolves with undefined if that needs a reload, and reloads if the update isn't complete. */
-  async change(lines: Lines): Promise<LiveUpdateResult | undefined> {
+  async change(lines: Lines): Promise<StepResult | undefined> {
     const changes = serverChanges(
       [
         {
@@ -69,7 +69,7 @@ class Rig {
     this.#lines = lines;
     await this.draining.pause();
     const update = changes && (await new ServerUpdate(this.socket, this.draining, signal).run(changes));
-    if (update?.complete !== true) {
+    if (update?.ok !== true) {
       this.draining.clear();
       this.#start(lines);
     }
@@ -118,7 +118,7 @@ test('random changes of servers lead to the state of the new file', async () => 
         for (const [name, server] of rig.haproxy.servers)
           server.connections = connected.includes(name) ? 1 : 0;
         const update = await rig.change(file);
-        if (update?.complete) updates++;
+        if (update?.ok) updates++;
         else reloads++;
         expect(rig.state()).toEqual(expectedState(file));
       }
@@ -135,7 +135,7 @@ test('an idle server is deleted at once, and a busy one when it has drained', as
   const busy = rig.haproxy.servers.get('b');
   if (busy !== undefined) busy.connections = 1;
   expect(await rig.change({ a })).toEqual({
-    complete: true,
+    ok: true,
     text: 'servers without a reload: 2 removed; 1 still draining',
   });
   expect([...rig.haproxy.servers.keys()]).toEqual(['a', 'b']);
@@ -151,7 +151,7 @@ test('a server that returns while it still has connections is used again', async
   const rig = new Rig({ a, b: a });
   for (const server of rig.haproxy.servers.values()) server.connections = 1;
   await rig.change({ a });
-  expect(await rig.change({ a, b: { ...a, port: 7 } })).toMatchObject({ complete: true });
+  expect(await rig.change({ a, b: { ...a, port: 7 } })).toMatchObject({ ok: true });
   expect(rig.haproxy.servers.get('b')).toMatchObject({ address: '10.0.0.1:7', maintenance: false });
   await rig.clock.advance(60_000);
   expect(rig.haproxy.servers.size).toBe(2);
@@ -168,14 +168,14 @@ test('servers are added before others are removed', async () => {
 test('an operator’s settings for other servers are preserved', async () => {
   const rig = new Rig({ a, b: a });
   Object.assign(rig.haproxy.servers.get('a') ?? {}, { maintenance: true, weight: 9 });
-  expect(await rig.change({ a, b: a, c: a })).toMatchObject({ complete: true });
+  expect(await rig.change({ a, b: a, c: a })).toMatchObject({ ok: true });
   expect(rig.haproxy.servers.get('a')).toMatchObject({ maintenance: true, weight: 9 });
 });
 
 test('a changed line resets what an operator has set for that server', async () => {
   const rig = new Rig({ a });
   Object.assign(rig.haproxy.servers.get('a') ?? {}, { isDrained: true, weight: 9 });
-  expect(await rig.change({ a: { ...a, port: 2 } })).toMatchObject({ complete: true });
+  expect(await rig.change({ a: { ...a, port: 2 } })).toMatchObject({ ok: true });
   expect(rig.haproxy.servers.get('a')).toMatchObject({ isDrained: false, weight: 1 });
 });
 
@@ -192,8 +192,8 @@ test.each([{ weight: 0 }, { isDrained: true }, { maintenance: true }])(
     const b = { ...a, options: 'maxconn 9 backup' };
     const rig = new Rig({ a, b });
     Object.assign(rig.haproxy.servers.get('a') ?? {}, state);
-    expect(await rig.change({ a: { ...a, weight: 2 }, b })).toMatchObject({ complete: false });
-    expect(await rig.change({ a: { ...a, weight: 3 }, b })).toMatchObject({ complete: true });
+    expect(await rig.change({ a: { ...a, weight: 2 }, b })).toMatchObject({ ok: false });
+    expect(await rig.change({ a: { ...a, weight: 3 }, b })).toMatchObject({ ok: true });
   },
 );
 
@@ -204,10 +204,10 @@ test.each([
   ['3.1.0', false],
   ['3.2.0', true],
   ['Unknown command', false],
-])('whether version %s can change an address: %s', async (version, complete) => {
+])('whether version %s can change an address: %s', async (version, ok) => {
   const rig = new Rig({ a });
   rig.haproxy.version = version;
-  expect(await rig.change({ a: { ...a, port: 2 } })).toMatchObject({ complete });
+  expect(await rig.change({ a: { ...a, port: 2 } })).toMatchObject({ ok });
 });
 
 test.each([
@@ -216,11 +216,11 @@ test.each([
   ['Unknown command', 'random', false],
   ['3.0.11-1+deb13u4', 'random', true],
   ['2.6.12-1+deb12u4', 'roundrobin', true],
-])('whether version %s can add a server with balance %s: %s', async (version, balance, complete) => {
+])('whether version %s can add a server with balance %s: %s', async (version, balance, ok) => {
   const rig = new Rig({ a }, balance);
   rig.haproxy.version = version;
-  expect(await rig.change({ a, b: a })).toMatchObject({ complete });
-  expect(await rig.change({ a: { ...a, weight: 2 } })).toMatchObject({ complete: true });
+  expect(await rig.change({ a, b: a })).toMatchObject({ ok });
+  expect(await rig.change({ a: { ...a, weight: 2 } })).toMatchObject({ ok: true });
 });
 
 test('a server is enabled before another is disabled', async () => {
@@ -238,7 +238,7 @@ test.each([/^enable health/, /state ready$/, /state maint$/, /^set .* weight/, /
   async (command) => {
     const rig = new Rig({ a, b: a });
     rig.haproxy.injectedError = { command, response: '' };
-    expect(await rig.change({ b: { ...a, port: 2, weight: 2 }, c: a })).toMatchObject({ complete: false });
+    expect(await rig.change({ b: { ...a, port: 2, weight: 2 }, c: a })).toMatchObject({ ok: false });
   },
 );
 
@@ -246,7 +246,7 @@ test('a process with other servers than the old file is reloaded without touchin
   const rig = new Rig({ a });
   rig.haproxy.servers.set('x', { ...expectedState({ x: a }).x, connections: 0 } as FakeServer);
   expect(await rig.change({ a, b: a })).toEqual({
-    complete: false,
+    ok: false,
     text: "can't change the running process: it has a server web/x, which isn't in the file",
   });
   expect(rig.haproxy.commands).toEqual(['show servers state web']);
@@ -260,7 +260,7 @@ test.each([
   const rig = new Rig({ a, b: a });
   rig.haproxy.injectedError = { command, response };
   const update = await rig.change({ b: { ...a, port: 2 }, c: a });
-  expect(update?.complete).toBe(false);
+  expect(update?.ok).toBe(false);
   expect(update?.text).toMatch(/^can't change the running process: /);
 });
 
