@@ -19,6 +19,7 @@ const PLANTED_ALWAYS = [
   'count a stall against leases',
   'read without the heartbeat round',
   'report progress before the start of a watcher',
+  'repair edits when asked for the status',
 ];
 const BUGS = NIGHTLY ? PLANTED_BUGS.map(({ name }) => name) : PLANTED_ALWAYS;
 const ROLLOUTS = NIGHTLY ? 60 : 4;

@@ -65,6 +65,8 @@ export class LivenessCheck {
   async #recover(): Promise<void> {
     const { host, programs } = this.#world;
     const { process } = await this.#daemon();
+    // A pause takes effect only when it has been saved.
+    await process.drainRequests();
     // If the record of a deleted item was unreadable, its file stays until the next start.
     if (process.unreadable.has(STATE_DIRECTORY)) await host.restart(10_000);
     const { renderer } = await this.#daemon();
