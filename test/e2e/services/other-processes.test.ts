@@ -82,7 +82,12 @@ describe.skipIf(peer('nginx') === undefined)('with a running nginx', () => {
   });
   afterEach(async () => {
     rmSync(at('hold'), { force: true });
-    await Promise.all(children.splice(0).map((child) => child.running && child.end('SIGKILL')));
+    await Promise.all(
+      children
+        .splice(0)
+        .filter(({ running }) => running)
+        .map((child) => child.end('SIGKILL')),
+    );
     await nginx.end('SIGTERM');
   });
 

@@ -10,8 +10,8 @@
  *    the host. Whatever has failed a verification is tried in the sandbox first, if there is one.
  */
 import { type Backoff, backoffMs } from '../../../lib/index.js';
-import type { Reason } from './reasons.js';
-import type { Failure, FileDiff, Moment } from './types.js';
+import type { Failure, Reason } from './reasons.js';
+import type { FileDiff, Moment } from './types.js';
 
 export const RETRY_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 60_000 };
 /** Some services exit or drop their connections each time that they reject a configuration. */

@@ -200,6 +200,20 @@ export type Warning =
   | { readonly code: 'OtherWriter' }
   | ReloadLoop;
 
+/** Why changes have failed. `batch.ts` says how each cause is retried. */
+export interface Failure {
+  readonly reason: Reason;
+  /**
+   * - `content`: the verification fails with these files, and passes with the previous ones.
+   * - `rejection`: the service has rejected them, which may have been disruptive.
+   * - `command`: a check of a staged file has failed, or a `reload_cmd`. Either may have any reason.
+   * - `unknown`: the verification hasn't ended, or it fails with the previous files too.
+   * - `environment`: they weren't examined, so each is retried by itself.
+   * - `none`: they are tried again at once.
+   */
+  readonly cause: 'content' | 'rejection' | 'command' | 'unknown' | 'environment' | 'none';
+}
+
 /** Thrown by a step that knows why a file can't be updated. */
 export class ReasonError extends Error {
   override readonly name = 'ReasonError';

@@ -1,7 +1,6 @@
 /** A reload that has ended, and what its result means for the files. */
 import type { ServiceResult } from '../../service/index.js';
-import type { Reason } from './reasons.js';
-import type { Failure } from './types.js';
+import type { Failure, Reason } from './reasons.js';
 
 export interface Reload {
   /** The name of the service, or the `reload_cmd`. */

@@ -2,10 +2,10 @@
 import type { Batch, BatchAttempt, Retries } from './batch.js';
 import type { BatchKind, BatchPlan } from './plan.js';
 import type { LoopDetector } from './rate-limiter.js';
-import type { Reason } from './reasons.js';
+import type { Failure, Reason } from './reasons.js';
 import type { RecordUpdate } from './record.js';
 import type { Reload } from './reload.js';
-import type { Failure, FileDiff, Finding, Moment, Policy, Result } from './types.js';
+import type { FileDiff, Finding, Moment, Policy, Result } from './types.js';
 
 /** Files that are reloaded together. */
 export interface Group {

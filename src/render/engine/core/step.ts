@@ -25,12 +25,12 @@ import {
 } from './batch.js';
 import { plan, withoutBlocked } from './plan.js';
 import { countReload, detectLoop, endReload, NO_LOOP, reloadDelay } from './rate-limiter.js';
-import type { Reason } from './reasons.js';
+import type { Failure, Reason } from './reasons.js';
 import type { RecordUpdate } from './record.js';
 import { failureOfChange, type Reload } from './reload.js';
 import type { Event, Group, Phase, Situation, Unfinished, Work } from './state.js';
 import { stateOf } from './status.js';
-import { destsOf, type Failure, type FileDiff, type Moment, type Result } from './types.js';
+import { destsOf, type FileDiff, type Moment, type Result } from './types.js';
 
 const APPLYING: Reason = { code: 'Applying' };
 const AT_REST = { results: [], wakeAtMs: undefined };

@@ -67,20 +67,6 @@ export interface Policy {
   readonly splayMs: number;
 }
 
-/** Why changes have failed. `batch.ts` says how each cause is retried. */
-export interface Failure {
-  readonly reason: Reason;
-  /**
-   * - `content`: the verification fails with these files, and passes with the previous ones.
-   * - `rejection`: the service has rejected them, which may have been disruptive.
-   * - `command`: a check of a staged file has failed, or a `reload_cmd`. Either may have any reason.
-   * - `unknown`: the verification hasn't ended, or it fails with the previous files too.
-   * - `environment`: they weren't examined, so each is retried by itself.
-   * - `none`: they are tried again at once.
-   */
-  readonly cause: 'content' | 'rejection' | 'command' | 'unknown' | 'environment' | 'none';
-}
-
 /** The time of an event, and a random number from 0 to 1 for the delays that follow from it. */
 export interface Moment {
   readonly nowMs: number;

@@ -19,7 +19,7 @@ import type { ManagedFile, WarningTopic } from '../file/managed-file.js';
 import type { Desired } from '../file/replacement.js';
 import type { Mode, RenderOptions } from '../options.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
-import type { Reporter } from '../status/reporter.js';
+import type { Activity } from '../status/events.js';
 import { skippedWarning } from '../status/skipped.js';
 import { isDrift } from './drift.js';
 import type { Stamp } from './file-renderer.js';
@@ -51,7 +51,7 @@ export interface EvaluatorDeps extends ObserveDeps {
   readonly log: Log;
   readonly pauses: Pick<Pauses, 'reason'>;
   readonly sensitivity: Sensitivity;
-  readonly reporter: Pick<Reporter, 'activity'>;
+  readonly reporter: { activity(activity: Activity): void };
   readonly mode: Mode;
   readonly options: Pick<RenderOptions, 'strict'>;
   readonly hasStateDirectory: boolean;

@@ -60,7 +60,7 @@ type Commit = Pick<KeysChanged, 'range' | 'names' | 'namesByRevision' | 'committ
 interface Readers {
   readonly change: ChangedNames;
   readonly files: readonly ManagedFile[];
-  isAffected(file: ManagedFile): boolean;
+  readonly isAffected: (file: ManagedFile) => boolean;
 }
 
 interface Waiter {

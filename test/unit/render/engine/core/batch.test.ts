@@ -10,7 +10,7 @@ import {
   retryAtMs,
   withoutSandbox,
 } from '../../../../../src/render/engine/core/batch.js';
-import type { Failure } from '../../../../../src/render/engine/core/types.js';
+import type { Failure } from '../../../../../src/render/engine/core/reasons.js';
 import { at, change, NOW, REJECTED, RELOAD_FAILED, VERIFY_FAILED } from './fixtures.js';
 
 const CONTENT: Failure = { reason: VERIFY_FAILED, cause: 'content' };

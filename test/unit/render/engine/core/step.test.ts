@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { afterFailure, NO_RETRIES } from '../../../../../src/render/engine/core/batch.js';
-import type { Reason } from '../../../../../src/render/engine/core/reasons.js';
+import type { Failure, Reason } from '../../../../../src/render/engine/core/reasons.js';
 import type { Reload } from '../../../../../src/render/engine/core/reload.js';
 import type { Event, Group, Phase, Work } from '../../../../../src/render/engine/core/state.js';
 import { newGroup, step } from '../../../../../src/render/engine/core/step.js';
-import type { Failure, Finding, Policy } from '../../../../../src/render/engine/core/types.js';
+import type { Finding, Policy } from '../../../../../src/render/engine/core/types.js';
 import { at, CHECK_FAILED, change, NOW, POLICY, REJECTED, VERIFY_FAILED, WRITE_FAILED } from './fixtures.js';
 
 const [a, b] = [change('a'), change('b')];
