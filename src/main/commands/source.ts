@@ -1,3 +1,5 @@
+import { closeSync } from 'node:fs';
+import { isatty } from 'node:tty';
 import { ConfetdError } from '../../lib/index.js';
 import type { Clock, Log, Timer } from '../../lib/io/index.js';
 import { retryFor, silentLog } from '../../lib/io/index.js';
@@ -56,12 +58,18 @@ export function abortOnSignals(abort: AbortController): () => void {
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, onSignal);
   // A lost session sends it twice, from the shell and from the kernel.
   process.on('SIGHUP', onSignal);
-  // Output to a closed terminal or pipe fails, which must not end the process between a swap and its rollback.
-  const ignore = (): void => {};
-  const streams = [process.stdout, process.stderr];
-  for (const stream of streams) stream.on('error', ignore);
+  surviveClosedOutput();
   return () => {
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.off(signal, onSignal);
-    for (const stream of streams) stream.off('error', ignore);
   };
+}
+
+/** Output to a closed terminal or pipe fails, which must not end the process between a swap and its rollback. */
+function surviveClosedOutput(): void {
+  for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {});
+  const terminals = [0, 1, 2].filter((fd) => isatty(fd));
+  // Node restores the terminal settings at exit, and aborts if that fails because the terminal is gone.
+  process.once('exit', () => {
+    for (const fd of terminals) if (!isatty(fd)) closeSync(fd);
+  });
 }

@@ -17,11 +17,13 @@ import {
   runConfetd,
   scratch,
   spawnConfetd,
+  waitForFile,
   withArguments,
   writeFiles,
 } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
 import { CONFETD } from '../../support/programs.js';
+import { hasTerminals, onTerminal } from '../../support/terminal.js';
 import { NGINX } from './proxies.js';
 
 let directory: string;
@@ -152,6 +154,19 @@ describe.skipIf(peer('nginx') === undefined)('with a running nginx', () => {
     test.each(['SIGHUP', 'SIGINT', 'SIGTERM'] as const)('restores the file on %s', async (signal) => {
       const child = await held('banana;', state());
       expect(await child.end(signal)).toEqual({ code: 1, signal: null });
+      expectFirstFile();
+    });
+
+    test.skipIf(!hasTerminals)('restores the file when its terminal is closed', async () => {
+      writeFileSync(at('hold'), '');
+      const words = withArguments(CONFETD, [...flags('one'), '--onetime', ...state()]).flat();
+      // The shell outlives the terminal, and passes the signal on as a login shell does.
+      const line = `exec 3<&0; ${words.join(' ')} <&3 & p=$!; trap 'kill -HUP $p' HUP; wait $p; wait $p; echo $? >${at('code')}`;
+      const terminal = onTerminal(line, { env: { A_FILE: 'banana;' }, open: true });
+      await eventually(() => expect(existsSync(at('held'))).toBe(true), { what: () => terminal.output });
+      await terminal.end('SIGKILL');
+      await waitForFile(at('code'), (text) => text.endsWith('\n'));
+      expect(readFileSync(at('code'), 'utf8')).toBe('1\n');
       expectFirstFile();
     });
 
