@@ -12,7 +12,7 @@ import type { RenderDeps } from './deps.js';
 import type { ManagedFile } from './file/managed-file.js';
 import type { RenderOptions } from './options.js';
 import type { Activity, RenderEvent } from './status/events.js';
-import { changeWarnings, editBeforeLoad, factsOf } from './status/file-status.js';
+import { changeWarnings, editBeforeLoad, factsOf } from './status/facts.js';
 import { describeReason } from './status/messages.js';
 import type { Schedule } from './status/reports.js';
 

@@ -35,7 +35,7 @@ import type { RenderOptions } from './options.js';
 import { originsOf } from './sensitive/origins.js';
 import { Redactions } from './sensitive/redactions.js';
 import type { RenderEvent } from './status/events.js';
-import { factsOf } from './status/file-status.js';
+import { factsOf } from './status/facts.js';
 import { Progress } from './status/progress.js';
 import type { FileReport } from './status/reports.js';
 import { awaitsReloads, type RenderSummary, summaryText } from './status/summary.js';

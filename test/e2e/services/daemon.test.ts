@@ -84,7 +84,7 @@ probe = { http = "http://127.0.0.1:${port}/", timeout = "1s" }
     expect(nginx.running).toBe(true);
   });
 
-  test('does not retry the same content after a restart, until an operator requests it', async () => {
+  test('offers the same content once more after a restart, and again if an operator requests it', async () => {
     await daemon.stop();
     await daemon.restart();
     const status = await eventually(async () => {
@@ -94,7 +94,7 @@ probe = { http = "http://127.0.0.1:${port}/", timeout = "1s" }
       return file;
     });
     expect(status).toMatchObject({
-      swaps: 0,
+      swaps: 1,
       reason: { code: 'ServiceRejected', message: expect.stringContaining('confetctl render retry') },
     });
     const retry = await daemon.confetctl('render', 'retry', join(directory, 'nginx.conf'));

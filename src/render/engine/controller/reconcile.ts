@@ -465,11 +465,23 @@ export class Reconcile {
     return { type: 'RolledBack', updates };
   }
 
+  /** A reload reads other files too, and a service that is restarted for it doesn't survive a broken one. */
+  async #checkBeforeReload(dests: readonly string[]): Promise<Event | undefined> {
+    const { checker, stopping } = this.#deps;
+    const { updates, failures } = await checker.checkInPlace(await this.#inPlace(dests));
+    const [failure] = failures.values();
+    if (failure === undefined) return undefined;
+    const failed = dests.map((dest): RecordUpdate => ({ dest, type: 'CheckFailed', failure }));
+    return { type: 'Checked', failures, updates: stopping.aborted ? [] : [...updates, ...failed] };
+  }
+
   async #reload(isRollback: boolean): Promise<Event> {
     const due = this.#group.dueReloads();
+    const isRestored = isRollback || due.every(({ outdated }) => outdated?.rolledBack);
+    const refusal = isRestored ? undefined : await this.#checkBeforeReload(destsOf(due));
+    if (refusal !== undefined) return refusal;
     const reloader = this.#reloader([]);
     const files = await Promise.all(due.map((file) => this.#activated(file, reloader, undefined)));
-    const isRestored = isRollback || due.every(({ outdated }) => outdated?.rolledBack);
     const isResumed = !isRollback || !this.#hasNotified;
     return this.#notify({ reloader, files, purpose: isRestored ? 'rollback' : 'change', isResumed }, due);
   }

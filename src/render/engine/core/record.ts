@@ -136,6 +136,8 @@ export type RecordUpdate = { readonly dest: string } & (
   | { readonly type: 'Ran'; readonly kind: 'check' | 'verify'; readonly command: CommandRecord | undefined }
   /** The service may not run with the file in place. `isReset`: earlier interruptions of its reload no longer count. */
   | { readonly type: 'Outdated'; readonly isReset?: boolean; readonly item?: Item | undefined }
+  /** A due reload wasn't run, because the files in place fail their checks. */
+  | { readonly type: 'CheckFailed'; readonly failure: Reason }
   /** A reload, or the restart of a service, is about to begin. */
   | { readonly type: 'Reloading' | 'Restarting' }
   /** A reload for this file has ended. `staysInPlace`: the file isn't rolled back if it has failed. */
@@ -218,6 +220,8 @@ function fieldsOf(record: FileRecord, update: RecordUpdate, reloader: string): P
         loaded: update.isReset === true ? { ...outdated, interruptions: 0 } : outdated,
         item: update.item ?? record.item,
       };
+    case 'CheckFailed':
+      return { loaded: { ...outdated, failure: update.failure } };
     case 'Reloading': {
       const interruptions = outdated.reloader === reloader ? outdated.interruptions + 1 : 1;
       return { loaded: { ...outdated, reloader, interruptions } };

@@ -52,7 +52,7 @@ export type Phase =
   | { readonly is: 'Activating'; readonly work: Work }
   /** Run the verify command that has failed again, with the restored files. */
   | { readonly is: 'Diagnosing'; readonly work: Work; readonly reason: Reason }
-  /** Have the service load the files whose reload is due, as they are. */
+  /** Have the service load the files whose reload is due, as they are. Unless they are restored ones, check them first. */
   | { readonly is: 'Reloading'; readonly work: Work; readonly isRollback: boolean }
   /** Run the checks of the files in `work.unchecked`, where they are. */
   | { readonly is: 'Checking'; readonly work: Work }

@@ -129,6 +129,8 @@ function transition(group: Group, state: Phase, event: Event, at: Situation): Gr
     case 'Diagnosing':
       return type === 'Verified' ? onDiagnosed(group, state, event.failure === undefined, at) : undefined;
     case 'Reloading':
+      if (type === 'Checked')
+        return finish({ ...group, reload: backOff(group, 'environment', at) }, state.work);
       return type === 'Activated' ? onReloaded(group, state.work, event.reload, at) : undefined;
     case 'Checking':
       return type === 'Checked' ? onChecked(group, state.work, event.failures) : undefined;

@@ -167,12 +167,12 @@ export class Evaluator {
       advice: string,
       effect: string,
     ): void => {
+      found.warnings.set(topic, undefined);
+      if (problem === undefined) return;
+      // Finding the line loads another parser.
       const what = `${position.file}:${position.line}: ${problem}`;
-      if (problem !== undefined && options.strict) throw new ConfetdError('config', `${what}: ${advice}`);
-      found.warnings.set(
-        topic,
-        problem === undefined ? undefined : { code: 'ConfigIgnored', detail: `${what}: ${effect}` },
-      );
+      if (options.strict) throw new ConfetdError('config', `${what}: ${advice}`);
+      found.warnings.set(topic, { code: 'ConfigIgnored', detail: `${what}: ${effect}` });
     };
     const observed = await destination.read(resource, this.#deps, mode === 'preview');
     found.observed = observed;

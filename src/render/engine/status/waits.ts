@@ -8,7 +8,7 @@ import type { Definition } from '../file/definition.js';
 import type { FileSet } from '../file/file-set.js';
 import type { ManagedFile } from '../file/managed-file.js';
 import type { KeysChanged } from '../keys/changes.js';
-import { editBeforeLoad, factsOf } from './file-status.js';
+import { editBeforeLoad, factsOf } from './facts.js';
 import type { Schedule } from './reports.js';
 
 /** Bounds on the commits that are remembered, on their keys, on the files of deleted items, and on waiting callers. */

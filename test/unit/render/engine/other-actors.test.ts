@@ -299,3 +299,17 @@ it('a wait reports the only failure among thousands of files', async () => {
   const { errors } = await rig.wait(await rig.put({ '/a': '2' }), 1);
   expect(errors).toEqual([expect.stringContaining('/out/7: paused')]);
 });
+
+it('a due reload waits while the verification fails, as it does if a neighboring file is broken', async () => {
+  const rig = await new Rig({ source: sourceOf({ '/a': '1' }) })
+    .template('x', '$/a')
+    .start(resource('x', { verifyCmd: 'verify', reloadCmd: 'reload' }));
+  const reloads = (): number => rig.commands.filter((command) => command === 'reload').length;
+  rig.onRun = (command) => (command === 'verify' ? 1 : 0);
+  rig.renderer.retry('/out/x');
+  await rig.advance(POLL_MS);
+  expect([reloads(), await stateOf(rig, 'x')]).toEqual([1, 'failed']);
+  rig.onRun = () => 0;
+  await rig.advance(60_000);
+  expect([reloads(), await stateOf(rig, 'x')]).toEqual([2, 'up_to_date']);
+});

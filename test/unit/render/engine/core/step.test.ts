@@ -342,6 +342,7 @@ const TRANSITIONS: readonly (readonly [string, Phase, Event, string, boolean?])[
 
   ['success', RELOADING, activated('accepted'), 'Recording()'],
   ['a failure', RELOADING, activated('rejected'), 'Recording()'],
+  ['a failed check', RELOADING, { type: 'Checked', failures: new Map([['a', WRITE_FAILED]]) }, 'Recording()'],
   ['an exception', RELOADING, ERROR, 'Recording()'],
   ['a shutdown', RELOADING, INTERRUPTED, 'Recording()'],
 

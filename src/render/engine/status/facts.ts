@@ -1,0 +1,72 @@
+/** Collects the facts about a file from which its status, the answer to a wait and a one-shot's result are derived. */
+import type { Health } from '../../service/index.js';
+import { skippedProgram } from '../commands/output.js';
+import { isEdited } from '../core/loaded.js';
+import type { Reason, Warning } from '../core/reasons.js';
+import type { FileFacts } from '../core/status.js';
+import type { ManagedFile } from '../file/managed-file.js';
+import type { Schedule } from './reports.js';
+import { crashOf, serviceWarning } from './service-reasons.js';
+
+export function factsOf(
+  file: ManagedFile,
+  { isDebouncing, deferral, dueReload, health }: Schedule,
+): FileFacts {
+  const { reason, reloadFailure, finished, pendingRevision, history, resource } = file;
+  // After a restart, a saved failure applies until the first attempt has ended.
+  const isSuperseded = file.isSuperseded && finished !== undefined;
+  const isPending =
+    file.isSuperseded || finished === undefined || (pendingRevision ?? history.running) !== undefined;
+  const waiting: Reason = { code: isDebouncing ? 'Debouncing' : 'Applying' };
+  return {
+    result: reason,
+    pending: isPending ? (deferral?.code === 'Applying' ? waiting : (deferral ?? waiting)) : undefined,
+    isSuperseded,
+    edit: editOf(file),
+    reloadFailure,
+    crash: health && resource.service && crashOf(resource.service.name, health),
+    dueReload,
+  };
+}
+
+/**
+ * The edit that keeps a file that has matched its keys from counting as applied. A `reload_cmd` that exits with 0 is a
+ * success even if it moves or rewrites the file, as in confd.
+ */
+export function editBeforeLoad({ resource }: ManagedFile, { edit }: FileFacts): Reason | undefined {
+  return resource.service === undefined && resource.reloadCmd !== undefined ? undefined : edit;
+}
+
+function editOf({
+  resource: { dest, absent, onDrift },
+  record,
+  destination: { last },
+}: ManagedFile): Reason | undefined {
+  if (last === undefined || absent || record.value.applied === undefined) return undefined;
+  if (last.is === 'Unreadable') return last.reason;
+  const content =
+    last.disk.sha256 === '' ? `${dest} doesn't exist` : `${dest} has other content than it should`;
+  const differences = [
+    ...(last.disk.sha256 === '' ? [] : last.attributes),
+    ...(isEdited(record.value, last.disk) ? [content] : []),
+  ];
+  if (differences.length === 0) return undefined;
+  return { code: 'Modified', detail: differences.join(', '), awaitsRepair: onDrift === 'repair' };
+}
+
+/** What wasn't confirmed about the file in place: its check, and that its service has loaded it. */
+export function changeWarnings(
+  { resource, record }: ManagedFile,
+  health: Health | undefined,
+  syncOnly: boolean,
+): readonly Warning[] {
+  const { checkCmd, verifyCmd, service } = resource;
+  const { check, verify } = record.value;
+  const skipped = (checkCmd && skippedProgram(check)) || (verifyCmd && skippedProgram(verify));
+  const warnings: (Warning | undefined)[] = [
+    service && serviceWarning(service.name, record.value.service, health),
+  ];
+  if (syncOnly && (checkCmd ?? verifyCmd) !== undefined) warnings.unshift({ code: 'CheckSkipped' });
+  else if (skipped) warnings.unshift({ code: 'CheckSkipped', program: skipped });
+  return warnings.filter((warning) => warning !== undefined);
+}
