@@ -125,8 +125,11 @@ describe.skipIf(!peers('etcd'))('export and apply against a real etcd', () => {
       'keep its lease with --ignore-lease',
     );
     expect(await stored()).toEqual({ '/app/up': '1' });
-    expect((await ctl(['put', '--check', '--ignore-lease', '/app/up', '2'])).stdout).toMatch(/\nOK\n$/);
-    expect(await stored()).toEqual({ '/app/up': '2' });
+  });
+
+  test('put --check writes nothing, because etcd can’t run a check', async () => {
+    expect(await ctl(['put', '--check', '/app/a', '1'])).toMatchObject({ exitCode: 1 });
+    expect(await stored()).toEqual({});
   });
 
   const PRUNE = ['apply', '-', '--prefix=/app', '--prune'];
@@ -137,7 +140,6 @@ describe.skipIf(!peers('etcd'))('export and apply against a real etcd', () => {
     ['such a key, if not all fit into the transaction', '/app/same', ['apply', '-', '--max-txn-ops=2']],
     ['a key that it prunes', '/app/old', PRUNE],
     ['a new key under the pruned prefix', '/app/other', PRUNE],
-    ['the key of put --check', '/app/a', ['put', '--check', '/app/a', '2']],
   ])('nothing is written after a concurrent write to %s', async (_name, key, args) => {
     const before = { '/app/a': '1', '/app/old': '1', '/app/same': '1' };
     await put(before);

@@ -2,6 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { RunningCommand } from '../../support/confetctl.js';
 import { Daemon, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
 
 const resource = (name: string, more = ''): string =>
@@ -61,6 +62,15 @@ describe('a daemon', () => {
     expect(await run('put --wait /broken/v 1')).toMatchObject({ code: 1 });
   });
 
+  test('a wait covers all transactions of a change', async () => {
+    const keys = { web: { servers: { first: 'http' } }, plain: { v: 3 } };
+    expect(await apply(keys, '--wait --check=false --batches --max-txn-ops=1')).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('skipped "/web/servers/first"'),
+    });
+    await run('del /web/servers/first');
+  });
+
   test('a skipped value is not stored with a check, and fails a wait without one', async () => {
     const skipped = expect.stringContaining('skipped "/web/servers/a"');
     expect(await run('put --check /web/servers/a http')).toMatchObject({ code: 1, stdout: skipped });
@@ -104,6 +114,22 @@ describe('a daemon', () => {
       code: 0,
       stdout: expect.stringContaining('no file changed: the contents are the same'),
     });
+  });
+
+  test('put --check keeps a lease if asked to, and writes nothing after a concurrent write to its key', async () => {
+    await run('put --ttl 600 /plain/leased 1');
+    expect(await run('put --check --ignore-lease /plain/leased 2')).toMatchObject({ code: 0 });
+    expect(await stored('/plain/leased')).toBe('2');
+    // The command waits for its output to be written, which is after it has read the key.
+    const stdout = async (output: string | Buffer) => {
+      if (output.includes('nothing was checked')) await run('put /plain/v theirs');
+    };
+    const args = ['--endpoints', daemon.endpoint, 'put', '--check', '/plain/v', 'ours'];
+    expect(await new RunningCommand(args, {}, { stdout }).result).toMatchObject({
+      exitCode: 1,
+      stderr: expect.stringContaining('keys were changed meanwhile'),
+    });
+    expect(await stored('/plain/v')).toBe('theirs');
   });
 
   test('a stopped service is named, and fails --strict', async () => {

@@ -27,6 +27,7 @@ test('a report names only the files that don’t match the keys', () => {
     7,
   );
   expect(report).toEqual({
+    caveats: [{ caveat: 'unconfirmed', subtrees: ['/web'] }],
     revision: 7,
     total: 3,
     subtrees: ['/web'],

@@ -42,7 +42,7 @@ export interface WaitRequest extends WaitOptions {
 export interface ChangedNames {
   /** Undefined if the change is no longer remembered, or hasn't arrived. It may then have changed any key. */
   readonly names: ReadonlySet<string> | undefined;
-  hasKeyIn(this: void, subtree: string): boolean;
+  readonly hasKeyIn: (subtree: string) => boolean;
 }
 
 /** What has become of the files that a revision affects. */
