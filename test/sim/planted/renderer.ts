@@ -2,7 +2,6 @@ import { Checker } from '../../../src/render/engine/commands/checker.js';
 import { Reconcile } from '../../../src/render/engine/controller/reconcile.js';
 import { ReloadGroup } from '../../../src/render/engine/controller/reload-group.js';
 import { Transaction } from '../../../src/render/engine/controller/transaction.js';
-import type { FileVersion } from '../../../src/render/engine/core/record.js';
 import { FileWriter } from '../../../src/render/engine/disk/file-writer.js';
 import { Journals } from '../../../src/render/engine/disk/journal.js';
 import { Renderer } from '../../../src/render/engine/renderer.js';
@@ -14,36 +13,10 @@ import type { PlantedBug } from './planted-bug.js';
 
 const OF_RENDERER = { profile: 'renderer', seeds: 500 };
 
-/** The journal is only written once the files have been swapped. */
-const journalAfterRename: PlantedBug = {
+const skipJournal: PlantedBug = {
   ...OF_RENDERER,
-  name: 'write the journal after the rename',
-  plant: () => {
-    const saves = new WeakMap<FileVersion, () => Promise<void>>();
-    const undo = [
-      wrap(
-        Journals.prototype,
-        'save',
-        (save) =>
-          async function (this: Journals, journal) {
-            for (const { after } of journal.entries) saves.set(after, () => save.call(this, journal));
-          },
-      ),
-      wrap(
-        Transaction.prototype,
-        'swap',
-        (swap) =>
-          async function (this: Transaction, replacements, onSwapped) {
-            const failures = await swap.call(this, replacements, onSwapped);
-            await (replacements[0] && saves.get(replacements[0].desired.version)?.());
-            return failures;
-          },
-      ),
-    ];
-    return () => {
-      for (const one of undo) one();
-    };
-  },
+  name: 'swap without a journal',
+  plant: () => wrap(Journals.prototype, 'save', () => () => Promise.resolve()),
 };
 
 /** The journal is deleted as soon as the files have been swapped. */
@@ -232,7 +205,7 @@ const waitForAllFiles: PlantedBug = {
 };
 
 export const RENDERER_BUGS: readonly PlantedBug[] = [
-  journalAfterRename,
+  skipJournal,
   endJournalEarly,
   ignoreFailedSwap,
   skipDirectorySync,

@@ -62,6 +62,13 @@ export class Disk {
     return this.inode(path)?.content.toString();
   }
 
+  /** Whether a power loss would leave the file as it is. */
+  isDurable(path: string): boolean {
+    const inode = this.inode(path);
+    const synced = this.#directories.get(dirname(path))?.[0]?.get(basename(path));
+    return synced === inode && inode?.content === inode?.synced;
+  }
+
   read(path: string): FileNow | undefined {
     const inode = this.inode(path);
     if (inode === undefined) return undefined;

@@ -8,6 +8,7 @@ export const INVARIANTS = [
 
   'one reload at a time',
   'only verified content is loaded',
+  'only durable content is loaded',
   'a reload has a cause',
   'a group is reloaded in one revision',
   'a rollback is reloaded',

@@ -84,6 +84,12 @@ export class ReloadCheck {
       world.check('only verified content is loaded', !world.checks.files.isUnverified(file), detail);
     }
     if (world.destinations.some(({ isMoving }) => isMoving)) return;
+    // A sync may have failed, or an earlier process may have been killed before it.
+    if (!world.diskFaults.mayStall(world.clock.monotonicMs()))
+      for (const { dest } of files.filter(
+        ({ writtenAtMs }) => writtenAtMs > (world.host.process?.startedAtMs ?? 0),
+      ))
+        world.check('only durable content is loaded', world.disk.isDurable(dest), dest);
     // Keys may come to match an edit by hand, and confetd can't know whether the program has loaded that edit.
     const hasMatchingEdit = files.some((file) => file.isForeign && file.revisionsOf(file.text).length > 0);
     if (!this.#excused.has(program) && !this.#makingUp.has(program) && !hasMatchingEdit) {
@@ -131,6 +137,9 @@ export class ReloadCheck {
     if (isRollback) this.#doubtful.add(file);
     if (name === undefined) return;
     if (isDrift) this.excuse(this.#world.program(name));
+    // What looks like a rollback may be the next attempt with the current keys.
+    else if (isRollback && file.revisionsOf(file.text, this.#world.keys.revision).length > 0)
+      this.#rejections.delete(name);
     else this.#checkRollback(name, isRollback);
   }
 
