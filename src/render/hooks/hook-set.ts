@@ -91,7 +91,10 @@ export class HookSet {
     const workers = await this.#mutex.run(async () => this.#workers ?? []);
     const outcomes = workers.map(async (worker): Promise<readonly HookOutcome[]> => {
       if (keys.length > 0) {
-        if (!keys.some((key) => isHookKey(worker.hook.subtrees, key))) return [];
+        if (!keys.some((key) => isHookKey(worker.hook.subtrees, key))) {
+          const report = worker.report();
+          return report.state.is === 'Failed' ? [{ outcome: 'failedEarlier', report }] : [];
+        }
         const outcome = await worker.wait(revision, signal);
         if (outcome === 'delivered' && !worker.hasEventsIn(since, revision))
           return [{ outcome: 'deliveredEarlier', report: worker.report() }];

@@ -23,5 +23,5 @@ test.skipIf(!peers('haproxy'))('servers get requests by their weights, and none 
   expect(await processes(), 'HAProxy was reloaded').toBe(workers);
 
   const invalid = await daemon.confetctl('put', '--wait', '/web/c', '{"address": "nowhere"}');
-  expect(invalid).toMatchObject({ code: 0, stderr: expect.stringContaining('skipped "/web/c"') });
+  expect(invalid).toMatchObject({ code: 1, stderr: expect.stringContaining('skipped "/web/c"') });
 });

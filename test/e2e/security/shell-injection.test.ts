@@ -35,8 +35,8 @@ command = 'echo $CONFETD_KEY "$ETCD_WATCH_VALUE" {{name}} {{.dest}} >> hook.log'
   for (const payload of PAYLOADS) {
     const { code, stderr } = await daemon.confetctl('put', '--wait', `/sites/${payload}`, payload);
     expect([code, stderr]).toEqual([
-      0,
-      expect.stringMatching(/^warning: .* skips the key .*MARKER.*: rename it/),
+      1,
+      expect.stringMatching(/^\S+ for_each skips the key .*MARKER.*: rename it/),
     ]);
   }
   expect((await daemon.confetctl('put', '--wait', '/sites/good', '$(touch MARKER)')).code).toBe(0);

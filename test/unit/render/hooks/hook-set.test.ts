@@ -212,7 +212,7 @@ describe('an operator', () => {
       await clock.advance(100);
       return (await waited).map(({ outcome }) => outcome);
     };
-    expect(await wait('/b/1')).toEqual([]);
+    expect(await wait('/b/1')).toEqual(['failedEarlier']);
     expect(await wait('/a/1')).toEqual(['failed']);
     host.fails = () => false;
     expect(await wait('/a/2')).toEqual(['delivered']);
