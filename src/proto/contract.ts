@@ -1,7 +1,6 @@
 // Decides what counts as success for `--wait`, `--check`, `apply`, `validate`, one-shots and the web page. They only
 // collect findings. docs/reference/exit-codes.md has the same table for users.
 
-import { type FileCheck, FileCheck_Result, PreviewedFile_Effect } from './generated/render.js';
 import type { ReasonName } from './render-status.js';
 
 /** What a command has found out about its change, other than that it was applied. */
@@ -47,19 +46,4 @@ export type Caveat = (typeof CAVEATS)[number];
 export function caveatOf(warning: ReasonName): Caveat | undefined {
   if (warning === 'NotRunning' || warning === 'Unverified') return 'unconfirmed';
   return warning === 'CheckSkipped' ? 'unchecked' : undefined;
-}
-
-/** The fields of a `PreviewedFile` that decide its findings. */
-export interface ProposedFileResult {
-  readonly effect: PreviewedFile_Effect;
-  readonly skipped: object | undefined;
-  readonly check: Pick<FileCheck, 'result' | 'unavailable'> | undefined;
-}
-
-/** The most severe finding about a file with proposed values; undefined if there is none. */
-export function findingOfProposal({ effect, skipped, check }: ProposedFileResult): Finding | undefined {
-  const { FAILED, BLOCKED } = PreviewedFile_Effect;
-  if (effect === FAILED || effect === BLOCKED || check?.result === FileCheck_Result.FAILED) return 'failed';
-  if (skipped !== undefined) return 'skipped';
-  return check?.unavailable === true ? 'unchecked' : undefined;
 }

@@ -11,7 +11,6 @@ export {
   type Caveat,
   caveatOf,
   type Finding,
-  findingOfProposal,
   isFailure,
   type Strictness,
 } from './contract.js';
@@ -25,6 +24,7 @@ export {
   writeMessagePrefix,
 } from './grpc-framing.js';
 export { createdAt, deleteOp, modifiedAt, putOp, rangeOp } from './operations.js';
+export { findingOfProposal } from './proposal.js';
 export {
   describeTrigger,
   isProblem,

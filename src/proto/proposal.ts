@@ -1,0 +1,19 @@
+// Apart from `contract.ts`, because a one-shot run doesn't load the generated code.
+
+import type { Finding } from './contract.js';
+import { type FileCheck, FileCheck_Result, PreviewedFile_Effect } from './generated/render.js';
+
+/** The fields of a `PreviewedFile` that decide its findings. */
+export interface ProposedFileResult {
+  readonly effect: PreviewedFile_Effect;
+  readonly skipped: object | undefined;
+  readonly check: Pick<FileCheck, 'result' | 'unavailable'> | undefined;
+}
+
+/** The most severe finding about a file with proposed values; undefined if there is none. */
+export function findingOfProposal({ effect, skipped, check }: ProposedFileResult): Finding | undefined {
+  const { FAILED, BLOCKED } = PreviewedFile_Effect;
+  if (effect === FAILED || effect === BLOCKED || check?.result === FileCheck_Result.FAILED) return 'failed';
+  if (skipped !== undefined) return 'skipped';
+  return check?.unavailable === true ? 'unchecked' : undefined;
+}
