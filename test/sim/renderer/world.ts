@@ -78,13 +78,21 @@ export class World {
     this.destinations = confd.files.flatMap(destinationsOf).map((one) => new ManagedFile(this, one, confd));
     this.disk.makeDirectory(TEMPLATES);
     for (const { name } of confd.files) this.writeTemplate(name, true);
-    for (const { dest, isItem } of this.destinations) {
+    const values: Record<string, string> = { [SHARED_KEY]: '1' };
+    for (const { dest, name, key, isItem } of this.destinations) {
       this.disk.makeDirectory(dirname(dest));
-      if (!isItem && this.#dice.chance(0.3)) this.disk.edit(dest, 'from the package');
+      values[key] = '1';
+      if (isItem || !this.#dice.chance(0.3)) continue;
+      // Another program, such as confd, may have rendered it, and not have verified it.
+      const isRendered = this.#dice.chance(0.3);
+      if (isRendered && this.#dice.chance(0.2)) values[key] = '1!verify';
+      this.disk.edit(
+        dest,
+        isRendered ? `${name} ${this.templates.get(name)} ${values[key]} 1 end` : 'from the package',
+      );
     }
     for (const file of this.destinations) file.load(file.text);
-    const keys = this.destinations.map(({ key }) => key);
-    this.keys.put(Object.fromEntries([SHARED_KEY, ...keys].map((key) => [key, '1'])));
+    this.keys.put(values);
   }
 
   get confd(): Confd {

@@ -54,8 +54,11 @@ export class LivenessCheck {
   }
 
   async #runOnce(): Promise<void> {
-    const { host, clock, programs } = this.#world;
+    const { host, clock, programs, destinations, keys, otherAdmin } = this.#world;
     while (host.process !== undefined) await sleep(clock, 1_000);
+    // Without a state directory, the file of a deleted item stays, and it may be one that its program rejects.
+    for (const file of destinations)
+      if (file.text !== undefined && keys.value(file.key) === undefined) otherAdmin.write(file, undefined);
     for (const program of programs) program.startByHand();
     const { ok = false, files = [] } = (await host.runOnce()) ?? {};
     const errors = files.map(({ error }) => error).filter((error) => error !== '');
