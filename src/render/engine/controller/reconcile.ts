@@ -574,7 +574,7 @@ export class Reconcile {
       const after = (await readDestination(dest, this.#deps.files))?.content;
       // For a rollback, the service has last loaded the rejected content.
       const rejected = this.#swappedAtMs.has(dest) ? replacements.get(dest)?.desired.content : undefined;
-      return { ...common, before: rejected, after };
+      return { ...common, before: rejected, isBeforeAssumed: !this.#hasNotified, after };
     }
     return {
       ...common,

@@ -103,7 +103,9 @@ export function afterFailure(known: Retries, attempt: BatchAttempt, failure: Fai
   const { cause } = failure;
   const failed = withFailed(known.failed, attempt, failure);
   const tried = unitsOf(attempt.changes);
-  const endsOutage = cause !== 'unknown' && [...known.failed.values()].some(({ isUndecided }) => isUndecided);
+  // The check of a staged file doesn't show that the verification works.
+  const isClear = cause !== 'unknown' && failure.reason.code !== 'CheckFailed';
+  const endsOutage = isClear && [...known.failed.values()].some(({ isUndecided }) => isUndecided);
   const failures = batch === undefined || endsOutage ? 0 : known.failures + 1;
 
   const jitter = { float: () => at.random };

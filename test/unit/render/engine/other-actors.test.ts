@@ -189,6 +189,19 @@ it('a wait does not succeed while the service runs with an edit, and the next ch
   expect(await waited.then(({ errors }) => [errors, rig.out('x')])).toEqual([[], '3']);
 });
 
+it('no runtime update starts from content that the service may have loaded before a rollback', async () => {
+  const rig = await started({}, { verifyCmd: 'verify' });
+  rig.service.needsReload = async ([file]) => file?.isBeforeAssumed === true;
+  const { reloads } = rig.service;
+  rig.onRun = () => {
+    if (rig.out('x') !== 'broken') return 0;
+    rig.service.restart();
+    return 1;
+  };
+  await rig.put({ '/a': 'broken' });
+  expect(rig.service.reloads).toBe(reloads + 1);
+});
+
 it('asking for the status changes no file and reloads nothing', async () => {
   const rig = await started();
   const { reloads } = rig.service;

@@ -11,7 +11,7 @@ import {
   withoutSandbox,
 } from '../../../../../src/render/engine/core/batch.js';
 import type { Failure } from '../../../../../src/render/engine/core/reasons.js';
-import { at, change, NOW, REJECTED, RELOAD_FAILED, VERIFY_FAILED } from './fixtures.js';
+import { at, CHECK_FAILED, change, NOW, REJECTED, RELOAD_FAILED, VERIFY_FAILED } from './fixtures.js';
 
 const CONTENT: Failure = { reason: VERIFY_FAILED, cause: 'content' };
 const UNKNOWN: Failure = { reason: VERIFY_FAILED, cause: 'unknown' };
@@ -162,6 +162,18 @@ it.each([2, 5, 1_000])('%i files that fail during an outage back off as one does
   search.isDown = true;
   search.change(...Array.from({ length: files }, (_, index) => `ok${index}`)).run(200_000);
   expect(search.seconds).toEqual([0, 1, 3, 7, 15, 31, 63, 123, 183]);
+});
+
+it("a failed check of a staged file doesn't end the backoff of an outage", () => {
+  const attempt = (dest: string, batch?: Batch) => ({
+    changes: [change(dest)],
+    batch,
+    durationMs: 0,
+    sandbox: undefined,
+  });
+  const during = { ...afterFailure(NO_RETRIES, attempt('a'), UNKNOWN, at()), failures: 5 };
+  const retried = attempt('main', { units: ['main'], dueAtMs: NOW, needsSandbox: false });
+  expect(afterFailure(during, retried, { reason: CHECK_FAILED, cause: 'command' }, at()).failures).toBe(6);
 });
 
 it('the good files are applied within one backoff and one bisection after an outage', () => {
