@@ -152,7 +152,8 @@ export class SimulatedService implements Service {
     if (change.purpose === 'change' && this.#canUpdate(change.files)) {
       for (const { dest, before, after } of change.files) {
         const file = this.#world.file(dest);
-        const fits = [before, after].some((content) => content?.toString() === file.loaded);
+        // The model doesn't know what a service has read of a file that is moving.
+        const fits = file.isMoving || [before, after].some((content) => content?.toString() === file.loaded);
         file.load(fits ? after?.toString() : `an update of ${file.loaded}`);
       }
       this.#world.checks.rejections.onInput();
