@@ -228,8 +228,10 @@ export class Waits {
     return {
       change,
       files: [...files, ...removed].filter(isAffected),
-      // A render that fails doesn't show that the file has ceased to read a key.
-      isAffected: (file) => file.reason?.code === 'TemplateFailed' || isAffected(file),
+      // Neither a render that fails nor a removal that is held up shows that the file has ceased to read a key.
+      isAffected: (file) =>
+        (file.reason !== undefined && (file.reason.code === 'TemplateFailed' || file.resource.absent)) ||
+        isAffected(file),
     };
   }
 

@@ -30,7 +30,9 @@ export class RejectionCheck {
     if (program.fault !== undefined || !program.verifies([before, ...others.map((other) => other.text)]))
       return;
     const { revision } = this.#world.keys;
-    const behind = others.filter((other) => other.revisionsOf(other.text, revision).length === 0);
+    const behind = others.filter((other) =>
+      [other.text, other.loaded].some((one) => other.revisionsOf(one, revision).length === 0),
+    );
     // One attempt may have been planned before the input, and one follows it. Other changes add the subsets of a batch.
     const allowed = 2 + 2 * behind.length;
     const writes = (this.#writes.get(file) ?? 0) + 1;

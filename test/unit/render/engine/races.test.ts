@@ -317,3 +317,16 @@ it("a wait fails if a later revision ends the file's first render before it read
   await rig.advance(500);
   expect((await waited).errors).toEqual([expect.stringContaining('/own')]);
 });
+
+it('a wait fails if a paused file misses the revision, although its item is deleted meanwhile', async () => {
+  const rig = new Rig({ source: sourceOf({ '/shared': '1', '/sites/a': '1' }) });
+  await rig
+    .template('site', '$/shared')
+    .template('slow', '$/shared')
+    .start(sites(), resource('slow', { wait: { minMs: 100, maxMs: 400 } }));
+  await rig.renderer.pause('/out/a.conf', 0);
+  const waited = rig.wait(await rig.put({ '/shared': '2' }), 1_000);
+  await rig.put({ '/sites/a': null });
+  await rig.advance(500);
+  expect((await waited).errors).toEqual([expect.stringContaining('/out/a.conf')]);
+});
