@@ -1,4 +1,5 @@
 import type { Timer } from '../../../src/lib/io/clock.js';
+import { parse } from './content.js';
 import type { Dice } from './dice.js';
 import type { ManagedFile, Text } from './managed-file.js';
 import type { World } from './world.js';
@@ -56,6 +57,8 @@ export class OtherAdmin {
     if (text === file.text) this.#world.trace.add('file', `${file.dest} is touched`);
     checks.reloads.onTouched(file);
     checks.files.onFailure();
+    // See "Limits" in life-of-a-file.md: a file that is as desired before confetd has applied any counts as loaded.
+    if (parse(text) !== undefined && ![...file.everLoaded].some(parse)) file.believed.add(text);
     disk.edit(file.dest, text);
   }
 

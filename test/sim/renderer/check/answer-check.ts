@@ -73,7 +73,8 @@ export class AnswerCheck {
     const isChanging = (program: string): boolean =>
       all.resources.some(
         (other) =>
-          codeOf(other) === 'Applying' && this.#world.file(other.dest).treatment?.program.name === program,
+          (codeOf(other) === 'Applying' || (other.reloadDue && other.running !== undefined)) &&
+          this.#world.file(other.dest).treatment?.program.name === program,
       );
     const { dest, text, loaded, program } = file;
     const appliedRevision = status.status?.appliedRevision ?? 0;
@@ -93,6 +94,7 @@ export class AnswerCheck {
     // During a reload, a service that is down may just be restarting.
     if (state !== 'running' && this.#world.checks.reloads.hasReloadedSince(program, askedAtMs)) return;
     // Between a reload that has failed and that of the rollback, the file that is rolled back is pending.
+    // The check before a due reload counts as part of that reload.
     if (state !== 'running' && isChanging(name)) return;
     this.#world.check(
       'an up-to-date file is loaded',
