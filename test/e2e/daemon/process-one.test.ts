@@ -114,7 +114,7 @@ describe.skipIf(!canRunContainers())('as process 1', () => {
   test.each([
     ['SIGTERM', 1],
     ['SIGINT', 1],
-    ['SIGHUP', 129],
+    ['SIGHUP', 1],
     ['SIGQUIT', 131],
   ] as const)('%s ends a one-shot with %i, and its command is not run', async (signal, code) => {
     const cwd = confdir('echo running >log; sleep 1');
