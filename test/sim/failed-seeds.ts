@@ -184,4 +184,9 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     profile: 'renderer',
     bug: 'a shutdown did not wait until the end of an expired pause was saved',
   },
+  {
+    seed: 5004,
+    profile: 'renderer',
+    bug: 'a power loss brought back the copy of a removed item, which was then restored and never removed again',
+  },
 ];

@@ -116,10 +116,10 @@ export class FileWriter {
   }
 
   /** Removes the copy of a previous version when its change has ended. Never fails. */
-  async release(copy: string): Promise<void> {
+  async release(copy: string, isOfRemoval = false): Promise<void> {
     await this.discard({ temporary: copy });
-    // After a power loss, it would make the next process repeat the change.
-    if (this.#deps.stateDirectory === undefined) await this.sync(copy).catch(() => undefined);
+    // After a power loss, it would make the next process repeat the change, unless a record says that it has ended.
+    if (this.#deps.stateDirectory === undefined || isOfRemoval) await this.sync(copy).catch(() => undefined);
   }
 
   /** Never fails: a temporary file that remains is removed at the next start. */

@@ -153,7 +153,11 @@ export class Journals {
   }
 
   async #releaseCopies({ entries }: Journal): Promise<void> {
-    await Promise.all(entries.flatMap(({ copy }) => copy ?? []).map((copy) => this.#writer.release(copy)));
+    await Promise.all(
+      entries.flatMap(({ copy, after }) =>
+        copy === undefined ? [] : this.#writer.release(copy, after.sha256 === ''),
+      ),
+    );
   }
 }
 
