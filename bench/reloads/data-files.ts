@@ -120,7 +120,7 @@ async function measure(
   const watchWhile = async (isWaiting: () => boolean): Promise<void> => {
     for (const deadline = performance.now() + TIMEOUT_MS; isWaiting(); await sleep(POLL_MS)) {
       if (performance.now() > deadline)
-        throw new Error(`a change isn't in force:\n${renderer.output.slice(-1_000)}`);
+        throw new Error(`a change isn't in effect:\n${renderer.output.slice(-1_000)}`);
       for (const pid of service.process.children()) workers.add(pid);
       if (certificate.isPending) certificate.observe(await servedSerial(tlsPort).catch(() => 0));
     }

@@ -45,9 +45,9 @@ export async function mapsAndCertificates(bench: Bench): Promise<void> {
     `${nameAndVersion(haproxy)}, ${pace.changes} changes of ${format(MAP_LINES)} lines and ${pace.changes / RENEWAL_EVERY} renewals a round`,
     'failed requests',
     'reloads a round',
-    'map in force, median',
+    'map in effect, median',
     'slowest',
-    'certificate in force, median',
+    'certificate in effect, median',
     'slowest',
   ];
   const rows = Object.entries(rounds).map(([name, results]) => [name, ...dataFileCells(results)]);

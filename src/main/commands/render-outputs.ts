@@ -4,17 +4,17 @@ import { isFailure } from '../../proto/index.js';
 import type { Snapshot } from '../../render/backends/index.js';
 import { isPrinted } from '../../render/confdir/index.js';
 import { type RenderDeps, renderOnce, terminal } from '../../render/index.js';
-import { problemOf, type RenderResult } from '../../render/preview/index.js';
+import { problemOf, type RenderCommandOutput } from '../../render/preview/index.js';
 
 /**
  * Writes the OUT of each `--template IN:OUT` as a one-shot run would, but only if all templates have rendered. Returns
  * the result with the errors of that run.
  */
 export async function writeOutputs(
-  result: RenderResult & { readonly snapshot: Snapshot },
+  result: RenderCommandOutput & { readonly snapshot: Snapshot },
   deps: RenderDeps,
   { strict, signal }: { readonly strict: boolean; readonly signal: AbortSignal },
-): Promise<RenderResult> {
+): Promise<RenderCommandOutput> {
   const files = result.files.map(({ file }) => file);
   const hasFailed = files.some(
     (file) => problemOf(file) !== undefined || (file.warnings.length > 0 && isFailure('warning', { strict })),

@@ -12,7 +12,7 @@ import {
   resourcesFromArguments,
 } from '../../render/confdir/index.js';
 import { usesColor } from '../../render/index.js';
-import type { RenderRequest, RenderResult } from '../../render/preview/index.js';
+import type { RenderCommandOutput, RenderRequest } from '../../render/preview/index.js';
 import {
   changedDests,
   Previewer,
@@ -48,7 +48,7 @@ Exit codes: 0; 2 with --exit-code if a file would change; 1 if a file failed or 
 
 type RenderCommandLine = PreviewCommandLine<typeof RENDER_FLAGS>;
 
-const EMPTY_RESULT: RenderResult = { revision: 0, files: [], errors: [], warnings: [] };
+const EMPTY_RESULT: RenderCommandOutput = { revision: 0, files: [], errors: [], warnings: [] };
 
 export const renderSubcommand: Subcommand = { usage: USAGE, flags: RENDER_FLAGS, run: renderCommand };
 
@@ -108,7 +108,7 @@ export async function runRender(
   const selectors = commandFlags.resource === '' ? args : [...args, commandFlags.resource];
   const select = (candidates: readonly Resource[]) => selectResources(selectors, candidates, process.cwd());
 
-  const report = (result: RenderResult) => {
+  const report = (result: RenderCommandOutput) => {
     progress.done();
     const isTerminal = process.stdout.isTTY === true;
     const ok = printRenderResult(result, problems, {

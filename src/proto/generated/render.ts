@@ -118,7 +118,7 @@ export enum Reason_Code {
   GROUP_ROLLED_BACK = 62,
   HOOK_FAILED = 63,
   SERVICE_CRASHED = 64,
-  NOT_IN_FORCE = 65,
+  RESTART_REQUIRED = 65,
   /** UNVERIFIED - Warnings. RELOAD_LOOP is also one. */
   UNVERIFIED = 100,
   NOT_RUNNING = 101,
@@ -657,7 +657,7 @@ export interface ServiceStatus {
   restored:
     | ServiceStatus
     | undefined;
-  /** The revision that the file was made from; 0: unknown. */
+  /** The revision that the file was rendered from; 0: unknown. */
   revision: number;
   result: ServiceStatus_Result;
 }
@@ -670,8 +670,8 @@ export enum ServiceStatus_Result {
   /** NOT_RUNNING - It was stopped on purpose, and reads the file when it starts. */
   NOT_RUNNING = 3,
   UNVERIFIED = 4,
-  /** NOT_IN_FORCE - It goes on without the file, or a part of it, until it is restarted. */
-  NOT_IN_FORCE = 5,
+  /** RESTART_REQUIRED - It goes on without the file, or a part of it, until it is restarted. */
+  RESTART_REQUIRED = 5,
 }
 
 export interface ServiceStep {
@@ -723,7 +723,7 @@ export interface RenderWaitRequest {
   /** 0: the server's maximum. */
   timeoutMs: number;
   /**
-   * The keys of the caller's change, at most 10,000, including those that already had their values. Without any, or if
+   * The keys of the caller's change, at most 1,000, including those that already had their values. Without any, or if
    * the user may not write them, the change consists of the keys that its revisions have changed.
    */
   keys: Buffer[];

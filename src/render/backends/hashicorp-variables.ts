@@ -8,13 +8,13 @@ import type { TlsFiles } from './tls.js';
 // The environment variables of HashiCorp's Go clients (packages consul/api and vault/api), which confd uses. Each is
 // honoured or rejected, because without a token or a namespace the store would show other keys. An empty one is unset.
 
-type Environment = Readonly<Record<string, string | undefined>>;
+type ProcessVariables = Readonly<Record<string, string | undefined>>;
 
 /**
  * Reads the CONSUL_* variables. `flags` are the TLS settings of the command line, which take precedence.
  * @throws `usage`, naming the variable, if one is invalid.
  */
-export function consulVariables(env: Environment, flags: TlsFiles | undefined) {
+export function consulVariables(env: ProcessVariables, flags: TlsFiles | undefined) {
   const { CONSUL_HTTP_TOKEN_FILE: tokenFile, CONSUL_NAMESPACE: namespace, CONSUL_PARTITION: partition } = env;
   return {
     address: readAddress(env, 'CONSUL_HTTP_ADDR'),
@@ -30,7 +30,7 @@ export function consulVariables(env: Environment, flags: TlsFiles | undefined) {
  * Reads the VAULT_* variables. `flags` are the TLS settings of the command line, which take precedence.
  * @throws `usage`, naming the variable, if one is invalid or unsupported.
  */
-export function vaultVariables(env: Environment, flags: TlsFiles | undefined) {
+export function vaultVariables(env: ProcessVariables, flags: TlsFiles | undefined) {
   for (const [name, advice] of Object.entries(UNSUPPORTED)) if (env[name]) throw unsupported(name, advice);
   if (readBoolean(env, 'VAULT_SRV_LOOKUP') === true)
     throw unsupported('VAULT_SRV_LOOKUP', 'name the record with --srv-record');
@@ -64,7 +64,7 @@ const UNSUPPORTED = {
 function vaultTiming({
   VAULT_CLIENT_TIMEOUT: timeout,
   VAULT_MAX_RETRIES: retries,
-}: Environment): SourceTiming {
+}: ProcessVariables): SourceTiming {
   const readTimeoutMs = timeout ? parseDuration(timeout, 's') : 0;
   if (readTimeoutMs === undefined || readTimeoutMs < 0)
     throw invalid('VAULT_CLIENT_TIMEOUT', 'a duration such as 30s');
@@ -76,7 +76,7 @@ function vaultTiming({
 }
 
 function readTlsSettings(
-  env: Environment,
+  env: ProcessVariables,
   product: 'CONSUL' | 'VAULT',
   skipVerify: boolean,
   flags: TlsFiles = {},
@@ -97,7 +97,7 @@ function readTlsSettings(
 }
 
 /** Of several CA variables, the first one that is set wins, in the same order as in HashiCorp's clients. */
-function readCa(env: Environment, product: string): TlsFiles {
+function readCa(env: ProcessVariables, product: string): TlsFiles {
   const [file, directory] = [`${product}_CACERT`, `${product}_CAPATH`];
   if (env[file]) return { caFile: env[file], variables: { ca: file } };
   if (product === 'VAULT' && env.VAULT_CACERT_BYTES)
@@ -105,7 +105,7 @@ function readCa(env: Environment, product: string): TlsFiles {
   return env[directory] ? { caDirectory: env[directory], variables: { ca: directory } } : {};
 }
 
-function readClientCertificate(env: Environment, product: string): TlsFiles {
+function readClientCertificate(env: ProcessVariables, product: string): TlsFiles {
   const [cert, key] = [`${product}_CLIENT_CERT`, `${product}_CLIENT_KEY`];
   const [certFile, keyFile] = [env[cert], env[key]];
   if (certFile && keyFile) return { certFile, keyFile, variables: { cert, key } };
@@ -113,7 +113,7 @@ function readClientCertificate(env: Environment, product: string): TlsFiles {
   return {};
 }
 
-function readAddress(env: Environment, name: string): string | undefined {
+function readAddress(env: ProcessVariables, name: string): string | undefined {
   const address = env[name];
   if (!address) return undefined;
   const url = address.includes('://') ? address : `http://${address}`;
@@ -138,7 +138,7 @@ function parseHeaders(text: string | undefined): Readonly<Record<string, string>
   return json as Record<string, string>;
 }
 
-function readBoolean(env: Environment, name: string): boolean | undefined {
+function readBoolean(env: ProcessVariables, name: string): boolean | undefined {
   const text = env[name];
   if (!text) return undefined;
   const value = parseBool(text);

@@ -36,11 +36,11 @@ export interface Listing {
    */
   readonly changed: ((signal: AbortSignal) => Promise<void>) | undefined;
   /** The version of each subtree that was listed, if the store reports versions. */
-  readonly versions?: ReadonlyMap<Subtree, Version>;
+  readonly versions?: ReadonlyMap<Subtree, StoreVersion>;
 }
 
 /** Distinguishes a store in which keys were deleted from one that was replaced or restored from a backup. */
-export interface Version {
+export interface StoreVersion {
   /** Identifies the data, such as the ID of a cluster or of a mount. */
   readonly id?: string | undefined;
   /** A number that every deletion increases. */

@@ -33,7 +33,7 @@ export function withService(resource: Resource, use: ServiceUse, settings?: Sett
     },
     checkCmd: use.checkCmd ?? (isCheckedBeforeSwap ? checkCmd : undefined),
     verifyCmd: use.verifyCmd ?? (isCheckedBeforeSwap ? undefined : verifyCmd),
-    jointVerifyCmd: isCheckedBeforeSwap && use.checkCmd === undefined ? verifyCmd : undefined,
+    combinedVerifyCmd: isCheckedBeforeSwap && use.checkCmd === undefined ? verifyCmd : undefined,
     checkUser: main?.checkUser ?? recipe.checkUser,
     ownCommands: [use.checkCmd, use.verifyCmd].filter((command) => command !== undefined),
     mainFileHint,

@@ -23,7 +23,7 @@ const MAX_NAMED = 3;
  * owner: the file that owned it before keeps it. If several files claim a destination that none of them owned, all are
  * rejected, so that the result doesn't depend on the order of the files.
  */
-export class Claims {
+export class Ownership {
   readonly #reserved: readonly ReservedDirectory[];
   readonly #real: ReadonlyMap<string, string>;
   /**
@@ -40,14 +40,14 @@ export class Claims {
   }
 
   /** `files` must contain every file whose destinations will be looked up. */
-  static async open(reserved: readonly ReservedDirectory[], files: readonly ConfdFile[]): Promise<Claims> {
+  static async open(reserved: readonly ReservedDirectory[], files: readonly ConfdFile[]): Promise<Ownership> {
     const dests = new Set(files.flatMap(({ resources }) => resources.map(({ dest }) => dest)));
     const real = await realPaths(dests);
     const directories = reserved.map(async ({ directory, name }) => ({
       directory: await realPath(directory),
       name,
     }));
-    return new Claims(await Promise.all(directories), real);
+    return new Ownership(await Promise.all(directories), real);
   }
 
   /** Records that this file already owned its destinations. */

@@ -1,6 +1,6 @@
 import { dirname } from 'node:path';
 import { findSettingConflicts, mergeInstances } from './instances.js';
-import { Claims, type ReservedDirectory } from './ownership.js';
+import { Ownership, type ReservedDirectory } from './ownership.js';
 import { isRecipe } from './recipes/recipes.js';
 import { templateId } from './template-spec.js';
 import type { ConfdFile, ConfdFiles, Generation, Problem, Register, Resource } from './types.js';
@@ -27,7 +27,7 @@ export async function resolveGeneration(
     ({ resources, hooks, registers }) => resources.length + hooks.length + registers.length > 0,
   );
   const problems = missing && hadDefinitions ? readProblems.map(emptyDirectoryError) : [...readProblems];
-  const claims = await Claims.open(reserved, [...files, ...previous]);
+  const claims = await Ownership.open(reserved, [...files, ...previous]);
   const isBroken = underAny(problems.filter(({ severity }) => severity === 'error').map(({ file }) => file));
   const parsedFiles = new Set(files.map(({ file }) => file));
   const previousVersions = new Map(

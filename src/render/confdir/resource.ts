@@ -40,7 +40,7 @@ const MAX_ID = 0xffff_fffe;
 /** The settings that are read by `readGroup` for one of its templates. */
 interface GroupSettings {
   readonly reloading: ReloadConfig;
-  readonly destination: Destination;
+  readonly destination: DestSetting;
   readonly hasOtherFiles: boolean;
 }
 
@@ -146,12 +146,12 @@ export function readSensitive(fields: Fields, { secrets }: FileContext): boolean
 }
 
 /** `dest` as it is written, and as an absolute path. */
-interface Destination {
+interface DestSetting {
   readonly dest: string | undefined;
   readonly destPath: string | undefined;
 }
 
-function readDestination(fields: Fields, { env, cwd }: FileContext): Destination {
+function readDestination(fields: Fields, { env, cwd }: FileContext): DestSetting {
   const dest = expandVariables(fields, 'dest', fields.nonEmptyString('dest'), env);
   fields.require('dest', 'dest = "/etc/app.conf" under [template]');
   return { dest, destPath: dest === undefined ? undefined : destinationPath(fields, dest, cwd) };

@@ -23,9 +23,9 @@ export function inRole(resource: Resource, contents: readonly (Buffer | undefine
   const checked = {
     ...resource,
     role: role.name,
-    ...(role.checkCmd !== undefined && { checkCmd: role.checkCmd, jointVerifyCmd: undefined }),
+    ...(role.checkCmd !== undefined && { checkCmd: role.checkCmd, combinedVerifyCmd: undefined }),
   };
-  const wholeCmd = resource.verifyCmd ?? (role.checkCmd && resource.jointVerifyCmd);
+  const wholeCmd = resource.verifyCmd ?? (role.checkCmd && resource.combinedVerifyCmd);
   if (fixed !== undefined || name === undefined)
     return {
       ...checked,

@@ -80,7 +80,7 @@ export interface Resource extends ReloadSettings {
    * Set if `checkCmd` is the recipe's check of the main file, which can't see other new files of the service. If they
    * change together, this command is run after the swap instead.
    */
-  readonly jointVerifyCmd?: CommandSpec | undefined;
+  readonly combinedVerifyCmd?: CommandSpec | undefined;
   /** The `check_user` of its recipe: see `checkUserOf`. */
   readonly checkUser?: string | undefined;
   /** Those of its check and verify commands that don't come from its recipe. */

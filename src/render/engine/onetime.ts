@@ -126,7 +126,7 @@ async function run(
     deferred,
   );
   // The service may have been restarted since an earlier run.
-  await Promise.all([...controller.serviceGroups].map((group) => group.recheckNotInForce()));
+  await Promise.all([...controller.serviceGroups].map((group) => group.recheckRestartRequired()));
   // Only this tells whether the service of an unchanged file runs.
   if (parts.options.strict)
     await Promise.all([...controller.serviceGroups].map((group) => group.checkHealth()));

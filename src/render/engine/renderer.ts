@@ -223,8 +223,8 @@ export class Renderer {
     this.#healthCheck ??= Promise.all(
       [...this.#controller.serviceGroups].map(async (group) => {
         if (await group.checkHealth()) reporter.onHealthChanged(group);
-        for (const file of await group.recheckNotInForce()) {
-          reporter.onInForce(file);
+        for (const file of await group.recheckRestartRequired()) {
+          reporter.onInEffect(file);
           this.#forgetIfPruned(file);
         }
       }),
@@ -259,7 +259,7 @@ export class Renderer {
   }
 
   /**
-   * Explains what a destination, or the only file of a resource, is made from; with `reveal`, including all that is
+   * Explains what a destination, or the only file of a resource, is rendered from; with `reveal`, including all that is
    * sensitive, except for the `texts` of the file and its templates. Fails like `FileSet.find`.
    */
   async why(
@@ -355,7 +355,7 @@ export class Renderer {
     const controller = this.#controller;
     const needsReload = (file: ManagedFile): boolean => {
       const { crash, dueReload } = factsOf(file, controller.scheduleOf(file));
-      return dest !== '' || (crash ?? dueReload ?? file.notInForce) !== undefined;
+      return dest !== '' || (crash ?? dueReload ?? file.restartRequired) !== undefined;
     };
     const files = this.#named(dest).filter((file) => needsReload(file) || stateOf(file.reason) === 'Failed');
     for (const file of files.filter(needsReload)) controller.groupOf(file)?.requestReload(file);
@@ -460,7 +460,7 @@ export class Renderer {
     this.#progress.onReconciled(files);
     const finished = files.filter(({ result }) => result.type !== 'deferred').map(({ file }) => file);
     // Files that lose their expired keys after a render need another one, which callers wait for as well.
-    const changed = this.#retention.review(finished.map(({ dest }) => dest));
+    const changed = this.#retention.recheck(finished.map(({ dest }) => dest));
     this.#controller.markDirty(this.#filesAt(changed), { range: this.#now() });
     for (const file of new Set([...finished, ...this.#filesAt(reloaded)])) this.#forgetIfPruned(file);
     this.#schedulePoll();

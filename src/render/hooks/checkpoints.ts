@@ -66,9 +66,9 @@ export function matchHooks<Previous extends HookIdentity>(
 }
 
 /** Named files in the state directory, which are replaced durably. */
-export interface Notes {
-  note(name: string): Promise<string | undefined>;
-  saveNote(name: string, content: string): Promise<void>;
+export interface StateFiles {
+  readText(name: string): Promise<string | undefined>;
+  saveText(name: string, content: string): Promise<void>;
 }
 
 const FILE_NAME = 'hooks.json';
@@ -94,19 +94,19 @@ function serialize(hooks: readonly HookRecord[]): string {
 
 /** The checkpoints of all hooks, in one file, so that a rename is a single atomic write. */
 export class CheckpointFile {
-  readonly #notes: Notes;
+  readonly #stateFiles: StateFiles;
   readonly #log: Log;
   readonly #mutex = new Mutex();
   #saved = serialize([]);
 
-  constructor(notes: Notes, log: Log) {
-    this.#notes = notes;
+  constructor(stateFiles: StateFiles, log: Log) {
+    this.#stateFiles = stateFiles;
     this.#log = log;
   }
 
   /** Resolves with `damaged` if there is a file that can't be used. */
   async load(): Promise<readonly HookRecord[] | 'damaged'> {
-    const text = await this.#notes.note(FILE_NAME).catch(() => '');
+    const text = await this.#stateFiles.readText(FILE_NAME).catch(() => '');
     if (text === undefined) return [];
     this.#saved = text;
     const parsed = v.safeParse(FileSchema, parseJson(text));
@@ -121,7 +121,7 @@ export class CheckpointFile {
       const text = serialize(records());
       if (text === this.#saved) return;
       try {
-        await this.#notes.saveNote(FILE_NAME, text);
+        await this.#stateFiles.saveText(FILE_NAME, text);
         this.#saved = text;
       } catch (error) {
         const message = `the positions of hooks can't be saved, so a restart may repeat or miss changes: ${messageOf(error)}`;

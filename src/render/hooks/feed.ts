@@ -16,7 +16,7 @@ export interface HookFeedOptions {
 }
 
 /** Identifies a state of a key: its revision, or its value if the source has no revisions. */
-type Version = number | string;
+type KeyVersion = number | string;
 
 /**
  * Converts the snapshots and changes of a subscription to the events of one hook: each change after its checkpoint, once
@@ -26,7 +26,7 @@ export class HookFeed implements Omit<SourceListener, 'connected' | 'disconnecte
   readonly #options: HookFeedOptions;
   #checkpoint: Checkpoint | undefined;
   /** The version of each key; undefined before the first snapshot. */
-  #known: Map<string, Version> | undefined;
+  #known: Map<string, KeyVersion> | undefined;
   /** The revision that the source has reached. A lagging member may be behind the checkpoint. */
   #sourceRevision = 0;
   /** The checkpoint's revision, if the last snapshot was older: either the member lags, or the store was restored. */
@@ -125,7 +125,7 @@ export class HookFeed implements Omit<SourceListener, 'connected' | 'disconnecte
  */
 function differences(
   { pairs, revision, layers }: Snapshot,
-  known: ReadonlyMap<string, Version> | undefined,
+  known: ReadonlyMap<string, KeyVersion> | undefined,
   since: number,
 ): readonly Change[] {
   const present = new Set(pairs.map(({ key }) => key));
@@ -142,7 +142,7 @@ function differences(
 }
 
 /** With layers, a value that a deletion has uncovered has another revision in that change than in a snapshot. */
-function versionOf({ modRevision, value }: Pair, layers: Snapshot['layers']): Version {
+function versionOf({ modRevision, value }: Pair, layers: Snapshot['layers']): KeyVersion {
   return modRevision === 0 || layers !== undefined ? value : modRevision;
 }
 

@@ -7,14 +7,14 @@ import {
   type HookRecord,
   identityOf,
   matchHooks,
-  type Notes,
+  type StateFiles,
 } from './checkpoints.js';
 import { isHookKey } from './feed.js';
 import type { HookReport } from './report.js';
 import { HookWorker, type HookWorkerDeps, sharedId, type WaitOutcome } from './worker.js';
 
 export interface HookSetDeps extends Omit<HookWorkerDeps, 'save'> {
-  readonly notes: Notes;
+  readonly stateFiles: StateFiles;
 }
 
 /** See `RenderWaitRequest`. */
@@ -44,7 +44,7 @@ export class HookSet {
 
   constructor(deps: HookSetDeps) {
     this.#deps = deps;
-    this.#file = new CheckpointFile(deps.notes, deps.log);
+    this.#file = new CheckpointFile(deps.stateFiles, deps.log);
   }
 
   /** Replaces the hooks. One that was renamed or edited continues where it was; a new one starts at the present. */

@@ -40,7 +40,7 @@ export type WaitOutcome = 'delivered' | 'failed' | 'failedEarlier' | 'aborted';
 const MAX_EVENT_RANGES = 1_024;
 
 /** Consecutive failed runs. */
-interface Failure {
+interface FailedRuns {
   readonly run: HookRun;
   readonly count: number;
   /** The revision that the last run's input covered. */
@@ -72,7 +72,7 @@ export class HookWorker {
   #subscription: SourceSubscription | undefined;
   #activity: HookState = { is: 'Starting' };
   #outage: { readonly error: string; readonly since: number } | undefined;
-  #failure: Failure | undefined;
+  #failure: FailedRuns | undefined;
   #lastRun: HookRun | undefined;
   #newestEventRevision = 0;
   /** The revisions of the batches that had events or a gap, ascending. The first range may stand for many. */

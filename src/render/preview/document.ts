@@ -6,7 +6,7 @@ import type { KeyChange } from './key-changes.js';
 import { locateReason } from './locate-error.js';
 import type { PreviewFile } from './previewer.js';
 
-type DocumentProblem = Omit<Problem, 'severity'>;
+export type DocumentProblem = Omit<Problem, 'severity'>;
 
 /** One destination in the output of `--output json`. */
 export interface FileDocument {

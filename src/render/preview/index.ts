@@ -18,8 +18,8 @@ export { namesOutside, type ProposedKey, previewProposedKeys } from './proposal.
 export {
   changedDests,
   printRenderResult,
+  type RenderCommandOutput,
   type RenderRequest,
-  type RenderResult,
   type RevisionRange,
   renderAtRevision,
   renderBetweenRevisions,

@@ -1,9 +1,6 @@
 import { writeStdout } from '../../lib/node/index.js';
 import { printableJson } from '../../lib/text/index.js';
-import type { Problem } from '../confdir/index.js';
-import type { FileDocument } from './document.js';
-
-type DocumentProblem = Omit<Problem, 'severity'>;
+import type { DocumentProblem, FileDocument } from './document.js';
 
 /** Writes the document of `--output json`, which must be all that goes to standard output. */
 export function printDocument(document: {

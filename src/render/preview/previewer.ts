@@ -31,7 +31,7 @@ export interface PreviewOptions {
   readonly onActivity?: (activity: Activity) => void;
 }
 
-interface RenderOptions {
+interface PreviewRenderOptions {
   /** Whether to inspect the destinations, for a comparison. */
   readonly disk: boolean;
   /** Whether to ignore groups, so that one file's failure doesn't block the other files of its group. */
@@ -115,7 +115,7 @@ export class RevisionPreview {
    */
   async render(
     isSelected: (resource: Resource) => boolean,
-    options: RenderOptions,
+    options: PreviewRenderOptions,
   ): Promise<readonly PreviewFile[]> {
     const selected = this.resources.filter(isSelected);
     // A file that can't be installed blocks the rest of its group, so the whole group is rendered.

@@ -36,7 +36,7 @@ export interface RevisionRange {
   readonly to: number;
 }
 
-export interface RenderResult {
+export interface RenderCommandOutput {
   readonly revision: number;
   /** In the order of the resources, with the difference if one was requested. */
   readonly files: readonly { readonly file: PreviewFile; readonly difference: Difference | undefined }[];
@@ -53,7 +53,7 @@ export interface RenderResult {
 export async function renderAtRevision(
   { source, previewer, resources, select, context, signal, onKeysLoaded }: RenderRequest,
   { revision, disk }: { readonly revision: number; readonly disk: boolean },
-): Promise<RenderResult & { readonly snapshot: Snapshot }> {
+): Promise<RenderCommandOutput & { readonly snapshot: Snapshot }> {
   const subtrees = combinedSubtrees(resources);
   const history = revision === 0 ? undefined : requireHistory(source, '--at-revision');
   const snapshot = await (history?.loadAt(subtrees, revision, signal) ?? source.load(subtrees, signal));
@@ -74,7 +74,7 @@ export async function renderAtRevision(
 export async function renderBetweenRevisions(
   { source, previewer, resources, select, context, signal, onKeysLoaded }: RenderRequest,
   { from, to }: RevisionRange,
-): Promise<RenderResult> {
+): Promise<RenderCommandOutput> {
   const history = requireHistory(source, '--between');
   const subtrees = combinedSubtrees(resources);
   const [oldKeys, newKeys] = await Promise.all([
@@ -123,7 +123,7 @@ export interface RenderOutputOptions {
 
 /** Prints the result. `problems` are those of conf.d. Returns false if something failed or is blocked. */
 export function printRenderResult(
-  result: RenderResult,
+  result: RenderCommandOutput,
   problems: readonly Problem[],
   options: RenderOutputOptions,
 ): boolean {
@@ -160,7 +160,7 @@ export function printRenderResult(
 }
 
 /** The destinations that would be written or removed; empty unless differences were requested. */
-export function changedDests({ files }: RenderResult): readonly string[] {
+export function changedDests({ files }: RenderCommandOutput): readonly string[] {
   return files
     .flatMap(({ difference }) => difference ?? [])
     .filter(({ status }) => status === 'would change' || status === 'would be removed')
@@ -168,7 +168,7 @@ export function changedDests({ files }: RenderResult): readonly string[] {
 }
 
 function printDifferences(
-  { files, revision }: RenderResult,
+  { files, revision }: RenderCommandOutput,
   ok: boolean,
   { between, mockPath, color, isTerminal }: RenderOutputOptions,
 ): void {
@@ -184,7 +184,7 @@ function printDifferences(
   );
 }
 
-function printContents({ files }: RenderResult, { showsSensitive, color }: RenderOutputOptions): void {
+function printContents({ files }: RenderCommandOutput, { showsSensitive, color }: RenderOutputOptions): void {
   const shown = files.map(({ file }) => {
     if (showsSensitive || !file.isSensitive || file.content === undefined) return file;
     writeStderr(`confetd: ${file.resource.dest} is sensitive: name it, or add --reveal\n`);

@@ -1,5 +1,5 @@
 import { truncated } from '../../lib/text/index.js';
-import { Attempt, type AttemptOptions, isRunning, type Progress } from './attempt.js';
+import { Attempt, type AttemptOptions, type AttemptState, isRunning } from './attempt.js';
 import { type Comparison, compareFiles } from './compare.js';
 import { errorLines, reportsHostError } from './host-errors.js';
 import type { ProcessLookup } from './process/find.js';
@@ -11,7 +11,7 @@ import { contentDigest, type ReplacedVersions } from './replaced-versions.js';
 import { type Load, loadingOf, loadKey, planLoads, planStart } from './roles.js';
 import { compareStartupSettings, type StartupSettings } from './startup-settings.js';
 import type { StepRecorder } from './steps.js';
-import type { FileChange, NotInForce, ServiceResult, ServiceSpec, ServiceStep } from './types.js';
+import type { FileChange, RestartRequired, ServiceResult, ServiceSpec, ServiceStep } from './types.js';
 
 const MAX_QUOTE_LENGTH = 100;
 const OTHER_SETTINGS = 'the file changes a setting that it reads only when it starts';
@@ -40,7 +40,7 @@ interface ActivationOptions
 }
 
 /** A file of the change, and what is known of whether the service runs with it. */
-interface Subject {
+interface ChangedFile {
   readonly file: FileChange;
   readonly settings: StartupSettings;
   /** Undefined before the comparison, and if its role has none. */
@@ -49,12 +49,12 @@ interface Subject {
 
 /**
  * Puts the files of one change or rollback into force: makes an {@link Attempt} for each distinct reload, compares the
- * service with each file, and restarts it if that is needed and allowed. Otherwise it reports the file as not in force.
+ * service with each file, and restarts it if that is needed and allowed. Otherwise it reports the file as not in effect.
  */
 export class Activation {
   readonly #options: ActivationOptions;
-  readonly #progress: Progress;
-  readonly #subjects: readonly Subject[];
+  readonly #progress: AttemptState;
+  readonly #files: readonly ChangedFile[];
   readonly #redact: (text: string) => string;
   /** The main process before the change; '' if there is none. */
   readonly #process: string;
@@ -65,9 +65,10 @@ export class Activation {
     this.#progress = { steps, hasBegun: false, baselineProbeError: undefined };
     this.#redact = change.redact ?? ((text) => text);
     this.#process = lookup.state === 'running' ? processKey(lookup.main) : '';
-    this.#subjects = change.files.map((given) => {
+    this.#files = change.files.map((given) => {
       // Another process has read the file when it started.
-      const file = given.notInForce?.process === this.#process ? given : { ...given, notInForce: undefined };
+      const file =
+        given.restartRequired?.process === this.#process ? given : { ...given, restartRequired: undefined };
       return { file, settings: this.#startupSettings(file) };
     });
   }
@@ -89,12 +90,10 @@ export class Activation {
       if (isRunning(result)) await this.#compare();
     }
     if (isRunning(result))
-      result = signal.aborted
-        ? { ...result, status: 'unverified', reason: STOPPING }
-        : this.#conclude(result);
+      result = signal.aborted ? { ...result, status: 'unverified', reason: STOPPING } : this.#finish(result);
     result = await this.#attempt({ spec, files: change.files }).monitor(result);
     const isFinal = result.status !== 'rejected' && !signal.aborted;
-    return isFinal ? { ...result, notInForce: this.#findNotInForce(result) } : result;
+    return isFinal ? { ...result, restartRequired: this.#findRestartRequired(result) } : result;
   }
 
   /**
@@ -115,7 +114,7 @@ export class Activation {
       (file.before === undefined ||
         (lookup.state === 'running' && lookup.main.pid === state.pidBeforeChange));
     const before = isUnaffected || lookup.state !== 'running' ? file.after : file.before;
-    return compareStartupSettings(spec, { ...file, before }, file.notInForce?.settings);
+    return compareStartupSettings(spec, { ...file, before }, file.restartRequired?.settings);
   }
 
   #needsRestart(): boolean {
@@ -124,7 +123,7 @@ export class Activation {
       isCrashLooping ||
       (change.purpose === 'rollback' && state.wasRestarted) ||
       planLoads(spec, change.files).some((load) => load.spec.reload === 'restart') ||
-      this.#subjects.some(({ file, settings }) => file.allowsRestart === true && settings.state !== 'same')
+      this.#files.some(({ file, settings }) => file.allowsRestart === true && settings.state !== 'same')
     );
   }
 
@@ -189,7 +188,7 @@ export class Activation {
     const dests = new Set(files.map(({ dest }) => dest));
     return (
       spec.reload !== 'restart' &&
-      this.#subjects.some(({ file, settings }) => settings.state === 'different' && dests.has(file.dest))
+      this.#files.some(({ file, settings }) => settings.state === 'different' && dests.has(file.dest))
     );
   }
 
@@ -199,7 +198,7 @@ export class Activation {
     return isOfReload && this.#isPartial(load) && this.#hasSurvived();
   }
 
-  /** The restored files aren't to blame for a probe that still fails if the service hasn't taken them. */
+  /** The restored files aren't the cause of a probe that still fails if the service hasn't taken them. */
   async #explainFailedProbe(result: ServiceResult): Promise<ServiceResult> {
     if (this.#steps.at(-1)?.type !== 'probe' || !(await this.#hasSurvived())) return result;
     await this.#compare();
@@ -225,13 +224,13 @@ export class Activation {
 
   async #compare(): Promise<void> {
     const { spec, host, inspector, state, replaced, signal } = this.#options;
-    const questions = this.#subjects
+    const requests = this.#files
       .filter(({ settings }) => this.#hasStarted || settings.state !== 'different')
-      .flatMap(({ file }) => replaced.question(spec, file) ?? []);
-    if (questions.length === 0 || signal.aborted) return;
+      .flatMap(({ file }) => replaced.comparisonFor(spec, file) ?? []);
+    if (requests.length === 0 || signal.aborted) return;
     await this.#progress.steps.record('compare', async () => {
-      const answers = await compareFiles(questions, { spec, host, inspector, main: state.lastMain }, signal);
-      for (const subject of this.#subjects) subject.comparison = answers.get(subject.file.dest);
+      const answers = await compareFiles(requests, { spec, host, inspector, main: state.lastMain }, signal);
+      for (const changed of this.#files) changed.comparison = answers.get(changed.file.dest);
       const problem = this.#first('different') ?? this.#first('unknown');
       return { ok: problem === undefined, text: problem ?? 'it runs with what the files say' };
     });
@@ -239,7 +238,7 @@ export class Activation {
 
   /** The redacted detail of the first comparison with this result. */
   #first(state: Comparison['state']): string | undefined {
-    const found = this.#subjects.find(({ comparison }) => comparison?.state === state)?.comparison;
+    const found = this.#files.find(({ comparison }) => comparison?.state === state)?.comparison;
     return found && this.#redact(found.detail);
   }
 
@@ -247,13 +246,18 @@ export class Activation {
     const { spec, host, lookup, signal } = this.#options;
     if (this.#hasStarted || lookup.state !== 'running' || signal.aborted) return false;
     return (
-      this.#subjects.some((subject) => subject.file.allowsRestart === true && this.#whyNotInForce(subject)) &&
-      canRestart(spec, host, lookup.main, signal)
+      this.#files.some(
+        (changed) => changed.file.allowsRestart === true && this.#whyRestartRequired(changed),
+      ) && canRestart(spec, host, lookup.main, signal)
     );
   }
 
-  /** Why a file isn't in force; undefined if nothing shows that. */
-  #whyNotInForce({ file, settings, comparison }: Subject): Pick<NotInForce, 'cause' | 'reason'> | undefined {
+  /** Why a file isn't in effect; undefined if nothing shows that. */
+  #whyRestartRequired({
+    file,
+    settings,
+    comparison,
+  }: ChangedFile): Pick<RestartRequired, 'cause' | 'reason'> | undefined {
     const { spec, replaced } = this.#options;
     if (comparison?.state === 'different')
       return { cause: 'comparison', reason: this.#redact(comparison.detail) };
@@ -262,12 +266,12 @@ export class Activation {
       const quote = settings.example && `: ${this.#redact(truncated(settings.example, MAX_QUOTE_LENGTH))}`;
       return { cause: 'settings', reason: OTHER_SETTINGS + quote };
     }
-    const isOpen = comparison?.state === 'unknown' || replaced.areLost(spec, file);
-    return isOpen && file.notInForce?.cause === 'comparison' ? file.notInForce : undefined;
+    const isOpen = comparison?.state === 'unknown' || replaced.lacksPreviousVersions(spec, file);
+    return isOpen && file.restartRequired?.cause === 'comparison' ? file.restartRequired : undefined;
   }
 
   /** Corrects the result of the proof by that of the comparison. */
-  #conclude(result: ServiceResult): ServiceResult {
+  #finish(result: ServiceResult): ServiceResult {
     const [difference, unknown] = [this.#first('different'), this.#first('unknown')];
     // A restart is the last resort, so nothing would ever put this file into force.
     if (difference !== undefined && this.#hasStarted && this.#options.change.purpose === 'change')
@@ -278,12 +282,12 @@ export class Activation {
       };
     if (unknown !== undefined)
       return { ...result, status: 'unverified', reason: `it can't be compared with the file: ${unknown}` };
-    if (!this.#hasStarted && this.#subjects.some(({ settings }) => settings.state === 'unknown'))
+    if (!this.#hasStarted && this.#files.some(({ settings }) => settings.state === 'unknown'))
       return { ...result, status: 'unverified', reason: UNKNOWN_SETTINGS };
     // A comparison doesn't make up for a probe that fails.
     const isProven =
-      this.#subjects.length > 0 &&
-      this.#subjects.every((subject) => this.#isProvenByComparison(subject)) &&
+      this.#files.length > 0 &&
+      this.#files.every((changed) => this.#isProvenByComparison(changed)) &&
       this.#steps.findLast(({ type }) => type === 'probe')?.ok !== false;
     return result.status === 'unverified' && isProven
       ? { ...result, status: 'active', reason: 'it runs with what the files say' }
@@ -291,18 +295,18 @@ export class Activation {
   }
 
   /** Where a recipe has a proof of its own, its comparison may look only for what that proof misses. */
-  #isProvenByComparison({ file, comparison }: Subject): boolean {
+  #isProvenByComparison({ file, comparison }: ChangedFile): boolean {
     const { proof, reload } = loadingOf(this.#options.spec, file);
     return comparison?.state === 'same' && (proof.type === 'exit' || reload === undefined);
   }
 
-  #findNotInForce(result: ServiceResult): ReadonlyMap<string, NotInForce> {
+  #findRestartRequired(result: ServiceResult): ReadonlyMap<string, RestartRequired> {
     const { replaced } = this.#options;
-    const found = new Map<string, NotInForce>();
-    for (const subject of this.#subjects) {
-      const { file, settings } = subject;
+    const found = new Map<string, RestartRequired>();
+    for (const changed of this.#files) {
+      const { file, settings } = changed;
       // A service that is stopped reads all files when it starts.
-      const problem = isRunning(result) ? this.#whyNotInForce(subject) : undefined;
+      const problem = isRunning(result) ? this.#whyRestartRequired(changed) : undefined;
       if (problem === undefined) replaced.delete(file.dest);
       else {
         replaced.add(file);
@@ -311,7 +315,7 @@ export class Activation {
           role: file.role ?? '',
           process: this.#currentProcess,
           settings: this.#hasStarted ? '' : settings.loaded,
-          content: file.notInForce?.content ?? contentDigest(file.before),
+          content: file.restartRequired?.content ?? contentDigest(file.before),
         });
       }
     }

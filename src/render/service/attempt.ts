@@ -53,7 +53,7 @@ export interface ServiceState {
 }
 
 /** What the attempts of one change have in common. */
-export interface Progress {
+export interface AttemptState {
   readonly steps: StepRecorder;
   /** Whether an attempt has been made, so that the service is no longer as it was before the change. */
   hasBegun: boolean;
@@ -81,7 +81,7 @@ export interface AttemptOptions {
   /** The result of the probe at that time, for the same reason. */
   readonly preSwapProbe: ProbeResult | undefined;
   /** Modified by the attempt. */
-  readonly progress: Progress;
+  readonly progress: AttemptState;
   /** Whether no other reload follows. Only then can the probe be expected to succeed. */
   readonly isLast: boolean;
   /** Whether the files have settings that this reload can't apply, possibly their addresses. */
@@ -98,7 +98,7 @@ export class Attempt {
   readonly #steps: StepRecorder;
   /** Timeout of the proof. */
   readonly #timeoutMs: number;
-  readonly #progress: Progress;
+  readonly #progress: AttemptState;
   #childrenBeforeReload: readonly ProcessInfo[] = [];
   readonly #redact: (text: string) => string;
 
@@ -182,7 +182,7 @@ export class Attempt {
 
   /**
    * The process of a crash loop will exit because of the files that it was started with. After a reload, that would be
-   * blamed on the new ones, which are probably the correction.
+   * attributed to the new ones, which are probably the correction.
    */
   async #restartCrashLoop(main: ProcessInfo): Promise<ServiceResult> {
     this.#options.state.lastMain = main;
@@ -495,7 +495,7 @@ export class Attempt {
     if (signal.aborted) return { ...result, status: 'unverified', reason: STOPPING };
     const current = state.lastMain === undefined ? before : await this.#findAgain(state.lastMain);
     if (this.#progress.baselineProbeError !== undefined && !isNotRunning(current)) {
-      // The new files aren't to blame, but nothing shows that the service is healthy with them.
+      // The new files aren't the cause, but nothing shows that the service is healthy with them.
       const reason = `${result.reason}, but the probe fails as it did before: ${text}`;
       return { ...result, status: 'unverified', reason };
     }

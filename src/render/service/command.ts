@@ -9,7 +9,7 @@ import { hideSecrets } from './check/secrets.js';
 import type { CheckContext, Service } from './types.js';
 
 /** The files that a check, verify or reload command is run for. */
-export interface CommandSubject {
+export interface CommandFiles {
   readonly dests: readonly string[];
   /** The file with the new content, if it isn't in place yet. Only then is the standard input left empty. */
   readonly staged?: string | undefined;
@@ -22,7 +22,7 @@ export interface CommandSubject {
 export async function runForFiles(
   run: RunCommand,
   command: CommandSpec,
-  { dests, staged, revision, context }: CommandSubject,
+  { dests, staged, revision, context }: CommandFiles,
   limits: { readonly timeoutMs: number; readonly signal: AbortSignal },
 ): Promise<CommandResult> {
   const [dest = ''] = dests;
@@ -52,8 +52,8 @@ export function commandService(run: RunCommand, command: CommandSpec, timeoutMs:
     health: async () => ({ status: 'unknown', reason: "a reload_cmd doesn't show whether its service runs" }),
     prepare: async () => ({ method: 'reload', pressure: undefined, conflicts: new Map() }),
     async apply({ files, revision = 0 }, signal) {
-      const subject = { dests: files.map(({ dest }) => dest), revision };
-      const { ok, exit, output, durationMs } = await runForFiles(run, command, subject, {
+      const target = { dests: files.map(({ dest }) => dest), revision };
+      const { ok, exit, output, durationMs } = await runForFiles(run, command, target, {
         timeoutMs,
         signal,
       });

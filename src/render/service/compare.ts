@@ -27,7 +27,7 @@ export interface ComparedService {
 }
 
 /** Asks a service whether it runs with one file. */
-export interface Question extends CommandAccount {
+export interface ComparisonRequest extends CommandAccount {
   readonly command: CommandSpec;
   readonly dest: string;
   /** The versions that the service may still have something of. The command is run for each. */
@@ -44,7 +44,7 @@ export interface Comparison {
 
 /** Runs `compare_cmd`, and returns the answers by destination. All commands together get the timeout of a reload beyond their retries. */
 export function compareFiles(
-  questions: readonly Question[],
+  requests: readonly ComparisonRequest[],
   { spec, host, inspector, main }: ComparedService,
   signal: AbortSignal,
 ): Promise<ReadonlyMap<string, Comparison>> {
@@ -52,22 +52,22 @@ export function compareFiles(
   const timeoutMs = spec.reloadTimeoutMs;
   // A change may have thousands of files, but few accounts.
   const contexts = new Map<string, Promise<CheckContext>>();
-  const contextOf = ({ checkUser, asService }: Question): Promise<CheckContext> => {
+  const contextOf = ({ checkUser, asService }: ComparisonRequest): Promise<CheckContext> => {
     const key = JSON.stringify([checkUser, asService]);
     const context = contexts.get(key) ?? inspector.commandContext(spec, main, { checkUser, asService });
     contexts.set(key, context);
     return context;
   };
   const startMs = clock.monotonicMs();
-  const limitMs = timeoutMs + questions.reduce((longest, { retryForMs }) => Math.max(longest, retryForMs), 0);
+  const limitMs = timeoutMs + requests.reduce((longest, { retryForMs }) => Math.max(longest, retryForMs), 0);
   return withDeadline(clock, limitMs, signal, async (deadline) => {
-    const answers = await mapConcurrently(questions, MAX_CONCURRENT, async (question) => {
+    const answers = await mapConcurrently(requests, MAX_CONCURRENT, async (request) => {
       for (let attempt = 0; ; attempt++) {
-        const answer = await contextOf(question)
-          .then((context) => ask(question, context, host, { timeoutMs, signal: deadline }))
+        const answer = await contextOf(request)
+          .then((context) => ask(request, context, host, { timeoutMs, signal: deadline }))
           .catch((error: unknown): Comparison => ({ state: 'unknown', detail: messageOf(error) }));
-        const remainingMs = startMs + question.retryForMs - clock.monotonicMs();
-        if (answer.state !== 'different' || remainingMs <= 0) return [question.dest, answer] as const;
+        const remainingMs = startMs + request.retryForMs - clock.monotonicMs();
+        if (answer.state !== 'different' || remainingMs <= 0) return [request.dest, answer] as const;
         await sleep(clock, Math.min(backoffMs(attempt, RETRY), remainingMs), deadline);
       }
     });
@@ -76,7 +76,7 @@ export function compareFiles(
 }
 
 async function ask(
-  { command, dest, previous }: Question,
+  { command, dest, previous }: ComparisonRequest,
   context: CheckContext,
   host: Host,
   limits: { readonly timeoutMs: number; readonly signal: AbortSignal },

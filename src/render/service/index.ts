@@ -6,7 +6,7 @@
  * proof, which shows that it has loaded the files (`proof/`, `haproxy/`), and by its health probe if it has one. Calls
  * for one service are serialized, never reject, and are bounded by timeouts. A service that has crashed is started
  * again; one that was stopped on purpose stays stopped. This module never writes the files: the engine swaps them, and
- * rolls them back if the result is `rejected`. A file that takes a restart which isn't allowed stays, as not in force.
+ * rolls them back if the result is `rejected`. A file that takes a restart which isn't allowed stays, as not in effect.
  *
  * Start with `types.ts`, then read `services.ts`, `activation.ts` and `attempt.ts` for a change, and `observer.ts` for
  * the time between changes. They reach the operating system through `host.ts`, which `linux/` implements. `check/` finds
@@ -16,7 +16,7 @@
 
 export { UNIT_USER } from './check/context.js';
 export { StartInspector } from './check/inspector.js';
-export { type CommandSubject, commandService, runForFiles } from './command.js';
+export { type CommandFiles, commandService, runForFiles } from './command.js';
 export { type ComparedService, compareFiles } from './compare.js';
 export type { Host, ProcessInfo } from './host.js';
 export { reportsHostError } from './host-errors.js';
@@ -38,10 +38,10 @@ export type {
   FileChange,
   Health,
   Loading,
-  NotInForce,
   Probe,
   Proof,
   ProofQuery,
+  RestartRequired,
   Service,
   ServiceResult,
   ServiceSpec,

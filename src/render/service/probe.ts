@@ -8,7 +8,7 @@ import type { Probe } from './types.js';
 const RETRY_BACKOFF: Backoff = { initialMs: 50, maxMs: 1_000 };
 /**
  * Attempts of the probe before a change, which take about a second. If all of them fail, a failure after the change
- * isn't blamed on the new files.
+ * isn't attributed to the new files.
  */
 export const BASELINE_ATTEMPTS = 5;
 

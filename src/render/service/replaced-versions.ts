@@ -1,20 +1,20 @@
 import { hash } from 'node:crypto';
 import { hasPreviousPlaceholder } from '../../lib/subprocess/index.js';
-import type { Question } from './compare.js';
+import type { ComparisonRequest } from './compare.js';
 import { loadingOf } from './roles.js';
 import type { FileChange, ServiceSpec } from './types.js';
 
 const MAX_VERSIONS = 8;
 
 /**
- * The earlier versions of files that aren't in force. What a service has kept after its removal from a file is missing
+ * The earlier versions of files that aren't in effect. What a service has kept after its removal from a file is missing
  * from all later versions, so only a comparison with these finds it. They may be secret, and stay in memory.
  */
 export class ReplacedVersions {
   readonly #byDest = new Map<string, readonly Buffer[]>();
 
   /** The comparison for a file; undefined if its role has none. */
-  question(spec: ServiceSpec, file: FileChange): Question | undefined {
+  comparisonFor(spec: ServiceSpec, file: FileChange): ComparisonRequest | undefined {
     const {
       compareCmd: command,
       compareAsService: asService,
@@ -26,18 +26,20 @@ export class ReplacedVersions {
       : { command, asService, checkUser, dest: file.dest, previous: this.#of(file), retryForMs };
   }
 
-  /** Whether a comparison can miss what has kept the file from being in force, as after a restart of confetd. */
-  areLost(spec: ServiceSpec, file: FileChange): boolean {
-    const { dest, after, notInForce } = file;
+  /** Whether a comparison can miss what has kept the file from being in effect, as after a restart of confetd. */
+  lacksPreviousVersions(spec: ServiceSpec, file: FileChange): boolean {
+    const { dest, after, restartRequired } = file;
     const { compareCmd } = loadingOf(spec, file);
-    if (notInForce === undefined || compareCmd === undefined || !hasPreviousPlaceholder(compareCmd))
+    if (restartRequired === undefined || compareCmd === undefined || !hasPreviousPlaceholder(compareCmd))
       return false;
-    return !this.#byDest.has(dest) && (after === undefined || contentDigest(after) !== notInForce.content);
+    return (
+      !this.#byDest.has(dest) && (after === undefined || contentDigest(after) !== restartRequired.content)
+    );
   }
 
   /** Remembers the version that a change has replaced. */
   add(file: FileChange): void {
-    const isComplete = file.notInForce === undefined || this.#byDest.has(file.dest);
+    const isComplete = file.restartRequired === undefined || this.#byDest.has(file.dest);
     const versions = this.#of(file);
     if (isComplete && versions.length <= MAX_VERSIONS) this.#byDest.set(file.dest, versions);
     else this.#byDest.delete(file.dest);
@@ -47,8 +49,8 @@ export class ReplacedVersions {
     this.#byDest.delete(dest);
   }
 
-  #of({ dest, before, notInForce }: FileChange): readonly Buffer[] {
-    const earlier = (notInForce && this.#byDest.get(dest)) ?? [];
+  #of({ dest, before, restartRequired }: FileChange): readonly Buffer[] {
+    const earlier = (restartRequired && this.#byDest.get(dest)) ?? [];
     return before === undefined || earlier.some((version) => version.equals(before))
       ? earlier
       : [...earlier, before];

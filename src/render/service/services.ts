@@ -14,9 +14,9 @@ import type { ProcessLookup } from './process/find.js';
 import { describeObservationError } from './proof/prove.js';
 import { createProofStrategy } from './proof/select.js';
 import type { ProofPoll, ProofStrategy } from './proof/strategy.js';
+import { recheck } from './recheck.js';
 import { canRestart } from './reload.js';
 import { ReplacedVersions } from './replaced-versions.js';
-import { review } from './review.js';
 import { loadKey, planLoads } from './roles.js';
 import { findSocketUnits, withIgnoredPorts, withSocketUnits } from './socket-activation.js';
 import { StepRecorder } from './steps.js';
@@ -24,9 +24,9 @@ import type {
   CheckContext,
   FileChange,
   Health,
-  NotInForce,
   Preparation,
-  Review,
+  RecheckRequest,
+  RestartRequired,
   Service,
   ServiceChange,
   ServiceResult,
@@ -73,8 +73,8 @@ class ManagedService implements Service {
   readonly #replaced = new ReplacedVersions();
   #preSwapPolls: ReadonlyMap<string, ProofPoll> = new Map();
   #preSwapProbe: ProbeResult | undefined;
-  /** Whether `review` has been called since the last change. */
-  #isReviewed = false;
+  /** Whether `recheck` has been called since the last change. */
+  #isRechecked = false;
   #isApplying = false;
 
   constructor(spec: ServiceSpec, host: Host, locks: ServiceLocks) {
@@ -145,13 +145,13 @@ class ManagedService implements Service {
       this.#isApplying = true;
       const result = await this.#apply(change, signal);
       this.#isApplying = false;
-      this.#isReviewed = false;
+      this.#isRechecked = false;
       return result;
     });
   }
 
-  review(request: Review, signal: AbortSignal): Promise<ReadonlyMap<string, NotInForce>> {
-    const unchanged = new Map(request.files.map(({ dest, notInForce }) => [dest, notInForce]));
+  recheck(request: RecheckRequest, signal: AbortSignal): Promise<ReadonlyMap<string, RestartRequired>> {
+    const unchanged = new Map(request.files.map(({ dest, restartRequired }) => [dest, restartRequired]));
     return this.#locks.run(this.#spec, async () => {
       const [spec, host, replaced] = [this.#spec, this.#host, this.#replaced];
       const lookup = await this.#inspect((deadline) =>
@@ -159,10 +159,10 @@ class ManagedService implements Service {
       );
       if (lookup?.state !== 'running' && lookup?.state !== 'oneshot') return unchanged;
       const main = lookup.state === 'running' ? lookup.main : undefined;
-      const mayHaveReloaded = !this.#isReviewed;
-      this.#isReviewed = true;
+      const mayHaveReloaded = !this.#isRechecked;
+      this.#isRechecked = true;
       const service = { spec: this.#observer.withUnit(spec), host, inspector: this.#inspector, main };
-      return review({ ...request, ...service, replaced, mayHaveReloaded }, signal).catch(() => unchanged);
+      return recheck({ ...request, ...service, replaced, mayHaveReloaded }, signal).catch(() => unchanged);
     });
   }
 

@@ -13,7 +13,7 @@ export interface StartupSettings {
   readonly example: string;
 }
 
-/** `loaded` is the digest from an earlier change that isn't in force. Without one, the service runs with `before`. */
+/** `loaded` is the digest from an earlier change that isn't in effect. Without one, the service runs with `before`. */
 export function compareStartupSettings(spec: ServiceSpec, file: FileChange, loaded = ''): StartupSettings {
   const { restartFor } = loadingOf(spec, file);
   const [before, after] = [findSettings(file.before, restartFor), findSettings(file.after, restartFor)];

@@ -38,7 +38,7 @@ export interface ServiceSpec {
   readonly reload: ReloadCommand | { readonly signal: NodeJS.Signals } | 'restart' | undefined;
   /**
    * Regular expressions for settings that the service reads only at startup. If their matches in a file change, the
-   * file isn't in force until the service is restarted.
+   * file isn't in effect until the service is restarted.
    */
   readonly restartFor: readonly string[];
   /** The recipe's `check_user`, whose account all commands have that parse the service's files. Default: `unit`. */
@@ -162,12 +162,12 @@ export interface FileChange {
   readonly isNew?: boolean | undefined;
   /** Whether nothing has shown that the service has loaded `before`, as when confetd takes a file over. */
   readonly isBeforeAssumed?: boolean | undefined;
-  /** Set if the version before this one wasn't in force. */
-  readonly notInForce?: NotInForce | undefined;
+  /** Set if the version before this one wasn't in effect. */
+  readonly restartRequired?: RestartRequired | undefined;
 }
 
 /** A file is in place, but the service doesn't run with all of it until it is restarted. The caller keeps this on disk. */
-export interface NotInForce {
+export interface RestartRequired {
   /** What has shown it: `restartFor` or `compareCmd`. */
   readonly cause: 'settings' | 'comparison';
   /** A message for the operator, already redacted. */
@@ -176,14 +176,14 @@ export interface NotInForce {
   readonly role: string;
   /** Identifies the main process that doesn't run with the file. */
   readonly process: string;
-  /** Digests of what it does run with: the matches of `restartFor`, and the last version in force. '' if unknown. */
+  /** Digests of what it does run with: the matches of `restartFor`, and the last version in effect. '' if unknown. */
   readonly settings: string;
   readonly content: string;
 }
 
 /** A request to find out whether files have come into force. */
-export interface Review {
-  readonly files: readonly (FileChange & { readonly notInForce: NotInForce })[];
+export interface RecheckRequest {
+  readonly files: readonly (FileChange & { readonly restartRequired: RestartRequired })[];
   /** See `ServiceChange`. */
   readonly redact: (text: string) => string;
 }
@@ -204,7 +204,7 @@ export interface ServiceChange {
   readonly isResumed?: boolean;
   /** How long the service must stay healthy after it has loaded the files. By default, its health is checked once. */
   readonly healthyForMs?: number;
-  /** The revision of the keys that the newest file was made from, for `CONFETD_REVISION`. */
+  /** The revision of the keys that the newest file was rendered from, for `CONFETD_REVISION`. */
   readonly revision?: number;
   /** How long the check of the files took. Larger configurations need more time for the reload as well. */
   readonly checkMs: number;
@@ -244,10 +244,10 @@ export interface ServiceResult {
   /** What was done, in order. */
   readonly steps: readonly ServiceStep[];
   /**
-   * By destination, the files that aren't in force; `status` then describes the others. Undefined if nothing new is known
+   * By destination, the files that aren't in effect; `status` then describes the others. Undefined if nothing new is known
    * about that.
    */
-  readonly notInForce?: ReadonlyMap<string, NotInForce>;
+  readonly restartRequired?: ReadonlyMap<string, RestartRequired>;
   /** Set if the exit of a `reload_cmd` is all that is known. A failure then needn't be the fault of the files. */
   readonly exit?: Exit;
 }
@@ -313,10 +313,10 @@ export interface Service {
   /** Activates the files that are in place, and verifies that the service has loaded them. */
   apply(change: ServiceChange, signal: AbortSignal): Promise<ServiceResult>;
   /**
-   * Returns, by destination, those of the files that still aren't in force. Doesn't change the service, and is cheap
+   * Returns, by destination, those of the files that still aren't in effect. Doesn't change the service, and is cheap
    * unless that has been restarted or reloaded since the last call.
    */
-  review?(request: Review, signal: AbortSignal): Promise<ReadonlyMap<string, NotInForce>>;
+  recheck?(request: RecheckRequest, signal: AbortSignal): Promise<ReadonlyMap<string, RestartRequired>>;
 }
 
 /** Returns the service for a spec: always the same object for the same `id`. */

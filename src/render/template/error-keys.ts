@@ -8,7 +8,7 @@ import { KeyValue, type Value } from './values.js';
 const MAX_NAMED_KEYS = 3;
 
 /** What a render was doing when it failed. */
-export interface Activity {
+export interface FailureSite {
   /** The arguments of the function that was running, if any. */
   readonly args: readonly Value[] | undefined;
   /** The current item of the innermost loop over pairs, if any. */
@@ -19,26 +19,26 @@ export interface Activity {
  * Adds to an error the key that has caused it: in a loop over many keys, the position in the template doesn't say which
  * of them to correct. Values are plain strings, so their key is found afterwards, at no cost to renders that succeed.
  */
-export function withKeys(error: unknown, keys: KeyView, activity: Activity): unknown {
+export function withKeys(error: unknown, keys: KeyView, activity: FailureSite): unknown {
   if (!(error instanceof ConfetdError)) return error;
-  const names = suspects(keys, activity);
+  const names = possibleCauses(keys, activity);
   if (names.length === 0) return error;
-  const note = (named: readonly string[]): string => {
+  const suffix = (named: readonly string[]): string => {
     const quoted = named.map((key) => quotedKey(keys, key));
     return ` (while processing ${truncatedList(quoted, MAX_NAMED_KEYS)})`;
   };
   const { pair } = activity;
   const { code, message, summary, cause, position } = error;
-  return new ConfetdError(code, message + note(names), {
+  return new ConfetdError(code, message + suffix(names), {
     cause,
     position,
     // A sensitive file shows only the summary. Keys that were found by their value would let a writer test guesses.
-    summary: summary !== undefined && pair !== undefined ? summary + note([pair.key]) : summary,
+    summary: summary !== undefined && pair !== undefined ? summary + suffix([pair.key]) : summary,
   });
 }
 
 /** Returns the keys whose value a function such as `json` has rejected, or else the key of the current loop. */
-function suspects(keys: KeyView, { args = [], pair }: Activity): readonly string[] {
+function possibleCauses(keys: KeyView, { args = [], pair }: FailureSite): readonly string[] {
   const [text] = args;
   const sources = args.length === 1 && typeof text === 'string' ? keys.keysWithValue(text) : [];
   if (pair === undefined || (sources.length > 0 && !sources.includes(pair.key))) return sources;

@@ -74,7 +74,7 @@ const SUMMARIES: Readonly<Partial<Record<Code, string>>> = {
   [Code.SERVICE_REJECTED]: 'its service rejected the new file',
   [Code.SERVICE_FAILED]: 'its service rejected its files',
   [Code.SERVICE_CRASHED]: 'its service has crashed',
-  [Code.NOT_IN_FORCE]: 'not in force until its service is restarted',
+  [Code.RESTART_REQUIRED]: 'not in effect until its service is restarted',
   [Code.KEYS_SKIPPED]: 'its template skips keys',
   [Code.CHECK_SKIPPED]: 'check skipped',
   [Code.UNVERIFIED]: 'unverified',

@@ -100,8 +100,8 @@ function registerResourceMetrics(registry: Registry, poller: StatusPoller): void
   gauge('unverified', '1 if nothing proves that the service has loaded the file.', ({ status }) =>
     status?.warnings.some(({ code }) => code === Reason_Code.UNVERIFIED) ? 1 : 0,
   );
-  gauge('not_in_force', '1 if the file awaits a restart of its service.', ({ service }) =>
-    (service?.restored ?? service)?.result === ServiceStatus_Result.NOT_IN_FORCE ? 1 : 0,
+  gauge('restart_required', '1 if the file awaits a restart of its service.', ({ service }) =>
+    (service?.restored ?? service)?.result === ServiceStatus_Result.RESTART_REQUIRED ? 1 : 0,
   );
   gauge(
     'retained_keys',

@@ -16,7 +16,7 @@ export function findRemediation({
   reason,
 }: Pick<Problem, 'badge' | 'reason'>): Remediation | undefined {
   // That takes a restart of the service, as its message says.
-  if (reason.code === 'NotInForce') return undefined;
+  if (reason.code === 'RestartRequired') return undefined;
   if (badge === 'failed') return { action: 'retry', label: 'Try again', appliesToAll: false };
   switch (reason.code) {
     case 'Modified':

@@ -42,7 +42,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('checks on %s', (suite) => {
     );
     expect(await put(name, `${text}\n# declared`)).toBe('');
   };
-  /** Returns the error, or '' if the file is in force. */
+  /** Returns the error, or '' if the file is in effect. */
   const put = async (name: string, text: string): Promise<string> => {
     const { code, stdout } = await host.run(`confetctl put --wait /${name} "$(cat)" 2>&1`, text);
     return code === 0 && !/warning/i.test(stdout) ? '' : stdout;

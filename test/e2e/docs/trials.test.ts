@@ -33,7 +33,7 @@ function table(head: readonly string[], rows: readonly (readonly string[])[]): s
   return `${line(head)}${'|---'.repeat(head.length)}|\n${rows.map(line).join('')}`;
 }
 
-const OUTCOMES = ['applied', 'restarted', 'not in force', 'unverified', 'refused', 'rolled back'];
+const OUTCOMES = ['applied', 'restarted', 'not in effect', 'unverified', 'refused', 'rolled back'];
 
 function matrix(): string {
   const rows = recorded.map(({ name, title, results }) => {
@@ -41,7 +41,7 @@ function matrix(): string {
     // A trial counts once if it ends the same way on each release.
     const trials = new Map(runs.flatMap((run) => run.trials).map((trial) => [JSON.stringify(trial), trial]));
     const outcomes = [...trials.values()].map(({ outcome }) =>
-      outcome === 'rolled back, not in force' ? 'not in force' : outcome,
+      outcome === 'rolled back, not in effect' ? 'not in effect' : outcome,
     );
     expect(OUTCOMES).toEqual(expect.arrayContaining(outcomes));
     return [

@@ -35,7 +35,7 @@ test('files are blocked after a restore, even if the store’s revision soon exc
   await writer.stop();
 
   await daemon.restart();
-  const reason = 'the store was restored from a snapshot since the file was made from its revision 3';
+  const reason = 'the store was restored from a snapshot since the file was rendered from its revision 3';
   await eventually(() => expect(daemon.process.output).toContain(reason));
   expect(file()).toBe('new\n');
   await daemon.confetctl('render', 'accept', '--all');

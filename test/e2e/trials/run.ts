@@ -16,12 +16,12 @@ function outcomeOf(files: readonly FileStatus[], wasRestarted: boolean): string 
   const codes = files.flatMap(({ reason, warnings }) =>
     [reason, reason?.cause, ...warnings].flatMap((each) => each?.code ?? []),
   );
-  const isInForce = !codes.includes('NotInForce');
+  const isInEffect = !codes.includes('RestartRequired');
   if (codes.includes('ServiceFailed') || codes.includes('NotRunning')) return codes.join(', ');
-  if (codes.includes('ServiceRejected')) return isInForce ? 'rolled back' : 'rolled back, not in force';
+  if (codes.includes('ServiceRejected')) return isInEffect ? 'rolled back' : 'rolled back, not in effect';
   if (codes.some((code) => REFUSED.includes(code)))
     return wasRestarted ? 'refused, but restarted' : 'refused';
-  if (!isInForce) return 'not in force';
+  if (!isInEffect) return 'not in effect';
   if (files.some(({ state }) => state !== 'up_to_date')) return codes.join(', ');
   if (codes.includes('Unverified')) return 'unverified';
   return wasRestarted ? 'restarted' : 'applied';
@@ -118,8 +118,8 @@ export class TrialRun {
     if (trial.says?.test(described) === false)
       this.faults.push(`the status lacks ${trial.says}:\n${described}`);
 
-    const hasFailed = outcome !== 'not in force' && status.some(({ state }) => state === 'failed');
-    if (outcome !== 'not in force') this.#expect('whether --wait failed', code !== 0, hasFailed, output);
+    const hasFailed = outcome !== 'not in effect' && status.some(({ state }) => state === 'failed');
+    if (outcome !== 'not in effect') this.#expect('whether --wait failed', code !== 0, hasFailed, output);
     const previous = this.#serves;
     if (!hasFailed) {
       this.#texts = { ...this.#texts, ...texts };
@@ -135,16 +135,16 @@ export class TrialRun {
     );
     this.#expect('the files', onDisk, good);
 
-    if (outcome.endsWith('not in force')) {
+    if (outcome.endsWith('not in effect')) {
       if ((await this.#host.ask()) === this.#serves)
-        this.faults.push('"not in force", but the daemon serves it');
+        this.faults.push('"not in effect", but the daemon serves it');
       await this.#script(`systemctl reset-failed ${this.#data.unit}; systemctl restart ${this.#data.unit}`);
       await this.#expectServed('after a restart by hand', START_MS);
     } else {
       await this.#expectServed(`after "${outcome}"`, this.#data.delayMs ?? DELAY_MS);
     }
     if (hasFailed) await this.#host.put(good);
-    if (hasFailed || outcome === 'not in force') {
+    if (hasFailed || outcome === 'not in effect') {
       await this.#expectUpToDate('afterwards');
       await this.#expectServed('afterwards', this.#data.delayMs ?? DELAY_MS);
     }

@@ -14,7 +14,7 @@ export type Outcome =
   /** Up to date after a restart of the unit. */
   | 'restarted'
   /** The status asks for a restart. The harness does that, and then expects the change to be served. */
-  | 'not in force'
+  | 'not in effect'
   /** Up to date with the warning `Unverified`. */
   | 'unverified'
   /** Failed before the daemon was told of it. */
@@ -22,7 +22,7 @@ export type Outcome =
   /** The daemon has rejected it or the probe has failed, and the daemon has the previous files again. */
   | 'rolled back'
   /** The previous files are back, but the status asks for a restart, which the harness then does. */
-  | 'rolled back, not in force';
+  | 'rolled back, not in effect';
 
 /** The columns of the table of trials, and the outcome that is expected unless a trial names another. */
 export const KINDS = {
@@ -32,7 +32,7 @@ export const KINDS = {
   /** A change of a file with a role of its own, such as a certificate or a zone. */
   role: 'applied',
   /** A change that the daemon takes only when it starts. With `allowRestart`, `restarted` is expected. */
-  restart: 'not in force',
+  restart: 'not in effect',
   bad: 'refused',
   /** A change that passes the check, but that the daemon rejects or that fails the probe. */
   rollback: 'rolled back',
@@ -47,7 +47,7 @@ export interface Trial {
   readonly name: string;
   /** The new contents, by the names in `files`. They are stored in one transaction. */
   readonly change: Readonly<Record<string, Content>>;
-  /** What `ask` prints once the change is in force. By default, the same as before. */
+  /** What `ask` prints once the change is in effect. By default, the same as before. */
   readonly serves?: string;
   /** For a daemon whose versions differ, one outcome for each release. */
   readonly outcome?: Outcome | Readonly<Record<Suite, Outcome>>;

@@ -36,7 +36,7 @@ export class ManagedFile implements Destination {
   /** The last reload was skipped or has no proof, and confetd was told so. */
   isUnproven = false;
   /** Its service has ignored a reload of it since the last one that it took, and confetd was told so. */
-  isNotInForce = false;
+  isRestartRequired = false;
   /** Undefined if conf.d doesn't declare it. */
   treatment: Treatment | undefined;
   /** Whether the renderer may still be using an earlier treatment. */
@@ -80,7 +80,7 @@ export class ManagedFile implements Destination {
     if (isHidden) this.believed.add(this.loaded);
     else this.believed.clear();
     this.loaded = text;
-    this.isNotInForce = false;
+    this.isRestartRequired = false;
     this.everLoaded.add(text);
   }
 

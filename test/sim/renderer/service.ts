@@ -1,9 +1,9 @@
 import type {
   FileChange,
   Health,
-  NotInForce,
   Preparation,
-  Review,
+  RecheckRequest,
+  RestartRequired,
   Service,
   ServiceChange,
   ServiceResult,
@@ -16,9 +16,9 @@ import type { World } from './world.js';
 
 const TIMEOUT_MS = 30_000;
 
-type Outcome = Pick<ServiceResult, 'status' | 'reason' | 'notified' | 'notInForce'>;
+type Outcome = Pick<ServiceResult, 'status' | 'reason' | 'notified' | 'restartRequired'>;
 
-const IGNORED: NotInForce = {
+const IGNORED: RestartRequired = {
   cause: 'comparison',
   reason: 'it has kept the old file',
   role: '',
@@ -79,17 +79,22 @@ export class SimulatedService implements Service {
       const type = change.purpose === 'change' && this.#canUpdate(change.files) ? 'update' : 'reload';
       const first = await this.#process.effect(() => this.#notify(change, signal));
       const outcome = await this.#observe(first, change, signal);
-      const { status, reason, notified, notInForce = new Map() } = await this.#process.effect(() => outcome);
+      const {
+        status,
+        reason,
+        notified,
+        restartRequired = new Map(),
+      } = await this.#process.effect(() => outcome);
       trace.add(name, `${status}: ${reason}`);
       this.#world.count(`${status} activations`);
-      if (notInForce.size > 0) this.#world.count('activations that are not in force');
+      if (restartRequired.size > 0) this.#world.count('activations that are not in effect');
       if (status !== 'active') checks.files.onFailure();
       const isFinal = status !== 'rejected' && !signal.aborted;
       for (const file of isFinal ? this.#filesOf(change) : []) {
         file.isUnproven = status !== 'active';
-        file.isNotInForce ||= notInForce.has(file.dest);
+        file.isRestartRequired ||= restartRequired.has(file.dest);
       }
-      end(status === 'active' && notInForce.size === 0, type === 'update' || reason === 'updated');
+      end(status === 'active' && restartRequired.size === 0, type === 'update' || reason === 'updated');
       if (status === 'rejected' && notified && change.purpose === 'change')
         checks.reloads.onRejected(this.#program);
       const step = { type, ok: status !== 'rejected', text: reason, durationMs: 1 } as const;
@@ -99,17 +104,19 @@ export class SimulatedService implements Service {
         notified,
         output: '',
         steps: notified ? [step] : [],
-        ...(isFinal && { notInForce }),
+        ...(isFinal && { restartRequired }),
       };
     });
   }
 
-  review({ files }: Review): Promise<ReadonlyMap<string, NotInForce>> {
-    return this.#process.call('review', async () => {
+  recheck({ files }: RecheckRequest): Promise<ReadonlyMap<string, RestartRequired>> {
+    return this.#process.call('recheck', async () => {
       this.#world.checks.rates.onOperation();
       await this.#process.delay();
       return new Map(
-        files.filter((file) => this.#isIgnored(file)).map(({ dest, notInForce }) => [dest, notInForce]),
+        files
+          .filter((file) => this.#isIgnored(file))
+          .map(({ dest, restartRequired }) => [dest, restartRequired]),
       );
     });
   }
@@ -161,8 +168,8 @@ export class SimulatedService implements Service {
     }
     if (fault === 'ignoring' && state === 'running') {
       const ignored = change.files.filter((file) => this.#isIgnored(file));
-      const notInForce = new Map(ignored.map(({ dest }) => [dest, IGNORED]));
-      return { status: 'active', reason: 'reloaded', notified: true, notInForce };
+      const restartRequired = new Map(ignored.map(({ dest }) => [dest, IGNORED]));
+      return { status: 'active', reason: 'reloaded', notified: true, restartRequired };
     }
     const hasLoaded = !(fault === 'hanging' && this.#dice.chance(0.5)) && program.load(this.#filesOf(change));
     if (fault === 'blind') return { status: 'unverified', reason: 'there is no proof', notified: true };

@@ -181,7 +181,7 @@ async function compare(
   const question = { command, asService: service.spec.compareAsService, dest, previous: [], retryForMs: 0 };
   const answer = (await compareFiles([question], service, signal)).get(dest);
   if (answer?.state === 'same') return { ok: true, text: `it runs with ${dest}` };
-  const problem = answer?.state === 'different' ? 'is not in force' : "can't be compared";
+  const problem = answer?.state === 'different' ? 'is not in effect' : "can't be compared";
   return { ok: false, text: `${dest} ${problem}: ${answer?.detail}` };
 }
 

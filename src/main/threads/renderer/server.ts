@@ -172,7 +172,7 @@ class RendererSession {
     this.hooks = new HookSet({
       ...deps,
       source,
-      notes: new StateDirectory(deps.files, settings.stateDirectory, deps.log),
+      stateFiles: new StateDirectory(deps.files, settings.stateDirectory, deps.log),
       coordinator: {
         position: (id) => main.call('hookPosition', id),
         advance: (id, position) => main.call('advanceHook', id, position),

@@ -12,7 +12,7 @@ import {
   type NodeResponse,
   parseBody,
 } from '../http-nodes.js';
-import type { KeyStore, Listing, RelistOptions, Version } from '../relisting.js';
+import type { KeyStore, Listing, RelistOptions, StoreVersion } from '../relisting.js';
 import type { SourceTiming, Subtree } from '../source.js';
 import { cleanKey, inSubtree, textPrefix } from '../subtree.js';
 import type { TlsFiles, TlsProvider } from '../tls.js';
@@ -46,7 +46,7 @@ const MAX_PROBES = 16;
 /** The response to a recursive read. A value is in base64, or null if it is empty. */
 const KV_ENTRIES = v.array(lenient(v.object({ Key: v.string(), Value: lenient(v.string()) })));
 
-interface SubtreeListing {
+interface ConsulListing {
   readonly subtree: Subtree;
   readonly index: number;
   /** The values, by the keys' names in Consul. */
@@ -91,7 +91,7 @@ export class ConsulStore implements KeyStore {
     const listed = subtrees.length > MAX_BLOCKING_QUERIES ? [''] : subtrees;
     const listings = await Promise.all(listed.map((subtree) => this.#listSubtree(subtree, signal)));
     const keys = new Map<string, string>();
-    const versions = new Map<Subtree, Version>();
+    const versions = new Map<Subtree, StoreVersion>();
     for (const listing of listings) {
       for (const subtree of listed === subtrees ? [listing.subtree] : subtrees) {
         const names = [...listing.pairs.keys()].filter((name) => inSubtree(subtree, `/${name}`));
@@ -120,7 +120,7 @@ export class ConsulStore implements KeyStore {
   }
 
   /** Resolves when the listing has changed. */
-  async #waitForChange({ subtree, index, pairs }: SubtreeListing, signal: AbortSignal): Promise<void> {
+  async #waitForChange({ subtree, index, pairs }: ConsulListing, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       const current = await withDeadline(this.#clock, BLOCKING_TIMEOUT_MS, signal, (deadline) =>
         this.#listSubtree(subtree, deadline, index),
@@ -131,7 +131,7 @@ export class ConsulStore implements KeyStore {
     }
   }
 
-  async #listSubtree(subtree: Subtree, signal: AbortSignal, waitIndex?: number): Promise<SubtreeListing> {
+  async #listSubtree(subtree: Subtree, signal: AbortSignal, waitIndex?: number): Promise<ConsulListing> {
     const prefix = consulPrefix(subtree);
     const blocking = waitIndex === undefined ? {} : { index: String(waitIndex), wait: BLOCKING_WAIT };
     const response = await this.#get(prefix, { recurse: 'true', ...blocking }, signal);
@@ -154,7 +154,7 @@ export class ConsulStore implements KeyStore {
   async #checkAccess(
     subtree: Subtree,
     names: readonly string[],
-    listing: SubtreeListing,
+    listing: ConsulListing,
     signal: AbortSignal,
   ): Promise<number> {
     const present = new Set(names);

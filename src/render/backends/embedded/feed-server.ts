@@ -51,7 +51,7 @@ const NEWEST_REVISION_RETRY_MS = 5_000;
 export class FeedServer {
   readonly #feed: EmbeddedFeed;
   readonly #options: FeedServerOptions;
-  readonly #subscriptions = new Map<number, Subscription>();
+  readonly #subscriptions = new Map<number, FeedSubscription>();
   readonly #leader: LeaderMonitor;
 
   constructor(feed: EmbeddedFeed, options: FeedServerOptions) {
@@ -70,7 +70,7 @@ export class FeedServer {
     const { id } = request;
     switch (request.type) {
       case 'subscribe': {
-        const subscription = new Subscription(request, this.#feed, this.#leader, this.#options);
+        const subscription = new FeedSubscription(request, this.#feed, this.#leader, this.#options);
         this.#subscriptions.set(id, subscription);
         this.#leader.start();
         subscription.start();
@@ -103,7 +103,7 @@ interface PendingBatch {
 }
 
 /** The main thread's side of one subscription. */
-class Subscription implements FeedSink {
+class FeedSubscription implements FeedSink {
   readonly #id: number;
   /** The revision of the requested snapshot; 0 for the newest one and all later changes. */
   readonly #revision: number;

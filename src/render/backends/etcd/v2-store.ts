@@ -9,7 +9,7 @@ import {
   type NodeResponse,
   parseBody,
 } from '../http-nodes.js';
-import type { KeyStore, Listing, Version } from '../relisting.js';
+import type { KeyStore, Listing, StoreVersion } from '../relisting.js';
 import type { Subtree } from '../source.js';
 import { cleanKey } from '../subtree.js';
 
@@ -52,7 +52,7 @@ interface SubtreeListing {
   readonly subtree: Subtree;
   /** The v2 node with everything below it; undefined if there is none. */
   readonly root: V2Node | undefined;
-  readonly version: Required<Version>;
+  readonly version: Required<StoreVersion>;
   readonly node: string;
 }
 

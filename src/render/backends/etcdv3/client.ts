@@ -1,7 +1,7 @@
 import type { WatchHandle, WatchListener, WatchOptions } from '../../../client/index.js';
 import type { RangeRequest, RangeResponse } from '../../../proto/generated/etcd_rpc.js';
 
-export interface ReadOptions {
+export interface RangeOptions {
   readonly signal: AbortSignal;
   /** Whether a member without a leader rejects the read immediately instead of letting it wait. */
   readonly requireLeader?: boolean;
@@ -12,8 +12,8 @@ export interface ReadOptions {
  * values in responses are plain `Uint8Array`s.
  */
 export interface ClusterClient {
-  range(request: Partial<RangeRequest>, options: ReadOptions): Promise<RangeResponse>;
-  encodedRange(request: Partial<RangeRequest>, options: ReadOptions): Promise<Buffer>;
+  range(request: Partial<RangeRequest>, options: RangeOptions): Promise<RangeResponse>;
+  encodedRange(request: Partial<RangeRequest>, options: RangeOptions): Promise<Buffer>;
   watch(options: WatchOptions, listener: WatchListener): Pick<WatchHandle, 'close'>;
   close(): void;
 }

@@ -3,7 +3,7 @@
 import type { WatchEnd, WatchListener, WatchOptions } from '../../../client/index.js';
 import { ConfetdError, codeOf, Mutex, messageOf } from '../../../lib/index.js';
 import type { RangeRequest, RangeResponse, WatchResponse } from '../../../proto/generated/etcd_rpc.js';
-import type { ClusterClient, ReadOptions } from './client.js';
+import type { ClusterClient, RangeOptions } from './client.js';
 
 /** Limit for the messages of one watch that haven't been acknowledged; later notices are sent together. */
 const MAX_UNACKNOWLEDGED_MESSAGES = 64;
@@ -147,11 +147,11 @@ export class RelayedClient implements ClusterClient {
     this.#port = port;
   }
 
-  range(request: Partial<RangeRequest>, options: ReadOptions): Promise<RangeResponse> {
+  range(request: Partial<RangeRequest>, options: RangeOptions): Promise<RangeResponse> {
     return this.#read(options, (id, requireLeader) => this.#port.range(id, request, requireLeader));
   }
 
-  async encodedRange(request: Partial<RangeRequest>, options: ReadOptions): Promise<Buffer> {
+  async encodedRange(request: Partial<RangeRequest>, options: RangeOptions): Promise<Buffer> {
     return asBuffer(
       await this.#read(options, (id, requireLeader) => this.#port.encodedRange(id, request, requireLeader)),
     );
@@ -186,7 +186,7 @@ export class RelayedClient implements ClusterClient {
 
   /** An aborted read waits for the main thread's error, which names the endpoints that have failed. */
   async #read<Result>(
-    { signal, requireLeader = false }: ReadOptions,
+    { signal, requireLeader = false }: RangeOptions,
     call: (id: number, requireLeader: boolean) => Promise<Result>,
   ): Promise<Result> {
     const id = ++this.#lastId;

@@ -23,7 +23,7 @@ export type WatchPaths = (
   listener: { readonly onChange: () => void; readonly onError: (message: string) => void },
 ) => Promise<{ close(): Promise<void> }>;
 
-interface Subscriber {
+interface FileSubscriber {
   readonly subtrees: readonly Subtree[];
   readonly listener: SourceListener;
   /** Whether it has received its snapshot. */
@@ -42,7 +42,7 @@ export class FileSource implements Source {
   readonly #watch: WatchPaths;
   readonly #filter: Glob;
   readonly #strict: boolean;
-  readonly #subscribers = new Set<Subscriber>();
+  readonly #subscribers = new Set<FileSubscriber>();
   readonly #revisions: LocalRevisions;
   #watcher: Promise<{ close(): Promise<void> }> | undefined;
   readonly #refreshMutex = new Mutex();
@@ -73,7 +73,7 @@ export class FileSource implements Source {
   }
 
   subscribe(subtrees: readonly Subtree[], listener: SourceListener): SourceSubscription {
-    const subscriber: Subscriber = { subtrees, listener, started: false, disconnected: false };
+    const subscriber: FileSubscriber = { subtrees, listener, started: false, disconnected: false };
     this.#subscribers.add(subscriber);
     this.#watcher ??= this.#startWatching();
     void this.#watcher.then(() => this.#refresh());
@@ -136,7 +136,7 @@ export class FileSource implements Source {
   /**
    * `isFileLost` means that a file has vanished or was truncated, so its keys weren't necessarily deleted on purpose.
    */
-  #notify(subscriber: Subscriber, changes: readonly Change[], isFileLost: boolean): void {
+  #notify(subscriber: FileSubscriber, changes: readonly Change[], isFileLost: boolean): void {
     const { subtrees, listener, started, disconnected } = subscriber;
     if (disconnected || !started) listener.connected(this.#paths.join(', '));
     subscriber.disconnected = false;
@@ -152,7 +152,7 @@ export class FileSource implements Source {
   }
 }
 
-function reportOutage(subscriber: Subscriber, reason: string): void {
+function reportOutage(subscriber: FileSubscriber, reason: string): void {
   if (subscriber.disconnected) return;
   subscriber.disconnected = true;
   subscriber.listener.disconnected(reason);

@@ -7,6 +7,6 @@ export function subtreesOf({ name }: Source, subtrees: readonly Subtree[]): read
 }
 
 /** Names the layer in a message about it. Layers are counted from 1, in the order of the flags. */
-export function aboutLayer({ name }: Source, index: number, message: string): string {
+export function withLayerPrefix({ name }: Source, index: number, message: string): string {
   return `layer ${index + 1} (${name}): ${message}`;
 }

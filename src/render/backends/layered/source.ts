@@ -1,6 +1,6 @@
 import { ConfetdError, codeOf, messageOf } from '../../../lib/index.js';
 import type { History, Snapshot, Source, SourceListener, SourceSubscription, Subtree } from '../source.js';
-import { aboutLayer, subtreesOf } from './layer.js';
+import { subtreesOf, withLayerPrefix } from './layer.js';
 import { LayerStack } from './stack.js';
 import { LayeredSubscription } from './subscription.js';
 
@@ -75,7 +75,7 @@ export class LayeredSource implements Source {
         try {
           stack.load(index, await load(source, subtreesOf(source, subtrees), stop));
         } catch (cause) {
-          const message = aboutLayer(source, index, messageOf(cause));
+          const message = withLayerPrefix(source, index, messageOf(cause));
           failure.abort(new ConfetdError(codeOf(cause) ?? 'source', message, { cause }));
         }
       }),

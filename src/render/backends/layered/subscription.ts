@@ -6,7 +6,7 @@ import type {
   SourceSubscription,
   Subtree,
 } from '../source.js';
-import { aboutLayer, subtreesOf } from './layer.js';
+import { subtreesOf, withLayerPrefix } from './layer.js';
 import { LayerStack } from './stack.js';
 
 type Connection =
@@ -88,7 +88,10 @@ export class LayeredSubscription implements SourceSubscription {
         this.#connections[index] = { is: 'connected', description };
       }),
       disconnected: unlessMuted((reason, ...details) => {
-        this.#connections[index] = { is: 'lost', outage: [aboutLayer(source, index, reason), ...details] };
+        this.#connections[index] = {
+          is: 'lost',
+          outage: [withLayerPrefix(source, index, reason), ...details],
+        };
       }),
     };
   }

@@ -76,13 +76,13 @@ export class RedisStore implements KeyStore {
         if (keys.size > MAX_KEYS) throw new Error(`more than ${MAX_KEYS} keys: set narrower keys`);
       }
     }
-    const pollingNote =
+    const pollingSuffix =
       watch && !watched
         ? ', polled: it sends no keyspace notifications (CONFIG SET notify-keyspace-events KEA)'
         : '';
     return {
       keys,
-      description: connection.node + pollingNote,
+      description: connection.node + pollingSuffix,
       changed: watched ? (cancel) => connection.changes.after(before, cancel) : undefined,
     };
   }

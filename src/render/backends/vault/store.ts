@@ -2,7 +2,7 @@ import * as v from 'valibot';
 import { isRecord, withoutUserinfo } from '../../../lib/text/index.js';
 import { flatten } from '../flatten.js';
 import { encodePath, HttpNodes, lenient, type NodeResponse, parseBody } from '../http-nodes.js';
-import type { KeyStore, Listing, Version } from '../relisting.js';
+import type { KeyStore, Listing, StoreVersion } from '../relisting.js';
 import type { Subtree } from '../source.js';
 import { inSubtree } from '../subtree.js';
 import type { TlsProvider } from '../tls.js';
@@ -106,7 +106,7 @@ export class VaultStore implements KeyStore {
 
   async #readAll(subtrees: readonly Subtree[], signal: AbortSignal): Promise<Listing> {
     const keys = new Map<string, string>();
-    const versions = new Map<Subtree, Version>();
+    const versions = new Map<Subtree, StoreVersion>();
     for (const subtree of subtrees) {
       if (subtree === '') {
         throw new Error('vault lists no mounts: write keys, or a prefix, that begin with one (/secret/app)');

@@ -312,11 +312,11 @@ export class Fields {
 
   #expected(key: string, expectation: string, value: unknown, index?: number): undefined {
     const position = index === undefined ? undefined : this.#positions.value([...this.#keyPath(key), index]);
-    const subject = index === undefined ? key : `${key}[${index}]`;
+    const label = index === undefined ? key : `${key}[${index}]`;
     this.#report(
       'error',
       position ?? this.#valuePosition(key),
-      `${subject} is ${describeValue(value)}: expected ${expectation}`,
+      `${label} is ${describeValue(value)}: expected ${expectation}`,
     );
     return undefined;
   }

@@ -103,30 +103,30 @@ export class Activator {
     return reload;
   }
 
-  /** Asks the service of files that aren't in force whether they are now. Returns what has changed. */
+  /** Asks the service of files that aren't in effect whether they are now. Returns what has changed. */
   async recheck(managed: readonly ManagedFile[]): Promise<readonly RecordUpdate[]> {
     const { sensitivity, stopping } = this.#deps;
     const resources = managed.map(({ resource }) => resource);
     const asked = managed.flatMap(({ dest, record }) => {
-      const { notInForce } = record.value;
-      return notInForce === undefined ? [] : { record, dest, notInForce };
+      const { restartRequired } = record.value;
+      return restartRequired === undefined ? [] : { record, dest, restartRequired };
     });
-    const files = asked.map(({ dest, notInForce }) => ({
+    const files = asked.map(({ dest, restartRequired }) => ({
       dest,
-      role: notInForce.role,
-      notInForce,
+      role: restartRequired.role,
+      restartRequired,
       before: undefined,
       after: undefined,
     }));
     const request = { files, redact: sensitivity.outputRedactor(resources) };
-    const remaining = await this.reloaderOf(resources)?.service.review?.(request, stopping);
+    const remaining = await this.reloaderOf(resources)?.service.recheck?.(request, stopping);
     // A change may have brought newer knowledge meanwhile.
     return asked
       .filter(
-        ({ record, dest, notInForce }) =>
-          record.value.notInForce === notInForce && remaining?.get(dest) !== notInForce,
+        ({ record, dest, restartRequired }) =>
+          record.value.restartRequired === restartRequired && remaining?.get(dest) !== restartRequired,
       )
-      .map(({ dest }) => ({ dest, type: 'Rechecked', notInForce: remaining?.get(dest) }));
+      .map(({ dest }) => ({ dest, type: 'Rechecked', restartRequired: remaining?.get(dest) }));
   }
 
   #apply({ reloader, files, purpose, isResumed, onRestart }: ActivationRequest): Promise<ServiceResult> {
@@ -137,7 +137,7 @@ export class Activator {
       files: files.map(
         ({ file, revision: _revision, sha256: _sha256, restoreOnFailure: _restore, ...fileChange }) => ({
           ...fileChange,
-          notInForce: file.record.value.notInForce,
+          restartRequired: file.record.value.restartRequired,
         }),
       ),
       purpose,

@@ -12,7 +12,7 @@ import { goQuote } from '../../../lib/text/index.js';
 import { checkUserOf, type Resource } from '../../confdir/index.js';
 import {
   type CheckContext,
-  type CommandSubject,
+  type CommandFiles,
   reportsHostError,
   runForFiles,
   type Services,
@@ -41,7 +41,7 @@ export interface CheckerDeps {
   readonly stopping: AbortSignal;
 }
 
-/** A file that was swapped in. `isChecked` is false if its check was left to its `jointVerifyCmd`. */
+/** A file that was swapped in. `isChecked` is false if its check was left to its `combinedVerifyCmd`. */
 export interface SwappedFile<File = ManagedFile> {
   readonly file: File;
   /** That of the file in its role, if it has one. */
@@ -126,8 +126,8 @@ export class Checker {
     const updates: RecordUpdate[] = [];
     const failures = new Map<string, Reason>();
     for (const { file, resource = file.resource, revision } of inPlace) {
-      const { dest, checkCmd, jointVerifyCmd, service } = resource;
-      if (service === undefined || checkCmd === undefined || jointVerifyCmd !== undefined) continue;
+      const { dest, checkCmd, combinedVerifyCmd, service } = resource;
+      if (service === undefined || checkCmd === undefined || combinedVerifyCmd !== undefined) continue;
       const { command, failure } = await this.check(file, dest, Buffer.alloc(0), revision, resource).catch(
         (error: unknown) => ({ command: undefined, failure: reasonOf(error) }),
       );
@@ -225,7 +225,7 @@ export class Checker {
     command: CommandSpec,
     timeoutMs: number,
     files: readonly ManagedFile[],
-    subject: Omit<CommandSubject, 'dests'>,
+    target: Omit<CommandFiles, 'dests'>,
   ): Promise<[CommandResult, CommandRecord]> {
     const { runCheck, runVerify, clock, log, sensitivity, reporter, stopping: signal } = this.#deps;
     const resources = files.map(({ resource }) => resource);
@@ -234,7 +234,7 @@ export class Checker {
       runForFiles(
         kind === 'check' ? runCheck : runVerify,
         command,
-        { ...subject, dests },
+        { ...target, dests },
         { timeoutMs, signal },
       ),
     );
@@ -244,7 +244,7 @@ export class Checker {
     const shown = substituteDest(command, dest);
     const output = redactOutput(result.output, resources, sensitivity);
     log.debug({ command: shown, outcome: describeExit(exit), ms: durationMs, output }, 'command ran');
-    const { revision } = subject;
+    const { revision } = target;
     return [
       result,
       {
@@ -296,8 +296,8 @@ export function verifyCommands<File extends { readonly resource: Resource }>(
 ): Iterable<VerifyCommand<File>> {
   const found = new Map<string, VerifyCommand<File>>();
   for (const { file, resource = file.resource, revision, isChecked } of swapped) {
-    const { jointVerifyCmd, verifyCmd, roleVerifyCmd, verifyTimeoutMs, dest, groupName } = resource;
-    for (const spec of [isChecked ? undefined : jointVerifyCmd, verifyCmd, roleVerifyCmd]) {
+    const { combinedVerifyCmd, verifyCmd, roleVerifyCmd, verifyTimeoutMs, dest, groupName } = resource;
+    for (const spec of [isChecked ? undefined : combinedVerifyCmd, verifyCmd, roleVerifyCmd]) {
       if (spec === undefined) continue;
       const command = substituteDest(spec, dest);
       const isOfGroup = groupName !== undefined;

@@ -11,7 +11,7 @@ export interface Decision {
   readonly rejected: readonly { readonly resource: Resource; readonly reason: string }[];
 }
 
-interface Destination {
+interface ClaimedPath {
   /** The real path, with links resolved. */
   readonly path: string;
   /** By name. */
@@ -24,7 +24,7 @@ interface Destination {
  */
 export class Claims {
   readonly #reserved: readonly ReservedDirectory[];
-  readonly #destinations = new Map<string, Destination>();
+  readonly #destinations = new Map<string, ClaimedPath>();
   /** The destinations that lead to each real path. */
   readonly #aliases = new Map<string, Set<string>>();
 

@@ -12,12 +12,12 @@ import { ItemSet, type SkipWarning } from './items.js';
 /** Maximum number of items of one `for_each`. More are probably a mistake in its glob, so no new one gets a file. */
 export const MAX_ITEMS = 10_000;
 /** Up to this many items over the limit are an error only for callers that wait for their keys. */
-const MAX_BLAMED = 100;
+const MAX_ATTRIBUTED = 100;
 
 export interface ExpansionDeps {
   readonly files: Pick<RenderFiles, 'resolve'>;
   readonly mirror: Mirror;
-  /** The files that earlier processes have made for items. */
+  /** The files that earlier processes have created for items. */
   readonly knownItems: () => Promise<readonly KnownItem[]>;
 }
 
@@ -71,9 +71,9 @@ export class Expansion {
   /** The current result, by destination. */
   readonly #files = new Map<string, Resource>();
   readonly #conflicts = new Map<string, readonly ConfigError[]>();
-  /** Files made for items, by destination. After `#recall`, this includes those of earlier processes. */
-  readonly #made = new Map<string, Pick<KnownItem, 'item' | 'scope'>>();
-  #recalled = false;
+  /** Files created for items, by destination. After `#loadItems`, this includes those of earlier processes. */
+  readonly #created = new Map<string, Pick<KnownItem, 'item' | 'scope'>>();
+  #areItemsLoaded = false;
 
   /** `reserved`: directories where no item may have a file, since its name comes from a key. */
   constructor(deps: ExpansionDeps, reserved: readonly ReservedDirectory[]) {
@@ -129,7 +129,7 @@ export class Expansion {
     this.#files.clear();
     this.#conflicts.clear();
     if (!this.isNeeded) return { resources: this.#declared, errors: [], warnings: [] };
-    await this.#recall();
+    await this.#loadItems();
     const reserved = this.#reserved.map(async (one) => ({
       ...one,
       directory: await this.#real(one.directory),
@@ -139,7 +139,7 @@ export class Expansion {
     this.#isValid = true;
     const single = this.#declared.filter(({ forEach }) => forEach === undefined);
     // A plain resource has taken the file over, so it no longer belongs to an item, even if that resource is removed.
-    for (const { dest } of single) this.#made.delete(dest);
+    for (const { dest } of single) this.#created.delete(dest);
     const items = this.parents.flatMap((resource) => {
       const isCovered = covers([resource.forEach?.root ?? '']);
       const matches = isCovered ? new ItemSet(resource, this.#deps.mirror) : undefined;
@@ -150,7 +150,7 @@ export class Expansion {
       return this.#admit(parent, [...(this.#lastItems.get(resource.name) ?? [])]);
     });
     const claimed = await this.#claim([...single, ...items]);
-    const { resources } = this.#decide([...claimed, ...this.#made.keys()]);
+    const { resources } = this.#decide([...claimed, ...this.#created.keys()]);
     return { resources, ...this.#problems() };
   }
 
@@ -181,19 +181,19 @@ export class Expansion {
     // The item may have come back meanwhile.
     if (this.#claims.decide(dest) !== undefined) return;
     this.#parentOf(dest)?.orphans.delete(dest);
-    this.#made.delete(dest);
+    this.#created.delete(dest);
     this.#files.delete(dest);
   }
 
-  async #recall(): Promise<void> {
-    if (this.#recalled) return;
+  async #loadItems(): Promise<void> {
+    if (this.#areItemsLoaded) return;
     const unfinished = new Map<string, Set<string>>();
     for (const { dest, item, scope, isUnfinished } of await this.#deps.knownItems()) {
-      if (!this.#made.has(dest)) this.#made.set(dest, { item, scope });
+      if (!this.#created.has(dest)) this.#created.set(dest, { item, scope });
       if (isUnfinished) unfinished.set(item.of, (unfinished.get(item.of) ?? new Set<string>()).add(item.key));
     }
     for (const [name, keys] of unfinished) this.#lastItems.set(name, keys);
-    this.#recalled = true;
+    this.#areItemsLoaded = true;
   }
 
   /** Returns the resources of those items that may have a file. Over the limit, these are the ones that have it. */
@@ -202,7 +202,7 @@ export class Expansion {
     return keys.flatMap((key) => {
       const item = instantiate(parent.resource, key);
       if (item === undefined) return [];
-      if (!isFull || this.#made.get(item.dest)?.item.key === key) return [item];
+      if (!isFull || this.#created.get(item.dest)?.item.key === key) return [item];
       parent.overLimit.add(key);
       return [];
     });
@@ -218,7 +218,7 @@ export class Expansion {
     return real.flatMap(([resource, path]) => this.#claims.add(resource, path));
   }
 
-  /** Decides what these destinations, and those of deleted items, are made from. Returns what has changed. */
+  /** Decides what these destinations, and those of deleted items, are rendered from. Returns what has changed. */
   #decide(dests: readonly string[]): Pick<ExpansionUpdate, 'resources' | 'removed'> {
     const decided = new Map([...new Set(dests)].map((dest) => [dest, this.#assign(dest)]));
     for (const parent of this.#parents.values())
@@ -254,7 +254,7 @@ export class Expansion {
     const orphan = parent === undefined || isClaimed ? undefined : this.#orphanAt(parent, dest);
     if (orphan === undefined) parent?.orphans.delete(dest);
     else parent?.orphans.set(dest, orphan);
-    if (owner?.item !== undefined) this.#made.set(dest, { item: owner.item, scope: scopeOf(owner) });
+    if (owner?.item !== undefined) this.#created.set(dest, { item: owner.item, scope: scopeOf(owner) });
     return owner;
   }
 
@@ -263,9 +263,9 @@ export class Expansion {
    * deleted item passes to the resource that would make it from the same template and the same keys.
    */
   #followRename(dest: string): void {
-    const made = this.#made.get(dest);
-    if (made === undefined) return;
-    const { item, scope } = made;
+    const created = this.#created.get(dest);
+    if (created === undefined) return;
+    const { item, scope } = created;
     const wouldMake = ({ resource, matches }: Parent): boolean => {
       const file = matches?.isMatch(item.key) === true ? instantiate(resource, item.key) : undefined;
       // Without a scope there is no file to lose, but there may be a reload that is due.
@@ -276,18 +276,18 @@ export class Expansion {
     const successor = [...this.#parents.values()].find(wouldMake);
     if (successor === undefined) return;
     named?.orphans.delete(dest);
-    this.#made.set(dest, { item: { ...item, of: successor.resource.name }, scope });
+    this.#created.set(dest, { item: { ...item, of: successor.resource.name }, scope });
   }
 
   /** The resource for whose item a file was made. */
   #parentOf(dest: string): Parent | undefined {
-    const item = this.#made.get(dest)?.item;
+    const item = this.#created.get(dest)?.item;
     return item && this.#parents.get(item.of);
   }
 
   /** The resource that removes a file which no item claims; undefined if the file stays. */
   #orphanAt({ resource, matches, overLimit }: Parent, dest: string): Resource | undefined {
-    const key = this.#made.get(dest)?.item.key;
+    const key = this.#created.get(dest)?.item.key;
     const areItemsKnown = matches !== undefined && matches.error === undefined;
     if (key === undefined || !areItemsKnown || overLimit.has(key) || !resource.forEach?.prune)
       return undefined;
@@ -331,7 +331,7 @@ function errorsOf(parent: Parent): readonly ConfigError[] {
       resource,
       `for_each = ${JSON.stringify(resource.forEach?.glob)} matches more than ${MAX_ITEMS} items, so new items get no file: delete some, or split them among several resources`,
     );
-    const isFew = overLimit.size <= MAX_BLAMED;
+    const isFew = overLimit.size <= MAX_ATTRIBUTED;
     errors.push(isFew ? { ...error, subtrees: [...overLimit].map((key) => resource.prefix + key) } : error);
   }
   if (orphans.size > 0 && hasTooFew(parent)) {

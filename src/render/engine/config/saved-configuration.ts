@@ -11,14 +11,14 @@ import type { TemplateTexts } from './saved-templates.js';
 /** A saved file of conf.d. */
 export type ConfdCopy = Pick<ConfdFile, 'name' | 'text' | 'env'>;
 
-export interface Configuration {
+export interface ConfigurationCopy {
   readonly files: readonly ConfdCopy[];
   /** By `templateId`. */
   readonly templates: ReadonlyMap<string, TemplateTexts>;
 }
 
 /** Name of the file in the state directory. */
-const NOTE = 'configuration';
+const STATE_FILE = 'configuration';
 /** Maximum length of all texts together, in characters. */
 const MAX_LENGTH = 32 * 1024 * 1024;
 
@@ -51,9 +51,9 @@ export class SavedConfiguration {
   }
 
   /** Returns an empty configuration if none was saved or it is damaged. */
-  async load(): Promise<Configuration> {
+  async load(): Promise<ConfigurationCopy> {
     try {
-      const text = await this.#state.note(NOTE);
+      const text = await this.#state.readText(STATE_FILE);
       if (text !== undefined) return this.#parse(text);
     } catch (error) {
       this.#log.warn(
@@ -65,7 +65,7 @@ export class SavedConfiguration {
   }
 
   /** Never fails, since the running configuration doesn't depend on it. */
-  async save({ files, templates }: Configuration): Promise<void> {
+  async save({ files, templates }: ConfigurationCopy): Promise<void> {
     const texts = new Map<string, number>();
     const indexOf = (text: string): number => {
       const index = texts.get(text) ?? texts.size;
@@ -93,7 +93,7 @@ export class SavedConfiguration {
       const content = `${JSON.stringify(document)}\n`;
       const digest = hash('sha256', content);
       if (digest === this.#saved) return;
-      await this.#state.saveNote(NOTE, content);
+      await this.#state.saveText(STATE_FILE, content);
       this.#saved = digest;
     } catch (error) {
       this.#log.warn(
@@ -103,7 +103,7 @@ export class SavedConfiguration {
     }
   }
 
-  #parse(content: string): Configuration {
+  #parse(content: string): ConfigurationCopy {
     const document: unknown = JSON.parse(content);
     const { version } = v.parse(v.object({ version: v.optional(v.unknown()) }, 'it is damaged'), document);
     if (version !== 1) throw new Error(`its version is ${String(version)}, expected 1`);

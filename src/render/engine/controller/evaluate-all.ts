@@ -86,13 +86,13 @@ export async function evaluateAll(
     }
 
     const updates: RecordUpdate[] = [{ dest, type: 'Found', version: desired.version, item: resource.item }];
-    const { applied, notInForce } = record.value;
+    const { applied, restartRequired } = record.value;
     const isUnrecorded = applied?.sha256 !== desired.version.sha256 && !resource.absent && !options.syncOnly;
     // Another host that mounts the same file system has written it, so the service here hasn't read it.
     const isFromOtherHost = isUnrecorded && applied === undefined && established.has(resource.item?.of ?? '');
     const hasMoved = !resource.absent && hasNewService(resource, applied);
     // It has left the service that ignored it, and only a service can be asked what it runs with.
-    const isIgnored = notInForce !== undefined && resource.service === undefined;
+    const isIgnored = restartRequired !== undefined && resource.service === undefined;
     if (isFromOtherHost || hasMoved || isIgnored) updates.push({ dest, type: 'Outdated' });
     if (
       (isUnrecorded || (hasMoved && !options.syncOnly)) &&
@@ -151,7 +151,7 @@ function replacementOf(
     digest: hash('sha256', `${fingerprint(resource)}\n${version.sha256}`),
     update: { dest, type: 'Applied', version, item: resource.item, isCreated: observed.file === undefined },
     restoreOnFailure: resource.service !== undefined || resource.rollbackOnReloadFailure,
-    hasCombinedCheck: checked.jointVerifyCmd !== undefined,
+    hasCombinedCheck: checked.combinedVerifyCmd !== undefined,
     request: dirty.request,
     cause: dirty.commits,
   };

@@ -26,7 +26,7 @@ export class Members {
   readonly #unloaded = new Set<ManagedFile>();
   readonly #unknown = new Set<ManagedFile>();
   readonly #touched = new Set<ManagedFile>();
-  readonly #notInForce = new Set<ManagedFile>();
+  readonly #restartRequired = new Set<ManagedFile>();
   #reloadedAt = Number.NEGATIVE_INFINITY;
 
   [Symbol.iterator](): Iterator<ManagedFile> {
@@ -58,8 +58,8 @@ export class Members {
   }
 
   /** The files that the service has loaded, but doesn't run with. */
-  get notInForce(): ReadonlySet<ManagedFile> {
-    return this.#notInForce;
+  get restartRequired(): ReadonlySet<ManagedFile> {
+    return this.#restartRequired;
   }
 
   /** The end of the last reload, in Unix milliseconds. It is known across restarts. */
@@ -93,7 +93,8 @@ export class Members {
 
   delete(file: ManagedFile): void {
     this.#byDest.delete(file.dest);
-    for (const files of [this.#unloaded, this.#unknown, this.#touched, this.#notInForce]) files.delete(file);
+    for (const files of [this.#unloaded, this.#unknown, this.#touched, this.#restartRequired])
+      files.delete(file);
     for (const [index, name] of this.#indexesOf(file)) {
       index.get(name)?.delete(file);
       if (index.get(name)?.size === 0) index.delete(name);
@@ -109,7 +110,7 @@ export class Members {
     include(this.#unloaded, loaded !== undefined && loaded.is !== 'Known');
     include(this.#unknown, loaded?.is === 'Unknown');
     include(this.#touched, loaded?.is === 'Known' && loaded.stat !== (destination.disk ?? loaded).stat);
-    include(this.#notInForce, file.notInForce !== undefined);
+    include(this.#restartRequired, file.restartRequired !== undefined);
     // A reload in the future means that the wall clock was set back, and it may not reach that time for days.
     const times = [this.#reloadedAt, record.value.reload?.at ?? Number.NEGATIVE_INFINITY];
     this.#reloadedAt = Math.max(...times.filter((at) => at <= wallMs));

@@ -6,7 +6,7 @@ import type { GuardReason } from '../core/reasons.js';
 import type { StateDirectory } from '../disk/state-directory.js';
 
 /** Name of the file in the state directory. */
-const NOTE = 'pauses';
+const STATE_FILE = 'pauses';
 /** Maximum number of pauses; more are a mistake. */
 const MAX_PAUSES = 10_000;
 /** The wall clock may jump, so expired pauses are checked for at least this often. */
@@ -40,7 +40,7 @@ export class Pauses {
   async load(): Promise<void> {
     const { directory, log } = this.#deps;
     try {
-      const parsed = v.parse(PausesSchema, JSON.parse((await directory.note(NOTE)) ?? '{}'));
+      const parsed = v.parse(PausesSchema, JSON.parse((await directory.readText(STATE_FILE)) ?? '{}'));
       for (const [dest, until] of Object.entries(parsed))
         if (until !== undefined && this.#until.size < MAX_PAUSES) this.#until.set(dest, until);
     } catch (error) {
@@ -122,8 +122,8 @@ export class Pauses {
   /** Ending the last pause needs no free space. */
   async #save(until: ReadonlyMap<string, number>): Promise<void> {
     const { directory } = this.#deps;
-    if (until.size > 0) return directory.saveNote(NOTE, JSON.stringify(Object.fromEntries(until)));
-    await directory.remove(NOTE);
+    if (until.size > 0) return directory.saveText(STATE_FILE, JSON.stringify(Object.fromEntries(until)));
+    await directory.remove(STATE_FILE);
     await directory.sync();
   }
 }

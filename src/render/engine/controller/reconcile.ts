@@ -165,8 +165,8 @@ export class Reconcile {
       .map((result): Result => {
         const file = this.#members.get(result.dest);
         const failed = retries.isCombinedDue && file ? retries.failed.get(unitOf(file.resource)) : undefined;
-        // Nothing shows that a file which isn't in force is safe for the other hosts.
-        const reason = failed?.reason ?? (result.type === 'written' ? file?.notInForce : undefined);
+        // Nothing shows that a file which isn't in effect is safe for the other hosts.
+        const reason = failed?.reason ?? (result.type === 'written' ? file?.restartRequired : undefined);
         return reason === undefined ? result : { dest: result.dest, type: 'failed', reason };
       });
     void slots?.release(
@@ -331,7 +331,7 @@ export class Reconcile {
     const failures = await failuresOf(this.#replacementsOf(work), async (replacement) => {
       const { resource } = replacement;
       const { dest } = resource;
-      const isCombined = resource.jointVerifyCmd !== undefined && work.changes.length > 1;
+      const isCombined = resource.combinedVerifyCmd !== undefined && work.changes.length > 1;
       // The last check says nothing about this version.
       if (isCombined) updates.push({ dest, type: 'Ran', kind: 'check', command: undefined });
       await this.#transaction.stage(
@@ -561,7 +561,7 @@ export class Reconcile {
       file,
       dest,
       role:
-        (replacements.has(dest) ? undefined : record.value.notInForce?.role) ??
+        (replacements.has(dest) ? undefined : record.value.restartRequired?.role) ??
         (await this.#inRole(file)).role,
       allowsRestart: file.resource.allowsRestart,
       revision: version?.revision ?? 0,

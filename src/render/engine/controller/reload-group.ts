@@ -144,7 +144,7 @@ export class ReloadGroup {
       file.finished !== undefined &&
       (file.reason === undefined || file.reason.code === 'NotPruned') &&
       !file.isDirty;
-    return file.resource.absent && isDone && (this.dueReloadOf(file) ?? file.notInForce) === undefined;
+    return file.resource.absent && isDone && (this.dueReloadOf(file) ?? file.restartRequired) === undefined;
   }
 
   /** When the group itself tries a file again, in terms of Clock.monotonicMs(); undefined if it doesn't. */
@@ -224,13 +224,13 @@ export class ReloadGroup {
     return isChanged;
   }
 
-  /** Asks the service about the files that aren't in force, unless it is being reloaded. Returns those that now are. */
-  async recheckNotInForce(): Promise<readonly ManagedFile[]> {
-    const files = [...this.members.notInForce];
+  /** Asks the service about the files that aren't in effect, unless it is being reloaded. Returns those that now are. */
+  async recheckRestartRequired(): Promise<readonly ManagedFile[]> {
+    const files = [...this.members.restartRequired];
     if (files.length === 0 || !this.isIdle) return [];
     await this.#writeAhead(await this.#deps.activator.recheck(files));
-    for (const file of files) this.#deps.reporter.onStillNotInForce(file);
-    return files.filter((file) => file.notInForce === undefined);
+    for (const file of files) this.#deps.reporter.onRestartStillRequired(file);
+    return files.filter((file) => file.restartRequired === undefined);
   }
 
   /**

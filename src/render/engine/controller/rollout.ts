@@ -57,7 +57,7 @@ export function slotFailure(results: readonly Result[], unverified: Warning | un
   return unverified === undefined ? '' : text(first.dest, unverified);
 }
 
-/** The revision of the newest change of a key that the file was made from. Deletions before the start aren't known. */
+/** The revision of the newest change of a key that the file was rendered from. Deletions before the start aren't known. */
 function newestChange({ file }: Replacement): number {
   return Math.max(file.renderer.dependencies?.newest ?? 0, file.changedRevision);
 }

@@ -271,9 +271,9 @@ export function appliedContent(
  * That includes a file that has been written to: a reload that is still in progress may have read other content.
  */
 export function isLoadAssumed({ file, observed }: Pick<Replacement, 'file' | 'observed'>): boolean {
-  const { applied, loaded, service, notInForce } = file.record.value;
+  const { applied, loaded, service, restartRequired } = file.record.value;
   const isProven =
-    service !== undefined && (service.restored ?? service).status !== 'unverified' && !notInForce;
+    service !== undefined && (service.restored ?? service).status !== 'unverified' && !restartRequired;
   const isKnown = loaded?.is === 'Known' && loaded.stat === observed.version;
   return applied === undefined || !isKnown || !isProven || hasNewService(file.resource, applied);
 }
@@ -312,7 +312,7 @@ function mayBeRejected({ file, resource, change }: Replacement): boolean {
   );
 }
 
-/** A file that was made for an item must be recorded as such, or it would never be removed. */
+/** A file that was created for an item must be recorded as such, or it would never be removed. */
 function needsJournal({ resource }: ManagedFile): boolean {
   const { verifyCmd, groupName, item } = resource;
   return (reloaderOf(resource) ?? verifyCmd ?? groupName ?? item) !== undefined;

@@ -7,7 +7,7 @@ import { clusterOf } from '../../../lib/index.js';
 import { ENVIRONMENT, inSubtree } from '../../backends/index.js';
 import type { EntryWarning, GuardReason, MissingKeys } from './reasons.js';
 
-type Verdict<Code extends GuardReason['code']> = Extract<GuardReason, { code: Code }> | undefined;
+type Objection<Code extends GuardReason['code']> = Extract<GuardReason, { code: Code }> | undefined;
 
 export interface PauseInput {
   /** The ends of the file's own pause and of the pause of all files, in Unix milliseconds; 0 if it has no end. */
@@ -16,7 +16,7 @@ export interface PauseInput {
   readonly nowMs: number;
 }
 
-export function paused({ own, all, nowMs }: PauseInput): Verdict<'Paused'> {
+export function paused({ own, all, nowMs }: PauseInput): Objection<'Paused'> {
   const isActive = (until: number | undefined): boolean =>
     until !== undefined && (until === 0 || until > nowMs);
   if (isActive(own)) return { code: 'Paused', until: own || undefined, all: false };
@@ -39,7 +39,7 @@ export interface SourceInput {
 }
 
 /** The keys belong to another history than the file. */
-export function sourceChanged(input: SourceInput): Verdict<'SourceChanged'> {
+export function sourceChanged(input: SourceInput): Objection<'SourceChanged'> {
   const { file, source } = input;
   if (!hasHistory(file.origin)) return undefined;
   const code = 'SourceChanged';
@@ -60,7 +60,7 @@ function isRevisionLost(input: SourceInput): boolean {
 }
 
 /** This host's copy of the keys is older than the file, or may be. */
-export function sourceBehind(input: SourceInput): Verdict<'SourceBehind'> {
+export function sourceBehind(input: SourceInput): Objection<'SourceBehind'> {
   const { file, source, changedWhileStopped } = input;
   const code = 'SourceBehind';
   if (isOlderThanFile(input))
@@ -91,7 +91,7 @@ export interface CountInput {
   readonly subtrees: readonly string[];
 }
 
-export function tooFewKeys({ count, minEntries, subtrees }: CountInput): Verdict<'TooFewKeys'> {
+export function tooFewKeys({ count, minEntries, subtrees }: CountInput): Objection<'TooFewKeys'> {
   return count < minEntries ? { code: 'TooFewKeys', count, minimum: minEntries, keys: subtrees } : undefined;
 }
 
@@ -100,7 +100,7 @@ export interface OutputInput {
   readonly content: Uint8Array;
 }
 
-export function emptyOutput({ refuseEmpty, content }: OutputInput): Verdict<'EmptyOutput'> {
+export function emptyOutput({ refuseEmpty, content }: OutputInput): Objection<'EmptyOutput'> {
   const isSpace = (byte: number): boolean => byte === 0x20 || (byte >= 0x09 && byte <= 0x0d);
   return refuseEmpty && content.every(isSpace) ? { code: 'EmptyOutput' } : undefined;
 }
@@ -129,7 +129,7 @@ export interface KeysInput {
 }
 
 /** An existing file would lose its keys, probably because of a store that has lost its data. */
-export function keysMissing({ origin, takeover, vanished }: KeysInput): Verdict<'KeysMissing'> {
+export function keysMissing({ origin, takeover, vanished }: KeysInput): Objection<'KeysMissing'> {
   const missing: MissingKeys | undefined =
     (takeover && missingAtTakeover(takeover)) ??
     (vanished.length > 0 ? { kind: 'vanished', keys: vanished } : undefined);
@@ -189,6 +189,6 @@ export interface DriftInput {
   readonly differences: readonly string[];
 }
 
-export function modified({ isDrift, onDrift, differences }: DriftInput): Verdict<'Modified'> {
+export function modified({ isDrift, onDrift, differences }: DriftInput): Objection<'Modified'> {
   return isDrift && onDrift === 'report' ? { code: 'Modified', detail: differences.join(', ') } : undefined;
 }

@@ -38,7 +38,7 @@ interface Loss {
 }
 
 /** A directory that has leased keys, at any depth. */
-interface Directory {
+interface LeasedDirectory {
   leasedKeys: number;
   /** Keys that may have expired recently, oldest first. */
   readonly losses: Map<string, Loss>;
@@ -61,7 +61,7 @@ const MAX_DEPTH = 32;
 export class LeaseGuard {
   readonly #readers: KeyReaders;
   readonly #leased = new Map<string, LeasedPair>();
-  readonly #directories = new Map<string, Directory>();
+  readonly #directories = new Map<string, LeasedDirectory>();
   #origin = '';
   #outages: readonly Outage[];
 
@@ -116,7 +116,7 @@ export class LeaseGuard {
    * Ends outages for those of these files that read a leased key which is there again. Must be called after a render,
    * since a file's lookups may have been unknown, or other ones, when the key arrived.
    */
-  review(rendered: readonly string[]): void {
+  recheck(rendered: readonly string[]): void {
     this.#revise((outage) => {
       const dests = rendered.filter((dest) => outage.dests.has(dest));
       if (dests.length === 0 || !this.#directories.has(outage.directory)) return outage;

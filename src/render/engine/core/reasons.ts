@@ -140,17 +140,17 @@ export type FailureReason =
   /** The service has rejected the new file. `cause` is set if it doesn't run with the previous one either. */
   | (ServiceFailure<'ServiceRejected'> &
       Rejection & {
-        readonly cause?: ServiceFailure<'ServiceFailed'> | NotInForceReason | undefined;
+        readonly cause?: ServiceFailure<'ServiceFailed'> | RestartRequiredReason | undefined;
       })
   /** The service doesn't load the files that are in place, and there are no others to roll back to. */
   | ServiceFailure<'ServiceFailed'>
-  | NotInForceReason
+  | RestartRequiredReason
   /** The service has exited, or keeps exiting, since it loaded the files. */
   | { readonly code: 'ServiceCrashed'; readonly service: string; readonly detail: string };
 
 /** The file is in place, but the service doesn't run with it until it is restarted. */
-export interface NotInForceReason {
-  readonly code: 'NotInForce';
+export interface RestartRequiredReason {
+  readonly code: 'RestartRequired';
   readonly service: string;
   readonly detail: string;
 }

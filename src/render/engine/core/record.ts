@@ -1,7 +1,7 @@
 /** What is known about a destination across restarts, and each way in which that changes. `disk/records.ts` saves it. */
 import type { Exit } from '../../../lib/subprocess/index.js';
 import type { Item } from '../../confdir/index.js';
-import type { NotInForce, ServiceResult, ServiceStep } from '../../service/index.js';
+import type { RestartRequired, ServiceResult, ServiceStep } from '../../service/index.js';
 import {
   afterObservation,
   afterReload,
@@ -20,7 +20,7 @@ export interface FileRecord {
   /** Undefined if nothing reloads the file, or if it hasn't been observed yet. */
   readonly loaded: Loaded | undefined;
   /** The file is in place, but its service doesn't run with all of it until it is restarted. */
-  readonly notInForce: NotInForce | undefined;
+  readonly restartRequired: RestartRequired | undefined;
   /** The `for_each` item that the file belongs to. */
   readonly item: Item | undefined;
   /** There was no file before the first swap, so it may be removed together with its item. */
@@ -84,7 +84,7 @@ export interface CommandRecord {
 }
 
 export interface ServiceAnswer {
-  readonly status: ServiceResult['status'] | 'notInForce';
+  readonly status: ServiceResult['status'] | 'restartRequired';
   readonly reason: string;
   readonly output: string;
   readonly steps: readonly ServiceStep[];
@@ -155,8 +155,8 @@ export type RecordUpdate = { readonly dest: string } & (
       readonly generation: string;
       readonly mayTouch: boolean;
     }
-  /** The service was asked again about a file that wasn't in force. */
-  | { readonly type: 'Rechecked'; readonly notInForce: NotInForce | undefined }
+  /** The service was asked again about a file that wasn't in effect. */
+  | { readonly type: 'Rechecked'; readonly restartRequired: RestartRequired | undefined }
 );
 
 /** Returns the record after an update. `reloader` is the service or command that reloads the file, if there is one. */
@@ -233,10 +233,10 @@ function fieldsOf(record: FileRecord, update: RecordUpdate, reloader: string): P
     case 'Loaded':
       return { loaded: afterReload(loaded, update.file, update.generation, update.mayTouch) };
     case 'Rechecked': {
-      const { notInForce } = update;
+      const { restartRequired } = update;
       return {
-        notInForce,
-        service: notInForce || !record.service ? record.service : nowInForce(record.service),
+        restartRequired,
+        service: restartRequired || !record.service ? record.service : nowInEffect(record.service),
       };
     }
   }
@@ -275,17 +275,17 @@ function resultsOf(
     reload.isRuntimeUpdate || (isService && result.notified === false)
       ? {}
       : { reload: { at, ok: status !== 'rejected', exit, detail, durationMs, command, revision } };
-  if (!isService) return { ...ran, notInForce: undefined };
-  const notInForce = result.notInForce?.get(dest);
+  if (!isService) return { ...ran, restartRequired: undefined };
+  const restartRequired = result.restartRequired?.get(dest);
   const answer: ServiceAnswer = {
-    status: notInForce ? 'notInForce' : status,
-    reason: notInForce?.reason ?? reason,
+    status: restartRequired ? 'restartRequired' : status,
+    reason: restartRequired?.reason ?? reason,
     output,
     steps,
   };
   return {
     ...ran,
-    ...(result.notInForce !== undefined && { notInForce }),
+    ...(result.restartRequired !== undefined && { restartRequired }),
     service:
       purpose === 'rollback' && service?.status === 'rejected'
         ? { ...service, restored: answer }
@@ -293,9 +293,9 @@ function resultsOf(
   };
 }
 
-function nowInForce(service: ServiceRecord): ServiceRecord {
+function nowInEffect(service: ServiceRecord): ServiceRecord {
   const update = <Answer extends ServiceAnswer>(answer: Answer): Answer =>
-    answer.status === 'notInForce'
+    answer.status === 'restartRequired'
       ? { ...answer, status: 'active', reason: 'the file came into force later' }
       : answer;
   return { ...update(service), restored: service.restored && update(service.restored) };

@@ -51,7 +51,7 @@ const STATES: Readonly<Record<Reason['code'], Exclude<StateName, 'UpToDate'>>> =
   ServiceUnreachable: 'Failed',
   ServiceRejected: 'Failed',
   ServiceFailed: 'Failed',
-  NotInForce: 'Failed',
+  RestartRequired: 'Failed',
   ServiceCrashed: 'Failed',
   GroupRolledBack: 'Failed',
   HookFailed: 'Failed',
@@ -82,14 +82,14 @@ export function reasonOfFile(facts: FileFacts): Reason | undefined {
   if (result?.code === 'Modified' && edit === undefined) return pending ?? APPLYING;
   if (result !== undefined) return withCause(result, reloadFailure);
   const ofService =
-    reloadFailure?.code === 'NotInForce' ? (crash ?? reloadFailure) : (reloadFailure ?? crash);
+    reloadFailure?.code === 'RestartRequired' ? (crash ?? reloadFailure) : (reloadFailure ?? crash);
   return ofService ?? pending ?? edit ?? dueReload;
 }
 
 /** Adds that the service doesn't run with the restored file either, for as long as that is so. */
 function withCause(reason: Reason, reloadFailure: Reason | undefined): Reason {
   const isRestored = reason.code === 'ServiceRejected' && reason.rolledBack;
-  return isRestored && (reloadFailure?.code === 'ServiceFailed' || reloadFailure?.code === 'NotInForce')
+  return isRestored && (reloadFailure?.code === 'ServiceFailed' || reloadFailure?.code === 'RestartRequired')
     ? { ...reason, cause: reloadFailure }
     : reason;
 }

@@ -7,7 +7,7 @@ import { fingerprintOf } from '../disk/observe.js';
 const MANY_REPAIRS = 3;
 const REPAIRS_WITHIN_MS = 3_600_000;
 
-/** Whether a file that differs has been edited, since nothing that it is made from has changed. */
+/** Whether a file that differs has been edited, since nothing that it is rendered from has changed. */
 export function isDrift(applied: FileVersion | undefined, desired: FileVersion): boolean {
   return (
     applied?.sha256 === desired.sha256 &&

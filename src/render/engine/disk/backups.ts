@@ -5,7 +5,7 @@ import { type Attributes, type FileNow, type RenderFiles, withoutSetId } from '.
 /** Edits by hand that are kept for each destination. */
 const MAX_EDITS = 5;
 
-type Copy = Attributes & Pick<FileNow, 'content'>;
+type BackupContent = Attributes & Pick<FileNow, 'content'>;
 
 /**
  * Copies of replaced files, under the path of their destination in the state directory. They aren't kept next to it,
@@ -108,7 +108,7 @@ export class Backups {
   }
 
   /** Returns the path of number 1. */
-  async #rotate(series: string, file: Copy, count: number): Promise<string> {
+  async #rotate(series: string, file: BackupContent, count: number): Promise<string> {
     const path = `${series}.1`;
     if ((await this.#files.read(path))?.content.equals(file.content) === true) return path;
     const temporary = await this.#write(`${path}.tmp`, file);
@@ -119,7 +119,7 @@ export class Backups {
     return path;
   }
 
-  async #write(path: string, { content, mode, uid, gid }: Copy): Promise<string> {
+  async #write(path: string, { content, mode, uid, gid }: BackupContent): Promise<string> {
     const files = this.#files;
     await files.makeDirectory(dirname(path), 0o700);
     // A crash may have left one behind.

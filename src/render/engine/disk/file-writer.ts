@@ -9,13 +9,13 @@ import { fingerprintOf, type Observed, sha256 } from './observe.js';
 import { type StagingPlace, StaleFiles } from './stale-files.js';
 
 /** Where a file is, and how it is replaced. */
-interface Destination extends Pick<Resource, 'stageDir' | 'inPlace'> {
+interface WriteTarget extends Pick<Resource, 'stageDir' | 'inPlace'> {
   /** The real path. */
   readonly path: string;
 }
 
 /** A temporary file that is ready to replace a destination. Its content is durable, its name isn't. */
-export interface Staged extends Destination {
+export interface Staged extends WriteTarget {
   readonly temporary: string;
   readonly attributes: Attributes;
   readonly content: Buffer;
@@ -27,7 +27,7 @@ type Previous = Pick<FileNow, 'content' | 'mode' | 'uid' | 'gid'>;
 const EMPTY_COPY = { content: Buffer.alloc(0), mode: 0o600, uid: undefined, gid: undefined };
 
 /** All that is needed to undo a swap, whether or not it has happened. */
-export interface Restorable extends Destination, Pick<Resource, 'dest'> {
+export interface Restorable extends WriteTarget, Pick<Resource, 'dest'> {
   /** The fingerprint of the file before the swap. */
   readonly found: string;
   /** The file to restore; undefined if there was none. */
@@ -87,7 +87,7 @@ export class FileWriter {
    * path. It isn't a hard link, which `RenderFiles` refuses in other accounts' directories and `in_place` would overwrite.
    */
   async secure(
-    destination: Destination,
+    destination: WriteTarget,
     previous: Previous | undefined,
     next: Pick<Previous, 'content' | 'mode'> | undefined,
   ): Promise<string | undefined> {
@@ -221,7 +221,7 @@ export class FileWriter {
 
   /** Restores a copy if the file that was to replace it is still in place, and removes it otherwise. */
   async #undo(
-    entry: Destination & { readonly dest: string; readonly copy: string },
+    entry: WriteTarget & { readonly dest: string; readonly copy: string },
     applied: string | undefined,
   ): Promise<boolean> {
     const { stateDirectory, log } = this.#deps;
@@ -285,7 +285,7 @@ export class FileWriter {
     return this.#deps.files.read(path).catch(unlessMissing);
   }
 
-  async #replace(destination: Destination, exists: boolean, previous: Previous): Promise<void> {
+  async #replace(destination: WriteTarget, exists: boolean, previous: Previous): Promise<void> {
     const { content, ...attributes } = previous;
     const staged = await this.#stage(destination, exists, attributes, content, false);
     await this.swap(staged).catch(async (error: unknown) => {
@@ -295,7 +295,7 @@ export class FileWriter {
   }
 
   async #stage(
-    { path, stageDir, inPlace }: Destination,
+    { path, stageDir, inPlace }: WriteTarget,
     exists: boolean,
     attributes: Attributes,
     content: Buffer,

@@ -5,7 +5,7 @@ import { isRecord } from '../../../lib/text/index.js';
 // the whole file unreadable.
 
 /** The type of an object with these entries. */
-export type Fields<Entries extends v.ObjectEntries> = {
+export type ObjectOf<Entries extends v.ObjectEntries> = {
   readonly [Name in keyof Entries]: v.InferOutput<Entries[Name]>;
 };
 
@@ -25,10 +25,10 @@ export function word<const Words extends readonly [string, ...string[]]>(
 /** Undefined if the value isn't an object. */
 export function object<Entries extends v.ObjectEntries>(
   entries: Entries,
-): v.GenericSchema<unknown, Fields<Entries> | undefined> {
+): v.GenericSchema<unknown, ObjectOf<Entries> | undefined> {
   // v.object alone would accept an array.
   const record: v.GenericSchema = v.pipe(v.unknown(), v.check(isRecord), v.object(entries));
-  return v.fallback(record, () => undefined) as v.GenericSchema<unknown, Fields<Entries> | undefined>;
+  return v.fallback(record, () => undefined) as v.GenericSchema<unknown, ObjectOf<Entries> | undefined>;
 }
 
 /** Empty if the value isn't an array. Items that `item` reads as undefined are dropped. */

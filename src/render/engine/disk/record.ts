@@ -38,7 +38,7 @@ const command = object({
 });
 
 const SERVICE_ANSWER = {
-  status: word('unverified', 'active', 'rejected', 'stopped', 'notInForce'),
+  status: word('unverified', 'active', 'rejected', 'stopped', 'restartRequired'),
   reason: text,
   output: text,
   steps: list<ServiceStep>(
@@ -90,7 +90,7 @@ export const item = object({ of: text, key: text, name: text });
 const RecordSchema = v.object({
   applied: object(VERSION),
   loaded,
-  notInForce: object({
+  restartRequired: object({
     cause: word('comparison', 'settings'),
     reason: text,
     role: text,

@@ -60,7 +60,7 @@ export class StoredRecord {
   async load(): Promise<void> {
     if (this.#saved !== undefined) return;
     const { directory } = this.#deps;
-    const text = await directory.note(this.#name).catch((cause: unknown) => {
+    const text = await directory.readText(this.#name).catch((cause: unknown) => {
       throw new ConfetdError('data_dir', `can't read the state of ${this.dest}: ${messageOf(cause)}`, {
         cause,
       });
@@ -97,7 +97,7 @@ export class StoredRecord {
       if (!this.isUnsaved) return;
       const { dest } = this;
       const json = JSON.stringify({ version: FORMAT, dest, ...value });
-      await this.#deps.directory.saveNote(this.#name, `${json}\n`).catch((cause: unknown) => {
+      await this.#deps.directory.saveText(this.#name, `${json}\n`).catch((cause: unknown) => {
         throw new ConfetdError('data_dir', `can't save the state of ${dest}: ${messageOf(cause)}`, { cause });
       });
       this.#saved = value;
@@ -144,7 +144,7 @@ export class Records {
     this.#byDest.delete(dest);
   }
 
-  /** Loads the records of all files that were made for items, in no particular order. Unreadable ones are omitted. */
+  /** Loads the records of all files that were created for items, in no particular order. Unreadable ones are omitted. */
   async ofItems(): Promise<readonly StoredRecord[]> {
     const { directory, clock } = this.#deps;
     const found: StoredRecord[] = [];
@@ -164,7 +164,7 @@ export class Records {
   /** One unreadable record must not keep all other items from being rendered. */
   async #readOrWarn(name: string): Promise<string | undefined> {
     const { directory, log } = this.#deps;
-    return directory.note(name).catch((error: unknown) => {
+    return directory.readText(name).catch((error: unknown) => {
       const path = directory.pathOf(name);
       log.warn(
         { path },

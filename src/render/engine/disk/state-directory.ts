@@ -5,7 +5,7 @@ import type { Log } from '../../../lib/io/index.js';
 import type { FileNow, RenderFiles } from './files.js';
 import type { Locks } from './locks.js';
 
-/** The files that outlive the process: records, journals and notes. Each is replaced atomically and durably. */
+/** The files that outlive the process: records, journals, pauses and the like. Each is replaced atomically and durably. */
 export class StateDirectory {
   /** Undefined if no state outlives the process. Nothing is written or found then. */
   readonly path: string | undefined;
@@ -61,11 +61,11 @@ export class StateDirectory {
   }
 
   /** Reads a text; undefined if there is none. */
-  async note(name: string): Promise<string | undefined> {
+  async readText(name: string): Promise<string | undefined> {
     return (await this.read(name))?.content.toString('utf8');
   }
 
-  saveNote(name: string, text: string): Promise<void> {
+  saveText(name: string, text: string): Promise<void> {
     return this.replace(name, Buffer.from(text));
   }
 

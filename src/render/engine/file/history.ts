@@ -49,7 +49,7 @@ export class FileHistory {
   #entries: readonly HistoryEntry[] = [];
   #cause: RenderCause | undefined;
   #caused: HistoryEntry | undefined;
-  #blamed: RenderCause | undefined;
+  #failedCause: RenderCause | undefined;
   #lines: LineCounts | undefined;
   #excerpt: Excerpt | undefined;
 
@@ -76,8 +76,8 @@ export class FileHistory {
    * The changes with which the file began to fail, or the first that it didn't get while it is blocked. Later changes are
    * often harmless, but don't reach the file either. Undefined if something else was the reason, or the file is fine.
    */
-  get blamed(): RenderCause | undefined {
-    return this.#blamed;
+  get failedCause(): RenderCause | undefined {
+    return this.#failedCause;
   }
 
   /** The size of the last change, written or not; undefined if there was none, or the file is too large. */
@@ -102,13 +102,13 @@ export class FileHistory {
     return [...changes.keys.map(changeText), ...(more > 0 ? [`${more} more`] : [])].join(', ');
   }
 
-  /** `blamed`: the changes that weren't applied, if that is known from something else than the cause. */
-  record(entry: NewEntry, cause: RenderCause | undefined, blamed = cause): void {
+  /** `failedCause`: the changes that weren't applied, if that is known from something else than the cause. */
+  record(entry: NewEntry, cause: RenderCause | undefined, failedCause = cause): void {
     const [last, ...before] = this.#entries;
     if (entry.reason === undefined) {
-      this.#blamed = undefined;
+      this.#failedCause = undefined;
       this.totals.succeededAt = entry.at;
-    } else if (stateOf(last?.reason) !== 'Failed') this.#blamed ??= blamed;
+    } else if (stateOf(last?.reason) !== 'Failed') this.#failedCause ??= failedCause;
     const isSame = last !== undefined && isRepetition(last, entry);
     const kept = { ...entry, times: isSame ? last.times + 1 : 1, cause: cause?.keys[0] };
     this.#entries = [kept, ...(isSame ? before : this.#entries)].slice(0, MAX_ENTRIES);

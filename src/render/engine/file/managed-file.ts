@@ -4,7 +4,7 @@ import { inSubtrees } from '../../backends/index.js';
 import type { Resource } from '../../confdir/index.js';
 import type { Dependencies } from '../../template/index.js';
 import { isExhausted, type Outdated } from '../core/loaded.js';
-import type { NotInForceReason, Reason, Warning } from '../core/reasons.js';
+import type { Reason, RestartRequiredReason, Warning } from '../core/reasons.js';
 import { stateOf } from '../core/status.js';
 import type { Result } from '../core/types.js';
 import { DriftTracker } from '../desired/drift.js';
@@ -197,13 +197,16 @@ export class ManagedFile {
     const isGivenUp = this.isReloadExhausted && this.history.running === undefined;
     return isGivenUp
       ? { code: 'ReloadInterrupted', isRepeated: true }
-      : (this.outdated?.failure ?? this.notInForce);
+      : (this.outdated?.failure ?? this.restartRequired);
   }
 
-  get notInForce(): NotInForceReason | undefined {
-    const { notInForce } = this.record.value;
+  get restartRequired(): RestartRequiredReason | undefined {
+    const { restartRequired } = this.record.value;
     const { service } = this.resource;
-    return notInForce && service && { code: 'NotInForce', service: service.name, detail: notInForce.reason };
+    return (
+      restartRequired &&
+      service && { code: 'RestartRequired', service: service.name, detail: restartRequired.reason }
+    );
   }
 
   get warnings(): readonly Warning[] {

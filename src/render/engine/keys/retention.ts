@@ -6,7 +6,7 @@ import { type KeyReaders, LeaseGuard, type Outage } from '../core/lease-guard.js
 import type { StateDirectory } from '../disk/state-directory.js';
 
 /** Name of the file in the state directory. */
-const NOTE = 'retained-keys';
+const STATE_FILE = 'retained-keys';
 
 const OutagesSchema = v.array(
   v.object({
@@ -28,14 +28,14 @@ export interface KeyRetentionDeps {
   readonly onChange: (dests: ReadonlySet<string>) => void;
 }
 
-type Notes = Pick<StateDirectory, 'note' | 'saveNote'>;
+type TextFiles = Pick<StateDirectory, 'readText' | 'saveText'>;
 
 /** Runs the {@link LeaseGuard}, and saves its outages, so that a restart during one doesn't empty the files after all. */
 export class KeyRetention {
   readonly #deps: KeyRetentionDeps;
   readonly #saving = new Mutex();
   #guard: LeaseGuard;
-  #notes: Notes | undefined;
+  #state: TextFiles | undefined;
   #saved: readonly Outage[] | undefined;
 
   constructor(deps: KeyRetentionDeps) {
@@ -53,13 +53,13 @@ export class KeyRetention {
   }
 
   /** Loads the outages of the previous process. Must precede the first snapshot. */
-  async open(notes: Notes): Promise<void> {
+  async open(state: TextFiles): Promise<void> {
     const { readers, log } = this.#deps;
-    this.#notes = notes;
+    this.#state = state;
     try {
       this.#guard = new LeaseGuard(
         readers,
-        v.parse(OutagesSchema, JSON.parse((await notes.note(NOTE)) ?? '[]')),
+        v.parse(OutagesSchema, JSON.parse((await state.readText(STATE_FILE)) ?? '[]')),
       );
     } catch {
       // The error may quote a value.
@@ -79,9 +79,9 @@ export class KeyRetention {
     this.#update(() => this.#guard.accept(dests));
   }
 
-  /** See {@link LeaseGuard.review}. Returns the files that may see other keys than before. */
-  review(rendered: readonly string[]): ReadonlySet<string> {
-    return this.#update(() => this.#guard.review(rendered));
+  /** See {@link LeaseGuard.recheck}. Returns the files that may see other keys than before. */
+  recheck(rendered: readonly string[]): ReadonlySet<string> {
+    return this.#update(() => this.#guard.recheck(rendered));
   }
 
   /** Resolves when all changes so far are saved, or have failed to be. */
@@ -108,8 +108,8 @@ export class KeyRetention {
     const { outages } = this;
     if (outages === this.#saved) return;
     try {
-      await this.#notes?.saveNote(
-        NOTE,
+      await this.#state?.saveText(
+        STATE_FILE,
         JSON.stringify(outages.map((one) => ({ ...one, dests: [...one.dests] }))),
       );
       this.#saved = outages;

@@ -3,7 +3,7 @@ import type { Resource } from '../../confdir/index.js';
 import type { ManagedFile } from '../file/managed-file.js';
 import { type Sensitivity, sharingGroups } from './sensitivity.js';
 
-/** What files are made from, and which of them one program reads together. See `FileOrigins` in server/methods/. */
+/** What files are rendered from, and which of them one program reads together. See `FileOrigins` in server/methods/. */
 export function originsOf(
   files: readonly ManagedFile[],
   declared: readonly Resource[],

@@ -19,7 +19,7 @@ const FORGOTTEN = '[redacted, and no longer in memory: confetctl render retry re
 const MAX_CHARACTERS = 4 * 1024 * 1024;
 const OVERHEAD = 256;
 
-interface Entry {
+interface RedactedText {
   readonly id: string;
   readonly fingerprint: string;
   readonly text: string;
@@ -34,8 +34,8 @@ interface Entry {
 export class Redactions {
   readonly #random: Random;
   /** In the order of eviction. */
-  readonly #byId = new Map<string, Entry>();
-  readonly #byFingerprint = new Map<string, Entry>();
+  readonly #byId = new Map<string, RedactedText>();
+  readonly #byFingerprint = new Map<string, RedactedText>();
   #characters = 0;
 
   constructor(random: Random) {
@@ -85,14 +85,14 @@ export class Redactions {
     return restored + message.slice(from);
   }
 
-  #remove(entry: Entry): void {
+  #remove(entry: RedactedText): void {
     this.#byId.delete(entry.id);
     this.#byFingerprint.delete(entry.fingerprint);
     this.#characters -= sizeOf(entry);
   }
 }
 
-function sizeOf({ text, fingerprint }: Entry): number {
+function sizeOf({ text, fingerprint }: RedactedText): number {
   return text.length + fingerprint.length + OVERHEAD;
 }
 

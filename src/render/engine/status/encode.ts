@@ -25,7 +25,7 @@ export function encodeState(state: StateName): api.Status_State {
 /** A field crosses the API if render.proto has one of the same name. The others only shape the message. */
 export function encodeReason(reason: Reason | Warning, dest: string): api.Reason {
   const cause = 'cause' in reason ? reason.cause : undefined;
-  const fields: Fields<api.Reason> = {
+  const fields: PartialMessage<api.Reason> = {
     ...reason,
     code: CODES[reason.code],
     message: describeReason(reason, dest),
@@ -42,7 +42,7 @@ export function encodeExit(exit: Exit): api.Exit {
 }
 
 /** `fromPartial` takes undefined for a missing field, although its type doesn't say so. */
-type Fields<Message> = { readonly [Name in keyof Message]?: Message[Name] | undefined };
+type PartialMessage<Message> = { readonly [Name in keyof Message]?: Message[Name] | undefined };
 
 const STATES: Readonly<Record<StateName, api.Status_State>> = {
   UpToDate: api.Status_State.UP_TO_DATE,
@@ -98,7 +98,7 @@ const CODES: Readonly<Record<(Reason | Warning)['code'], api.Reason_Code>> = {
   ServiceUnreachable: api.Reason_Code.SERVICE_UNREACHABLE,
   ServiceRejected: api.Reason_Code.SERVICE_REJECTED,
   ServiceFailed: api.Reason_Code.SERVICE_FAILED,
-  NotInForce: api.Reason_Code.NOT_IN_FORCE,
+  RestartRequired: api.Reason_Code.RESTART_REQUIRED,
   ServiceCrashed: api.Reason_Code.SERVICE_CRASHED,
   GroupRolledBack: api.Reason_Code.GROUP_ROLLED_BACK,
   HookFailed: api.Reason_Code.HOOK_FAILED,

@@ -10,7 +10,7 @@ export type Activity =
 /** What a service has done with its files, such as `active` in `nginx`. */
 export interface ServiceSummary {
   readonly name: string;
-  readonly status: ServiceResult['status'] | 'notInForce';
+  readonly status: ServiceResult['status'] | 'restartRequired';
   readonly reason: string;
   readonly durationMs: number;
 }
@@ -95,7 +95,7 @@ export type RenderEvent =
       /** Undefined for a `reload_cmd`. */
       readonly service?: ServiceSummary | undefined;
     }
-  /** The item that a file was made for is gone, so the file was removed. */
+  /** The item that a file was created for is gone, so the file was removed. */
   | FileEvent<'pruned'>
   /** The status of a hook has changed. `run` is set if that is because a run has ended. */
   | { readonly type: 'hook'; readonly name: string; readonly run?: HookRunEvent | undefined }

@@ -59,7 +59,7 @@ export function statusOf(file: ManagedFile, input: StatusInput, clock: Clock): R
     running: runningCommand(file, clock),
     reloadDue: dueReload !== undefined,
     lines: history.lines,
-    cause: file.reason === undefined || file.isSuperseded ? undefined : history.blamed,
+    cause: file.reason === undefined || file.isSuperseded ? undefined : history.failedCause,
   };
 }
 

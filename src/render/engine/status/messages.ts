@@ -1,5 +1,5 @@
 import { describeExit, type Exit } from '../../../lib/subprocess/index.js';
-import type { NotInForceReason, Reason, Warning } from '../core/reasons.js';
+import type { Reason, RestartRequiredReason, Warning } from '../core/reasons.js';
 
 /**
  * The sentence for a reason or a warning: what has happened, and what to do about it. `dest` is the file, or the name
@@ -17,7 +17,7 @@ export function describeReason(reason: Reason | Warning, dest: string): string {
       return `waits for ${reason.limit === 'splay' ? 'reload_splay' : 'min_reload_interval'}`;
     case 'ReloadLoop': {
       const reload = reason.service === undefined ? 'reload_cmd' : `the reload of ${reason.service}`;
-      return `${reload} seems to trigger itself, and is slowed down: each time it runs, ${reason.keys.join(', ')} changes, which the file is made from`;
+      return `${reload} seems to trigger itself, and is slowed down: each time it runs, ${reason.keys.join(', ')} changes, which the file is rendered from`;
     }
     case 'HookRunning':
       return reason.host === undefined ? 'is running' : `is running on ${reason.host || 'another host'}`;
@@ -95,8 +95,8 @@ export function describeReason(reason: Reason | Warning, dest: string): string {
     case 'ServiceFailed':
       return `${reason.service} rejected its files: ${serviceText(reason)}`;
 
-    case 'NotInForce':
-      return notInForceText(reason, dest);
+    case 'RestartRequired':
+      return restartRequiredText(reason, dest);
     case 'ServiceCrashed':
       return `${reason.service} has crashed: ${reason.detail}. If the last change caused that, correct or undo it; confetctl render retry ${dest} starts it with the files as they are`;
     case 'Unverified':
@@ -147,13 +147,13 @@ function sourceText(
   const accept = `run confetctl render accept ${dest} to accept it`;
   switch (reason.kind) {
     case 'older':
-      return `source is behind: the file was made from revision ${reason.needed}, this is ${reason.revision}; ${accept}`;
+      return `source is behind: the file was rendered from revision ${reason.needed}, this is ${reason.revision}; ${accept}`;
     case 'changedWhileStopped':
       return `the file has changed while confetd was stopped, or the data directory is an old copy: it is kept until this member has caught up with its cluster, or until confetctl render accept ${dest}`;
     case 'restored':
-      return `the store was restored from a snapshot since the file was made from its revision ${reason.revision}; check the keys, then ${accept}`;
+      return `the store was restored from a snapshot since the file was rendered from its revision ${reason.revision}; check the keys, then ${accept}`;
     case 'otherCluster':
-      return `the file was made from the keys of another cluster, ${reason.before}, and this one is ${reason.now}; check the keys, then ${accept}`;
+      return `the file was rendered from the keys of another cluster, ${reason.before}, and this one is ${reason.now}; check the keys, then ${accept}`;
     case 'lostRevision':
       return `the store or the state directory was restored or has lost data since the file was made; check the keys, then ${accept}`;
   }
@@ -208,10 +208,10 @@ function rejectionText(reason: Extract<Reason, { code: 'ServiceRejected' }>, des
   const advice = `It is tried again ${reason.mayHeal ? 'later' : 'after a change'}, or with confetctl render retry ${dest}`;
   if (reason.cause === undefined)
     return lines(`${rejected}, and the previous one was restored: ${serviceText(reason)}`, advice);
-  if (reason.cause.code === 'NotInForce')
+  if (reason.cause.code === 'RestartRequired')
     return lines(
       `${rejected}: ${serviceText(reason)}`,
-      `The previous file was restored, but is ${notInForceText(reason.cause, dest)}`,
+      `The previous file was restored, but is ${restartRequiredText(reason.cause, dest)}`,
       advice,
     );
   return lines(
@@ -221,9 +221,9 @@ function rejectionText(reason: Extract<Reason, { code: 'ServiceRejected' }>, des
   );
 }
 
-function notInForceText({ service, detail }: NotInForceReason, dest: string): string {
+function restartRequiredText({ service, detail }: RestartRequiredReason, dest: string): string {
   return lines(
-    `not in force: ${service}: ${detail}`,
+    `not in effect: ${service}: ${detail}`,
     `Restart ${service}, or set allow_restart = true in the resource's service and run confetctl render retry ${dest}`,
   );
 }

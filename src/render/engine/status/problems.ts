@@ -9,7 +9,7 @@ import { stateOf } from '../core/status.js';
 import { encodeReason, encodeState } from './encode.js';
 
 /** Something that a caller who waits for a change should know. `dest` is '' for conf.d and templates. */
-export type Problem =
+export type Notice =
   | { readonly dest: string; readonly reason: Reason }
   | { readonly dest: string; readonly warning: Warning };
 
@@ -17,11 +17,11 @@ const MAX_NOTICES = 100;
 
 /**
  * Encodes the `problems` that make a change fail, and the `notices` that don't. Each is reported once: an error in a
- * template, for example, is both one of the configuration and the reason of each file that is made from it.
+ * template, for example, is both one of the configuration and the reason of each file that is rendered from it.
  */
 export function encodeProblems(
-  problems: readonly Problem[],
-  notices: readonly Problem[],
+  problems: readonly Notice[],
+  notices: readonly Notice[],
 ): Omit<RenderWaitResponse, 'files' | 'hooks' | 'latencyMs' | 'timedOut' | 'unread' | 'unreadKeys'> {
   const fileErrors = new Set(problems.filter(({ dest }) => dest !== '').map(errorOf));
   const failures = problems.filter((problem) => problem.dest !== '' || !fileErrors.has(errorOf(problem)));
@@ -46,19 +46,19 @@ export function encodeProblems(
   };
 }
 
-function rank(problem: Problem): number {
+function rank(problem: Notice): number {
   if ('reason' in problem) return 2;
   return caveatOf(problem.warning.code) === undefined ? 1 : 0;
 }
 
 /** The error of the configuration that a problem may go back to. */
-function errorOf(problem: Problem): string | undefined {
+function errorOf(problem: Notice): string | undefined {
   if (!('reason' in problem)) return undefined;
   const reason = problem.reason.code === 'GroupBlocked' ? problem.reason.cause : problem.reason;
   return 'detail' in reason ? reason.detail : undefined;
 }
 
-function encodeProblem(problem: Problem): RenderProblem {
+function encodeProblem(problem: Notice): RenderProblem {
   const { dest } = problem;
   return 'reason' in problem
     ? { dest, state: encodeState(stateOf(problem.reason)), reason: encodeReason(problem.reason, dest) }

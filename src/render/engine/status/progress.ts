@@ -17,7 +17,7 @@ import type { Sensitivity } from '../sensitive/sensitivity.js';
 import { changeWarnings, factsOf } from './facts.js';
 import { statusOf } from './file-status.js';
 import { Milestones } from './milestones.js';
-import { encodeProblems, type Problem } from './problems.js';
+import { encodeProblems, type Notice } from './problems.js';
 import type { Reporter } from './reporter.js';
 import type { FileReport } from './reports.js';
 import { skippedOfChange } from './skipped.js';
@@ -126,11 +126,11 @@ export class Progress {
     const { problems, affected, change, ...progress } = report;
     const mayRead = ({ subtrees }: Pick<ConfigError, 'subtrees'>): boolean =>
       request.includesEarlier === true || subtrees.some(change.hasKeyIn);
-    const invalid = ({ message }: ConfigError): Problem => ({
+    const invalid = ({ message }: ConfigError): Notice => ({
       dest: '',
       reason: { code: 'ConfigInvalid', detail: message },
     });
-    const ignored = ({ message }: ConfigError): Problem => ({
+    const ignored = ({ message }: ConfigError): Notice => ({
       dest: '',
       warning: { code: 'ConfigIgnored', detail: message },
     });
@@ -185,7 +185,7 @@ export class Progress {
   }
 
   /** The values of a change that a template or a `for_each` leaves out. Deleted keys and later values don't count. */
-  #skippedOf({ change, affected, problems }: RevisionReport, revision: number): readonly Problem[] {
+  #skippedOf({ change, affected, problems }: RevisionReport, revision: number): readonly Notice[] {
     const { mirror, loader } = this.#deps;
     const failed = new Set(problems.map(({ dest }) => dest));
     const skipping = [...affected].filter(
@@ -204,12 +204,12 @@ export class Progress {
     );
     const ofItems = [...new Map(items.map(({ message, key = '' }) => [message, key]))]
       .slice(0, MAX_SKIPPED)
-      .map(([detail, key]): Problem => ({ dest: '', warning: { code: 'KeysSkipped', keys: [key], detail } }));
+      .map(([detail, key]): Notice => ({ dest: '', warning: { code: 'KeysSkipped', keys: [key], detail } }));
     return [...ofFiles, ...ofItems];
   }
 
   /** `isRead`: the file's `keys` include one of the change. */
-  #noticesOf(file: ManagedFile, isRead: boolean, isAffected: boolean): readonly Problem[] {
+  #noticesOf(file: ManagedFile, isRead: boolean, isAffected: boolean): readonly Notice[] {
     const { controller, options } = this.#deps;
     const { dest } = file;
     const schedule = controller.scheduleOf(file);
@@ -230,7 +230,7 @@ export class Progress {
 }
 
 /** `ConfigIgnored` without a file is the warning of a `for_each`. */
-function isAboutSkippedKeys(notice: Problem): boolean {
+function isAboutSkippedKeys(notice: Notice): boolean {
   return (
     'warning' in notice && notice.warning.code === (notice.dest === '' ? 'ConfigIgnored' : 'KeysSkipped')
   );

@@ -37,7 +37,7 @@ export class Reporter {
   readonly #deps: ReporterDeps;
   /** Why the last reload of each group has failed, if it has. */
   readonly #reloadFailures = new WeakMap<ReportedGroup, Reason | undefined>();
-  readonly #reportedNotInForce = new WeakSet<ManagedFile>();
+  readonly #reportedRestartRequired = new WeakSet<ManagedFile>();
 
   constructor(deps: ReporterDeps) {
     this.#deps = deps;
@@ -212,23 +212,23 @@ export class Reporter {
     this.emit({ type: 'service', service, status: health.status, message });
   }
 
-  /** A file that wasn't in force now is, although it hasn't changed. */
-  onInForce({ dest, resource: { name, service } }: ManagedFile): void {
-    const message = `${dest} is now in force`;
+  /** A file that wasn't in effect now is, although it hasn't changed. */
+  onInEffect({ dest, resource: { name, service } }: ManagedFile): void {
+    const message = `${dest} is now in effect`;
     this.#deps.log.info({ dest, resource: name }, message);
     this.emit({ type: 'service', service: service?.name ?? '', status: 'running', message });
   }
 
-  /** Reports a file that an earlier process has left not in force. */
-  onStillNotInForce(file: ManagedFile): void {
-    if (!this.#reportedNotInForce.has(file)) this.#reportNotInForce(file);
+  /** Reports a file that an earlier process has left not in effect. */
+  onRestartStillRequired(file: ManagedFile): void {
+    if (!this.#reportedRestartRequired.has(file)) this.#reportRestartRequired(file);
   }
 
-  #reportNotInForce(file: ManagedFile): void {
-    const { dest, notInForce, resource, record } = file;
-    if (notInForce === undefined) return;
-    this.#reportedNotInForce.add(file);
-    const error = describeReason(notInForce, dest);
+  #reportRestartRequired(file: ManagedFile): void {
+    const { dest, restartRequired, resource, record } = file;
+    if (restartRequired === undefined) return;
+    this.#reportedRestartRequired.add(file);
+    const error = describeReason(restartRequired, dest);
     this.#deps.log.error({ dest, resource: resource.name }, error);
     const revision = record.value.applied?.revision ?? 0;
     if (this.#deps.mode === 'daemon')
@@ -322,11 +322,11 @@ export class Reporter {
     const isKnown = isRetry && isDeepStrictEqual(this.#reloadFailures.get(group), failure);
     this.#reloadFailures.set(group, failure);
     const warning = activationWarning(command, result);
-    for (const other of result.notInForce?.keys() ?? []) {
+    for (const other of result.restartRequired?.keys() ?? []) {
       const member = group.members.get(other);
-      if (member !== undefined) this.#reportNotInForce(member);
+      if (member !== undefined) this.#reportRestartRequired(member);
     }
-    const used = dests.filter((one) => result.notInForce?.has(one) !== true);
+    const used = dests.filter((one) => result.restartRequired?.has(one) !== true);
     if (used.length === 0 && dests.length > 0) return;
     if (failure !== undefined && mode !== 'daemon')
       log.error({ command, dests }, describeReason(failure, dest));
@@ -342,11 +342,11 @@ export class Reporter {
 
 /** With a `dest`, what the service did with that file. */
 function summaryOf({ reloader: name, result, durationMs }: Reload, dest = ''): ServiceSummary {
-  const notInForce = result.notInForce?.get(dest);
+  const restartRequired = result.restartRequired?.get(dest);
   return {
     name,
-    status: notInForce ? 'notInForce' : result.status,
-    reason: notInForce?.reason ?? result.reason,
+    status: restartRequired ? 'restartRequired' : result.status,
+    reason: restartRequired?.reason ?? result.reason,
     durationMs,
   };
 }

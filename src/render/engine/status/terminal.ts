@@ -143,7 +143,7 @@ function describeService(service: ServiceSummary | undefined): string {
   if (service === undefined) return '';
   const { name, status, reason, durationMs } = service;
   if (status === 'active') return ` · ${name} took it after ${duration(durationMs)}`;
-  if (status === 'notInForce') return ` · not in force: ${name}: ${reason}`;
+  if (status === 'restartRequired') return ` · not in effect: ${name}: ${reason}`;
   return status === 'stopped' ? ` · ${name} isn't running` : ` · unverified: ${name}: ${reason}`;
 }
 

@@ -25,7 +25,7 @@ const SLICE = 5_000;
 const IS_SET = 'set';
 
 /**
- * Explains what a file is made from, and what caused its last render. The dependencies are those of the last render,
+ * Explains what a file is rendered from, and what caused its last render. The dependencies are those of the last render,
  * looked up in the current keys. `limit` is the maximum length of each list; the counts include all entries.
  */
 export async function why(

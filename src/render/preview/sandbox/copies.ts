@@ -24,7 +24,7 @@ export async function runOnCopies(
   signal: AbortSignal,
 ): Promise<readonly SandboxResult[]> {
   // Other processes run as nobody too.
-  const withheld = new Set(files.filter(({ isSensitive }) => isRoot && isSensitive).map(({ dest }) => dest));
+  const omitted = new Set(files.filter(({ isSensitive }) => isRoot && isSensitive).map(({ dest }) => dest));
   const runUnprivileged: RunCommand = (spec, options) => run(spec, { ...options, ...(isRoot && NOBODY) });
   const skip = (why: string): SandboxResult => ({
     type: 'skipped',
@@ -36,11 +36,11 @@ export async function runOnCopies(
     const [dest = ''] = dests;
     if (kind === 'verify' || !(hasSrcPlaceholder(command) || commandText(command).includes('CONFETD_SRC')))
       return skip('its check reads the files at their destinations');
-    if (withheld.has(dest)) return skip('it is sensitive');
-    const subject = { dests, revision, staged: root + dest };
-    const result = await runForFiles(runUnprivileged, command, subject, { timeoutMs, signal });
+    if (omitted.has(dest)) return skip('it is sensitive');
+    const target = { dests, revision, staged: root + dest };
+    const result = await runForFiles(runUnprivileged, command, target, { timeoutMs, signal });
     if (signal.aborted) return { type: 'unfinished', reason: OUT_OF_TIME } as const;
-    const other = result.ok ? undefined : [...withheld].find((path) => result.output.includes(path));
+    const other = result.ok ? undefined : [...omitted].find((path) => result.output.includes(path));
     if (other !== undefined) return skip('its check needs a sensitive file');
     const isDenied = wasDenied(result) || (isRoot && wasNotExecutable(result));
     return {
@@ -51,7 +51,7 @@ export async function runOnCopies(
   };
 
   try {
-    await writeCopies(root, files, withheld);
+    await writeCopies(root, files, omitted);
     if (isRoot) {
       // The directories remain root's, so that nothing can be exchanged while root removes them.
       await chown(root, 0, NOBODY.gid);
@@ -72,7 +72,7 @@ export async function runOnCopies(
 async function writeCopies(
   root: string,
   files: readonly SandboxFile[],
-  withheld: ReadonlySet<string>,
+  omitted: ReadonlySet<string>,
 ): Promise<void> {
   const dests = new Set(files.map(({ dest }) => dest));
   const directories = new Set(files.map(({ dest }) => dirname(dest)));
@@ -84,7 +84,7 @@ async function writeCopies(
   const relocate = (path: string): string =>
     dests.has(path) || (path.includes('*') && directories.has(dirname(path))) ? root + path : path;
   for (const { dest, content } of files) {
-    if (content === undefined || withheld.has(dest)) continue;
+    if (content === undefined || omitted.has(dest)) continue;
     const text = content.toString('latin1').replace(/(?<![\w./-])\/[\w@%+./*-]+/g, relocate);
     await writeFile(root + dest, text, 'latin1');
     await chmod(root + dest, 0o644);

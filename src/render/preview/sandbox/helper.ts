@@ -64,10 +64,10 @@ async function runCommand(
   { kind, command, dests, revision, timeoutMs, context }: SandboxCommand,
   { isRoot, emulatesRoot }: SandboxOptions & { readonly isRoot: boolean },
 ): Promise<SandboxResult> {
-  const subject = { dests, revision, context, staged: kind === 'check' ? dests[0] : undefined };
+  const target = { dests, revision, context, staged: kind === 'check' ? dests[0] : undefined };
   const limits = { timeoutMs, signal: new AbortController().signal };
   const unread = watchReads(dests);
-  const result = await runForFiles(run, command, subject, limits);
+  const result = await runForFiles(run, command, target, limits);
   if (isRoot && lacksCapability(result)) return { type: 'denied', ...result };
   if (isRoot || !wasDenied(result)) return { type: 'ran', ...result, unread: unread() };
   // An ordinary account can bind port 80 in a network of its own. That comes second, because no name resolves there.
@@ -80,7 +80,7 @@ async function runCommand(
       options,
     );
   linux.setAmbientCapabilities([...Object.values(CAPABILITIES), CAP_SYS_ADMIN]);
-  const second = await runForFiles(inOwnNetwork, command, subject, limits);
+  const second = await runForFiles(inOwnNetwork, command, target, limits);
   linux.setAmbientCapabilities(Object.values(CAPABILITIES));
   if (!second.ok) return { type: 'denied', ...result };
   // The host's network has denied it, as it would deny the check of a daemon with this account.

@@ -22,7 +22,7 @@ const PROCESS_STATE =
 const ORDINARY =
   /^(?:HOME|USER|LOGNAME|SHELL|PATH|PWD|OLDPWD|LANG|LC_\w+|TERM|TZ|HOSTNAME|HAPROXY_LOCALPEER|_)$/;
 
-type Variables = Readonly<Record<string, string>>;
+type CheckVariables = Readonly<Record<string, string>>;
 
 /** Fails with `config` if the unit lacks an account or an environment file, so that it couldn't be started. */
 export async function contextOfUnit(
@@ -111,7 +111,7 @@ export function privilegedContext(check: CheckContext): CheckContext {
 }
 
 /** The variables of a process whose values must not be shown: see `hideSecrets`. */
-export function secretsOfProcess({ environment }: ProcessStart): Variables {
+export function secretsOfProcess({ environment }: ProcessStart): CheckVariables {
   return Object.fromEntries(
     Object.entries(parseAssignments(environment)).filter(
       ([name]) => !PROCESS_STATE.test(name) && !ORDINARY.test(name),
@@ -174,13 +174,13 @@ async function accountOfProcess(
 }
 
 /** Without HOME, a program such as Caddy keeps its data in the working directory. */
-async function loginVariables(other: User | undefined, { accounts }: Host): Promise<Variables> {
+async function loginVariables(other: User | undefined, { accounts }: Host): Promise<CheckVariables> {
   const user = other ?? (await accounts.user(String(accounts.ownUid)));
   return user === undefined ? {} : { HOME: user.home, USER: user.name, LOGNAME: user.name };
 }
 
 /** Leaves out the files that belong to another account than root and `uid`, the user of the check. */
-async function readEnvironmentFiles(unit: UnitSettings, uid: number, host: Host): Promise<Variables> {
+async function readEnvironmentFiles(unit: UnitSettings, uid: number, host: Host): Promise<CheckVariables> {
   const variables: Record<string, string> = {};
   for (const { path: pattern, isOptional } of unit.environmentFiles) {
     const failure = (problem: string) =>

@@ -41,7 +41,7 @@ export function parseRenewal(name: string, text: string): Renewal {
 }
 
 /** What HAProxy selects a certificate by. */
-interface Selector {
+interface CertificateSelector {
   readonly hosts: readonly string[];
   /** For one host, HAProxy chooses between an RSA and an ECDSA certificate by what the client supports. */
   readonly isRsa: boolean;
@@ -61,9 +61,9 @@ export async function assertNoSharedHost(
 ): Promise<void> {
   const filters = await readFilters(deps);
   const owners = new Map<string, Set<string>>();
-  const keysOf = (name: string, { hosts, isRsa }: Selector): readonly string[] =>
+  const keysOf = (name: string, { hosts, isRsa }: CertificateSelector): readonly string[] =>
     [...hosts, ...(filters.get(name) ?? [])].map((host) => `${isRsa} ${host.toLowerCase()}`);
-  const add = (name: string, selector: Selector): void => {
+  const add = (name: string, selector: CertificateSelector): void => {
     for (const key of keysOf(name, selector))
       owners.set(key, (owners.get(key) ?? new Set<string>()).add(name));
   };
@@ -103,7 +103,7 @@ async function readFilters({
 }
 
 /** Parses the response to `show ssl cert NAME`. */
-function parseDescription(text: string): Selector {
+function parseDescription(text: string): CertificateSelector {
   const field = (name: string): string => new RegExp(`^${name}: (.*)$`, 'm').exec(text)?.[1] ?? '';
   return {
     hosts: [
@@ -115,7 +115,11 @@ function parseDescription(text: string): Selector {
 }
 
 /** Contrary to its type, `subject` is undefined if it is empty. */
-function selectorOf({ subjectAltName = '', subject = '', publicKey }: Partial<X509Certificate>): Selector {
+function selectorOf({
+  subjectAltName = '',
+  subject = '',
+  publicKey,
+}: Partial<X509Certificate>): CertificateSelector {
   return {
     hosts: [...groups(subjectAltName, /DNS:([^,]+)/g), ...groups(subject, /^CN=(.+)$/gm)],
     isRsa: publicKey?.asymmetricKeyType === 'rsa',

@@ -48,7 +48,7 @@ interface DataDeps {
 }
 
 /** A file that is replaced: neither new nor removed, and with a known content in the running process. */
-interface Replacement {
+interface ReplacedDataFile {
   readonly dest: string;
   readonly before: Buffer;
   readonly after: Buffer;
@@ -113,21 +113,26 @@ export class DataUpdate {
     const done: string[] = [];
     const [first] = patterns;
     if (first !== undefined) {
-      await about(first.name, () => replacePatterns(patterns, { ...this.#deps, clock: host.clock }));
+      await withErrorPrefix(first.name, () =>
+        replacePatterns(patterns, { ...this.#deps, clock: host.clock }),
+      );
       const names = patterns.length > 1 ? `, under ${patterns.length} names` : '';
-      const subject = first.kind === 'map' ? 'map' : 'ACL file';
-      done.push(`${subject} without a reload: ${plural(first.entries.length, 'line')}${names}`);
+      const noun = first.kind === 'map' ? 'map' : 'ACL file';
+      done.push(`${noun} without a reload: ${plural(first.entries.length, 'line')}${names}`);
     }
-    for (const renewal of renewals) await about(renewal.name, () => renewCertificate(renewal, this.#deps));
+    for (const renewal of renewals)
+      await withErrorPrefix(renewal.name, () => renewCertificate(renewal, this.#deps));
     if (renewals.length > 0) done.push(`certificates without a reload: ${renewals.length} replaced`);
     return done;
   }
 
-  async #planPatterns({ dest, before, after }: Replacement): Promise<readonly Patterns[]> {
+  async #planPatterns({ dest, before, after }: ReplacedDataFile): Promise<readonly Patterns[]> {
     const maps = await this.#inventory.namesOf('map', dest);
     const names = new Set([...maps, ...(await this.#inventory.namesOf('acl', dest))]);
     const parse = (kind: PatternKind, file: Buffer): Promise<readonly string[]> =>
-      about(dest, () => runInSlices(parsePatterns(kind, file), () => this.#deps.host.clock.yield()));
+      withErrorPrefix(dest, () =>
+        runInSlices(parsePatterns(kind, file), () => this.#deps.host.clock.yield()),
+      );
     const copies: Patterns[] = [];
     for (const name of names) {
       const kind = maps.includes(name) ? 'map' : 'acl';
@@ -184,7 +189,10 @@ class CertificateFiles {
       const pem = await this.#read(name);
       // At run time, HAProxy doesn't look for the key on the disk.
       const key = hasPrivateKey(pem) ? '' : await this.#read(`${name}${KEY_SUFFIX}`);
-      renewals.push({ renewal: await about(name, () => parseRenewal(name, `${pem}\n${key}`)), aliases });
+      renewals.push({
+        renewal: await withErrorPrefix(name, () => parseRenewal(name, `${pem}\n${key}`)),
+        aliases,
+      });
     }
     return renewals;
   }
@@ -215,7 +223,7 @@ function describeUnknown({ dest, after }: FileChange): string {
 }
 
 /** Adds the name of a file to the message of an error. */
-async function about<T>(name: string, action: () => T | Promise<T>): Promise<T> {
+async function withErrorPrefix<T>(name: string, action: () => T | Promise<T>): Promise<T> {
   try {
     return await action();
   } catch (error) {

@@ -67,10 +67,10 @@ interface PatternDeps {
  * copies have been filled and compared.
  */
 export async function replacePatterns(copies: readonly Patterns[], deps: PatternDeps): Promise<void> {
-  const uncommitted: Version[] = [];
+  const uncommitted: PreparedVersion[] = [];
   try {
     for (const patterns of copies) {
-      const version = await Version.prepare(patterns, deps);
+      const version = await PreparedVersion.prepare(patterns, deps);
       uncommitted.push(version);
       await version.add(patterns.entries);
       // A commit would succeed with whatever has arrived.
@@ -85,14 +85,14 @@ export async function replacePatterns(copies: readonly Patterns[], deps: Pattern
   for (const version of uncommitted) await version.assertCurrent();
   // A commit doesn't always empty the cache of lookups. Deleting an entry does, even from an unused version.
   for (const patterns of copies) {
-    const unused = await Version.prepare(patterns, deps);
+    const unused = await PreparedVersion.prepare(patterns, deps);
     await unused.add([patterns.sample]);
     await unused.clear();
   }
 }
 
 /** A version of a file in HAProxy's memory, which has no effect until it is committed. */
-class Version {
+class PreparedVersion {
   readonly #patterns: Patterns;
   readonly #number: string;
   readonly #deps: PatternDeps;
@@ -103,12 +103,12 @@ class Version {
     this.#deps = deps;
   }
 
-  static async prepare(patterns: Patterns, deps: PatternDeps): Promise<Version> {
+  static async prepare(patterns: Patterns, deps: PatternDeps): Promise<PreparedVersion> {
     const { kind, name } = patterns;
     const response = await deps.socket.send([['prepare', kind, name]], deps.signal);
     const [, number] = /^New version created: (\d+)$/m.exec(response) ?? [];
     if (number === undefined) throw new Error(`prepare ${kind}: ${firstLine(response)}`);
-    return new Version(patterns, number, deps);
+    return new PreparedVersion(patterns, number, deps);
   }
 
   command(verb: 'add' | 'show' | 'commit' | 'clear'): readonly string[] {

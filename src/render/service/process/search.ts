@@ -21,7 +21,7 @@ export function isWorker({ proof }: ServiceSpec, commandLine: string): boolean {
 }
 
 /** Main processes that run the program of a service. There may also be other instances of it. */
-interface Candidates {
+interface MatchingProcesses {
   /** Identified as this instance by the command line or the log file. */
   readonly certain: readonly ProcessInfo[];
   readonly possible: readonly ProcessInfo[];
@@ -32,7 +32,7 @@ export async function searchByProgram(
   spec: ServiceSpec,
   host: Host,
   lastMain: ProcessInfo | undefined,
-): Promise<Candidates> {
+): Promise<MatchingProcesses> {
   const { processes } = host;
   const candidates = (await processes.all()).filter((info) => runsProgram(spec, info));
   const pids = new Set(candidates.map(({ pid }) => pid));

@@ -11,9 +11,9 @@ const RECENT_BYTES = 1 << 20;
 const HISTORY_BYTES = 16 << 20;
 
 /** The errors of earlier loads in each log of a service. One of them may have errors that the other never gets. */
-type History = Readonly<Record<'file' | 'journal', EarlierErrors>>;
+type ErrorsByLog = Readonly<Record<'file' | 'journal', EarlierErrors>>;
 
-const NO_HISTORY: History = { file: new EarlierErrors([]), journal: new EarlierErrors([]) };
+const NO_HISTORY: ErrorsByLog = { file: new EarlierErrors([]), journal: new EarlierErrors([]) };
 
 /**
  * Verifies the reload of a service that logs whether it has loaded a new configuration. Both its log file and its
@@ -31,7 +31,7 @@ export function logStrategy(proof: Proof & { type: 'log' }, spec: ServiceSpec, h
     findMatches(recent, proof.loaded).length > 0 ||
     findMatches(await journal(0), proof.loaded).length > 0;
   /** `recent` is the end of the log file, which is enough if it shows a load. A log that shows none gets the other's errors. */
-  const readHistory = async (recent: string): Promise<History> => {
+  const readHistory = async (recent: string): Promise<ErrorsByLog> => {
     let inFile = findEntries(recent, proof);
     if (logFile !== '' && !showsLoad(inFile)) inFile = await readEntries(logFile, proof, host);
     if (logFile !== '' && !showsLoad(inFile))
@@ -57,7 +57,7 @@ export function logStrategy(proof: Proof & { type: 'log' }, spec: ServiceSpec, h
       // Otherwise the last load may have been that of the new files.
       const isFirst = change?.purpose !== 'rollback' && change?.isResumed !== true;
       if (isFirst) beforeChange = earlier;
-      const startSearch = (log: keyof History): LoadSearch =>
+      const startSearch = (log: keyof ErrorsByLog): LoadSearch =>
         new LoadSearch(
           (error, side) =>
             earlier[log].has(error, side, isFirst ? 'last' : 'all') ||

@@ -62,7 +62,7 @@ export type ProofPoll = (main: ProcessInfo, signal: AbortSignal) => Promise<Poll
 export interface PollResult {
   /** `pending` becomes `rejected` at the timeout. `unverified` means that the service gives no indication. */
   readonly state: 'active' | 'rejected' | 'pending' | 'unverified';
-  /** With `pending`: confetd can't see enough to blame the files, so the timeout means `unverified`. */
+  /** With `pending`: confetd can't see enough to attribute it to the files, so the timeout means `unverified`. */
   readonly isInconclusive?: boolean;
   /** The observation, such as `2 new workers` or `no new workers`. The caller appends the elapsed time. */
   readonly reason: string;

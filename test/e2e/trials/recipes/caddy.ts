@@ -103,7 +103,7 @@ export default (): Trials => ({
       kind: 'rollback',
       name: 'a second address that the host lacks',
       change: { main: main(site(8080, 'two') + site(8081, 'new', 'bind 127.0.0.1 192.0.2.1')) },
-      outcome: 'rolled back, not in force',
+      outcome: 'rolled back, not in effect',
     },
     { kind: 'rollback', name: 'an answer that fails the probe', change: { main: main(site(8080, '503')) } },
   ],

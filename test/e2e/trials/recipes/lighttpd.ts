@@ -57,7 +57,7 @@ export default (): Trials => ({
       name: 'a site and its port',
       change: { main: main(TWO) },
       serves: serves('two - -'),
-      outcome: 'not in force',
+      outcome: 'not in effect',
     },
     {
       kind: 'add',

@@ -158,7 +158,7 @@ export default (suite: Suite): Trials => {
         kind: 'rollback',
         name: 'a line of [users] in a file that fails the probe',
         change: { main: main({ users: 'bob = pool_mode=statement' }).replace(/^app = .*/m, '') },
-        outcome: 'rolled back, not in force',
+        outcome: 'rolled back, not in effect',
       },
       {
         kind: 'restart',

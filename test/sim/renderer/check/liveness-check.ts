@@ -20,7 +20,7 @@ const POLL_MS = 7_000;
 const NEED_OPERATOR: readonly ReasonName[] = [
   'ServiceRejected',
   'ServiceCrashed',
-  'NotInForce',
+  'RestartRequired',
   'ReloadInterrupted',
   'Modified',
   'KeysMissing',

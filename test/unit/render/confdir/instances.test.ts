@@ -42,7 +42,7 @@ test('the settings of an instance are merged across files, and its commands foll
   expect(problems).toEqual([]);
   expect(main).toMatchObject({
     checkCmd: 'nginx -q -t -c {{src|quoted}} "$@"',
-    jointVerifyCmd: `nginx -q -t -c ${MAIN} "$@"`,
+    combinedVerifyCmd: `nginx -q -t -c ${MAIN} "$@"`,
     service: { pidFile: '/run/web.pid', startCmd: `nginx -q -c ${MAIN}`, probe: { tcp: '127.0.0.1:80' } },
   });
   expect(certificate?.service).toEqual({ ...main?.service, probe: undefined });

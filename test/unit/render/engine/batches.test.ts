@@ -52,7 +52,7 @@ describe('the main file of a service', () => {
       return Number(main) <= Number(rig.out('y')) ? 0 : 1;
     };
     await rig.start(
-      resource('x', { ...WEB, checkCmd: 'check {{.src}}', jointVerifyCmd: 'verify' }),
+      resource('x', { ...WEB, checkCmd: 'check {{.src}}', combinedVerifyCmd: 'verify' }),
       resource('y', { ...WEB, verifyCmd: 'verify' }),
     );
     rig.ran.length = 0;

@@ -12,7 +12,7 @@ describe('guards', () => {
     expect(again.out('x')).toBe('new');
     expect(again.status('x').state).toBe('blocked');
     expect(again.status('x').lastError).toContain(
-      'source is behind: the file was made from revision 12, this is 5',
+      'source is behind: the file was rendered from revision 12, this is 5',
     );
     for (let revision = 6; revision < 12; revision++) await again.put({ '/other': 'x' });
     expect(again.out('x')).toBe('new');

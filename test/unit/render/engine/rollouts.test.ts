@@ -69,12 +69,12 @@ it('an unverified change stays in place, and halts the rollout', async () => {
   expect(slots.ended.slice(1)).toEqual(['']);
 });
 
-it('a change that is not in force halts the rollout', async () => {
+it('a change that is not in effect halts the rollout', async () => {
   const slots = new FakeSlots();
   const rig = await started(slots);
   rig.service.status = 'needs a restart';
   await rig.put({ '/a': '2' });
-  expect(slots.ended).toEqual([expect.stringContaining('/out/x: not in force: web')]);
+  expect(slots.ended).toEqual([expect.stringContaining('/out/x: not in effect: web')]);
 });
 
 it('a file that was blocked says that it waits for a slot, and no longer when it has it', async () => {

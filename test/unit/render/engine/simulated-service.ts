@@ -2,9 +2,9 @@ import { basename } from 'node:path';
 import type {
   FileChange,
   Health,
-  NotInForce,
   Preparation,
-  Review,
+  RecheckRequest,
+  RestartRequired,
   Service,
   ServiceChange,
   ServiceResult,
@@ -31,7 +31,7 @@ export const SPEC: ServiceSpec = {
   healthyForMs: 500,
 };
 
-const NEEDS_RESTART: NotInForce = {
+const NEEDS_RESTART: RestartRequired = {
   cause: 'comparison',
   reason: 'the port is still 80',
   role: 'main',
@@ -113,12 +113,14 @@ export class SimulatedService implements Service {
     this.calls--;
     if (result.status !== 'active') return result;
     const ignored = files.filter((file) => this.#isIgnored(file));
-    return { ...result, notInForce: new Map(ignored.map(({ dest }) => [dest, NEEDS_RESTART])) };
+    return { ...result, restartRequired: new Map(ignored.map(({ dest }) => [dest, NEEDS_RESTART])) };
   }
 
-  async review({ files }: Review): Promise<ReadonlyMap<string, NotInForce>> {
+  async recheck({ files }: RecheckRequest): Promise<ReadonlyMap<string, RestartRequired>> {
     return new Map(
-      files.filter((file) => this.#isIgnored(file)).map(({ dest, notInForce }) => [dest, notInForce]),
+      files
+        .filter((file) => this.#isIgnored(file))
+        .map(({ dest, restartRequired }) => [dest, restartRequired]),
     );
   }
 

@@ -146,9 +146,9 @@ export class Host {
       run,
       clock,
       log: silentLog,
-      notes: {
-        note: async (name) => disk.get(name),
-        saveNote: (name, text) => alive(async () => void disk.set(name, text)),
+      stateFiles: {
+        readText: async (name) => disk.get(name),
+        saveText: (name, text) => alive(async () => void disk.set(name, text)),
       },
       coordinator:
         coordinator ??

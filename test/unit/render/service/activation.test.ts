@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import type {
   FileChange,
   Loading,
-  NotInForce,
+  RestartRequired,
   ServiceChange,
   ServiceResult,
 } from '../../../../src/render/service/types.js';
@@ -11,11 +11,11 @@ import { forgetServices, host, newHost, services, setSpec, spec, web } from './s
 
 const { signal } = new AbortController();
 /** What the engine keeps on disk. */
-let notInForce: Map<string, NotInForce>;
+let restartRequired: Map<string, RestartRequired>;
 
 beforeEach(() => {
   newHost();
-  notInForce = new Map();
+  restartRequired = new Map();
 });
 
 /** Writes a file, and returns its change. */
@@ -32,7 +32,7 @@ function write(dest: string, text: string | undefined, more: Partial<FileChange>
     before,
     after,
     isNew: before === undefined,
-    notInForce: notInForce.get(dest),
+    restartRequired: restartRequired.get(dest),
     ...more,
   };
 }
@@ -44,20 +44,20 @@ async function apply(
   const result = await host.finish(
     services(spec).apply({ files, purpose: 'change', checkMs: 0, ...more }, signal),
   );
-  if (result.notInForce !== undefined) notInForce = new Map(result.notInForce);
+  if (result.restartRequired !== undefined) restartRequired = new Map(result.restartRequired);
   return result;
 }
 
-async function review(): Promise<void> {
-  const files = [...notInForce].map(([dest, one]) => ({
+async function recheck(): Promise<void> {
+  const files = [...restartRequired].map(([dest, one]) => ({
     dest,
     role: one.role,
     before: undefined,
     after: undefined,
-    notInForce: one,
+    restartRequired: one,
   }));
   const request = { files, redact: (text: string) => text };
-  notInForce = new Map(await host.finish(Promise.resolve(services(spec).review?.(request, signal))));
+  restartRequired = new Map(await host.finish(Promise.resolve(services(spec).recheck?.(request, signal))));
 }
 
 function restartByHand(): void {
@@ -71,7 +71,7 @@ const exit = (code: number, output = '') => ({
   exit: { type: 'exited', code } as const,
   output,
 });
-const reasons = (): readonly string[] => [...notInForce.values()].map(({ reason }) => reason);
+const reasons = (): readonly string[] => [...restartRequired.values()].map(({ reason }) => reason);
 
 describe('roles', () => {
   const zone: Loading = {
@@ -151,7 +151,7 @@ describe('roles', () => {
 describe('a setting that is read only at the start', () => {
   beforeEach(() => setSpec({ ...webSpec, restartFor: ['^(?:listen|user) .*'] }));
 
-  test('is not in force without allow_restart, while the rest of the file is loaded', async () => {
+  test('is not in effect without allow_restart, while the rest of the file is loaded', async () => {
     const { main } = web;
     host.unbindablePorts.add(81);
     await apply([write(CONFIG, 'listen 81')]);
@@ -161,13 +161,13 @@ describe('a setting that is read only at the start', () => {
 
   test('is quoted only through the redaction', async () => {
     await apply([write(CONFIG, 'user secret')], { redact: () => '[redacted]' });
-    expect(JSON.stringify([...notInForce])).not.toContain('secret');
+    expect(JSON.stringify([...restartRequired])).not.toContain('secret');
   });
 
   test('stays so through other changes and a restart of confetd, until it is taken back', async () => {
     await apply([write(CONFIG, 'user a')]);
     forgetServices();
-    await review();
+    await recheck();
     await apply([write(CONFIG, 'user a\nmore')]);
     expect(reasons()).toHaveLength(1);
     await apply([write(CONFIG, 'other')]);
@@ -181,11 +181,11 @@ describe('a setting that is read only at the start', () => {
     expect(reasons()).toEqual([]);
     await apply([write(CONFIG, 'user b')]);
     restartByHand();
-    await review();
+    await recheck();
     expect(reasons()).toEqual([]);
   });
 
-  test('is in force if the reload_cmd has restarted the service', async () => {
+  test('is in effect if the reload_cmd has restarted the service', async () => {
     setSpec({ ...spec, reload: { command: 'bounce' }, proof: { type: 'exit' } });
     host.commands.set('bounce', () => {
       restartByHand();
@@ -263,12 +263,12 @@ describe('compare_cmd', () => {
     expect(reasons()).toEqual([]);
   });
 
-  test('doesn’t take a file for in force because confetd has forgotten its earlier version', async () => {
+  test('doesn’t take a file for in effect because confetd has forgotten its earlier version', async () => {
     await apply([write(CONFIG, 'second')]);
     forgetServices();
-    await review();
+    await recheck();
     await apply([write(CONFIG, 'second third')]);
-    await review();
+    await recheck();
     expect(reasons()).toEqual(['first is still there']);
   });
 
@@ -290,7 +290,7 @@ describe('compare_cmd', () => {
     host.commands.set(COMMAND, () => exit(1, 'serial 5'));
     await apply([write(CONFIG, 'second')]);
     restartByHand();
-    await review();
+    await recheck();
     expect(reasons()).toEqual(['even after its restart: serial 5']);
   });
 

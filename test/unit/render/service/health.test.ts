@@ -15,7 +15,11 @@ function replaceMain(): void {
 }
 
 test('a service is running, has crashed or was stopped', async () => {
-  expect(await health()).toEqual({ status: 'running', reason: `process ${web.main?.pid}`, generation: expect.any(String) });
+  expect(await health()).toEqual({
+    status: 'running',
+    reason: `process ${web.main?.pid}`,
+    generation: expect.any(String),
+  });
   web.crash();
   expect(await health()).toEqual({ status: 'crashed', reason: expect.stringContaining("doesn't exist") });
   web.start();

@@ -4,7 +4,7 @@ import { argumentsError, evaluateField, timeMethods } from './fields.js';
 import { type Command, type Evaluate, type Frame, UNSET } from './frame.js';
 import { goFunctions } from './functions.js';
 import { type CommandNode, formatNode, type Node, type OperandNode, type PipeNode } from './parse/nodes.js';
-import type { Scope } from './scope.js';
+import type { VariableScope } from './scope.js';
 
 /**
  * A compiled chain of fields, such as `.A.B`. Only the last field may be called with arguments. `boxed` says whether Go
@@ -16,10 +16,10 @@ type Chain = (frame: Frame, receiver: Value, boxed: boolean, piped: Value) => Va
  * Compiles the expressions of one template to closures. They set `run.node` to the node at which Go would report an
  * error.
  */
-export class ExpressionCompiler {
-  readonly #scope: Scope;
+export class PipelineCompiler {
+  readonly #scope: VariableScope;
 
-  constructor(scope: Scope) {
+  constructor(scope: VariableScope) {
     this.#scope = scope;
   }
 

@@ -1,5 +1,5 @@
 /** The variables of one template while it is parsed or compiled. Each has a slot in the frame; slot 0 is `$`. */
-export class Scope {
+export class VariableScope {
   readonly #declared: string[] = ['$'];
   /** Slots by name, with the innermost declaration last. */
   readonly #slots = new Map<string, number[]>([['$', [0]]]);

@@ -1,11 +1,11 @@
 import { sortedEntries } from '../../fmt/format.js';
 import { isList, isMap, isTruthy, listType, type Value } from '../../values.js';
 import { printValue } from './builtins/text.js';
-import { ExpressionCompiler } from './expressions.js';
+import { PipelineCompiler } from './expressions.js';
 import { BREAK, CONTINUE, type ControlFlow, type Evaluate, type Frame, NEXT, type Step } from './frame.js';
 import type { BranchNode, StatementNode, Statements, TemplateNode } from './parse/nodes.js';
 import type { GoRun } from './run.js';
-import { Scope } from './scope.js';
+import { VariableScope } from './scope.js';
 
 /** Runs another template of the program; `dot` is evaluated only after the template has been found. */
 export type CallTemplate = (run: GoRun, name: string, dot: () => Value) => void;
@@ -17,20 +17,20 @@ export interface CompiledBody {
 }
 
 export function compileBody(root: Statements, call: CallTemplate): CompiledBody {
-  const scope = new Scope();
+  const scope = new VariableScope();
   const step = new StatementCompiler(scope, call).list(root);
   return { step, variables: scope.size };
 }
 
 class StatementCompiler {
-  readonly #scope: Scope;
+  readonly #scope: VariableScope;
   readonly #call: CallTemplate;
-  readonly #expressions: ExpressionCompiler;
+  readonly #expressions: PipelineCompiler;
 
-  constructor(scope: Scope, call: CallTemplate) {
+  constructor(scope: VariableScope, call: CallTemplate) {
     this.#scope = scope;
     this.#call = call;
-    this.#expressions = new ExpressionCompiler(scope);
+    this.#expressions = new PipelineCompiler(scope);
   }
 
   list(nodes: Statements): Step {

@@ -118,7 +118,7 @@ describe('service try', () => {
 
   it.each([
     [0, 'ok      comparison     it runs with /etc/app.conf'],
-    [1, 'FAILED  comparison     /etc/app.conf is not in force: port 80'],
+    [1, 'FAILED  comparison     /etc/app.conf is not in effect: port 80'],
     [2, "FAILED  comparison     /etc/app.conf can't be compared: port 80"],
   ])('compares the service with its main file: exit %i', async (code, line) => {
     await writeFile(

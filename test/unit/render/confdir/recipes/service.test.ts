@@ -18,7 +18,7 @@ describe('service', () => {
     expect(found).toMatchObject({
       checkCmd: 'nginx -t -c {{src|quoted}} "$@"',
       verifyCmd: undefined,
-      jointVerifyCmd: 'nginx -t -c /etc/nginx/nginx.conf "$@"',
+      combinedVerifyCmd: 'nginx -t -c /etc/nginx/nginx.conf "$@"',
       reloadCmd: undefined,
       minReloadIntervalMs: undefined,
       service: {
@@ -124,7 +124,12 @@ describe('service', () => {
   it('has its commands overridden by those of the resource', async () => {
     const own = ['check_cmd = "c"', 'verify_cmd = "v"', 'reload_cmd = "r"'];
     const found = await resource(...MAIN, 'service = "nginx"', ...own);
-    expect(found).toMatchObject({ checkCmd: 'c', verifyCmd: 'v', jointVerifyCmd: undefined, reloadCmd: 'r' });
+    expect(found).toMatchObject({
+      checkCmd: 'c',
+      verifyCmd: 'v',
+      combinedVerifyCmd: undefined,
+      reloadCmd: 'r',
+    });
     expect(found.service).toMatchObject({ reload: { command: 'r' }, proof: { type: 'workers' } });
   });
 

@@ -11,8 +11,8 @@ const REASONS = {
   blocked: { code: 'EmptyOutput' },
 } satisfies Record<string, Reason | undefined>;
 
-/** The revision that is blamed after reconciles with these results, each with the change that caused it. */
-function blamed(...results: readonly (readonly [result: keyof typeof REASONS, revision?: number])[]) {
+/** The revision that is failedCause after reconciles with these results, each with the change that caused it. */
+function failedCause(...results: readonly (readonly [result: keyof typeof REASONS, revision?: number])[]) {
   const history = new FileHistory();
   for (const [result, revision] of results) {
     const entry = {
@@ -27,22 +27,22 @@ function blamed(...results: readonly (readonly [result: keyof typeof REASONS, re
       revision === undefined ? undefined : change(revision),
     );
   }
-  return history.blamed?.revision;
+  return history.failedCause?.revision;
 }
 
-test('a file’s failure is blamed on the change with which it began, not on later ones', () => {
-  expect(blamed(['written', 1], ['failed', 2], ['failed'], ['failed', 3])).toBe(2);
-  expect(blamed(['failed', 2], ['written', 3])).toBeUndefined();
-  expect(blamed(['failed', 2], ['written', 3], ['failed', 4], ['failed', 5])).toBe(4);
+test('a file’s failure is failedCause on the change with which it began, not on later ones', () => {
+  expect(failedCause(['written', 1], ['failed', 2], ['failed'], ['failed', 3])).toBe(2);
+  expect(failedCause(['failed', 2], ['written', 3])).toBeUndefined();
+  expect(failedCause(['failed', 2], ['written', 3], ['failed', 4], ['failed', 5])).toBe(4);
 });
 
 test('if no change was the reason, a later one isn’t either', () => {
-  expect(blamed(['written', 1], ['failed'], ['failed', 2])).toBeUndefined();
+  expect(failedCause(['written', 1], ['failed'], ['failed', 2])).toBeUndefined();
 });
 
 test('the first change that a blocked file didn’t get is named', () => {
-  expect(blamed(['written'], ['blocked'], ['blocked', 2], ['blocked', 3])).toBe(2);
-  expect(blamed(['blocked'], ['failed', 2], ['failed', 3])).toBe(2);
+  expect(failedCause(['written'], ['blocked'], ['blocked', 2], ['blocked', 3])).toBe(2);
+  expect(failedCause(['blocked'], ['failed', 2], ['failed', 3])).toBe(2);
 });
 
 test('retries with the same error share one entry although nginx prints its time and process ID', () => {

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
 import { Reason_Code as Code } from '../../../../../src/proto/generated/render.js';
-import { encodeProblems, type Problem } from '../../../../../src/render/engine/status/problems.js';
+import { encodeProblems, type Notice } from '../../../../../src/render/engine/status/problems.js';
 
-const failed = (dest: string, detail: string): Problem => ({
+const failed = (dest: string, detail: string): Notice => ({
   dest,
   reason: { code: 'TemplateFailed', detail },
 });
-const invalid = (detail: string): Problem => ({ dest: '', reason: { code: 'ConfigInvalid', detail } });
+const invalid = (detail: string): Notice => ({ dest: '', reason: { code: 'ConfigInvalid', detail } });
 
 it('an error in a template is reported once', () => {
   const own = failed('/a', 'a.tmpl is broken');
@@ -20,7 +20,7 @@ it('an error in a template is reported once', () => {
 
 it('the failures of many other files don’t displace the warning that a change is unverified', () => {
   const others = Array.from({ length: 150 }, (_, at) => failed(`/${at}`, 'no such key'));
-  const unverified: Problem = { dest: '/web', warning: { code: 'Unverified', service: 'web', detail: '' } };
+  const unverified: Notice = { dest: '/web', warning: { code: 'Unverified', service: 'web', detail: '' } };
   const { notices, moreNotices } = encodeProblems([], [...others, unverified]);
   expect([notices.length, moreNotices]).toEqual([100, 51]);
   expect(notices[0]).toMatchObject({ dest: '/web', reason: { code: Code.UNVERIFIED } });

@@ -18,9 +18,9 @@ import { type GoFunction, goFunction, INT_HINT } from '../signature.js';
 const MAX_SHOWN_LENGTH = 1_000_000;
 
 /** The kinds that Go's comparison functions distinguish. */
-type BasicKind = 'bool' | 'complex' | 'int' | 'float' | 'string' | 'uint' | 'invalid';
+type GoKind = 'bool' | 'complex' | 'int' | 'float' | 'string' | 'uint' | 'invalid';
 
-function basicKind(value: Value): BasicKind {
+function basicKind(value: Value): GoKind {
   if (typeof value === 'boolean') return 'bool';
   if (typeof value === 'string') return 'string';
   if (typeof value === 'bigint') return 'int';
@@ -52,7 +52,7 @@ function equal(a: Value, b: Value): boolean {
   return kind === 'invalid' ? sameStruct(a, b) : sameNumber(a, b);
 }
 
-function incompatibleTypes(...kinds: readonly BasicKind[]): FunctionError {
+function incompatibleTypes(...kinds: readonly GoKind[]): FunctionError {
   const isConvertible = kinds.includes('int') && (kinds.includes('float') || kinds.includes('string'));
   return new FunctionError(`incompatible types for comparison${isConvertible ? INT_HINT : ''}`);
 }
@@ -79,7 +79,7 @@ function reflectKind(value: Value): string {
   return Array.isArray(value) ? 'slice' : 'map';
 }
 
-function isInteger(kind: BasicKind): boolean {
+function isInteger(kind: GoKind): boolean {
   return kind === 'int' || kind === 'uint';
 }
 

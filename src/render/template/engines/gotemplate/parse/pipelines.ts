@@ -1,7 +1,7 @@
 import { goQuote, unquote } from '../../../../../lib/text/index.js';
 import { suggestFunction } from '../../../functions/suggestions.js';
 import { goFunctions, isFunction } from '../functions.js';
-import { Scope } from '../scope.js';
+import { VariableScope } from '../scope.js';
 import { type CommandNode, formatNode, type OperandNode, type PipeNode, type VariableNode } from './nodes.js';
 import { parseNumber } from './numbers.js';
 import { MAX_NESTING, type TokenStream } from './token-stream.js';
@@ -12,7 +12,7 @@ import type { Token, TokenType } from './tokens.js';
  */
 export class PipelineParser {
   readonly #tokens: TokenStream;
-  readonly scope = new Scope();
+  readonly scope = new VariableScope();
   #parenDepth = 0;
 
   constructor(tokens: TokenStream) {

@@ -4,24 +4,27 @@ import { renderOnce } from '../../../../src/render/engine/onetime.js';
 import { Rig, resource, sourceOf } from './rig.js';
 import { pair, started, WEB } from './service-pair.js';
 
-const NOT_IN_FORCE = { state: 'failed', status: { reason: { code: Code.NOT_IN_FORCE, service: 'web' } } };
+const RESTART_REQUIRED = {
+  state: 'failed',
+  status: { reason: { code: Code.RESTART_REQUIRED, service: 'web' } },
+};
 
 async function withIgnoredChange(): Promise<Rig> {
   const rig = await started();
   rig.service.status = 'needs a restart';
   const revision = await rig.put({ '/a': '2' });
   const { problems } = await rig.renderer.wait(revision, 1);
-  expect(problems).toMatchObject([{ dest: '/out/x', reason: { code: Code.NOT_IN_FORCE } }]);
+  expect(problems).toMatchObject([{ dest: '/out/x', reason: { code: Code.RESTART_REQUIRED } }]);
   return rig;
 }
 
-it('a file that is not in force stays, fails alone, and isn’t reloaded again and again', async () => {
+it('a file that is not in effect stays, fails alone, and isn’t reloaded again and again', async () => {
   const rig = await withIgnoredChange();
   const { reloads } = rig.service;
   await rig.advance(3_600_000);
   expect([rig.out('x'), rig.service.reloads]).toEqual(['2', reloads]);
-  expect([rig.status('x'), rig.status('y')]).toMatchObject([NOT_IN_FORCE, { state: 'up_to_date' }]);
-  expect(rig.log.filter((line) => line.includes('not in force: web: the port is still 80'))).toHaveLength(1);
+  expect([rig.status('x'), rig.status('y')]).toMatchObject([RESTART_REQUIRED, { state: 'up_to_date' }]);
+  expect(rig.log.filter((line) => line.includes('not in effect: web: the port is still 80'))).toHaveLength(1);
 });
 
 it('it is up to date once the service has been restarted', async () => {
@@ -29,10 +32,10 @@ it('it is up to date once the service has been restarted', async () => {
   rig.service.restart();
   await rig.renderer.checkHealth();
   expect(rig.status('x')).toMatchObject({ state: 'up_to_date' });
-  expect(rig.log.join('\n')).toContain('/out/x is now in force');
+  expect(rig.log.join('\n')).toContain('/out/x is now in effect');
 });
 
-it('it is up to date after a change that is in force', async () => {
+it('it is up to date after a change that is in effect', async () => {
   const rig = await withIgnoredChange();
   await rig.put({ '/a': '1' });
   expect(rig.status('x')).toMatchObject({ state: 'up_to_date' });
@@ -55,7 +58,7 @@ it('a retry gives it to the service again', async () => {
   expect(rig.status('x')).toMatchObject({ state: 'up_to_date' });
 });
 
-it('a removed file is listed until its removal is in force', async () => {
+it('a removed file is listed until its removal is in effect', async () => {
   const rig = new Rig({ source: sourceOf({ '/sites/a/port': '1', '/sites/b/port': '1' }) });
   const forEach = { glob: '/sites/*', root: '/sites', subtrees: [''], prune: true };
   await rig.template('web', '#ITEM').start(resource('web', { ...WEB, dest: '/out/{{name}}', forEach }));
@@ -78,7 +81,7 @@ it('each one-shot run fails until the service has been restarted', async () => {
   const isOk = async () => (await renderOnce(pair(), rig.source, rig.deps, settings)).ok;
   rig.service.status = 'needs a restart';
   expect([await isOk(), await isOk()]).toEqual([false, false]);
-  expect(rig.log.filter((line) => line.includes('not in force'))).toHaveLength(4);
+  expect(rig.log.filter((line) => line.includes('not in effect'))).toHaveLength(4);
   rig.service.restart();
   expect(await isOk()).toBe(true);
 });

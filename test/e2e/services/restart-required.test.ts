@@ -60,19 +60,19 @@ afterAll(async () => {
   if (service?.running) await service.end('SIGTERM');
 });
 
-test('a change that the service doesn’t take is not in force until it is restarted', async () => {
+test('a change that the service doesn’t take is not in effect until it is restarted', async () => {
   expect(await put('alice\nbob')).toMatchObject({ code: 0, stderr: '' });
   expect(await put('bob')).toMatchObject({
     code: 1,
-    stderr: expect.stringContaining('not in force: app: alice'),
+    stderr: expect.stringContaining('not in effect: app: alice'),
   });
   expect(readFileSync(path('app.conf'), 'utf8')).toBe('bob\n');
-  await eventually(() => expect(daemon.process.output).toContain('not in force: app: alice'));
+  await eventually(() => expect(daemon.process.output).toContain('not in effect: app: alice'));
 
   await daemon.stop();
   await daemon.restart();
   await eventually(async () =>
-    expect(await status()).toMatchObject({ state: 'failed', reason: { code: 'NotInForce' } }),
+    expect(await status()).toMatchObject({ state: 'failed', reason: { code: 'RestartRequired' } }),
   );
   const why = (await daemon.confetctl('render', 'why', path('app.conf'))).stdout;
   expect(why).toMatch(/^ {2}app +does not run with the file.*: alice$/m);
@@ -85,12 +85,12 @@ test('a change that the service doesn’t take is not in force until it is resta
 
 test('so is a rollback that it doesn’t take', async () => {
   const { code, stderr } = await put('bob\nbad');
-  expect([code, stderr]).toEqual([1, expect.stringContaining('restored, but is not in force: app: bad')]);
+  expect([code, stderr]).toEqual([1, expect.stringContaining('restored, but is not in effect: app: bad')]);
   // The keys match the file again, but the service still doesn't.
   expect(await put('bob')).toMatchObject({
     code: 1,
-    stderr: expect.stringContaining('not in force: app: bad'),
+    stderr: expect.stringContaining('not in effect: app: bad'),
   });
   const metrics = await (await fetch(`${daemon.url}/metrics`)).text();
-  expect(metrics).toMatch(/^confetd_render_resource_not_in_force\{.*\} 1$/m);
+  expect(metrics).toMatch(/^confetd_render_resource_restart_required\{.*\} 1$/m);
 });
