@@ -70,6 +70,11 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     bug: 'the model expected a group to remove the file of an item whose record was unreadable',
   },
   {
+    seed: 9_083,
+    profile: 'renderer',
+    bug: 'a wait failed for a deleted item that had never read its key',
+  },
+  {
     seed: 2_014_871,
     profile: 'renderer',
     bug: 'an edited file was up to date while it was being paused',

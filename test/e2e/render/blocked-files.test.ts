@@ -59,7 +59,9 @@ test('a host that lost its data directory blocks its files, reports that everywh
   expect((await daemon.confetctl('put', '--wait', '/s/a', '10.0.0.2:80')).code).toBe(0);
   expect(file()).toBe('server 10.0.0.2:80;\n');
   // The file now comes from this store, so deleting keys removes them from the file.
-  expect((await daemon.confetctl('put', '--wait', '/other', 'y')).stderr).toBe('');
+  expect((await daemon.confetctl('put', '--wait', '/other', 'y')).stderr).toBe(
+    'warning: no file or hook on this host reads "/other"\n',
+  );
   await daemon.confetctl('del', '--prefix', '/s');
   await eventually(() => expect(file()).toBe('\n'));
   await eventually(() => expect(daemon.process.output).toContain('none of the keys that the template of'));
@@ -73,7 +75,8 @@ test('render accept --all and --accept-source release the blocked files', async 
   expect((await daemon.confetctl('render', 'accept', '--all')).stdout).toBe(
     `${directory}/s.conf is now rendered from the current source\n`,
   );
-  await eventually(() => expect(file()).toBe('\n'));
+  expect((await daemon.confetctl('render', 'wait')).code).toBe(0);
+  expect(file()).toBe('\n');
   expect((await daemon.confetctl('render', 'accept', '--all')).stdout).toBe(
     'no file is blocked because of its source\n',
   );

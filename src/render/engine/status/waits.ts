@@ -225,13 +225,16 @@ export class Waits {
     const removed = [...this.#removed].filter(
       (file) => !files.has(file) && (file.finished?.revision ?? 0) >= since,
     );
+    // Neither a render that fails nor a removal that is held up shows that the file has ceased to read a key.
+    const isStillAffected = ({ reason, resource, appliedLookups }: ManagedFile): boolean => {
+      if (reason === undefined || !resource.absent) return reason?.code === 'TemplateFailed';
+      if (names === undefined || appliedLookups === undefined) return true;
+      return [...names].some((name) => appliedLookups.isAffectedBy(name));
+    };
     return {
       change,
       files: [...files, ...removed].filter(isAffected),
-      // Neither a render that fails nor a removal that is held up shows that the file has ceased to read a key.
-      isAffected: (file) =>
-        (file.reason !== undefined && (file.reason.code === 'TemplateFailed' || file.resource.absent)) ||
-        isAffected(file),
+      isAffected: (file) => isStillAffected(file) || isAffected(file),
     };
   }
 
