@@ -12,15 +12,21 @@ function expectFiltered(output: string): void {
   for (const control of ['\x07', '\x7f', '\x9b', '\u202e']) expect(output).not.toContain(control);
 }
 
+/** Each process needs its own, since two never work on one destination. */
+function confdir(): string {
+  const directory = scratch();
+  writeFiles(directory, {
+    'templates/a.tmpl': '{{getv "/a" "good"}}\n',
+    'conf.d/a.toml': `[template]\nsrc = "a.tmpl"\ndest = "a.conf"\nmode = "0644"\nkeys = ["/a"]\ncheck_cmd = "! grep before {{.src}}"\n`,
+    'mock.json': JSON.stringify({ a: VALUE }),
+  });
+  return directory;
+}
+
 describe('control characters from a key, which a failing check prints', () => {
-  const cwd = scratch();
+  const cwd = confdir();
   let daemon: Daemon;
   beforeAll(async () => {
-    writeFiles(cwd, {
-      'templates/a.tmpl': '{{getv "/a" "good"}}\n',
-      'conf.d/a.toml': `[template]\nsrc = "a.tmpl"\ndest = "a.conf"\nmode = "0644"\nkeys = ["/a"]\ncheck_cmd = "! grep before {{.src}}"\n`,
-      'mock.json': JSON.stringify({ a: VALUE }),
-    });
     daemon = await Daemon.start({ cwd, args: ['--confdir', '.'] });
     await daemon.confetctl('put', '--wait', '/a', VALUE);
   });
@@ -53,14 +59,14 @@ describe('control characters from a key, which a failing check prints', () => {
     expectFiltered(daemon.process.output);
     const once = ['--onetime', '--backend', 'file', '--file', 'mock.json'];
     for (const args of [once, [...once, '--log-format', 'json'], ['validate', '--mock', 'mock.json']]) {
-      const { stdout, stderr } = await runConfetd([...args, '--confdir', '.'], { cwd });
+      const { stdout, stderr } = await runConfetd([...args, '--confdir', '.'], { cwd: confdir() });
       expectFiltered(stdout + stderr);
     }
   });
 
   test.skipIf(!hasTerminals)("are replaced on confetd's terminal, which keeps its colors", async () => {
     const command = `exec ${inShell(CONFETD)} --confdir . --backend file --file mock.json`;
-    const terminal = onTerminal(command, { cwd });
+    const terminal = onTerminal(command, { cwd: confdir() });
     await terminal.printed('1 file failed', 60_000);
     await terminal.end('SIGTERM');
     expectFiltered(terminal.stdout);
