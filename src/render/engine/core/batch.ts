@@ -106,6 +106,10 @@ export function afterFailure(known: Retries, attempt: BatchAttempt, failure: Fai
   // The check of a staged file doesn't show that the verification works.
   const isClear = cause !== 'unknown' && failure.reason.code !== 'CheckFailed';
   const endsOutage = isClear && [...known.failed.values()].some(({ isUndecided }) => isUndecided);
+  // The previous files may fail only because they lack the first version of a pair, of which the other half is undecided.
+  const mayNeedOthers = [...failed].some(
+    ([unit, { isUndecided }]) => !tried.has(unit) && (cause !== 'unknown' || isUndecided),
+  );
   const failures = batch === undefined || endsOutage ? 0 : known.failures + 1;
 
   const jitter = { float: () => at.random };
@@ -123,7 +127,7 @@ export function afterFailure(known: Retries, attempt: BatchAttempt, failure: Fai
     ...known,
     failed,
     failures,
-    isCombinedDue: batch === undefined && cause !== 'unknown' && failed.size > tried.size,
+    isCombinedDue: batch === undefined && mayNeedOthers,
     restsUntilMs: Math.max(
       known.restsUntilMs,
       sandbox === 'failed' || cause === 'command' ? 0 : restsUntilMs,

@@ -157,6 +157,14 @@ it('a slow attempt is followed by a rest of ten times its duration', () => {
   expect(search.change('bad').run(200_000).seconds).toEqual([0, 80, 160]);
 });
 
+it('the first pair of a host is applied at once, although the verification fails without it too', () => {
+  const search = new Search(isValid, UNKNOWN).change('key').change('crt');
+  expect([search.tried, search.seconds]).toEqual([
+    ['key', 'crt', 'key+crt'],
+    [0, 0, 0],
+  ]);
+});
+
 it.each([2, 5, 1_000])('%i files that fail during an outage back off as one does', (files) => {
   const search = new Search(isValid);
   search.isDown = true;
