@@ -68,7 +68,7 @@ export function plan({ files, retries: known, due, first }: PlanInput, at: Momen
     .map(({ dest, unit }): Result => {
       const failed = retries.failed.get(unit);
       return failed !== undefined && failed.digest === units.get(unit)?.digest && kinds.get(unit) !== 'new'
-        ? { dest, type: 'failedInBatch', reason: failed.reason, wasTried: false }
+        ? { dest, type: 'failedInBatch', reason: failed.reason, batchSize: failed.batchSize, wasTried: false }
         : { dest, type: 'deferred', reason: { code: 'Applying' } };
     });
   return {

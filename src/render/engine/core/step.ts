@@ -339,6 +339,7 @@ function failInBatch(work: Work, { failed }: Group['retries'], reason: Reason, w
     dest,
     type: 'failedInBatch',
     reason: failed.get(unit)?.reason ?? reason,
+    batchSize: failed.get(unit)?.batchSize ?? 1,
     wasTried,
   }));
 }

@@ -43,7 +43,13 @@ export type Result = { readonly dest: string } & (
   /** It has failed by itself, and is retried with a backoff of its own, but not before `retryInMs`. */
   | { readonly type: 'failed'; readonly reason: Reason; readonly retryInMs?: number }
   /** It has failed in a batch, now or earlier, and `batch.ts` decides when it is retried. */
-  | { readonly type: 'failedInBatch'; readonly reason: Reason; readonly wasTried: boolean }
+  | {
+      readonly type: 'failedInBatch';
+      readonly reason: Reason;
+      /** The number of units in the smallest batch that it has failed in. */
+      readonly batchSize: number;
+      readonly wasTried: boolean;
+    }
 );
 
 /** What rendering a file and comparing it with its destination has found. */

@@ -2,6 +2,7 @@ import { ConfetdError } from '../../../lib/index.js';
 import type { Clock } from '../../../lib/io/index.js';
 import type { RenderWaitResponse } from '../../../proto/generated/render.js';
 import { cleanKey, inSubtrees, textPrefix } from '../../backends/index.js';
+import { unitOf } from '../controller/members.js';
 import type { Reason } from '../core/reasons.js';
 import { reasonOfFile, stateOf } from '../core/status.js';
 import type { Definition } from '../file/definition.js';
@@ -151,7 +152,20 @@ export class Waits {
     if (open.length > 0) return false;
     // A reload may have become due for a file that was done.
     for (const file of readers.files.filter(isOpen)) open.push(file);
-    return open.length === 0;
+    return open.length === 0 && (includesEarlier || !this.#awaitsBisection(readers, revision));
+  }
+
+  /** Whether an affected file has only failed in a batch with unrelated units, one of which may be at fault. */
+  #awaitsBisection({ files, isAffected }: Readers, revision: number): boolean {
+    const units = new Set<string>();
+    let largest = 0;
+    for (const file of files) {
+      const result = file.finished?.result;
+      if (result?.type !== 'failedInBatch' || file.matchedRevision >= revision || !isAffected(file)) continue;
+      units.add(unitOf(file.resource));
+      largest = Math.max(largest, result.batchSize);
+    }
+    return largest > units.size;
   }
 
   /** Whether a file has yet to be reconciled for a revision, or its service has yet to be reloaded. */

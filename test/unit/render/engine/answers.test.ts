@@ -134,3 +134,20 @@ describe('answers', () => {
     });
   });
 });
+
+it("a good change that has failed together with somebody else's bad one is waited for until it is tried alone", async () => {
+  const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1' }) })
+    .template('x', '$/a')
+    .template('y', '$/b');
+  await rig.start(...['x', 'y'].map((name) => resource(name, { verifyCmd: 'verify', reloadCmd: 'reload' })));
+  rig.onRun = () => (rig.out('y') === 'bad' ? 1 : 0);
+  const revisions = [rig.source.put({ '/a': '2' }), rig.source.put({ '/b': 'bad' })];
+  const answers = Promise.all(revisions.map((revision) => rig.wait(revision, 30_000)));
+  await rig.renderer.idle();
+  expect(rig.status('x').state).toBe('failed');
+  for (let second = 0; second < 5; second++) await rig.advance(1_000);
+  expect(await answers).toMatchObject([
+    { timedOut: false, problems: [], files: [{ dest: '/out/x' }] },
+    { timedOut: false, problems: [{ dest: '/out/y' }] },
+  ]);
+});

@@ -14,7 +14,7 @@ async function stateOf(rig: Rig, name: string): Promise<string> {
 describe.each(['report', 'repair'] as const)('an edit that is undone, with on_drift = %s', (onDrift) => {
   it.each([
     ['confetd reloads for another file', (rig: Rig) => rig.put({ '/b': '2' })],
-    ['somebody else reloads', (rig: Rig) => rig.service.restart()],
+    ['somebody else reloads', async (rig: Rig) => rig.service.restart()],
   ])('is reloaded once more if meanwhile %s', async (_what, reload) => {
     const rig = await started({}, { onDrift });
     rig.files.put('/out/x', 'by hand');
