@@ -55,7 +55,7 @@ describe('a new template or resource that misses keys which the previous one has
       await preview.expand([edited]);
       expect(await preview.preview(edited, true)).toMatchObject({
         blocked: undefined,
-        warnings: [warning(missed)],
+        warnings: [{ code: 'KeysUnused', message: warning(missed) }],
       });
       const again = await new Rig({ source: rig.source, files: rig.files.reboot('all') }).start(edited);
       expect(again.status('x')).toMatchObject({ state: 'up_to_date', warning: warning(missed) });
