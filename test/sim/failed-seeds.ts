@@ -70,6 +70,11 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     bug: 'the model expected a group to remove the file of an item whose record was unreadable',
   },
   {
+    seed: 594,
+    profile: 'renderer',
+    bug: 'a group was reloaded although only one of its interrupted files had been restored',
+  },
+  {
     seed: 9_083,
     profile: 'renderer',
     bug: 'a wait failed for a deleted item that had never read its key',

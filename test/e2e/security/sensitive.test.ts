@@ -267,8 +267,9 @@ command = "cat; exit 3"
     await eventually(async () =>
       expect(combinedOutput(await daemon.confetctl('render', 'status'))).toContain('edited by hand'),
     );
+    // The diff comes with the next poll, since a request for the status starts no reconcile.
+    await eventually(async () => expect(await why(app, '--reveal')).toContain(`-${MARKER}-by-hand`));
     expect((await expectNoLeak()).log).toContain('hook failed');
-    expect(await why(app, '--reveal')).toContain(`-${MARKER}-by-hand`);
   }, 60_000);
 
   test('with authentication, a user who may read only the file’s keys sees no secret of its host', async () => {

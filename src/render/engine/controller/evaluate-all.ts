@@ -44,6 +44,8 @@ export interface Evaluated {
 
 /** The files for which this process has cleaned up after earlier ones. */
 const cleaned = new WeakSet<ManagedFile>();
+/** Those whose interrupted change it has undone, until their reload is recorded as due. */
+const restored = new WeakSet<ManagedFile>();
 
 /** Never rejects. */
 export async function evaluateAll(
@@ -108,8 +110,7 @@ export async function evaluateAll(
       await locks.lock(file.dest);
       if (cleaned.has(file)) return;
       cleaned.add(file);
-      if (await writer.recover(file.resource, file.record.value.applied?.sha256))
-        all.updates.push({ dest: file.dest, type: 'Outdated', item: file.resource.item });
+      if (await writer.recover(file.resource, file.record.value.applied?.sha256)) restored.add(file);
     };
     const evaluation = await evaluator.evaluate(file, {
       snapshot,
@@ -131,7 +132,15 @@ export async function evaluateAll(
     if (findings.length % SLICE === 0 && findings.length > 0) await clock.yield();
     findings.push(evaluate(file, dirty));
   }
-  return { ...all, findings: await Promise.all(findings) };
+  const found = await Promise.all(findings);
+  // A file that has failed may not have been restored, and a [[group]] is never reloaded in parts.
+  const failed = new Set(
+    found.flatMap(({ type, unit, dest }) => (type === 'failed' && unit !== dest ? unit : [])),
+  );
+  for (const file of taken.keys())
+    if (!failed.has(unitOf(file.resource)) && restored.delete(file))
+      all.updates.push({ dest: file.dest, type: 'Outdated', item: file.resource.item });
+  return { ...all, findings: found };
 }
 
 function replacementOf(
