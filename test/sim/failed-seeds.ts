@@ -75,6 +75,16 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     bug: 'a group was reloaded although only one of its interrupted files had been restored',
   },
   {
+    seed: 853,
+    profile: 'renderer',
+    bug: 'a wait lost the warning of a file whose item had just been deleted',
+  },
+  {
+    seed: 937,
+    profile: 'renderer',
+    bug: 'a runtime update counted although the service had just loaded an edit',
+  },
+  {
     seed: 9_083,
     profile: 'renderer',
     bug: 'a wait failed for a deleted item that had never read its key',

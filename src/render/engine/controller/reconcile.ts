@@ -525,11 +525,16 @@ export class Reconcile {
       reload.isRuntimeUpdate ? undefined : reload.at,
     );
     await refreshAll(observed, this.#deps);
+    // Somebody else's reload has replaced the base of the update at the last moment.
+    const hasLostBase =
+      reload.isRuntimeUpdate &&
+      reload.result.status !== 'stopped' &&
+      (this.#baseGeneration ?? generation) !== generation;
     for (const [index, { dest, record, destination }] of observed.entries()) {
       const isNamed = index < files.length;
       if (!isNamed && (reload.isRuntimeUpdate || destination.disk === undefined)) continue;
       const sha256 = isNamed ? files[index]?.sha256 : record.value.applied?.sha256;
-      const file = { sha256, before: before[index], after: destination.disk };
+      const file = { sha256, before: hasLostBase ? undefined : before[index], after: destination.disk };
       updates.push({ dest, type: 'Loaded', file, generation, mayTouch: !reload.isService });
     }
     return { type: 'Activated', reload, updates };

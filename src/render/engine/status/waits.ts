@@ -240,8 +240,9 @@ export class Waits {
       (file) => !files.has(file) && (file.finished?.revision ?? 0) >= since,
     );
     // Neither a render that fails nor a removal that is held up shows that the file has ceased to read a key.
-    const isStillAffected = ({ reason, resource, appliedLookups }: ManagedFile): boolean => {
-      if (reason === undefined || !resource.absent) return reason?.code === 'TemplateFailed';
+    const isStillAffected = ({ reason, resource, appliedLookups, written }: ManagedFile): boolean => {
+      if (!resource.absent) return reason?.code === 'TemplateFailed';
+      if (reason === undefined) return written !== undefined && written.revision >= since;
       if (names === undefined || appliedLookups === undefined) return true;
       return [...names].some((name) => appliedLookups.isAffectedBy(name));
     };
