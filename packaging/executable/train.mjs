@@ -2,7 +2,7 @@
 // advance would cost a daemon 16 MB, and compiling none would make a one-shot a third slower.
 import { execFile } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 
 const TEMPLATES = {
@@ -16,11 +16,15 @@ const KILL_AFTER_MS = 15 * 60_000;
 /** `node` is the runtime with its flags. Fills the code caches that sea.json in `directory` names. */
 export async function train([node, ...flags], directory) {
   const cwd = join(directory, 'training');
-  for (const name of ['conf.d', 'templates']) mkdirSync(join(cwd, name), { recursive: true });
-  for (const [name, text] of Object.entries(TEMPLATES)) {
-    const settings = `src = "${name}"\ndest = "${name}.out"\nkeys = ["/web"]\nmode = "0644"\n`;
-    writeFileSync(join(cwd, 'templates', name), text);
-    writeFileSync(join(cwd, 'conf.d', `${name}.toml`), `[template]\n${settings}`);
+  // Two processes never work on one destination.
+  for (const confdir of ['daemon', 'onetime'].map((name) => join(cwd, name))) {
+    for (const name of ['conf.d', 'templates']) mkdirSync(join(confdir, name), { recursive: true });
+    for (const [name, text] of Object.entries(TEMPLATES)) {
+      const dest = JSON.stringify(resolve(confdir, `${name}.out`));
+      const settings = `src = "${name}"\ndest = ${dest}\nkeys = ["/web"]\nmode = "0644"\n`;
+      writeFileSync(join(confdir, 'templates', name), text);
+      writeFileSync(join(confdir, 'conf.d', `${name}.toml`), `[template]\n${settings}`);
+    }
   }
   const program = [
     ...flags,
@@ -36,13 +40,13 @@ export async function train([node, ...flags], directory) {
 
   // A socket in the directory, so that the build needs no free port.
   const url = 'unix://client.sock';
-  const renderer = `--confdir . --render-timeout ${TIMEOUT}`;
-  const onetime = `--onetime ${renderer} --timeout ${TIMEOUT}`;
+  const renderer = `--render-timeout ${TIMEOUT}`;
+  const onetime = `--onetime --confdir onetime ${renderer} --timeout ${TIMEOUT}`;
   const ctl = `ctl --endpoints ${url} --dial-timeout ${TIMEOUT} --command-timeout ${TIMEOUT}`;
 
   await confetd(`env ${onetime}`);
   const member = confetd(
-    `${renderer} --data-dir data --listen-client-urls ${url} --advertise-client-urls ${url} --listen-peer-urls unix://peer.sock`,
+    `--confdir daemon ${renderer} --data-dir data --listen-client-urls ${url} --advertise-client-urls ${url} --listen-peer-urls unix://peer.sock`,
   );
   const useMember = async () => {
     await confetd(`${ctl} put --wait --wait-timeout ${TIMEOUT} /web/a 2`);
