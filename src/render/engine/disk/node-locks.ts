@@ -56,23 +56,19 @@ export class NodeLocks implements HostLocks {
     return undefined;
   }
 
-  /** A file in the directory also reaches other accounts and containers. The lock of the path outlasts its removal. */
+  /** A file in the directory reaches other accounts and containers, and a daemon without files writes nowhere else. */
   async lockDirectory(path: string): Promise<Holder | undefined> {
-    const holder = await this.lock(path);
-    if (holder !== undefined) return holder;
     let file: number | undefined;
     try {
       file = withEntry(join(path, 'lock'), { follow: false }, ({ handle }) => openSync(handle, FLAGS, 0o600));
       const pid = lockByte(file, 0n);
-      if (pid !== undefined) {
-        this.unlock(path);
-        return { pid };
-      }
+      if (pid !== undefined) return { pid };
       this.#own.push(file);
       file = undefined;
     } catch (error) {
       // A directory that is full or read-only is reported by the first write to it.
       this.#log.debug({ path, error: messageOf(error) }, "the directory's lock file can't be used");
+      return await this.lock(path);
     } finally {
       if (file !== undefined) closeSync(file);
     }
