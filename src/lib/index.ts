@@ -54,6 +54,12 @@ export { isWithin } from './is-within.js';
 export { isInRange, RESERVED, RESERVED_DIRECTORY, SHARED_KEYS_HEADER, withoutReserved } from './keyspace.js';
 export { isLoopback } from './loopback.js';
 export {
+  givenEnvironment,
+  helperVariables,
+  maskVariables,
+  restoreVariables,
+} from './masked-variables.js';
+export {
   helperCommand,
   isExecutable,
   listPackageFiles,
@@ -74,9 +80,3 @@ export {
 } from './store-history.js';
 export type { Thenable } from './thenable.js';
 export { isTlsUrl, parseUnixUrl } from './unix-url.js';
-export {
-  givenEnvironment,
-  helperVariables,
-  restoreVariables,
-  withholdVariables,
-} from './withheld-variables.js';

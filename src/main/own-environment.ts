@@ -1,4 +1,4 @@
-import { isExecutable, messageOf, withholdVariables } from '../lib/index.js';
+import { isExecutable, maskVariables, messageOf } from '../lib/index.js';
 import { exec, writeStderr } from '../lib/node/index.js';
 
 /**
@@ -6,7 +6,7 @@ import { exec, writeStderr } from '../lib/node/index.js';
  * the process replaces itself with a new start of the same command line, or exits with 1 if it can't.
  */
 export function dropForeignVariables(): void {
-  const applied = withholdVariables(process.env);
+  const applied = maskVariables(process.env);
   if (applied.length === 0) return;
   const { argv, argv0, execArgv, execPath } = process;
   // The executable has its options and its script built in, and its name selects the program.

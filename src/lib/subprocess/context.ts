@@ -1,5 +1,5 @@
+import { givenEnvironment } from '../masked-variables.js';
 import { shellQuote } from '../text/shell-quote.js';
-import { givenEnvironment } from '../withheld-variables.js';
 import { commandEnvironment, searchPath } from './environment.js';
 import type { CommandContext, CommandSpec, Credentials } from './types.js';
 

@@ -1,4 +1,4 @@
-import { givenEnvironment } from '../withheld-variables.js';
+import { givenEnvironment } from '../masked-variables.js';
 
 /** Where daemons are installed. On Debian, the PATH of an ordinary user and that of cron lack these directories. */
 const DAEMON_DIRECTORIES = ['/usr/local/sbin', '/usr/sbin', '/sbin'];

@@ -147,10 +147,10 @@ test.each([[['--onetime']], [[]]])('templates, checks and the application get th
   expect(code).toBe(0);
   const rendered = readFileSync(join(cwd, 'a'), 'utf8');
   expect(rendered).toContain(`${ALL.NODE_DEBUG} 0 [`);
-  expect(rendered).not.toContain('withheld');
+  expect(rendered).not.toContain('masked');
   for (const text of [stdout, readFileSync(join(cwd, 'check.env'), 'utf8')]) {
     expect(text.split('\n')).toEqual(expect.arrayContaining(LINES));
-    expect(text).not.toContain('WITHHELD');
+    expect(text).not.toContain('MASKED');
   }
 });
 

@@ -5,12 +5,12 @@
  * build.mjs deals with the variables that bundled packages read.
  */
 
-const PREFIX = '_CONFETD_WITHHELD_';
+const PREFIX = '_CONFETD_MASKED_';
 
 /** The options of Node.js that change TLS, log its keys or contents, or relax the parser of HTTP. */
 const UNSAFE_OPTION = /--(?:tls|trace[-_]tls|openssl|insecure)/;
 
-/** The variables to withhold, and when Node.js or OpenSSL reads each. */
+/** The variables to mask, and when Node.js or OpenSSL reads each. */
 const VARIABLES: Readonly<Record<string, 'at startup' | 'on use'>> = {
   // Both print requests, and the environments of commands.
   NODE_DEBUG: 'at startup',
@@ -22,7 +22,7 @@ const VARIABLES: Readonly<Record<string, 'at startup' | 'on use'>> = {
 };
 
 /** Renames the variables in `env`. Returns those that have taken effect already, so that only a restart undoes them. */
-export function withholdVariables(env: NodeJS.ProcessEnv): readonly string[] {
+export function maskVariables(env: NodeJS.ProcessEnv): readonly string[] {
   const names = Object.keys(VARIABLES).filter((name) =>
     // Other options are how the npm package is debugged, or given more memory.
     name === 'NODE_OPTIONS' ? UNSAFE_OPTION.test(env[name] ?? '') : Boolean(env[name]),
@@ -34,9 +34,9 @@ export function withholdVariables(env: NodeJS.ProcessEnv): readonly string[] {
   return names.filter((name) => VARIABLES[name] === 'at startup');
 }
 
-/** Undoes {@link withholdVariables} in `env`, and returns it. */
+/** Undoes {@link maskVariables} in `env`, and returns it. */
 export function restoreVariables(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
-  for (const name of withheldFrom(env)) {
+  for (const name of maskedIn(env)) {
     env[name] = env[PREFIX + name];
     delete env[PREFIX + name];
   }
@@ -48,16 +48,16 @@ export function givenEnvironment(): NodeJS.ProcessEnv {
   return restoreVariables({ ...process.env });
 }
 
-/** What to add to {@link givenEnvironment} for a helper process, so that the variables are withheld from it too. */
+/** What to add to {@link givenEnvironment} for a helper process, so that the variables are masked in it too. */
 export function helperVariables(): Readonly<Record<string, string>> {
   return Object.fromEntries(
-    withheldFrom(process.env).flatMap((name) => [
+    maskedIn(process.env).flatMap((name) => [
       [name, ''],
       [PREFIX + name, process.env[PREFIX + name] ?? ''],
     ]),
   );
 }
 
-function withheldFrom(env: NodeJS.ProcessEnv): readonly string[] {
+function maskedIn(env: NodeJS.ProcessEnv): readonly string[] {
   return Object.keys(VARIABLES).filter((name) => env[PREFIX + name] !== undefined);
 }
