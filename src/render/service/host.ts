@@ -149,6 +149,17 @@ interface HostFile {
   readonly untrustedUid: number | undefined;
 }
 
+/** A file or a directory, after links are followed. */
+export interface FileStatus {
+  /** The same for all paths that lead to it. It has no slash. */
+  readonly id: string;
+  /** Differs after the file was written or replaced. */
+  readonly version: string;
+  /** When that last happened, in milliseconds since the Unix epoch. */
+  readonly changedMs: number;
+  readonly size: number;
+}
+
 /**
  * Files in the directories of services. Links by which a service's user could reach another user's file aren't
  * followed.
@@ -163,6 +174,15 @@ export interface HostFiles {
   expand(pattern: string): Promise<readonly string[]>;
   /** The owner of a file, and an ID that is the same for all paths that lead to it. Undefined if it can't be found. */
   identify(path: string): Promise<{ readonly id: string; readonly uid: number } | undefined>;
+  /**
+   * Resolves with undefined if there is no such file. Like `list` and `linkTarget`, it rejects if that isn't known, and
+   * for a path on a network mount, which may hang.
+   */
+  status(path: string): Promise<FileStatus | undefined>;
+  /** The names in a directory; none if there is no such directory. */
+  list(directory: string): Promise<readonly string[]>;
+  /** Resolves with undefined if the path isn't a symbolic link. */
+  linkTarget(path: string): Promise<string | undefined>;
   /** Size in bytes, or 0 if there is no such file. */
   size(path: string): Promise<number>;
   /** The last 16 KiB, at most, of what follows the byte offset `from`; '' if the file can't be read. */

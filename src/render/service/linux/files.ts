@@ -1,9 +1,10 @@
-import { closeSync, constants, read } from 'node:fs';
+import { closeSync, constants, lstatSync, read, readlinkSync, statSync } from 'node:fs';
 import { access, chmod, chown, readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { compileGlob, messageOf, systemCode } from '../../../lib/index.js';
 import {
+  isOnRemoteMount,
   isTrusted,
   makeTemporaryDirectory,
   type OpenFile,
@@ -50,6 +51,23 @@ export const hostFiles: HostFiles = {
     const stats = await stat(path, { bigint: true }).catch(() => undefined);
     return stats && { id: `${stats.dev}:${stats.ino}`, uid: Number(stats.uid) };
   },
+
+  // These system calls are synchronous, because a round trip to the thread pool takes ten times as long as they do.
+  status: (path) =>
+    examineLocal(path, () => {
+      const stats = statSync(path, { bigint: true, throwIfNoEntry: false });
+      if (stats === undefined) return undefined;
+      const id = `${stats.dev}:${stats.ino}`;
+      const version = `${id}:${stats.size}:${stats.ctimeNs}`;
+      return { id, version, changedMs: Number(stats.ctimeMs), size: Number(stats.size) };
+    }),
+
+  list: async (directory) => (await examineLocal(directory, () => readdir(directory))) ?? [],
+
+  linkTarget: (path) =>
+    examineLocal(path, () =>
+      lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() ? readlinkSync(path) : undefined,
+    ),
 
   size: async (path) => (await stat(path).catch(() => undefined))?.size ?? 0,
 
@@ -120,6 +138,17 @@ export const hostFiles: HostFiles = {
     return false;
   },
 };
+
+/** Resolves with undefined if the path doesn't exist. */
+async function examineLocal<T>(path: string, examine: () => T | Promise<T>): Promise<T | undefined> {
+  if (isOnRemoteMount(path)) throw new Error(`${path} is on a network mount`);
+  try {
+    return await examine();
+  } catch (error) {
+    if (systemCode(error) === 'ENOENT' || systemCode(error) === 'ENOTDIR') return undefined;
+    throw error;
+  }
+}
 
 /** Doesn't follow links: log lines are shown to operators, and a link could point at a file that only root may read. */
 function openLog(path: string): OpenFile {

@@ -1,3 +1,4 @@
+import { basename, dirname } from 'node:path';
 import type { HttpResponse } from '../../../../src/lib/io/http.js';
 import type { CommandResult, CommandSpec } from '../../../../src/lib/subprocess/types.js';
 import type {
@@ -215,6 +216,14 @@ export class SimulatedHost implements Host {
     expand: (pattern) => Promise.resolve([pattern]),
     identify: (path) =>
       Promise.resolve(this.texts.has(path) ? { id: path, uid: this.owners.get(path) ?? 0 } : undefined),
+    status: async (path) => {
+      const text = this.texts.get(path);
+      if (text === undefined) return undefined;
+      return { id: encodeURIComponent(path), version: text, changedMs: 0, size: text.length };
+    },
+    list: async (directory) =>
+      [...this.texts.keys()].filter((path) => dirname(path) === directory).map((path) => basename(path)),
+    linkTarget: async () => undefined,
     size: (path) => Promise.resolve(this.texts.get(path)?.length ?? 0),
     tail: (path, from) => Promise.resolve(this.texts.get(path)?.slice(from) ?? ''),
     lines: (path, from) => {

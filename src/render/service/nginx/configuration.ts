@@ -1,0 +1,156 @@
+import { dirname } from 'node:path';
+import { hasWildcard, resolveFrom, type Snapshot } from './files.js';
+import type { Directive, ParsedFile } from './syntax.js';
+
+/** Maximum nesting of blocks and included files together. */
+const MAX_DEPTH = 200;
+
+/** A directive in its place in the whole configuration. */
+export interface Statement {
+  readonly name: string;
+  readonly args: readonly string[];
+  readonly block: readonly Statement[] | undefined;
+  /** The changed file that contains it, or else the nearest one that includes its file. Undefined if there is none. */
+  readonly dest: string | undefined;
+}
+
+/** A main file, with each `include` replaced by the directives of its files. */
+export interface Configuration {
+  /** That of the main file. Relative paths of included files, certificates and keys refer to it. */
+  readonly directory: string;
+  /** The entries of a block such as `map` look like directives, so look only where a directive is valid. */
+  readonly statements: readonly Statement[];
+  /** The paths that were read, in order. */
+  readonly paths: ReadonlySet<string>;
+  /** The changed files among them, and whether each was read outside of all blocks, as the main file is. */
+  readonly included: ReadonlyMap<string, { readonly isTopLevel: boolean }>;
+  /** False if a file is left out, because it can't be read or isn't understood. */
+  readonly isComplete: boolean;
+  /** Whether none of the changed files is left out. */
+  readonly hasAllChanges: boolean;
+}
+
+/** By destination, the contents that take the place of those on disk. Undefined means that there is no file. */
+export type Overlay = ReadonlyMap<string, Buffer | undefined>;
+
+/** `snapshot` has to know the destinations of `overlay`. Never rejects. */
+export function readConfiguration(
+  main: string,
+  snapshot: Snapshot,
+  overlay: Overlay,
+): Promise<Configuration> {
+  return new Reader(main, snapshot, overlay, true).read();
+}
+
+/** Like {@link readConfiguration}, but leaves all blocks empty, and so reads few files. */
+export function readTopLevel(main: string, snapshot: Snapshot): Promise<Configuration> {
+  return new Reader(main, snapshot, new Map(), false).read();
+}
+
+/** The `http`, `stream` and `mail` blocks. */
+export function modulesOf({ statements }: Configuration): readonly Statement[] {
+  return statements.filter(({ name }) => name === 'http' || name === 'stream' || name === 'mail');
+}
+
+/** The directives with this name directly in a block. */
+export function childrenOf({ block = [] }: Statement, name: string): readonly Statement[] {
+  return block.filter((child) => child.name === name);
+}
+
+interface Position {
+  readonly dest: string | undefined;
+  readonly isTopLevel: boolean;
+  readonly depth: number;
+  /** Receives the statements. */
+  readonly block: Statement[];
+}
+
+class Reader {
+  readonly #main: string;
+  readonly #snapshot: Snapshot;
+  readonly #overlay: Overlay;
+  readonly #entersBlocks: boolean;
+  readonly #paths = new Set<string>();
+  readonly #included = new Map<string, { readonly isTopLevel: boolean }>();
+  /** The files that are being read. One that includes itself is invalid. */
+  readonly #open = new Set<string>();
+  #isComplete = true;
+  #hasAllChanges = true;
+
+  constructor(main: string, snapshot: Snapshot, overlay: Overlay, entersBlocks: boolean) {
+    this.#main = main;
+    this.#snapshot = snapshot;
+    this.#overlay = overlay;
+    this.#entersBlocks = entersBlocks;
+  }
+
+  async read(): Promise<Configuration> {
+    const statements: Statement[] = [];
+    await this.#addFile(this.#main, { dest: undefined, isTopLevel: true, depth: 0, block: statements });
+    return {
+      directory: dirname(this.#main),
+      statements,
+      paths: this.#paths,
+      included: this.#included,
+      isComplete: this.#isComplete && this.#paths.size > 0,
+      hasAllChanges: this.#hasAllChanges && !this.#snapshot.isExhausted,
+    };
+  }
+
+  async #addFile(path: string, position: Position): Promise<void> {
+    let dest: string | undefined;
+    try {
+      await this.#snapshot.step();
+      dest = await this.#snapshot.destinationAt(path);
+      const file = await (dest === undefined ? this.#snapshot.read(path) : this.#readChanged(dest, position));
+      if (file === undefined) return;
+      this.#paths.add(path);
+      if (!file.isComplete || this.#open.has(path)) return this.#leaveOut(dest);
+      this.#open.add(path);
+      await this.#addAll(file.directives, { ...position, dest: dest ?? position.dest }).finally(() =>
+        this.#open.delete(path),
+      );
+    } catch {
+      this.#leaveOut(dest);
+    }
+  }
+
+  async #readChanged(dest: string, { isTopLevel }: Position): Promise<ParsedFile | undefined> {
+    this.#included.set(dest, { isTopLevel: isTopLevel || this.#included.get(dest)?.isTopLevel === true });
+    const content = this.#overlay.get(dest);
+    return content && this.#snapshot.parse(content);
+  }
+
+  async #addAll(directives: readonly Directive[], position: Position): Promise<void> {
+    const { dest } = position;
+    const depth = position.depth + 1;
+    if (depth > MAX_DEPTH) throw new Error('the configuration is nested too deeply');
+    for (const { name, args, block: inner } of directives) {
+      const pause = this.#snapshot.step();
+      if (pause !== undefined) await pause;
+      if (name === 'include' && inner === undefined) {
+        await this.#include(args[0] ?? '', { ...position, depth });
+        continue;
+      }
+      const block: Statement[] | undefined = inner && [];
+      position.block.push({ name, args, block, dest });
+      if (inner !== undefined && block !== undefined && this.#entersBlocks)
+        await this.#addAll(inner, { dest, isTopLevel: false, depth, block });
+    }
+  }
+
+  async #include(argument: string, position: Position): Promise<void> {
+    const path = resolveFrom(dirname(this.#main), argument);
+    const paths = hasWildcard(path) ? await this.#snapshot.expand(path).catch(() => undefined) : [path];
+    if (paths === undefined) return this.#leaveOut(undefined);
+    for (const match of paths) {
+      if (this.#snapshot.isExhausted) return this.#leaveOut(undefined);
+      await this.#addFile(match, position);
+    }
+  }
+
+  #leaveOut(dest: string | undefined): void {
+    this.#isComplete = false;
+    if (dest !== undefined) this.#hasAllChanges = false;
+  }
+}

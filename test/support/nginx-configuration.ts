@@ -1,0 +1,20 @@
+import { NodeClock } from '../../src/lib/node/clock.js';
+import { hostFiles } from '../../src/render/service/linux/files.js';
+import { type Configuration, readConfiguration } from '../../src/render/service/nginx/configuration.js';
+import { FileCache, type FileHost, Snapshot } from '../../src/render/service/nginx/files.js';
+
+/** Reads a configuration of nginx from the real disk, with the contents in `changed` in place of those at their paths. */
+export async function readNginx(
+  main: string,
+  changed: Readonly<Record<string, string | undefined>> = {},
+  host: FileHost = { files: hostFiles, clock: new NodeClock() },
+  cache = new FileCache(host),
+): Promise<Configuration> {
+  const snapshot = new Snapshot(host, cache);
+  const overlay = new Map<string, Buffer | undefined>();
+  for (const [dest, text] of Object.entries(changed)) {
+    await snapshot.addDestination(dest);
+    overlay.set(dest, text === undefined ? undefined : Buffer.from(text));
+  }
+  return readConfiguration(main, snapshot, overlay);
+}
