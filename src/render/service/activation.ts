@@ -1,40 +1,38 @@
 import { truncated } from '../../lib/text/index.js';
+import type { FileAddress } from './addresses.js';
 import { Attempt, type AttemptOptions, type AttemptState, isRunning } from './attempt.js';
 import { type Comparison, compareFiles } from './compare.js';
+import { type Action, timeOfCheck } from './decide.js';
+import type { StartupSettings } from './driver.js';
 import { errorLines, reportsHostError } from './host-errors.js';
+import type { Plan } from './plan.js';
 import type { ProcessLookup } from './process/find.js';
 import { processKey } from './process/tree.js';
 import { STOPPING } from './proof/prove.js';
-import type { ProofPoll, ProofStrategy } from './proof/strategy.js';
+import type { ProofStrategy } from './proof/strategy.js';
 import { canRestart } from './reload.js';
 import { contentDigest, type ReplacedVersions } from './replaced-versions.js';
 import { type Load, loadingOf, loadKey, planLoads, planStart } from './roles.js';
-import { compareStartupSettings, type StartupSettings } from './startup-settings.js';
+import type { Baseline } from './service.js';
 import type { StepRecorder } from './steps.js';
 import type { FileChange, RestartRequired, ServiceResult, ServiceSpec, ServiceStep } from './types.js';
 
 const MAX_QUOTE_LENGTH = 100;
 const OTHER_SETTINGS = 'the file changes a setting that it reads only when it starts';
+const RESTART: Action = { type: 'restart', isCrashLooping: false };
+const RELOAD: Action = { type: 'reload', isSafe: false };
+const SAME_SETTINGS: StartupSettings = { state: 'same', loaded: '', example: '' };
 const UNKNOWN_SETTINGS =
   "it isn't known whether it has started with the settings in the file that it reads only at a start";
 
 interface ActivationOptions
   extends Pick<
     AttemptOptions,
-    | 'spec'
-    | 'host'
-    | 'inspector'
-    | 'state'
-    | 'change'
-    | 'lookup'
-    | 'isCrashLooping'
-    | 'isInOtherContainer'
-    | 'preSwapProbe'
-    | 'signal'
+    'spec' | 'host' | 'inspector' | 'state' | 'change' | 'lookup' | 'isInOtherContainer' | 'signal'
   > {
   readonly strategyOf: (spec: ServiceSpec) => ProofStrategy;
-  /** By `loadKey`: see `AttemptOptions.preSwapPoll`. */
-  readonly preSwapPolls: ReadonlyMap<string, ProofPoll>;
+  readonly plan: Plan;
+  readonly baseline: Baseline | undefined;
   readonly replaced: ReplacedVersions;
   readonly steps: StepRecorder;
 }
@@ -48,7 +46,7 @@ interface ChangedFile {
 }
 
 /**
- * Puts the files of one change or rollback into force: makes an {@link Attempt} for each distinct reload, compares the
+ * Carries out the plan of one change or rollback: makes an {@link Attempt} for each distinct reload, compares the
  * service with each file, and restarts it if that is needed and allowed. Otherwise it reports the file as not in effect.
  */
 export class Activation {
@@ -56,21 +54,22 @@ export class Activation {
   readonly #progress: AttemptState;
   readonly #files: readonly ChangedFile[];
   readonly #redact: (text: string) => string;
-  /** The main process before the change; '' if there is none. */
-  readonly #process: string;
 
   constructor(options: ActivationOptions) {
-    const { change, steps, lookup } = options;
+    const { change, steps, plan } = options;
     this.#options = options;
-    this.#progress = { steps, hasBegun: false, baselineProbeError: undefined };
+    this.#progress = {
+      steps,
+      hasBegun: false,
+      baselineProbeError: undefined,
+      check: change.check,
+      checkMs: change.checkMs,
+    };
     this.#redact = change.redact ?? ((text) => text);
-    this.#process = lookup.state === 'running' ? processKey(lookup.main) : '';
-    this.#files = change.files.map((given) => {
-      // Another process has read the file when it started.
-      const file =
-        given.restartRequired?.process === this.#process ? given : { ...given, restartRequired: undefined };
-      return { file, settings: this.#startupSettings(file) };
-    });
+    this.#files = plan.files.map((file) => ({
+      file,
+      settings: plan.settings.get(file.dest) ?? SAME_SETTINGS,
+    }));
   }
 
   get #steps(): readonly ServiceStep[] {
@@ -78,20 +77,25 @@ export class Activation {
   }
 
   async run(): Promise<ServiceResult> {
-    const { spec, change, state, signal } = this.#options;
-    const needsRestart = this.#needsRestart();
-    if (change.purpose === 'change') state.wasRestarted = needsRestart;
-    let result = await this.#loadAll(needsRestart ? [this.#restart()] : this.#loads());
+    const { spec, change, plan, state, signal } = this.#options;
+    const { action } = plan;
+    if (change.purpose === 'change') state.wasRestarted = action.type === 'restart';
+    const all = { spec, files: change.files };
+    const refusal = timeOfCheck(action) === 'before' ? await this.#attempt(all).check() : undefined;
+    if (refusal !== undefined) return refusal;
+    let result = this.#explainIncompatible(await this.#loadAll(action));
+    // The service may have been stopped before the reload that the check was to run beside.
+    if (result.status === 'stopped') result = (await this.#attempt(all).check()) ?? result;
     if (isRunning(result)) await this.#compare();
     else if (change.purpose === 'rollback') result = await this.#explainFailedProbe(result);
     if (isRunning(result) && (await this.#shouldRestart())) {
       state.wasRestarted = true;
-      result = merged(result, await this.#attempt(this.#restart()).run());
+      result = merged(result, await this.#attempt(this.#restart()).run(RESTART));
       if (isRunning(result)) await this.#compare();
     }
     if (isRunning(result))
       result = signal.aborted ? { ...result, status: 'unverified', reason: STOPPING } : this.#finish(result);
-    result = await this.#attempt({ spec, files: change.files }).monitor(result);
+    result = await this.#attempt(all).monitor(result);
     const isFinal = result.status !== 'rejected' && !signal.aborted;
     return isFinal ? { ...result, restartRequired: this.#findRestartRequired(result) } : result;
   }
@@ -106,29 +110,9 @@ export class Activation {
     return (errorLines(output).length === 0 || reportsHostError(output)) && this.#hasSurvived();
   }
 
-  #startupSettings(file: FileChange): StartupSettings {
-    const { spec, change, lookup, state } = this.#options;
-    // A process that has outlived the rejected files has started with the restored ones.
-    const isUnaffected =
-      change.purpose === 'rollback' &&
-      (file.before === undefined ||
-        (lookup.state === 'running' && lookup.main.pid === state.pidBeforeChange));
-    const before = isUnaffected || lookup.state !== 'running' ? file.after : file.before;
-    return compareStartupSettings(spec, { ...file, before }, file.restartRequired?.settings);
-  }
-
-  #needsRestart(): boolean {
-    const { spec, change, state, isCrashLooping } = this.#options;
-    return (
-      isCrashLooping ||
-      (change.purpose === 'rollback' && state.wasRestarted) ||
-      planLoads(spec, change.files).some((load) => load.spec.reload === 'restart') ||
-      this.#files.some(({ file, settings }) => file.allowsRestart === true && settings.state !== 'same')
-    );
-  }
-
-  #loads(): readonly Load[] {
+  #loads({ type }: Action): readonly Load[] {
     const { spec, change, lookup } = this.#options;
+    if (type === 'restart') return [this.#restart()];
     return lookup.state === 'running' ? planLoads(spec, change.files) : [planStart(spec, change.files)];
   }
 
@@ -138,7 +122,8 @@ export class Activation {
   }
 
   /** Stops at the first load that fails. */
-  async #loadAll(loads: readonly Load[]): Promise<ServiceResult> {
+  async #loadAll(action: Action): Promise<ServiceResult> {
+    const loads = this.#loads(action);
     let all: ServiceResult = {
       status: 'active',
       reason: '',
@@ -147,7 +132,7 @@ export class Activation {
       steps: this.#steps,
     };
     for (const load of loads) {
-      const own = await this.#attempt(load, load === loads.at(-1)).run();
+      const own = await this.#attempt(load, load === loads.at(-1)).run(load === loads[0] ? action : RELOAD);
       const result = (await this.#isExpectedRejection(load, own))
         ? { ...own, status: 'unverified' as const }
         : own;
@@ -163,20 +148,26 @@ export class Activation {
   }
 
   #attempt(load: Load, isLast = true): Attempt {
-    const { strategyOf, preSwapPolls, change, state, isCrashLooping } = this.#options;
+    const { strategyOf, change, plan, baseline, state } = this.#options;
     const { hasBegun } = this.#progress;
     const lookup: ProcessLookup =
       hasBegun && state.lastMain !== undefined
         ? { state: 'running', main: state.lastMain, hasPidFile: false }
         : this.#options.lookup;
+    const own = new Set(load.files);
+    const others = new Set(change.files.filter((file) => !own.has(file)).map(({ dest }) => dest));
+    const ofLoad = (addresses: readonly FileAddress[]) => addresses.filter(({ dest }) => !others.has(dest));
+    const { before, after } = plan.analysis.addresses;
     return new Attempt({
       ...this.#options,
       spec: load.spec,
       strategy: strategyOf(load.spec),
-      preSwapPoll: preSwapPolls.get(loadKey(load.spec)),
+      preSwapPoll: baseline?.polls.get(loadKey(load.spec)),
+      preSwapProbe: baseline?.probe,
+      addresses: { before: ofLoad(before), after: ofLoad(after) },
+      reloadCause: hasBegun ? undefined : plan.analysis.reloadCause,
       change: { ...change, files: load.files },
       lookup,
-      isCrashLooping: isCrashLooping && !hasBegun,
       progress: this.#progress,
       isLast,
       isPartial: this.#isPartial(load),
@@ -190,6 +181,22 @@ export class Activation {
       spec.reload !== 'restart' &&
       this.#files.some(({ file, settings }) => settings.state === 'different' && dests.has(file.dest))
     );
+  }
+
+  /** Says how to apply a valid change that only a reload rejects. */
+  #explainIncompatible(result: ServiceResult): ServiceResult {
+    const { change, plan } = this.#options;
+    const found = this.#files.find(({ settings }) => settings.state === 'incompatible');
+    const isOfReload = result.status === 'rejected' && plan.action.type === 'reload';
+    if (found === undefined || !isOfReload || change.purpose !== 'change') return result;
+    const advice =
+      'set allow_restart = true in its service, or stop the service and run `confetctl render retry`';
+    const reason = `${result.reason}. Only a restart can change this setting${this.#quote(found.settings)}. To apply it, ${advice}`;
+    return { ...result, reason };
+  }
+
+  #quote({ example }: StartupSettings): string {
+    return example && `: ${this.#redact(truncated(example, MAX_QUOTE_LENGTH))}`;
   }
 
   /** Some services log an error at a reload for a setting that takes a restart. That is no fault of the file. */
@@ -214,7 +221,7 @@ export class Activation {
 
   /** Whether the service has a new main process, which has read all files. A `reload_cmd` may have caused that too. */
   get #hasStarted(): boolean {
-    return this.#currentProcess !== this.#process;
+    return this.#currentProcess !== this.#options.plan.process;
   }
 
   get #currentProcess(): string {
@@ -262,10 +269,8 @@ export class Activation {
     if (comparison?.state === 'different')
       return { cause: 'comparison', reason: this.#redact(comparison.detail) };
     if (this.#hasStarted) return undefined;
-    if (settings.state === 'different') {
-      const quote = settings.example && `: ${this.#redact(truncated(settings.example, MAX_QUOTE_LENGTH))}`;
-      return { cause: 'settings', reason: OTHER_SETTINGS + quote };
-    }
+    if (settings.state === 'different')
+      return { cause: 'settings', reason: OTHER_SETTINGS + this.#quote(settings) };
     const isOpen = comparison?.state === 'unknown' || replaced.lacksPreviousVersions(spec, file);
     return isOpen && file.restartRequired?.cause === 'comparison' ? file.restartRequired : undefined;
   }
@@ -273,7 +278,7 @@ export class Activation {
   /** Corrects the result of the proof by that of the comparison. */
   #finish(result: ServiceResult): ServiceResult {
     const [difference, unknown] = [this.#first('different'), this.#first('unknown')];
-    // A restart is the last resort, so nothing would ever put this file into force.
+    // A restart is the last resort, so nothing would ever put this file into effect.
     if (difference !== undefined && this.#hasStarted && this.#options.change.purpose === 'change')
       return {
         ...result,

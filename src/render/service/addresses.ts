@@ -9,10 +9,12 @@ export interface Address {
   /** An IP address or a host name; undefined for the wildcard address. */
   readonly host: string | undefined;
   readonly port: number;
+  /** Undefined if the file doesn't say. */
+  readonly protocol?: Listener['protocol'];
 }
 
-interface FileAddress extends Address {
-  /** The file that contains the address. */
+export interface FileAddress extends Address {
+  /** The changed file that is responsible for the address. */
   readonly dest: string;
 }
 
@@ -23,15 +25,12 @@ const MAX_PORT = 65_535;
 const MAX_ADDRESSES = 65_536;
 
 /** Returns the addresses that the new files listen on and none of the old ones did. */
-export function addedAddresses(
-  spec: ServiceSpec,
-  files: readonly FileChange[],
-  variables: Variables = {},
-): readonly FileAddress[] {
-  const old = new Set(listenAddresses(spec, files, 'before', variables).map(formatAddress));
-  return listenAddresses(spec, files, 'after', variables).filter(
-    (address) => !old.has(formatAddress(address)),
-  );
+export function addedAddresses({
+  before,
+  after,
+}: Readonly<Record<'before' | 'after', readonly FileAddress[]>>): readonly FileAddress[] {
+  const old = new Set(before.map(formatAddress));
+  return after.filter((address) => !old.has(formatAddress(address)));
 }
 
 /** Returns the listen addresses in the old or the new version of the files. */
@@ -113,6 +112,6 @@ export function conflicts({ host, port }: Address, listener: Listener): boolean 
   return isIP(host) !== 0 && host === address;
 }
 
-function formatAddress({ host = '*', port }: Address): string {
-  return `${host}:${port}`;
+function formatAddress({ protocol, host = '*', port }: Address): string {
+  return `${protocol} ${host}:${port}`;
 }

@@ -1,8 +1,10 @@
-import { formatSeconds } from '../../lib/index.js';
+import { assert, formatSeconds } from '../../lib/index.js';
 import { sleep, unlessAborted, withDeadline } from '../../lib/io/index.js';
 import { commandText } from '../../lib/subprocess/index.js';
-import { type Address, addedAddresses, listenAddresses } from './addresses.js';
+import { addedAddresses } from './addresses.js';
 import type { StartInspector } from './check/inspector.js';
+import { type Action, decideWithoutProcess } from './decide.js';
+import type { Analysis } from './driver.js';
 import type { Host, ProcessInfo } from './host.js';
 import { isShortage } from './host-errors.js';
 import { type OldWorkers, seesWorkers } from './old-workers.js';
@@ -27,11 +29,7 @@ const HEALTH_CHECK_INTERVAL_MS = 1_000;
 /** Extra time for a rollback. After a failed reload, some services are unresponsive for a while: nginx for 2.5 s. */
 const RECOVERY_MS = 3_000;
 
-/** A live update can't be resumed: it isn't known how far it got. */
-const RESUMED: StepResult = {
-  ok: false,
-  text: "it takes a reload: an earlier change wasn't completed, so the state of the running process isn't known",
-};
+const CHECK_FAILED = 'the files fail their check';
 
 /** The state of a service that is carried from one change to the next. */
 export interface ServiceState {
@@ -59,6 +57,9 @@ export interface AttemptState {
   hasBegun: boolean;
   /** Why the probe failed before the change, if it did. */
   baselineProbeError: string | undefined;
+  /** `ServiceChange.check`, until it has run; and how long the check took. */
+  check: ServiceChange['check'];
+  checkMs: number;
 }
 
 export interface AttemptOptions {
@@ -71,7 +72,9 @@ export interface AttemptOptions {
   readonly change: ServiceChange;
   /** The service as it was found after the swap. */
   readonly lookup: ProcessLookup;
-  readonly isCrashLooping: boolean;
+  /** See `Analysis`. The addresses are those of this attempt's files. */
+  readonly addresses: Analysis['addresses'];
+  readonly reloadCause: string | undefined;
   readonly isInOtherContainer: boolean;
   /**
    * The proof's poll, if its baseline was captured before the files were replaced: for a service that detects new files
@@ -96,27 +99,43 @@ export interface AttemptOptions {
 export class Attempt {
   readonly #options: AttemptOptions;
   readonly #steps: StepRecorder;
-  /** Timeout of the proof. */
-  readonly #timeoutMs: number;
   readonly #progress: AttemptState;
   #childrenBeforeReload: readonly ProcessInfo[] = [];
   readonly #redact: (text: string) => string;
 
   constructor(options: AttemptOptions) {
-    const { spec, change, progress } = options;
+    const { change, progress } = options;
     this.#options = options;
     this.#redact = change.redact ?? ((text) => text);
     this.#steps = progress.steps;
     this.#progress = progress;
-    this.#timeoutMs =
-      Math.max(spec.proofTimeoutMs, BASE_PROOF_MS + CHECK_TIME_FACTOR * change.checkMs) +
-      (change.purpose === 'rollback' ? RECOVERY_MS : 0);
   }
 
-  async run(): Promise<ServiceResult> {
-    const result = await this.#apply();
+  /** Timeout of the proof. */
+  get #timeoutMs(): number {
+    const { spec, change } = this.#options;
+    return (
+      Math.max(spec.proofTimeoutMs, BASE_PROOF_MS + CHECK_TIME_FACTOR * this.#progress.checkMs) +
+      (change.purpose === 'rollback' ? RECOVERY_MS : 0)
+    );
+  }
+
+  async run(action: Action): Promise<ServiceResult> {
+    const result = await this.#apply(action);
     this.#progress.hasBegun = true;
     return result;
+  }
+
+  /** Runs the deferred check, if there is one that hasn't run. Resolves with undefined unless it fails. */
+  async check(): Promise<ServiceResult | undefined> {
+    const { clock } = this.#options.host;
+    const { check } = this.#progress;
+    if (check === undefined) return undefined;
+    this.#progress.check = undefined;
+    const startMs = clock.monotonicMs();
+    const hasPassed = await check();
+    this.#progress.checkMs = clock.monotonicMs() - startMs;
+    return hasPassed ? undefined : this.#result('rejected', CHECK_FAILED);
   }
 
   /** Follows the service's health for as long as the change asks, after the last attempt has ended with `result`. */
@@ -160,40 +179,27 @@ export class Attempt {
     return probed.ok || signal.aborted ? undefined : probeFailed(result, probed);
   }
 
-  async #apply(): Promise<ServiceResult> {
-    const { lookup, isCrashLooping } = this.#options;
-    if (lookup.state === 'running')
-      return isCrashLooping ? this.#restartCrashLoop(lookup.main) : this.#update(lookup.main);
+  async #apply(action: Action): Promise<ServiceResult> {
+    const { lookup, state, signal } = this.#options;
+    if (action.type === 'none')
+      return action.lookup.state === 'unknown'
+        ? this.#result('rejected', action.lookup.reason)
+        : this.#result('stopped', describeStopped(action.lookup));
+    if (action.type === 'start')
+      return action.lookup.state === 'stopped' && action.lookup.unit?.sockets !== undefined
+        ? this.#start(await this.#captureStartBaseline(), action.lookup, signal)
+        : this.#recover(action.lookup, action.lookup.reason);
     if (lookup.state === 'oneshot') return this.#reloadUnit(lookup.unit);
-    if (lookup.state === 'unknown') return this.#result('rejected', lookup.reason);
-    return this.#startIfCrashed(lookup);
-  }
-
-  /** Starts a service that has crashed, but not one that was stopped on purpose. */
-  async #startIfCrashed(lookup: NotRunning): Promise<ServiceResult> {
-    const { state, change, signal } = this.#options;
-    // Otherwise the first client would find out whether the files are valid, when it is too late for a rollback.
-    if (lookup.state === 'stopped' && lookup.unit?.sockets !== undefined)
-      return this.#start(await this.#captureStartBaseline(), lookup, signal);
-    return lookup.state === 'crashed' || state.hasCrashed || change.isRestarting === true
-      ? this.#recover(lookup, lookup.reason)
-      : this.#result('stopped', describeStopped(lookup));
-  }
-
-  /**
-   * The process of a crash loop will exit because of the files that it was started with. After a reload, that would be
-   * attributed to the new ones, which are probably the correction.
-   */
-  async #restartCrashLoop(main: ProcessInfo): Promise<ServiceResult> {
-    this.#options.state.lastMain = main;
-    const result = await this.#reload(main, await this.#captureStartBaseline());
+    assert(lookup.state === 'running', `a service that is ${lookup.state} can't get a ${action.type}`);
+    state.lastMain = lookup.main;
+    if (action.type !== 'restart' || !action.isCrashLooping) return this.#change(lookup.main, action);
+    const result = await this.#reload(lookup.main, await this.#captureStartBaseline());
     return { ...result, reason: `it was in a crash loop, which takes a restart: ${result.reason}` };
   }
 
-  /** Applies the change by a live update if the service supports that, and otherwise by a reload. */
-  async #update(main: ProcessInfo): Promise<ServiceResult> {
-    const { spec, strategy, change, state } = this.#options;
-    state.lastMain = main;
+  /** Updates, reloads or restarts a running service. */
+  async #change(main: ProcessInfo, action: Action): Promise<ServiceResult> {
+    const { spec, change, state, reloadCause } = this.#options;
     state.hasCrashed = false;
     if (!(await this.#waitForOtherReload(main))) {
       if (this.#options.signal.aborted) return this.#result('unverified', STOPPING);
@@ -203,14 +209,15 @@ export class Attempt {
     }
     if (change.purpose === 'rollback') return this.#rollBack(main);
     if (!this.#progress.hasBegun) await this.#recordBaseline(main);
-    if (strategy.update === undefined || spec.reload === 'restart') return this.#reload(main);
-    const update = await this.#recordUpdate((deadline) =>
-      change.isResumed === true ? Promise.resolve(RESUMED) : strategy.update?.(change.files, main, deadline),
-    );
-    if (update === undefined) return this.#reload(main);
+    if (action.type !== 'update') {
+      if (action.type === 'reload' && reloadCause !== undefined)
+        this.#steps.add('update', { ok: false, text: `it takes a reload: ${this.#redact(reloadCause)}` });
+      return this.#reload(main);
+    }
+    const update = await this.#recordUpdate((deadline) => action.update.run(deadline));
+    if (update?.ok) return this.#probe(this.#result('active', update.text, { notified: true }));
     // An incomplete update may have changed the process, so a rollback has to reload it even if this reload isn't sent.
-    if (!update.ok) return { ...(await this.#reload(main)), notified: true };
-    return this.#probe(this.#result('active', update.text, { notified: true }));
+    return { ...((await this.check()) ?? (await this.#reload(main))), notified: true };
   }
 
   /**
@@ -233,7 +240,7 @@ export class Attempt {
     return pollUntil(isIdle, spec.reloadTimeoutMs, host.clock, signal);
   }
 
-  /** Runs a live update as a step. Resolves with undefined if it had nothing to do. */
+  /** Runs a runtime update as a step. Resolves with undefined if it had nothing to do. */
   #recordUpdate(
     update: (deadline: AbortSignal) => Promise<StepResult | undefined> | undefined,
   ): Promise<StepResult | undefined> {
@@ -265,11 +272,12 @@ export class Attempt {
 
   /** Records how the service was before the change. */
   async #recordBaseline(main: ProcessInfo): Promise<void> {
-    const { spec, host, change, state, preSwapProbe, signal } = this.#options;
+    const { spec, host, change, state, signal } = this.#options;
     await this.#recordPorts(main);
     state.pidBeforeChange = main.pid;
     if (spec.probe !== undefined && change.isResumed !== true) {
-      const { ok, text } = preSwapProbe ?? (await probe(spec.probe, host, signal, BASELINE_ATTEMPTS));
+      const { ok, text } =
+        this.#options.preSwapProbe ?? (await probe(spec.probe, host, signal, BASELINE_ATTEMPTS));
       this.#progress.baselineProbeError = ok ? undefined : text;
     }
   }
@@ -279,11 +287,11 @@ export class Attempt {
    * skipped if the same process was already seen listening on all ports of the old files.
    */
   async #recordPorts(main: ProcessInfo): Promise<void> {
-    const { spec, host, state, change } = this.#options;
+    const { host, state, change, addresses } = this.#options;
     const areKnown =
       main.pid === state.pidBeforeChange &&
       change.isResumed !== true &&
-      listenAddresses(spec, change.files, 'before').every(({ port }) => state.portsBeforeChange.has(port));
+      addresses.before.every(({ port }) => state.portsBeforeChange.has(port));
     if (!areKnown)
       state.portsBeforeChange = new Set((await host.sockets.listeners(main.pid)).map(({ port }) => port));
   }
@@ -301,7 +309,7 @@ export class Attempt {
   }
 
   async #reload(main: ProcessInfo, baseline = this.#options.preSwapPoll): Promise<ServiceResult> {
-    const { spec, host, change, signal } = this.#options;
+    const { spec, host, change, state, signal } = this.#options;
     // This precedes the baseline of the proof, because it also clears the unit's NRestarts.
     await this.#resetStartLimitForCommand();
     const poll = baseline ?? (await this.#captureBaseline(main));
@@ -327,7 +335,10 @@ export class Attempt {
     if (signal.aborted) return this.#result('unverified', STOPPING, { output, notified });
     const current = await this.#findAgain(main);
     if (!isNotRunning(current)) return this.#result('rejected', text, { output, notified });
-    if (!notified) return this.#startIfCrashed(current);
+    if (!notified) {
+      const action = decideWithoutProcess(current, state.hasCrashed || change.isRestarting === true);
+      return (await this.check()) ?? this.#apply(action);
+    }
     return this.#rejectedOrStopped(
       current,
       this.#result('rejected', `${text}, and it has exited`, { output, notified }),
@@ -428,7 +439,7 @@ export class Attempt {
       lastMain: state.lastMain,
       exitedPid,
       isInOtherContainer,
-      addresses: this.#addresses(),
+      addresses: this.#options.addresses.after,
       find,
     };
     const started = await this.#steps.record('start', () => startService(task, signal));
@@ -455,7 +466,9 @@ export class Attempt {
 
   /** Runs the proof and then the probe. `output` is that of the reload or start command. */
   async #prove(poll: ProofPoll, reloaded: ProcessInfo, output: string): Promise<ServiceResult> {
-    const { spec, host, state, change, signal } = this.#options;
+    const { spec, host, state, change, addresses, signal } = this.#options;
+    // A deferred check runs while the service reads the same files.
+    const refusal = await this.check();
     const task = {
       host,
       poll,
@@ -463,8 +476,8 @@ export class Attempt {
       addresses: this.#options.isPartial
         ? []
         : change.purpose === 'change'
-          ? addedAddresses(spec, change.files)
-          : this.#addresses().filter(({ port }) => state.portsBeforeChange.has(port)),
+          ? addedAddresses(addresses)
+          : addresses.after.filter(({ port }) => state.portsBeforeChange.has(port)),
       timeoutMs: this.#timeoutMs,
       healthyForMs: spec.healthyForMs,
       redact: this.#redact,
@@ -479,6 +492,8 @@ export class Attempt {
     const result = this.#result(status, reason, { output: `${output}${proof.output}`, notified: true });
     if (main === undefined) return this.#rejectedOrStopped(await this.#find(), result);
     state.lastMain = main;
+    // A service that has said that it rejects the files runs with the previous ones, so their rollback needs no reload.
+    if (refusal !== undefined) return { ...refusal, notified: proof.isRejectedOutright !== true };
     return status === 'rejected' || signal.aborted ? result : this.#probe(await this.#correct(result, main));
   }
 
@@ -549,12 +564,6 @@ export class Attempt {
     return withDeadline(host.clock, this.#timeoutMs, signal, (deadline) =>
       unlessAborted(Promise.resolve(call(deadline)), deadline),
     );
-  }
-
-  /** The listen addresses in the files that are in place. */
-  #addresses(): readonly Address[] {
-    const { spec, change } = this.#options;
-    return listenAddresses(spec, change.files, 'after');
   }
 
   #find(): Promise<ProcessLookup> {

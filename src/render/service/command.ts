@@ -6,7 +6,8 @@ import {
   substitute,
 } from '../../lib/subprocess/index.js';
 import { hideSecrets } from './check/secrets.js';
-import type { CheckContext, Service } from './types.js';
+import type { Service } from './service.js';
+import type { CheckContext } from './types.js';
 
 /** The files that a check, verify or reload command is run for. */
 export interface CommandFiles {

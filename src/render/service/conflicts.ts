@@ -1,15 +1,13 @@
 // Problems of new files that the service's own check doesn't detect, and that would show only at a reload or a start.
 import { isIP } from 'node:net';
-import { addedAddresses, usesVariables, type Variables } from './addresses.js';
-import { UNIT_USER } from './check/context.js';
+import type { FileAddress } from './addresses.js';
 import type { StartInspector } from './check/inspector.js';
+import type { Analysis } from './driver.js';
 import type { Host, ProcessInfo } from './host.js';
 import { findPortConflicts } from './port-conflict.js';
 import type { ProcessLookup } from './process/find.js';
 import { isSamePidFile } from './process/systemd.js';
-import { findMatches } from './regex-search.js';
-import { loadingOf } from './roles.js';
-import type { FileChange, ServiceSpec } from './types.js';
+import type { ServiceSpec } from './types.js';
 
 /** Maximum number of different new IP addresses that are tried for one change. */
 const MAX_TRIED_ADDRESSES = 1_024;
@@ -26,40 +24,33 @@ export interface ConflictDeps {
 export async function findConflicts(
   spec: ServiceSpec,
   lookup: ProcessLookup,
-  changed: readonly FileChange[],
+  analysis: Analysis,
   { host, inspector }: ConflictDeps,
 ): Promise<Conflicts> {
   if (lookup.state === 'unknown' || lookup.state === 'oneshot') return new Map();
-  // The patterns describe the syntax of the configuration, not that of a map or a certificate.
-  const files = changed.filter((file) => loadingOf(spec, file).listen.length > 0);
   const main = lookup.state === 'running' ? lookup.main : undefined;
   // Without a unit, a service that seems stopped may run in another container, with another network.
   const isHere =
     lookup.state !== 'stopped' || lookup.unit !== undefined || !(await host.processes.isContained());
-  const readVariables = async (): Promise<Variables> =>
-    usesVariables(spec, files) ? (await inspector.context(spec, UNIT_USER, main)).variables : {};
-  const variables = await readVariables().catch(() => ({}));
   // Each of these can fail by itself, as for lack of permission, and must not hide the results of the others.
   const searches = await Promise.allSettled([
-    findMovedPidFile(spec, files, inspector),
-    isHere ? findForeignAddresses(spec, host, main, files, variables) : [],
-    findPortConflicts(spec, host, lookup, files, variables),
+    Promise.resolve(analysis.conflicts ?? []),
+    findMovedPidFile(spec, analysis.pidFile, inspector),
+    isHere ? findForeignAddresses(analysis.localAddresses, host, main) : [],
+    findPortConflicts(spec, host, lookup, analysis.addresses),
   ]);
   return new Map(searches.flatMap((search) => (search.status === 'fulfilled' ? [...search.value] : [])));
 }
 
 /** HAProxy pauses all of its listeners while it tries to bind a new address, and Apache exits if it can't. */
 async function findForeignAddresses(
-  spec: ServiceSpec,
+  addresses: readonly FileAddress[],
   { sockets }: Host,
   main: ProcessInfo | undefined,
-  files: readonly FileChange[],
-  variables: Variables,
 ): Promise<Conflicts> {
   const found = new Map<string, string>();
   const isForeign = new Map<string, boolean>();
-  const local = { ...spec, listen: spec.localAddresses ?? [], roles: {} };
-  for (const { dest, host: address = '' } of addedAddresses(local, files, variables)) {
+  for (const { dest, host: address = '' } of addresses) {
     if (isIP(address) === 0) continue;
     if (!isForeign.has(address) && isForeign.size < MAX_TRIED_ADDRESSES)
       isForeign.set(address, await sockets.lacksAddress(address, main?.pid));
@@ -76,22 +67,12 @@ async function findForeignAddresses(
 /** A reload would succeed, but at the next start systemd would wait for the old PID file until it gives up. */
 async function findMovedPidFile(
   spec: ServiceSpec,
-  files: readonly FileChange[],
+  moved: Analysis['pidFile'],
   inspector: StartInspector,
 ): Promise<Conflicts> {
-  const { pidFilePattern } = spec;
-  const found = new Map<string, string>();
-  if (pidFilePattern === undefined) return found;
-  const pathIn = (content: Buffer | undefined) => findMatches(content, pidFilePattern)[0]?.[1];
-  for (const { dest, before, after } of files) {
-    const path = pathIn(after);
-    if (path === undefined || !path.startsWith('/') || path === pathIn(before)) continue;
-    const unit = await inspector.unit(spec);
-    if (unit?.pidFile !== undefined && !isSamePidFile(unit.pidFile, path))
-      found.set(
-        dest,
-        `the PID file would be ${path}, but ${unit.name} has PIDFile=${unit.pidFile} and would no longer start: keep that path, or change the unit first`,
-      );
-  }
-  return found;
+  const unit = moved && (await inspector.unit(spec));
+  if (moved === undefined || unit?.pidFile === undefined || isSamePidFile(unit.pidFile, moved.path))
+    return new Map();
+  const problem = `the PID file would be ${moved.path}, but ${unit.name} has PIDFile=${unit.pidFile} and would no longer start: keep that path, or change the unit first`;
+  return new Map([[moved.dest, problem]]);
 }

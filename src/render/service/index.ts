@@ -2,13 +2,14 @@
  * Activates rendered files in the services that read them, such as nginx or HAProxy, as their recipes
  * (services/NAME.toml) describe.
  *
- * For each change, a service is found (`process/`), reloaded, restarted or updated live, and then verified: by its
- * proof, which shows that it has loaded the files (`proof/`, `haproxy/`), and by its health probe if it has one. Calls
+ * For each change, a service is found (`process/`), and its driver reads the files (`driver.ts`). `decide.ts` chooses a
+ * runtime update, a reload, a restart or a start. That is verified by the service's proof, which shows that it has loaded
+ * the files (`proof/`), and by its health probe if it has one. Calls
  * for one service are serialized, never reject, and are bounded by timeouts. A service that has crashed is started
  * again; one that was stopped on purpose stays stopped. This module never writes the files: the engine swaps them, and
  * rolls them back if the result is `rejected`. A file that takes a restart which isn't allowed stays, as not in effect.
  *
- * Start with `types.ts`, then read `services.ts`, `activation.ts` and `attempt.ts` for a change, and `observer.ts` for
+ * Start with `service.ts` and `types.ts`, then read `services.ts`, `plan.ts`, `activation.ts` and `attempt.ts` for a change, and `observer.ts` for
  * the time between changes. They reach the operating system through `host.ts`, which `linux/` implements. `check/` finds
  * the account, the variables and the arguments of a service, for every command that parses its files. `supervisor/` is
  * separate: it runs the child process of `[exec]`.
@@ -29,6 +30,7 @@ export { findMainProcess, type ProcessLookup } from './process/find.js';
 export { createProofStrategy } from './proof/select.js';
 export { findMatches } from './regex-search.js';
 export { loadingOf } from './roles.js';
+export type { Preparation, Service, Services } from './service.js';
 export { createServices } from './services.js';
 export { type ChildExit, childStarter, type StartChild, shellExitCode } from './supervisor/child.js';
 export { EXEC_DEFAULTS, type ExecSettings } from './supervisor/settings.js';
@@ -42,9 +44,8 @@ export type {
   Proof,
   ProofQuery,
   RestartRequired,
-  Service,
+  ServiceChange,
   ServiceResult,
   ServiceSpec,
   ServiceStep,
-  Services,
 } from './types.js';

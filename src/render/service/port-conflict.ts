@@ -1,9 +1,10 @@
-import { addedAddresses, conflicts, listenAddresses, type Variables } from './addresses.js';
+import { type Address, addedAddresses, conflicts } from './addresses.js';
+import type { Analysis } from './driver.js';
 import type { Host, Listener, ProcessInfo } from './host.js';
 import type { ProcessLookup } from './process/find.js';
 import { runsProgram } from './process/search.js';
 import { socketsOfTree } from './process/tree.js';
-import type { FileChange, ServiceSpec } from './types.js';
+import type { ServiceSpec } from './types.js';
 
 /**
  * Describes, by destination, new listen addresses that another process is already bound to. A service's own check
@@ -13,24 +14,29 @@ export async function findPortConflicts(
   spec: ServiceSpec,
   host: Host,
   lookup: ProcessLookup,
-  files: readonly FileChange[],
-  variables: Variables,
+  addresses: Analysis['addresses'],
 ): Promise<ReadonlyMap<string, string>> {
   const found = new Map<string, string>();
-  const added = addedAddresses(spec, files, variables);
+  const added = addedAddresses(addresses);
   if (added.length === 0) return found;
   const main = lookup.state === 'running' ? lookup.main : undefined;
   const listeners = await host.sockets.listeners(main?.pid);
   const own = main === undefined ? new Set<number>() : await socketsOfTree(main, host);
   const protocols = protocolsInUse(
-    spec,
-    files,
+    addresses.before,
     listeners.filter(({ inode }) => own.has(inode)),
   );
-  const foreign = listeners.filter(({ protocol, inode }) => protocols.has(protocol) && !own.has(inode));
+  const foreign = listeners.filter(({ inode }) => !own.has(inode));
   const owners = new Map<Listener, ProcessInfo | undefined>();
   for (const address of added) {
-    const listener = found.has(address.dest) ? undefined : foreign.find((other) => conflicts(address, other));
+    if (found.has(address.dest)) continue;
+    const listener = foreign.find(
+      (other) =>
+        conflicts(address, other) &&
+        (address.protocol === undefined
+          ? protocols.has(other.protocol)
+          : address.protocol === other.protocol),
+    );
     if (listener === undefined) continue;
     if (!owners.has(listener)) owners.set(listener, await findOwner(listener, host));
     const owner = owners.get(listener);
@@ -41,13 +47,12 @@ export async function findPortConflicts(
   return found;
 }
 
-/** A file doesn't state the protocol of its addresses, so it is inferred from the service's existing listeners. */
+/** Where a file doesn't state the protocol of an address, that is inferred from the service's existing listeners. */
 function protocolsInUse(
-  spec: ServiceSpec,
-  files: readonly FileChange[],
+  before: readonly Address[],
   own: readonly Listener[],
 ): ReadonlySet<Listener['protocol']> {
-  const ports = new Set(listenAddresses(spec, files, 'before').map(({ port }) => port));
+  const ports = new Set(before.map(({ port }) => port));
   const protocols = own.filter(({ port }) => ports.has(port)).map(({ protocol }) => protocol);
   return new Set(protocols.length > 0 ? protocols : ['tcp']);
 }

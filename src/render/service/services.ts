@@ -5,33 +5,35 @@ import { Activation } from './activation.js';
 import { isRunning, type ServiceState } from './attempt.js';
 import { StartInspector } from './check/inspector.js';
 import { findConflicts } from './conflicts.js';
+import { timeOfCheck } from './decide.js';
+import type { Driver } from './driver.js';
+import { type CreateDriver, createDriver } from './drivers.js';
 import type { Host, ProcessInfo } from './host.js';
 import { markLogEnd } from './log-tail.js';
 import { ServiceObserver } from './observer.js';
 import { OldWorkers, seesWorkers } from './old-workers.js';
+import { type ObservedService, planChange } from './plan.js';
 import { BASELINE_ATTEMPTS, type ProbeResult, probe } from './probe.js';
 import type { ProcessLookup } from './process/find.js';
+import type { SocketUnit } from './process/systemd.js';
 import { describeObservationError } from './proof/prove.js';
-import { createProofStrategy } from './proof/select.js';
-import type { ProofPoll, ProofStrategy } from './proof/strategy.js';
+import type { ProofPoll } from './proof/strategy.js';
 import { recheck } from './recheck.js';
 import { canRestart } from './reload.js';
 import { ReplacedVersions } from './replaced-versions.js';
 import { loadKey, planLoads } from './roles.js';
+import type { Preparation, Service, Services } from './service.js';
 import { findSocketUnits, withIgnoredPorts, withSocketUnits } from './socket-activation.js';
 import { StepRecorder } from './steps.js';
 import type {
   CheckContext,
   FileChange,
   Health,
-  Preparation,
   RecheckRequest,
   RestartRequired,
-  Service,
   ServiceChange,
   ServiceResult,
   ServiceSpec,
-  Services,
 } from './types.js';
 
 /** Timeout for inspecting a service without changing it. */
@@ -40,20 +42,12 @@ const INSPECT_TIMEOUT_MS = 5_000;
 const PLAIN_RELOAD: Preparation = { method: 'reload', pressure: undefined, conflicts: new Map() };
 const NO_PROC = 'this host has no /proc, so confetd sees no processes';
 
-/** What the proofs of a change's roles find before the swap. */
-interface PreparedLoads {
-  canUpdate: boolean;
-  conflicts: readonly (readonly [dest: string, description: string])[];
-  /** By `loadKey`. */
-  readonly polls: Map<string, ProofPoll>;
-}
-
 /** Creates the registry of a host's services, which lives as long as the renderer. */
-export function createServices(host: Host): Services {
+export function createServices(host: Host, driverOf: CreateDriver = createDriver): Services {
   const services = new Map<string, ManagedService>();
   const locks = new ServiceLocks();
   return (spec) => {
-    const service = services.get(spec.id) ?? new ManagedService(spec, host, locks);
+    const service = services.get(spec.id) ?? new ManagedService(spec, host, locks, driverOf);
     services.set(spec.id, service);
     // The spec changes when conf.d is reloaded.
     service.configure(spec);
@@ -69,19 +63,20 @@ class ManagedService implements Service {
   readonly #state: ServiceState;
   readonly #locks: ServiceLocks;
   #spec: ServiceSpec;
-  readonly #strategies = new Map<string, ProofStrategy>();
+  readonly #driverOf: CreateDriver;
+  #driver: Driver;
   readonly #replaced = new ReplacedVersions();
-  #preSwapPolls: ReadonlyMap<string, ProofPoll> = new Map();
-  #preSwapProbe: ProbeResult | undefined;
   /** Whether `recheck` has been called since the last change. */
   #isRechecked = false;
   #isApplying = false;
 
-  constructor(spec: ServiceSpec, host: Host, locks: ServiceLocks) {
+  constructor(spec: ServiceSpec, host: Host, locks: ServiceLocks, driverOf: CreateDriver) {
     this.#host = host;
     this.#locks = locks;
     this.#spec = spec;
     this.#inspector = new StartInspector(host);
+    this.#driverOf = driverOf;
+    this.#driver = driverOf(spec, host, this.#inspector);
     this.#observer = new ServiceObserver(host, this.#inspector);
     this.#state = {
       lastMain: undefined,
@@ -96,7 +91,7 @@ class ManagedService implements Service {
   configure(spec: ServiceSpec): void {
     if (isDeepStrictEqual(spec, this.#spec)) return;
     this.#spec = spec;
-    this.#strategies.clear();
+    this.#driver = this.#driverOf(spec, this.#host, this.#inspector);
   }
 
   async health(): Promise<Health> {
@@ -104,7 +99,7 @@ class ManagedService implements Service {
     const wasApplying = this.#isApplying;
     const health = await this.#inspect<Health>(async (signal) =>
       (await this.#host.processes.visible())
-        ? this.#observer.health(this.#spec, state.lastMain, signal)
+        ? this.#observer.health(await this.#locate(), state.lastMain, signal)
         : { status: 'unknown', reason: NO_PROC },
     );
     if (health === undefined) return { status: 'unknown', reason: "its process can't be looked up" };
@@ -115,7 +110,7 @@ class ManagedService implements Service {
   }
 
   async checkContext(user: string): Promise<CheckContext> {
-    const spec = this.#spec;
+    const spec = await this.#locate();
     // Observing the process may also detect its unit.
     const lookup =
       (await this.#inspector.unit(this.#observer.withUnit(spec))) === undefined
@@ -127,12 +122,13 @@ class ManagedService implements Service {
 
   prepare(files: readonly FileChange[]): Promise<Preparation> {
     return this.#locks.run(this.#spec, async () => {
-      this.#preSwapProbe = await this.#probeBeforeSwap(files);
-      return (await this.#inspect((signal) => this.#prepare(files, signal))) ?? PLAIN_RELOAD;
+      const probed = await this.#probeBeforeSwap(files);
+      const { baseline, ...prepared } =
+        (await this.#inspect((signal) => this.#prepare(files, signal))) ?? PLAIN_RELOAD;
+      return { ...prepared, baseline: { polls: baseline?.polls ?? new Map(), probe: probed } };
     });
   }
 
-  /** A service that detects replaced files by itself no longer shows afterwards whether it was healthy before. */
   async #probeBeforeSwap(files: readonly FileChange[]): Promise<ProbeResult | undefined> {
     const spec = this.#spec;
     if (spec.probe === undefined || planLoads(spec, files).every((load) => load.spec.reload !== undefined))
@@ -140,10 +136,10 @@ class ManagedService implements Service {
     return probe(spec.probe, this.#host, new AbortController().signal, BASELINE_ATTEMPTS);
   }
 
-  apply(change: ServiceChange, signal: AbortSignal): Promise<ServiceResult> {
+  apply(change: ServiceChange, signal: AbortSignal, preparation?: Preparation): Promise<ServiceResult> {
     return this.#locks.run(this.#spec, async () => {
       this.#isApplying = true;
-      const result = await this.#apply(change, signal);
+      const result = await this.#apply(change, preparation, signal);
       this.#isApplying = false;
       this.#isRechecked = false;
       return result;
@@ -153,7 +149,7 @@ class ManagedService implements Service {
   recheck(request: RecheckRequest, signal: AbortSignal): Promise<ReadonlyMap<string, RestartRequired>> {
     const unchanged = new Map(request.files.map(({ dest, restartRequired }) => [dest, restartRequired]));
     return this.#locks.run(this.#spec, async () => {
-      const [spec, host, replaced] = [this.#spec, this.#host, this.#replaced];
+      const [spec, host, replaced] = [await this.#locate(), this.#host, this.#replaced];
       const lookup = await this.#inspect((deadline) =>
         this.#observer.observe(spec, this.#state.lastMain, deadline),
       );
@@ -166,64 +162,63 @@ class ManagedService implements Service {
     });
   }
 
-  /** Roles with the same proof share a strategy, which may remember what it has done to the service. */
-  #strategyOf(spec: ServiceSpec): ProofStrategy {
-    const { proof, reload, logFile, unit } = spec;
-    const key = JSON.stringify([
-      proof,
-      proof.type === 'exit' && reload,
-      proof.type === 'log' && logFile,
-      (proof.type === 'log' || proof.type === 'query') && unit,
-    ]);
-    const strategy = this.#strategies.get(key) ?? createProofStrategy(spec, this.#host, this.#inspector);
-    this.#strategies.set(key, strategy);
-    return strategy;
+  #locate(): Promise<ServiceSpec> {
+    return this.#driver.locate(this.#spec, this.#state.lastMain);
+  }
+
+  /** Finds the process, and returns the spec that holds for it. */
+  async #observe(
+    signal: AbortSignal,
+  ): Promise<ObservedService & { readonly sockets: readonly SocketUnit[] }> {
+    const [host, located] = [this.#host, await this.#locate()];
+    const { lastMain, hasCrashed, wasRestarted, pidBeforeChange } = this.#state;
+    const lookup = await this.#observer.observe(located, lastMain, signal);
+    const logFile = await this.#findLogFile(located, lookup).catch(() => located.logFile);
+    const sockets = await findSocketUnits(located, lookup, host, signal);
+    const spec = withSocketUnits({ ...this.#observer.withUnit(located), logFile }, sockets);
+    const isCrashLooping =
+      this.#observer.isCrashLooping &&
+      lookup.state === 'running' &&
+      (await canRestart(spec, host, lookup.main, signal));
+    return { spec, lookup, sockets, isCrashLooping, hasCrashed, wasRestarted, pidBeforeChange };
   }
 
   async #prepare(files: readonly FileChange[], signal: AbortSignal): Promise<Preparation> {
-    const configured = this.#spec;
-    const lookup = await this.#observer.observe(configured, this.#state.lastMain, signal);
-    const spec = withSocketUnits(configured, await findSocketUnits(configured, lookup, this.#host, signal));
-    const deps = { host: this.#host, inspector: this.#inspector };
-    const conflicts = await findConflicts(this.#observer.withUnit(spec), lookup, files, deps);
-    if (lookup.state !== 'running') return { ...PLAIN_RELOAD, conflicts };
-    const { main } = lookup;
+    const service = await this.#observe(signal);
+    const { spec, lookup } = service;
+    const plan = await planChange(this.#driver, service, { files, purpose: 'change' }, undefined, signal);
+    const { action, analysis } = plan;
+    const main = lookup.state === 'running' ? lookup.main : undefined;
     // Each of these can fail by itself, as for lack of permission, and must not hide the results of the others.
-    const [pressure, loads] = await Promise.all([
-      this.#pressure(main).catch(() => undefined),
-      this.#prepareLoads(files, main, signal),
+    const [conflicts, pressure, polls] = await Promise.all([
+      findConflicts(spec, lookup, analysis, { host: this.#host, inspector: this.#inspector }),
+      main && this.#pressure(main).catch(() => undefined),
+      main && this.#captureBaselines(spec, files, main, signal),
     ]);
-    if (!signal.aborted) this.#preSwapPolls = loads.polls;
     return {
-      method: loads.canUpdate ? 'runtime' : 'reload',
+      method: action.type === 'update' && !action.update.isLikelyToFail ? 'runtime' : 'reload',
       pressure,
-      conflicts: new Map([...loads.conflicts, ...conflicts]),
+      conflicts,
+      defersCheck: timeOfCheck(action) !== 'before',
+      plan,
+      ...(polls && { baseline: { polls, probe: undefined } }),
     };
   }
 
-  async #prepareLoads(
-    changed: readonly FileChange[],
+  async #captureBaselines(
+    spec: ServiceSpec,
+    files: readonly FileChange[],
     main: ProcessInfo,
     signal: AbortSignal,
-  ): Promise<PreparedLoads> {
-    const prepared: PreparedLoads = {
-      canUpdate: !this.#observer.isCrashLooping,
-      conflicts: [],
-      polls: new Map(),
-    };
-    for (const { spec, files } of planLoads(this.#spec, changed)) {
-      const strategy = this.#strategyOf(spec);
-      const [conflicts, canUpdate, poll] = await Promise.all([
-        strategy.findConflicts?.(files, main).catch(() => undefined),
-        prepared.canUpdate && strategy.canUpdate?.(files, main, signal).catch(() => false),
-        // If the service detects replaced files by itself, the state to compare with must be captured before the swap.
-        spec.reload === undefined ? strategy.captureBaseline(main, signal).catch(() => undefined) : undefined,
-      ]);
-      prepared.canUpdate = canUpdate === true;
-      prepared.conflicts = [...prepared.conflicts, ...(conflicts ?? [])];
-      if (poll !== undefined) prepared.polls.set(loadKey(spec), poll);
+  ): Promise<ReadonlyMap<string, ProofPoll>> {
+    const polls = new Map<string, ProofPoll>();
+    for (const load of planLoads(spec, files)) {
+      if (load.spec.reload !== undefined) continue;
+      const strategy = this.#driver.proofStrategy(load.spec);
+      const poll = await strategy.captureBaseline(main, signal).catch(() => undefined);
+      if (poll !== undefined) polls.set(loadKey(load.spec), poll);
     }
-    return prepared;
+    return polls;
   }
 
   async #pressure(main: ProcessInfo): Promise<number | undefined> {
@@ -232,45 +227,45 @@ class ManagedService implements Service {
     return isKnown ? oldWorkers.pressure(main) : undefined;
   }
 
-  async #apply(change: ServiceChange, signal: AbortSignal): Promise<ServiceResult> {
-    const [host, state, configured, preSwapPolls] = [this.#host, this.#state, this.#spec, this.#preSwapPolls];
-    const preSwapProbe = this.#preSwapProbe;
-    this.#preSwapPolls = new Map();
-    this.#preSwapProbe = undefined;
+  async #apply(
+    change: ServiceChange,
+    preparation: Preparation | undefined,
+    signal: AbortSignal,
+  ): Promise<ServiceResult> {
+    const [host, state, driver] = [this.#host, this.#state, this.#driver];
     const steps = new StepRecorder(host.clock);
     try {
       if (!(await host.processes.visible())) {
         const reason = `${NO_PROC} and has not reloaded it: mount /proc, or set a reload_cmd`;
         return { status: 'unverified', reason, output: '', notified: false, steps: [] };
       }
-      const lookup = await this.#observer.observe(configured, state.lastMain, signal);
-      const logFile = await this.#findLogFile(lookup).catch(() => configured.logFile);
-      const sockets = await findSocketUnits(configured, lookup, host, signal);
-      const spec = withSocketUnits({ ...this.#observer.withUnit(configured), logFile }, sockets);
-      const isCrashLooping =
-        this.#observer.isCrashLooping &&
-        lookup.state === 'running' &&
-        (await canRestart(spec, host, lookup.main, signal));
+      const service = await this.#observe(signal);
+      const { spec, lookup, sockets } = service;
+      const plan = await withDeadline(host.clock, INSPECT_TIMEOUT_MS, signal, (deadline) =>
+        planChange(driver, service, change, preparation?.plan, deadline),
+      );
       const activation = new Activation({
         spec,
         host,
         inspector: this.#inspector,
-        strategyOf: (load) => this.#strategyOf(load),
+        strategyOf: (load) => driver.proofStrategy(load),
         replaced: this.#replaced,
         steps,
         state,
         change,
+        plan,
+        baseline: preparation?.baseline,
         lookup,
-        isCrashLooping,
         isInOtherContainer: this.#observer.isInOtherContainer,
-        preSwapPolls,
-        preSwapProbe,
         signal,
       });
       const readLogTail = await markLogEnd(spec, host);
-      const result = withIgnoredPorts(await activation.run(), configured, change.files, sockets);
+      const result = withIgnoredPorts(await activation.run(), this.#spec, change.files, sockets);
       if (state.lastMain !== undefined && isRunning(result))
-        await this.#observer.recordActivation(configured, state.lastMain, signal);
+        await this.#observer.recordActivation(spec, state.lastMain, signal);
+      // HAProxy answers a command itself, and reading the journal would take longer than the update.
+      if (result.status === 'active' && steps.recorded.every(({ type, ok }) => type === 'update' && ok))
+        return result;
       const [answer, log] = [result.output.trimEnd(), await readLogTail()];
       // A service may log what it answers to a reload.
       const output = log.includes(answer) ? log : `${answer}\n${log}`.trimEnd();
@@ -287,9 +282,8 @@ class ManagedService implements Service {
   }
 
   /** If the configured log file is missing or empty, returns the file to which the service writes its standard error. */
-  async #findLogFile(lookup: ProcessLookup): Promise<string | undefined> {
+  async #findLogFile({ logFile }: ServiceSpec, lookup: ProcessLookup): Promise<string | undefined> {
     const { files, processes } = this.#host;
-    const { logFile } = this.#spec;
     if (logFile === undefined || lookup.state !== 'running' || (await files.size(logFile)) > 0)
       return logFile;
     return (await processes.errorFile(lookup.main.pid)) ?? logFile;

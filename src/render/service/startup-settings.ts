@@ -1,17 +1,9 @@
 // The settings that a service reads only when it starts: what the patterns of `restart_for` find in a file.
 import { hash } from 'node:crypto';
+import type { StartupSettings } from './driver.js';
 import { tryFindMatches } from './regex-search.js';
 import { loadingOf } from './roles.js';
 import type { FileChange, ServiceSpec } from './types.js';
-
-export interface StartupSettings {
-  /** Whether the file has those that the service has started with. */
-  readonly state: 'same' | 'different' | 'unknown';
-  /** A digest of those that the service has started with; '' if they aren't known. */
-  readonly loaded: string;
-  /** A line that differs, if one is known. It quotes the file. */
-  readonly example: string;
-}
 
 /** `loaded` is the digest from an earlier change that isn't in effect. Without one, the service runs with `before`. */
 export function compareStartupSettings(spec: ServiceSpec, file: FileChange, loaded = ''): StartupSettings {

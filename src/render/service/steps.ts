@@ -19,6 +19,11 @@ export class StepRecorder {
     return (['update', 'reload', 'start'] as const).some((type) => this.#begun.has(type));
   }
 
+  /** Records a step that has taken no time, and hasn't acted. */
+  add(type: ServiceStep['type'], result: StepResult): void {
+    this.recorded.push({ type, ...result, durationMs: 0 });
+  }
+
   /** Nothing is recorded if the action returns undefined, because there was nothing to do. */
   async record<T extends StepResult | undefined>(
     type: ServiceStep['type'],

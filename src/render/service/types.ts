@@ -12,6 +12,13 @@ export interface ServiceSpec {
    * instance, it is the name.
    */
   readonly id: string;
+  /** Undefined for the driver that follows the patterns of the recipe. */
+  readonly driver?: 'nginx' | 'haproxy' | undefined;
+  /**
+   * The command that has the service parse its whole configuration, if the driver knows when that can wait. Undefined
+   * if a recipe has replaced it with another one.
+   */
+  readonly deferrableCheck?: CommandSpec | undefined;
   /** Whether a setting differs from the recipe's default. */
   readonly isCustomized?: boolean;
   /** The main configuration file. A process whose command line names a different one belongs to another instance. */
@@ -153,7 +160,7 @@ export interface FileChange {
   readonly dest: string;
   /** `main`, `fragment`, or another role of the service's recipe. Undefined without a recipe. */
   readonly role?: string | undefined;
-  /** Whether the service may be restarted if a reload doesn't put this file into force. */
+  /** Whether the service may be restarted if a reload doesn't put this file into effect. */
   readonly allowsRestart?: boolean | undefined;
   /** Also undefined if it isn't known, as after a restart. */
   readonly before: Buffer | undefined;
@@ -181,7 +188,7 @@ export interface RestartRequired {
   readonly content: string;
 }
 
-/** A request to find out whether files have come into force. */
+/** A request to find out whether files have come into effect. */
 export interface RecheckRequest {
   readonly files: readonly (FileChange & { readonly restartRequired: RestartRequired })[];
   /** See `ServiceChange`. */
@@ -208,6 +215,11 @@ export interface ServiceChange {
   readonly revision?: number;
   /** How long the check of the files took. Larger configurations need more time for the reload as well. */
   readonly checkMs: number;
+  /**
+   * Runs the `deferrableCheck` on the files in place, if that was left out because of `Preparation.defersCheck`.
+   * Resolves with whether they have passed. It is called once, unless the files fail first or a runtime update succeeds.
+   */
+  readonly check?: (() => Promise<boolean>) | undefined;
   /**
    * Records on disk that confetd is about to stop the service, to start it again with the new files. Never rejects. The
    * record is deleted when `apply` resolves.
@@ -274,50 +286,8 @@ export interface Health {
   readonly generation?: string | undefined;
 }
 
-/** What a change would mean for a service. */
-export interface Preparation {
-  /**
-   * `runtime`: the running process can be changed through its own interface, as HAProxy's servers can. Such a change
-   * isn't rate-limited.
-   */
-  readonly method: 'reload' | 'runtime';
-  /**
-   * The load from workers that earlier reloads have left behind. From 1 on, further reloads should be delayed.
-   * Undefined if the proof of the service sees no workers.
-   */
-  readonly pressure: number | undefined;
-  /**
-   * By destination: a problem that the service's own check doesn't detect, such as a new port that another process
-   * listens on. The caller must redact the descriptions.
-   */
-  readonly conflicts: ReadonlyMap<string, string>;
-}
-
 /** The account, variables, directory and arguments with which a recipe's check runs: those of the service. */
 export interface CheckContext extends CommandContext {
   /** The variables that not every account can read. Their values are hidden in the output. */
   readonly secrets: Readonly<Record<string, string>>;
 }
-
-/** A service on this host. Calls never reject and are bounded by timeouts. `prepare` and `apply` are serialized. */
-export interface Service {
-  /** Observes the service without changing it, and without waiting for an `apply` in progress. */
-  health(): Promise<Health>;
-  /**
-   * For a check with this `check_user`. Unlike the other calls, it rejects if the service couldn't be started because an
-   * account or an environment file is missing. A service that has no recipe lacks it.
-   */
-  checkContext?(user: string): Promise<CheckContext>;
-  /** Called before the files are swapped, possibly more than once. Doesn't change the service. */
-  prepare(files: readonly FileChange[]): Promise<Preparation>;
-  /** Activates the files that are in place, and verifies that the service has loaded them. */
-  apply(change: ServiceChange, signal: AbortSignal): Promise<ServiceResult>;
-  /**
-   * Returns, by destination, those of the files that still aren't in effect. Doesn't change the service, and is cheap
-   * unless that has been restarted or reloaded since the last call.
-   */
-  recheck?(request: RecheckRequest, signal: AbortSignal): Promise<ReadonlyMap<string, RestartRequired>>;
-}
-
-/** Returns the service for a spec: always the same object for the same `id`. */
-export type Services = (spec: ServiceSpec) => Service;

@@ -4,10 +4,10 @@ import { expect } from 'vitest';
 import { NodeClock } from '../../../src/lib/node/clock.js';
 import { processList } from '../../../src/render/service/haproxy/command-socket.js';
 import { linuxHost } from '../../../src/render/service/linux/host.js';
+import type { Service } from '../../../src/render/service/service.js';
 import { createServices } from '../../../src/render/service/services.js';
 import type {
   FileChange,
-  Service,
   ServiceChange,
   ServiceResult,
   ServiceSpec,

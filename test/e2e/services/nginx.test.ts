@@ -6,8 +6,9 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { NodeClock } from '../../../src/lib/node/clock.js';
 import { linuxHost } from '../../../src/render/service/linux/host.js';
+import type { Service, Services } from '../../../src/render/service/service.js';
 import { createServices } from '../../../src/render/service/services.js';
-import type { Service, ServiceResult, ServiceSpec, Services } from '../../../src/render/service/types.js';
+import type { ServiceResult, ServiceSpec } from '../../../src/render/service/types.js';
 import { claimPort, eventually, scratch } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
 

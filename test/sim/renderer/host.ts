@@ -4,7 +4,7 @@ import { withTimeout } from '../../../src/lib/io/clock.js';
 import { silentLog } from '../../../src/lib/io/log.js';
 import { QUIET_PERIOD_MS } from '../../../src/render/confdir/index.js';
 import { type OnceResult, type RenderDeps, Renderer, renderOnce } from '../../../src/render/engine/index.js';
-import type { Service } from '../../../src/render/service/types.js';
+import type { Service } from '../../../src/render/service/service.js';
 import type { Resolver } from '../../../src/render/template/lookups.js';
 import { commandRunner } from './commands.js';
 import { TEMPLATES, toGeneration } from './confd.js';

@@ -1,10 +1,9 @@
+import type { Preparation, Service } from '../../../src/render/service/service.js';
 import type {
   FileChange,
   Health,
-  Preparation,
   RecheckRequest,
   RestartRequired,
-  Service,
   ServiceChange,
   ServiceResult,
 } from '../../../src/render/service/types.js';

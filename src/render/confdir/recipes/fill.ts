@@ -27,13 +27,13 @@ export function fillRecipe(recipe: Recipe, values: SettingValues): FilledRecipe 
   );
   const config = setting('config');
   const checkCmd = command(recipe.checkCmd);
+  const verifyCmd =
+    command(recipe.verifyCmd) ?? (checkCmd && config && substitute(checkCmd, { src: config, dest: config }));
   return {
     config,
     versionCmd: command(recipe.versionCmd),
     checkCmd,
-    verifyCmd:
-      command(recipe.verifyCmd) ??
-      (checkCmd && config && substitute(checkCmd, { src: config, dest: config })),
+    verifyCmd,
     checkUser: user(recipe.checkUser),
     roles: recipe.roles.map((role) => ({
       name: role.name,
@@ -46,6 +46,8 @@ export function fillRecipe(recipe: Recipe, values: SettingValues): FilledRecipe 
     spec: {
       name: recipe.name,
       id: instanceId(recipe, values),
+      driver: recipe.driver,
+      deferrableCheck: recipe.hasDriverCheck ? verifyCmd : undefined,
       isCustomized,
       config,
       programs: recipe.programs.map((program) => fillText(program, values)),

@@ -48,6 +48,10 @@ export function readRecipe(bytes: Buffer, file: string, name: string, base?: Rec
     title: root.nonEmptyString('title') ?? base?.title ?? name,
     tested: root.strings('tested') ?? base?.tested ?? [],
     limits: root.string('limits') ?? base?.limits ?? '',
+    driver: root.choice('driver', ['nginx', 'haproxy'] as const) ?? base?.driver,
+    hasDriverCheck:
+      root.has('driver') ||
+      (base?.hasDriverCheck === true && !root.has('check_cmd') && !root.has('verify_cmd')),
     programs: reader.strings(root, 'programs') ?? base?.programs ?? [],
     versionCmd: reader.serviceCommand(root, 'version_cmd') ?? base?.versionCmd,
     checkCmd: reader.command(root, 'check_cmd') ?? base?.checkCmd,

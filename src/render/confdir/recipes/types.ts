@@ -12,6 +12,7 @@ export interface Recipe
     ServiceSpec,
     | 'id'
     | 'isCustomized'
+    | 'deferrableCheck'
     | 'config'
     | 'pidFile'
     | 'unit'
@@ -33,6 +34,8 @@ export interface Recipe
   readonly checkCmd: CommandSpec | undefined;
   /** Checks the whole configuration after a file that the main file includes was replaced. */
   readonly verifyCmd: CommandSpec | undefined;
+  /** Whether those two commands come from the file that names the `driver`. */
+  readonly hasDriverCheck: boolean;
   /** The account with which the checks run, or `unit` for that of the service. */
   readonly checkUser: string;
   /** In the order in which they are tried. */

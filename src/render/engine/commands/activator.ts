@@ -1,7 +1,15 @@
 import { type Clock, sleep } from '../../../lib/io/index.js';
 import { commandText, commandTitle, type RunCommand, substituteDest } from '../../../lib/subprocess/index.js';
 import type { Resource } from '../../confdir/index.js';
-import type { FileChange, Service, ServiceResult, ServiceSpec, Services } from '../../service/index.js';
+import type {
+  FileChange,
+  Preparation,
+  Service,
+  ServiceChange,
+  ServiceResult,
+  ServiceSpec,
+  Services,
+} from '../../service/index.js';
 import { commandService } from '../../service/index.js';
 import type { RecordUpdate } from '../core/record.js';
 import type { Reload } from '../core/reload.js';
@@ -35,7 +43,8 @@ export interface Activated extends FileChange {
   readonly restoreOnFailure: boolean;
 }
 
-export interface ActivationRequest {
+export interface ActivationRequest extends Pick<ServiceChange, 'check'> {
+  readonly preparation?: Preparation | undefined;
   readonly reloader: Reloader;
   readonly files: readonly Activated[];
   /** See `ServiceChange`. */
@@ -129,7 +138,8 @@ export class Activator {
       .map(({ dest }) => ({ dest, type: 'Rechecked', restartRequired: remaining?.get(dest) }));
   }
 
-  #apply({ reloader, files, purpose, isResumed, onRestart }: ActivationRequest): Promise<ServiceResult> {
+  #apply(request: ActivationRequest): Promise<ServiceResult> {
+    const { reloader, files, purpose, isResumed, preparation, check, onRestart } = request;
     const { sensitivity, reporter, stopped } = this.#deps;
     const managed = files.map(({ file }) => file);
     const records = managed.map(({ record }) => record.value);
@@ -142,6 +152,7 @@ export class Activator {
       ),
       purpose,
       isResumed,
+      check,
       revision: max(files.map(({ revision }) => revision)),
       healthyForMs: max(managed.map(({ resource }) => resource.rollout?.healthyForMs)),
       checkMs: max(records.flatMap(({ check, verify }) => [check?.durationMs, verify?.durationMs])),
@@ -149,7 +160,7 @@ export class Activator {
       recordRestart: onRestart,
       redact: sensitivity.outputRedactor(managed.map(({ resource }) => resource)),
     };
-    return reporter.track('reload', managed, () => reloader.service.apply(change, stopped));
+    return reporter.track('reload', managed, () => reloader.service.apply(change, stopped, preparation));
   }
 
   #isInterrupted({ status, exit }: ServiceResult): boolean {

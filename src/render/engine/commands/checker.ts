@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { assert, ConfetdError, messageOf } from '../../../lib/index.js';
 import type { Clock, Log } from '../../../lib/io/index.js';
 import type { CommandResult, CommandSpec, Exit, RunCommand } from '../../../lib/subprocess/index.js';
@@ -96,12 +97,13 @@ export class Checker {
     return { command, failure: checkFailure(result, { path, dest, content }, mainFileHint, redact) };
   }
 
-  /** Runs each verify command of the files once, up to the first that fails. */
+  /** Runs each of the selected verify commands of the files once, up to the first that fails. */
   async verify(
     swapped: readonly SwappedFile[],
+    isSelected: (command: VerifyCommand<ManagedFile>) => boolean,
   ): Promise<{ readonly updates: readonly RecordUpdate[]; readonly failure: VerifyFailure | undefined }> {
     const updates: RecordUpdate[] = [];
-    for (const command of verifyCommands(swapped)) {
+    for (const command of [...verifyCommands(swapped)].filter(isSelected)) {
       const files = command.isOfGroup ? swapped.map(({ file }) => file) : command.files;
       const failure = await this.#verify(command, files, updates);
       if (failure !== undefined) return { updates, failure };
@@ -288,6 +290,15 @@ interface VerifyCommand<File> {
   readonly isOfGroup: boolean;
   timeoutMs: number;
   revision: number;
+}
+
+/** Whether a command is the `deferrableCheck` of a resource's service. One that the resource sets itself never is. */
+export function isDeferrable(resource: Resource, command: CommandSpec | undefined): boolean {
+  return (
+    command !== undefined &&
+    isDeepStrictEqual(command, resource.service?.deferrableCheck) &&
+    !resource.ownCommands?.some((own) => isDeepStrictEqual(own, command))
+  );
 }
 
 /** The distinct verify commands of files that are swapped together. */

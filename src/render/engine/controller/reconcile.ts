@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { assert } from '../../../lib/index.js';
 import { type Clock, unlessAborted } from '../../../lib/io/index.js';
-import { describeExit } from '../../../lib/subprocess/index.js';
+import { type CommandSpec, describeExit } from '../../../lib/subprocess/index.js';
 import { inRole, type Resource, type Rollout } from '../../confdir/index.js';
-import type { ServiceSpec } from '../../service/index.js';
+import type { Preparation, ServiceSpec } from '../../service/index.js';
 import {
   type Activated,
   type ActivationRequest,
@@ -11,7 +11,7 @@ import {
   type Reloader,
   titleOf,
 } from '../commands/activator.js';
-import type { Checker, SwappedFile, VerifyFailure } from '../commands/checker.js';
+import { type Checker, isDeferrable, type SwappedFile, type VerifyFailure } from '../commands/checker.js';
 import type { Retries } from '../core/batch.js';
 import { type Reason, ReasonError } from '../core/reasons.js';
 import type { RecordUpdate } from '../core/record.js';
@@ -81,7 +81,7 @@ export class Reconcile {
   /** What Planning has found, and the keys that it has used. */
   #evaluated: Pick<Evaluated, 'replacements' | 'usable'> = { replacements: new Map(), usable: new Set() };
   #snapshot: KeySnapshot | undefined;
-  #conflicts: ReadonlyMap<string, string> = new Map();
+  #preparation: Preparation | undefined;
   /** For a runtime update: the generation in which the files were last seen as planned; '' if they weren't. */
   #baseGeneration: string | undefined;
   /** The files that have passed their check, and Clock.monotonicMs() of each swap. */
@@ -127,7 +127,7 @@ export class Reconcile {
       case 'Swapping':
         return this.#swap(state.work);
       case 'Verifying':
-        return this.#verify(state.work);
+        return this.#verify(state.work, 'first');
       case 'Activating':
         return this.#activate(state.work);
       case 'RollingBack':
@@ -277,10 +277,15 @@ export class Reconcile {
       allowsRestart: resource.allowsRestart,
       before: spec && appliedContent(file, observed.file),
       isBeforeAssumed: isLoadAssumed({ file, observed }),
+      isNew: observed.file === undefined && !file.record.value.applied?.sha256,
+      restartRequired: file.record.value.restartRequired,
       after: desired.content,
     }));
-    const { method, pressure, conflicts } = await service.prepare(files);
-    this.#conflicts = conflicts;
+    const preparation = await service.prepare(files);
+    const { method, pressure } = preparation;
+    // A reload that is due loads other files as well, which the plan doesn't cover.
+    this.#preparation =
+      this.#group.dueReloads().length === 0 ? preparation : { ...preparation, defersCheck: false };
     if (method === 'runtime') {
       const generation = await this.#group.readGeneration();
       await refreshAll(
@@ -331,7 +336,9 @@ export class Reconcile {
     const failures = await failuresOf(this.#replacementsOf(work), async (replacement) => {
       const { resource } = replacement;
       const { dest } = resource;
-      const isCombined = resource.combinedVerifyCmd !== undefined && work.changes.length > 1;
+      const isCombined =
+        (resource.combinedVerifyCmd !== undefined && work.changes.length > 1) ||
+        this.#isDeferred(resource, resource.combinedVerifyCmd);
       // The last check says nothing about this version.
       if (isCombined) updates.push({ dest, type: 'Ran', kind: 'check', command: undefined });
       await this.#transaction.stage(
@@ -346,7 +353,7 @@ export class Reconcile {
       // The check may have taken long.
       const pause = pauses.reason(dest);
       if (pause !== undefined) throw new ReasonError(pause);
-      const conflict = this.#conflicts.get(dest);
+      const conflict = this.#preparation?.conflicts.get(dest);
       if (conflict === undefined) return;
       const detail = sensitivity.outputRedactor([resource])(conflict);
       throw new ReasonError({ code: 'ServiceConflict', service: work.policy.service ?? '', detail });
@@ -378,10 +385,20 @@ export class Reconcile {
     return { type: 'Swapped', failures };
   }
 
-  async #verify(work: Work): Promise<Event> {
+  #isDeferred(resource: Resource, command: CommandSpec | undefined): boolean {
+    return this.#preparation?.defersCheck === true && isDeferrable(resource, command);
+  }
+
+  async #verify(
+    work: Work,
+    commands: 'first' | 'deferred',
+  ): Promise<Event & { readonly failure?: Reason | undefined }> {
     const { checker, options, stopping } = this.#deps;
     if (options.syncOnly) return { type: 'Verified', failure: undefined };
-    const { updates, failure } = await checker.verify(await this.#inPlace(destsOf(work.changes)));
+    const { updates, failure } = await checker.verify(
+      await this.#inPlace(destsOf(work.changes)),
+      ({ resource, command }) => this.#isDeferred(resource, command) === (commands === 'deferred'),
+    );
     if (failure !== undefined && stopping.aborted) return { type: 'Cancelled' };
     const edit = updates.length === 0 ? undefined : await this.#editOf(work);
     if (edit !== undefined || failure === undefined) return { type: 'Verified', failure: edit, updates };
@@ -410,8 +427,8 @@ export class Reconcile {
     // The rollback may have ended in a later reconcile.
     if (failure === undefined) throw new Error('the command that has failed is no longer known');
     const isRemoved = (dest: string): boolean => this.#transaction.entries.get(dest)?.previous === undefined;
-    const hasPassed = await this.#deps.checker.repeat(failure, isRemoved);
-    return { type: 'Verified', failure: hasPassed ? undefined : failure.reason };
+    const isValid = await this.#deps.checker.repeat(failure, isRemoved);
+    return { type: 'Verified', failure: isValid ? undefined : failure.reason };
   }
 
   async #check({ unchecked }: Work): Promise<Event> {
@@ -437,7 +454,26 @@ export class Reconcile {
       })),
     );
     const isResumed = due.some(({ outdated }) => outdated !== undefined);
-    return this.#notify({ reloader, files, purpose: 'change', isResumed }, due);
+    const preparation = this.#preparation;
+    const request = { reloader, files, purpose: 'change', isResumed, preparation } as const;
+    if (preparation?.defersCheck !== true) return this.#notify(request, due);
+
+    const deferred: { event?: Event & { readonly failure?: Reason | undefined } } = {};
+    const check = async (): Promise<boolean> => {
+      deferred.event = await this.#verify(work, 'deferred');
+      return hasPassed(deferred.event);
+    };
+    const activated = await this.#notify({ ...request, check }, due);
+    const { event: verified } = deferred;
+    const updates = [...(verified?.updates ?? []), ...(activated.updates ?? [])];
+    return hasPassed(verified)
+      ? { ...activated, updates }
+      : {
+          type: 'Refused',
+          failure: verified?.failure,
+          isNotified: activated.reload.result.notified,
+          updates,
+        };
   }
 
   async #rollBack(dests: readonly string[], { isNotified, policy }: Work): Promise<Event> {
@@ -487,7 +523,10 @@ export class Reconcile {
   }
 
   /** Runs a reload between two observations of the files that it loads. `due` are those that wait for one. */
-  async #notify(request: Omit<ActivationRequest, 'onRestart'>, due: readonly ManagedFile[]): Promise<Event> {
+  async #notify(
+    request: Omit<ActivationRequest, 'onRestart'>,
+    due: readonly ManagedFile[],
+  ): Promise<Extract<Event, { type: 'Activated' }>> {
     const { activator } = this.#deps;
     const { reloader, files } = request;
     const named = new Set(files.map(({ file }) => file));
@@ -658,4 +697,9 @@ export class Reconcile {
   #filesAt(dests: Iterable<string>): readonly ManagedFile[] {
     return [...dests].flatMap((dest) => this.#members.get(dest) ?? []);
   }
+}
+
+/** A verification that hasn't run hasn't failed. */
+function hasPassed(verified: Event | undefined): boolean {
+  return verified === undefined || (verified.type === 'Verified' && verified.failure === undefined);
 }

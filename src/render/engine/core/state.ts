@@ -46,7 +46,7 @@ export type Phase =
   | { readonly is: 'Journaling'; readonly work: Work }
   /** Rename the temporary files, and sync their directories. */
   | { readonly is: 'Swapping'; readonly work: Work }
-  /** Run the verify commands. */
+  /** Run the verify commands, except for the service's own check if the service defers that. */
   | { readonly is: 'Verifying'; readonly work: Work }
   /** Have the service load the new files. */
   | { readonly is: 'Activating'; readonly work: Work }
@@ -112,6 +112,8 @@ export type Event = { readonly updates?: readonly RecordUpdate[] } & (
   | { readonly type: 'Staged' | 'Swapped' | 'Checked'; readonly failures: ReadonlyMap<string, Reason> }
   | { readonly type: 'Verified'; readonly failure: Reason | undefined }
   | { readonly type: 'Activated'; readonly reload: Reload }
+  /** The check that was left to the activation has failed, or was cancelled. */
+  | { readonly type: 'Refused'; readonly failure: Reason | undefined; readonly isNotified: boolean }
   | { readonly type: 'Journaled' | 'RolledBack' }
   /** `failures` are the records that couldn't be saved. */
   | { readonly type: 'Recorded'; readonly failures: ReadonlyMap<string, Reason> }

@@ -123,6 +123,7 @@ function transition(group: Group, state: Phase, event: Event, at: Situation): Gr
     case 'Verifying':
       return type === 'Verified' ? onVerified(group, state.work, event.failure, at) : undefined;
     case 'Activating':
+      if (type === 'Refused') return onRefused(group, state.work, event, at);
       return type === 'Activated' ? onActivated(group, state.work, event.reload, at) : undefined;
     case 'RollingBack':
       return type === 'RolledBack' ? onRolledBack(group, state, at) : undefined;
@@ -262,6 +263,13 @@ function onVerified(group: Group, work: Work, reason: Reason | undefined, at: Mo
     return work.policy.reload === 'now' ? enter(group, { is: 'Activating', work }) : commit(group, work, at);
   const hasVerdict = 'exit' in reason && reason.exit.type === 'exited';
   return rollBack(group, work, { reason, cause: hasVerdict ? 'content' : 'unknown' });
+}
+
+function onRefused(group: Group, verified: Work, { failure, isNotified }: On<'Refused'>, at: Moment): Group {
+  const work = { ...verified, isNotified };
+  return failure === undefined
+    ? rollBack(group, work, { reason: APPLYING, cause: 'none' })
+    : onVerified(group, work, failure, at);
 }
 
 function onActivated(group: Group, work: Work, reload: Reload, at: Moment): Group {

@@ -1,5 +1,6 @@
 import { messageOf, systemCode } from '../../../lib/index.js';
 import { sleep, withDeadline } from '../../../lib/io/index.js';
+import type { Analysis } from '../driver.js';
 import type { Host, ProcessInfo, Sockets } from '../host.js';
 import type { ProofStrategy } from '../proof/strategy.js';
 import type { StepResult } from '../steps.js';
@@ -9,7 +10,6 @@ import { CommandSocket, type ProcessList, processList } from './command-socket.j
 import { type DataPlan, DataUpdate, hasDataRole } from './data-files.js';
 import { DrainingServers } from './draining-servers.js';
 import { type AskMaster, isReloading, pollMaster, pollStart, pollWorkers, reloadBySocket } from './reload.js';
-import { findSocketConflicts } from './socket-conflict.js';
 import { correctLoadedState } from './state-file.js';
 import { ServerUpdate } from './update.js';
 import { answersReload, defaultBalance } from './version.js';
@@ -26,9 +26,17 @@ interface SocketInfo {
   readonly recipient: number | undefined;
 }
 
+export interface HaproxyStrategy extends ProofStrategy {
+  planUpdate(
+    files: readonly FileChange[],
+    main: ProcessInfo,
+    signal: AbortSignal,
+  ): Promise<Pick<Analysis, 'update' | 'reloadCause'>>;
+}
+
 interface UpdatePlan {
   readonly socket: CommandSocket;
-  readonly dataUpdate: DataUpdate;
+  readonly recipient: number | undefined;
   readonly data: DataPlan;
   /** Undefined if no configuration has changed. */
   readonly servers: readonly BackendChange[] | undefined;
@@ -38,7 +46,7 @@ interface UpdatePlan {
  * Reloads HAProxy and verifies that, or changes it without a reload. The path of the master socket is read from the
  * command line. If there is none, `configured` is used, which may also be a `stats socket`.
  */
-export function haproxyStrategy(configured: string, host: Host): ProofStrategy {
+export function haproxyStrategy(configured: string, host: Host): HaproxyStrategy {
   const { processes, clock } = host;
   const draining = new DrainingServers(clock);
   /**
@@ -116,18 +124,19 @@ export function haproxyStrategy(configured: string, host: Host): ProofStrategy {
       return undefined;
     const info = found ?? (await requireSocket(main, signal));
     const socket = commandSocket(info);
-    const dataUpdate = new DataUpdate({ socket, recipient: info.recipient, host, main, signal });
-    const data = await dataUpdate.plan(changed);
-    if (data.others.length === 0) return { socket, dataUpdate, data, servers: undefined };
+    const { recipient } = info;
+    const data = await new DataUpdate({ socket, recipient, host, main, signal }).plan(changed);
+    if (data.others.length === 0) return { socket, recipient, data, servers: undefined };
     const servers = serverChanges(data.others, defaultBalance(await socket.version(signal)));
-    return servers && { socket, dataUpdate, data, servers };
+    return servers && { socket, recipient, data, servers };
   }
 
   async function runUpdate(
-    { socket, dataUpdate, data, servers }: UpdatePlan,
+    { socket, recipient, data, servers }: UpdatePlan,
+    main: ProcessInfo,
     signal: AbortSignal,
   ): Promise<StepResult> {
-    const results = [await dataUpdate.run(data)];
+    const results = [await new DataUpdate({ socket, recipient, host, main, signal }).run(data)];
     if (servers !== undefined && results[0]?.ok) {
       await draining.pause();
       results.push(await new ServerUpdate(socket, draining, signal).run(servers));
@@ -159,24 +168,21 @@ export function haproxyStrategy(configured: string, host: Host): ProofStrategy {
       return reloadBySocket(askMaster(info), main, host, signal).catch(() => undefined);
     },
 
-    findConflicts: (files, main) => findSocketConflicts(files, main, host),
-
-    async canUpdate(files, main, signal) {
-      const plan = await planUpdate(files, main, signal).catch(() => undefined);
-      return plan !== undefined && !(needsCommands(plan) && lastFailedUpdate?.started === main.started);
-    },
-
-    async update(files, main, signal) {
+    async planUpdate(files, main, signal) {
       let plan: UpdatePlan | undefined;
       try {
         plan = await planUpdate(files, main, signal);
       } catch (error) {
-        return { ok: false, text: `it takes a reload: ${messageOf(error)}` };
+        return { reloadCause: messageOf(error) };
       }
-      if (plan === undefined) return undefined;
-      const update = await runUpdate(plan, signal);
-      if (needsCommands(plan)) lastFailedUpdate = update.ok ? undefined : main;
-      return update;
+      if (plan === undefined) return {};
+      const run = async (deadline: AbortSignal): Promise<StepResult> => {
+        const result = await runUpdate(plan, main, deadline);
+        if (needsCommands(plan)) lastFailedUpdate = result.ok ? undefined : main;
+        return result;
+      };
+      const isLikelyToFail = needsCommands(plan) && lastFailedUpdate?.started === main.started;
+      return { update: { needsCheck: true, isLikelyToFail, run } };
     },
 
     correct: (files, config, main, signal) =>

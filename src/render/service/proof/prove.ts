@@ -35,15 +35,18 @@ interface ProofTask {
   readonly redact: (text: string) => string;
 }
 
+interface ProofResult extends Pick<ServiceResult, 'status' | 'reason' | 'output'> {
+  /** The main process after the proof; undefined if the service has exited. */
+  readonly main: ProcessInfo | undefined;
+  /** Whether the service has said that it rejects the files, without ever having seemed to load them. */
+  readonly isRejectedOutright?: boolean;
+}
+
 /**
  * Runs a proof, which verifies that a reload took effect: polls the service until it has loaded or rejected its files,
- * has exited, or the proof times out. `main` is the main process after that; undefined if the service has exited.
+ * has exited, or the proof times out.
  */
-export async function prove(
-  task: ProofTask,
-  main: ProcessInfo,
-  signal: AbortSignal,
-): Promise<Pick<ServiceResult, 'status' | 'reason' | 'output'> & { readonly main: ProcessInfo | undefined }> {
+export async function prove(task: ProofTask, main: ProcessInfo, signal: AbortSignal): Promise<ProofResult> {
   const { clock } = task.host;
   const start = clock.monotonicMs();
   const monitor = new LivenessMonitor(main, task.find, clock);
@@ -68,7 +71,8 @@ export async function prove(
       return { status: state, reason: activeReason, output, main: monitor.main };
     return { status: 'rejected', reason: later.reason, output: later.output ?? '', main: monitor.main };
   }
-  if (state !== 'pending') return { status: state, reason, output, main: monitor.main };
+  if (state !== 'pending')
+    return { status: state, reason, output, main: monitor.main, isRejectedOutright: state === 'rejected' };
   if (isInconclusive === true) return { status: 'unverified', reason, output, main: monitor.main };
   const timeoutReason = `${reason} within ${formatSeconds(task.timeoutMs)}`;
   return { status: 'rejected', reason: timeoutReason, output, main: monitor.main };

@@ -26,22 +26,6 @@ export interface ProofStrategy {
    */
   reload?(main: ProcessInfo, signal: AbortSignal): Promise<ReloadResult | undefined>;
   /**
-   * Called before the files are swapped. Describes, by destination, conflicts that are specific to this service. Port
-   * conflicts are detected for all services, from the patterns in `listen`.
-   */
-  findConflicts?(files: readonly FileChange[], main: ProcessInfo): Promise<ReadonlyMap<string, string>>;
-  /** Called before the files are swapped: whether `update` can bring the running process to the new files. */
-  canUpdate?(files: readonly FileChange[], main: ProcessInfo, signal: AbortSignal): Promise<boolean>;
-  /**
-   * Performs a live update: applies the files that are in place to the running process without a reload. Returns
-   * undefined, having changed nothing, if that isn't possible. A reload follows unless the result is `ok`.
-   */
-  update?(
-    files: readonly FileChange[],
-    main: ProcessInfo,
-    signal: AbortSignal,
-  ): Promise<StepResult | undefined>;
-  /**
    * Called after the service has loaded its files, of which `config` is the main one. Corrects what it has kept from
    * before. Returns undefined if there was nothing. Unless the result is `ok`, the change is unverified.
    */

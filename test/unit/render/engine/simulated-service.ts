@@ -1,11 +1,10 @@
 import { basename } from 'node:path';
+import type { Preparation, Service } from '../../../../src/render/service/service.js';
 import type {
   FileChange,
   Health,
-  Preparation,
   RecheckRequest,
   RestartRequired,
-  Service,
   ServiceChange,
   ServiceResult,
   ServiceSpec,

@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, test } from 'vitest';
+import type { Preparation } from '../../../../src/render/service/service.js';
 import type {
   FileChange,
   Loading,
@@ -40,9 +41,10 @@ function write(dest: string, text: string | undefined, more: Partial<FileChange>
 async function apply(
   files: readonly FileChange[],
   more: Partial<ServiceChange> = {},
+  preparation?: Preparation,
 ): Promise<ServiceResult> {
   const result = await host.finish(
-    services(spec).apply({ files, purpose: 'change', checkMs: 0, ...more }, signal),
+    services(spec).apply({ files, purpose: 'change', checkMs: 0, ...more }, signal, preparation),
   );
   if (result.restartRequired !== undefined) restartRequired = new Map(result.restartRequired);
   return result;
@@ -101,7 +103,7 @@ describe('roles', () => {
     expect(result.steps[0]?.text).toContain('SIGHUP');
   });
 
-  test('a probe that the first reload has broken is blamed on the change', async () => {
+  test('a probe that the first reload has broken fails the change', async () => {
     setSpec({ ...spec, probe: { http: 'http://web/', tcp: undefined, command: undefined, timeoutMs: 500 } });
     host.pages.set('http://web/', () => ({ status: web.loaded === 'second' ? 503 : 200 }));
     expect(await apply([write('/a', 'x'), write(CONFIG, 'second')])).toMatchObject({ status: 'rejected' });
@@ -124,9 +126,9 @@ describe('roles', () => {
     const { main } = web;
     main?.files.add(webSpec.logFile ?? '');
     const files = [write('/a', 'x')];
-    await host.finish(services(spec).prepare(files));
+    const preparation = await host.finish(services(spec).prepare(files));
     host.texts.set(webSpec.logFile ?? '', 'an old line\nread /a\n');
-    expect(await apply(files)).toMatchObject({
+    expect(await apply(files, {}, preparation)).toMatchObject({
       status: 'active',
       reason: expect.stringContaining('read /a'),
     });
@@ -139,9 +141,11 @@ describe('roles', () => {
     setSpec({ ...webSpec, reload: undefined, proof, probe });
     web.main?.files.add(webSpec.logFile ?? '');
     host.pages.set('http://web/', () => ({ status: host.texts.has('/a') ? 503 : 200 }));
-    await host.finish(services(spec).prepare([{ dest: '/a', before: undefined, after: Buffer.from('x') }]));
+    const preparation = await host.finish(
+      services(spec).prepare([{ dest: '/a', before: undefined, after: Buffer.from('x') }]),
+    );
     host.texts.set(webSpec.logFile ?? '', 'an old line\nread /a\n');
-    expect(await apply([write('/a', 'x')])).toMatchObject({
+    expect(await apply([write('/a', 'x')], {}, preparation)).toMatchObject({
       status: 'rejected',
       reason: expect.stringContaining('the probe failed'),
     });

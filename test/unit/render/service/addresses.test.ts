@@ -32,7 +32,8 @@ test('an address that moves to another file isn’t new', () => {
     { dest: 'a', before: Buffer.from('listen 80;'), after: Buffer.from('') },
     { dest: 'b', before: undefined, after: Buffer.from('listen 80;\nlisten 81;') },
   ];
-  expect(addedAddresses(spec, files)).toEqual([{ host: undefined, port: 81, dest: 'b' }]);
+  const [before, after] = [listenAddresses(spec, files, 'before'), listenAddresses(spec, files, 'after')];
+  expect(addedAddresses({ before, after })).toEqual([{ host: undefined, port: 81, dest: 'b' }]);
 });
 
 test.each([

@@ -20,6 +20,7 @@ describe('a recipe', () => {
     expect(valid([EXIT])).toEqual({
       name: 'web',
       checkUser: 'unit',
+      hasDriverCheck: false,
       checkArgs: [],
       localAddresses: [],
       files: ['web.toml'],

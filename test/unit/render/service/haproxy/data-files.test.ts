@@ -8,6 +8,7 @@ import { createServices } from '../../../../../src/render/service/services.js';
 import type { FileChange } from '../../../../../src/render/service/types.js';
 import { issueKeyPair, type KeyPair } from '../../../../e2e/services/tls.js';
 import { SimulatedHost, systemError } from '../simulated-host.js';
+import { runUpdate } from './run-update.js';
 
 // test/compat/haproxy compares the results with a real HAProxy. These are the failures that it can't produce at will.
 const forever = new AbortController().signal;
@@ -38,7 +39,7 @@ function replaced(dest: string, role: string, before: string, after: string): Fi
 }
 
 const update = (...files: readonly FileChange[]) =>
-  host.finish(Promise.resolve(haproxyStrategy(SOCKET, host).update?.(files, main, forever)));
+  host.finish(runUpdate(haproxyStrategy(SOCKET, host), files, main));
 const sent = (verb: string): readonly string[] => requests.filter((text) => text.startsWith(verb));
 
 describe('maps', () => {

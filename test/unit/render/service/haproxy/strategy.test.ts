@@ -1,11 +1,13 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { unlessAborted } from '../../../../../src/lib/io/index.js';
+import { findSocketConflicts } from '../../../../../src/render/service/haproxy/socket-conflict.js';
 import { haproxyStrategy } from '../../../../../src/render/service/haproxy/strategy.js';
 import type { PollResult } from '../../../../../src/render/service/proof/strategy.js';
 import { createServices } from '../../../../../src/render/service/services.js';
 import type { ServiceSpec } from '../../../../../src/render/service/types.js';
 import { webSpec } from '../fake-web-server.js';
 import { SimulatedHost, type SimulatedProcess, systemError } from '../simulated-host.js';
+import { expectsUpdate, runUpdate } from './run-update.js';
 
 const forever = new AbortController().signal;
 const MASTER = '/run/haproxy-master.sock';
@@ -288,8 +290,8 @@ test('a stats socket is enough to change servers', async () => {
     Buffer.from(`defaults\nbackend web\n${names.map((name) => `server ${name} 10.0.0.1:80\n`).join('')}`);
   const files = [{ dest: 'haproxy.cfg', before: file('a'), after: file('a', 'b') }];
   const strategy = haproxyStrategy(STATS, host);
-  expect(await strategy.canUpdate?.(files, main, forever)).toBe(true);
-  expect(await strategy.update?.(files, main, forever)).toMatchObject({ ok: false });
+  expect(await expectsUpdate(strategy, files, main)).toBe(true);
+  expect(await runUpdate(strategy, files, main)).toMatchObject({ ok: false });
   expect(requests.at(-1)).toMatch(/^add server web\/b 10\.0\.0\.1:80 /);
 });
 
@@ -300,8 +302,8 @@ test('servers take a reload if HAProxy may never have loaded the previous file',
     { dest: 'haproxy.cfg', role: 'main', before: file(''), after: file('weight 2'), isBeforeAssumed: true },
   ];
   const strategy = haproxyStrategy(STATS, host);
-  expect(await strategy.canUpdate?.(files, main, forever)).toBe(false);
-  expect(await strategy.update?.(files, main, forever)).toBeUndefined();
+  expect(await expectsUpdate(strategy, files, main)).toBe(false);
+  expect(await runUpdate(strategy, files, main)).toBeUndefined();
 });
 
 test('after a rejected command, changes count as reloads until HAProxy accepts one or is replaced', async () => {
@@ -320,14 +322,14 @@ test('after a rejected command, changes count as reloads until HAProxy accepts o
   const heavier = [{ dest: 'haproxy.cfg', before: file(''), after: file('weight 2') }];
   const comment = [{ dest: 'haproxy.cfg', before: file(''), after: file('# new') }];
   const strategy = haproxyStrategy(STATS, host);
-  const canUpdate = () => strategy.canUpdate?.(heavier, main, forever);
+  const canUpdate = () => expectsUpdate(strategy, heavier, main);
 
   expect(await canUpdate()).toBe(true);
-  expect(await strategy.update?.(heavier, main, forever)).toMatchObject({ ok: false });
+  expect(await runUpdate(strategy, heavier, main)).toMatchObject({ ok: false });
   expect(await canUpdate()).toBe(false);
   // This is a reload, so it doesn't show whether commands are allowed.
-  expect(await strategy.canUpdate?.(comment, main, forever)).toBe(false);
-  expect(await strategy.update?.(comment, main, forever)).toBeUndefined();
+  expect(await expectsUpdate(strategy, comment, main)).toBe(false);
+  expect(await runUpdate(strategy, comment, main)).toBeUndefined();
   expect(await canUpdate()).toBe(false);
 
   const failedMain = main;
@@ -335,7 +337,7 @@ test('after a rejected command, changes count as reloads until HAProxy accepts o
   expect(await canUpdate()).toBe(true);
   main = failedMain;
   isAllowed = true;
-  expect(await strategy.update?.(heavier, main, forever)).toMatchObject({ ok: true });
+  expect(await runUpdate(strategy, heavier, main)).toMatchObject({ ok: true });
   expect(await canUpdate()).toBe(true);
 });
 
@@ -350,8 +352,8 @@ test('a socket without permission is the reason for a reload, and for not trusti
   };
   const strategy = haproxyStrategy(STATS, host);
   const refusal = { ok: false, text: expect.stringContaining("no permission to use HAProxy's socket") };
-  expect(await strategy.canUpdate?.(change(''), main, forever)).toBe(false);
-  expect(await strategy.update?.(change(''), main, forever)).toEqual(refusal);
+  expect(await expectsUpdate(strategy, change(''), main)).toBe(false);
+  expect(await runUpdate(strategy, change(''), main)).toEqual(refusal);
   expect(await strategy.correct?.(change(''), undefined, main, forever)).toBeUndefined();
   const withState = change('load-server-state-from-file global');
   expect(await strategy.correct?.(withState, undefined, main, forever)).toEqual(refusal);
@@ -383,8 +385,7 @@ test('a Unix socket that another process listens on is a conflict', async () => 
   const files = [{ dest: 'haproxy.cfg', before, after }];
   const table = (path: string): string =>
     `Num RefCount Protocol Flags Type St Inode Path\n0000: 00000002 00000000 00010000 0001 01 77 ${path}\n`;
-  const findConflict = async () =>
-    (await haproxyStrategy(STATS, host).findConflicts?.(files, main))?.get('haproxy.cfg');
+  const findConflict = async () => (await findSocketConflicts(files, main, host)).get('haproxy.cfg');
   host.texts.set(`/proc/${main.pid}/net/unix`, table('/run/other.sock'));
   expect(await findConflict()).toContain('another process listens on /run/other.sock');
   // Another HAProxy's socket still has its temporary name there.

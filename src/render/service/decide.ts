@@ -1,0 +1,66 @@
+/** Decides how a service gets to the files of a change. */
+import type { RuntimeUpdate, StartupSettings } from './driver.js';
+import type { NotRunning, ProcessLookup } from './process/find.js';
+
+export interface ServiceFacts {
+  readonly lookup: ProcessLookup;
+  /** Whether it keeps crashing, and confetd is able to restart it. */
+  readonly isCrashLooping: boolean;
+  /** Whether a change has made it exit, or confetd has stopped it for a restart. */
+  readonly shouldRun: boolean;
+  /** Whether this rolls back a change that has restarted it. */
+  readonly undoesRestart: boolean;
+  /** Whether the recipe knows no other way than a restart for one of the files. */
+  readonly hasRestartRole: boolean;
+  /** The states of the startup settings of the files that have `allow_restart`. */
+  readonly restartable: readonly StartupSettings['state'][];
+  /** See `Analysis`. */
+  readonly update: RuntimeUpdate | undefined;
+  readonly isReloadSafe: boolean;
+}
+
+export type Action =
+  /** Change the running process. If that fails, reload it. */
+  | { readonly type: 'update'; readonly update: RuntimeUpdate }
+  | { readonly type: 'reload'; readonly isSafe: boolean }
+  | { readonly type: 'restart'; readonly isCrashLooping: boolean }
+  | { readonly type: 'start'; readonly lookup: NotRunning }
+  /** It was stopped on purpose, or systemd doesn't say whether it runs. */
+  | { readonly type: 'none'; readonly lookup: Exclude<ProcessLookup, { state: 'running' | 'oneshot' }> };
+
+export function decide(facts: ServiceFacts): Action {
+  const { lookup, isCrashLooping, update } = facts;
+  switch (lookup.state) {
+    case 'unknown':
+      return { type: 'none', lookup };
+    case 'crashed':
+    case 'stopped':
+      return decideWithoutProcess(lookup, facts.shouldRun);
+    default:
+      // The process of a crash loop will exit because of the files that it was started with. After a reload, that would
+      // be attributed to the new ones, which are probably the correction.
+      if (isCrashLooping || needsRestart(facts)) return { type: 'restart', isCrashLooping };
+      return update ? { type: 'update', update } : { type: 'reload', isSafe: facts.isReloadSafe };
+  }
+}
+
+/**
+ * Starts a service that has crashed, but not one that was stopped on purpose. One with a socket unit is started too:
+ * otherwise its first client would find out whether the files are valid, when it is too late for a rollback.
+ */
+export function decideWithoutProcess(lookup: NotRunning, shouldRun: boolean): Action {
+  const starts = lookup.state === 'crashed' || shouldRun || lookup.unit?.sockets !== undefined;
+  return { type: starts ? 'start' : 'none', lookup };
+}
+
+/** When the recipe's check has to run: before the action, while the service reloads, or only if an update fails. */
+export function timeOfCheck(action: Action): 'before' | 'beside' | 'fallback' {
+  if (action.type === 'reload') return action.isSafe ? 'beside' : 'before';
+  return action.type === 'update' && !action.update.needsCheck && !action.update.isLikelyToFail
+    ? 'fallback'
+    : 'before';
+}
+
+function needsRestart({ undoesRestart, hasRestartRole, restartable }: ServiceFacts): boolean {
+  return undoesRestart || hasRestartRole || restartable.some((state) => state !== 'same');
+}

@@ -1,0 +1,82 @@
+import type { FileAddress } from './addresses.js';
+import type { ProcessInfo } from './host.js';
+import type { ProofStrategy } from './proof/strategy.js';
+import type { StepResult } from './steps.js';
+import type { FileChange, ServiceSpec } from './types.js';
+
+/**
+ * What confetd knows about one kind of service: how to read its configuration, and how to verify a reload. `nginx/` and
+ * `haproxy/` parse the configuration, and `recipe-driver.ts` follows the patterns of a recipe. A driver reports facts,
+ * and `decide.ts` chooses what to do. There is one instance for each service.
+ */
+export interface Driver {
+  /**
+   * Returns the spec with the paths that the configuration on disk and the command line state, in place of the recipe's
+   * defaults. `main` is the main process that was last seen. Called before each lookup of the process, also
+   * concurrently, so it has to be cheap. Never rejects.
+   */
+  locate(spec: ServiceSpec, main: ProcessInfo | undefined): Promise<ServiceSpec>;
+  /**
+   * Reads a change, before or after its swap: the contents in `files` take the place of those on disk. Changes nothing,
+   * and starts no program of the service. What it can't read or doesn't understand is left out, for the service to judge.
+   */
+  analyze(change: AnalyzedChange, signal: AbortSignal): Promise<Analysis>;
+  /** `spec` has the reload and the proof of one role. */
+  proofStrategy(spec: ServiceSpec): ProofStrategy;
+}
+
+export interface AnalyzedChange {
+  readonly spec: ServiceSpec;
+  readonly files: readonly FileChange[];
+  /** Undefined if the service has no process. */
+  readonly main: ProcessInfo | undefined;
+  /** Whether to plan a runtime update. A rollback or a resumed change can't use one. */
+  readonly mayUpdate: boolean;
+}
+
+/** What a change means for a service. Texts may quote the files, so the caller redacts them. */
+export interface Analysis {
+  /** The listen addresses of the old and the new files. Those of unchanged files may be left out of both. */
+  readonly addresses: Readonly<Record<'before' | 'after', readonly FileAddress[]>>;
+  /** The new addresses that the service can bind only if the host has them. */
+  readonly localAddresses: readonly FileAddress[];
+  /** Set if the change moves the PID file to this absolute path. */
+  readonly pidFile?: { readonly dest: string; readonly path: string } | undefined;
+  /** By destination, the problems that only this kind of service has: see `Preparation.conflicts`. */
+  readonly conflicts?: ReadonlyMap<string, string>;
+  /** The destinations that the service is certain not to read. */
+  readonly unused?: ReadonlySet<string>;
+  /**
+   * Compares the settings of a file that a reload doesn't change with those that the process has started with. Those are
+   * `loaded`, the value of an earlier result, or if that is '', the ones in the version `base`.
+   */
+  startupSettings(file: FileChange, base: 'before' | 'after', loaded: string): StartupSettings;
+  /** Set if the running process can be brought to the new files without a reload. */
+  readonly update?: RuntimeUpdate | undefined;
+  /** Without an `update`, for a service that has them: the line or the circumstance that makes a reload necessary. */
+  readonly reloadCause?: string | undefined;
+  /**
+   * Whether the running process rejects these files without harm if they are invalid, and confetd can see that. The
+   * recipe's check then runs beside the reload instead of before it.
+   */
+  readonly isReloadSafe?: boolean;
+}
+
+export interface StartupSettings {
+  /** A reload ignores settings that are `different`, and fails on those that are `incompatible`. */
+  readonly state: 'same' | 'different' | 'incompatible' | 'unknown';
+  /** Identifies those that the process has started with; '' if they aren't known. It is saved, so it holds no secret. */
+  readonly loaded: string;
+  /** A line that differs, if one is known. */
+  readonly example: string;
+}
+
+/** A change of the running process through its own interface. It is planned before the swap, and run after it. */
+export interface RuntimeUpdate {
+  /** Whether the recipe's check has to pass first, because the process wouldn't reject all that is invalid. */
+  readonly needsCheck: boolean;
+  /** Whether it will probably end in a reload, as the last one has. It is then rate-limited like one. */
+  readonly isLikelyToFail: boolean;
+  /** Called at most once. Unless the result is `ok`, the files are checked and the service is reloaded. */
+  run(signal: AbortSignal): Promise<StepResult>;
+}

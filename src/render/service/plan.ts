@@ -1,0 +1,96 @@
+import { type Action, decide } from './decide.js';
+import type { Analysis, Driver, StartupSettings } from './driver.js';
+import type { ProcessLookup } from './process/find.js';
+import { processKey } from './process/tree.js';
+import { loadKey, planLoads } from './roles.js';
+import type { FileChange, ServiceChange, ServiceSpec } from './types.js';
+
+/** What is to be done about one change. `prepare` makes it, and `apply` follows it unless the facts have changed. */
+export interface Plan {
+  /** The main process for which it holds; '' if there is none. */
+  readonly process: string;
+  /** Without the `restartRequired` of another process, which is obsolete: this one has read the file when it started. */
+  readonly files: readonly FileChange[];
+  readonly analysis: Analysis;
+  /** By destination. */
+  readonly settings: ReadonlyMap<string, StartupSettings>;
+  readonly action: Action;
+}
+
+/** The service as it is now, and what its last change has left behind. */
+export interface ObservedService {
+  readonly spec: ServiceSpec;
+  readonly lookup: ProcessLookup;
+  readonly isCrashLooping: boolean;
+  readonly hasCrashed: boolean;
+  readonly wasRestarted: boolean;
+  readonly pidBeforeChange: number | undefined;
+}
+
+type PlannedChange = Pick<ServiceChange, 'files' | 'purpose' | 'isResumed' | 'isRestarting'>;
+
+/** The analysis of an `earlier` plan is reused if it is for the same files and the same process. */
+export async function planChange(
+  driver: Driver,
+  service: ObservedService,
+  change: PlannedChange,
+  earlier: Plan | undefined,
+  signal: AbortSignal,
+): Promise<Plan> {
+  const { spec, lookup } = service;
+  const main = lookup.state === 'running' ? lookup.main : undefined;
+  const process = main === undefined ? '' : processKey(main);
+  const files = change.files.map((file) =>
+    file.restartRequired?.process === process ? file : { ...file, restartRequired: undefined },
+  );
+  const isRollback = change.purpose === 'rollback';
+  const mayUpdate = !isRollback && change.isResumed !== true;
+  const analysis =
+    mayUpdate && earlier?.process === process && areSameFiles(earlier.files, files)
+      ? earlier.analysis
+      : await driver.analyze({ spec, files, main, mayUpdate }, signal);
+
+  const settings = new Map(
+    files.map((file) => {
+      // A process that has outlived the rejected files has started with the restored ones.
+      const isUnaffected = isRollback && (file.before === undefined || main?.pid === service.pidBeforeChange);
+      const base = isUnaffected || main === undefined ? 'after' : 'before';
+      return [file.dest, analysis.startupSettings(file, base, file.restartRequired?.settings ?? '')];
+    }),
+  );
+  const loads = planLoads(spec, files);
+  // The driver knows nothing of the roles that a recipe loads in another way.
+  const isPlain = mayUpdate && loads.every((load) => loadKey(load.spec) === loadKey(spec));
+  const action = decide({
+    lookup,
+    isCrashLooping: service.isCrashLooping,
+    shouldRun: service.hasCrashed || change.isRestarting === true,
+    undoesRestart: isRollback && service.wasRestarted,
+    hasRestartRole: loads.some((load) => load.spec.reload === 'restart'),
+    restartable: files.flatMap(
+      ({ dest, allowsRestart }) => (allowsRestart && settings.get(dest)?.state) || [],
+    ),
+    update: isPlain ? analysis.update : undefined,
+    // A reload_cmd may do anything, such as a restart.
+    isReloadSafe:
+      isPlain && analysis.isReloadSafe === true && typeof spec.reload === 'object' && 'signal' in spec.reload,
+  });
+  return { process, files, analysis, settings, action };
+}
+
+function areSameFiles(planned: readonly FileChange[], files: readonly FileChange[]): boolean {
+  const byDest = new Map(planned.map((file) => [file.dest, file]));
+  return (
+    planned.length === files.length &&
+    files.every(({ dest, role, before, after, isBeforeAssumed }) => {
+      const other = byDest.get(dest);
+      return (
+        other !== undefined &&
+        other.role === role &&
+        other.before === before &&
+        other.after === after &&
+        other.isBeforeAssumed === isBeforeAssumed
+      );
+    })
+  );
+}

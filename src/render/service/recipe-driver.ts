@@ -1,0 +1,49 @@
+import { addedAddresses, listenAddresses, usesVariables, type Variables } from './addresses.js';
+import { UNIT_USER } from './check/context.js';
+import type { StartInspector } from './check/inspector.js';
+import type { Analysis, Driver } from './driver.js';
+import type { Host } from './host.js';
+import { createProofStrategy } from './proof/select.js';
+import { findMatches } from './regex-search.js';
+import { loadingOf } from './roles.js';
+import { compareStartupSettings } from './startup-settings.js';
+import type { FileChange, ServiceSpec } from './types.js';
+
+/** The driver for any service: it finds addresses and settings in the changed files by the patterns of the recipe. */
+export function recipeDriver(host: Host, inspector: StartInspector): Driver {
+  return {
+    locate: (spec) => Promise.resolve(spec),
+    proofStrategy: (spec) => createProofStrategy(spec, host, inspector),
+
+    async analyze({ spec, files: changed, main }) {
+      // The patterns describe the syntax of the configuration, not that of a map or a certificate.
+      const files = changed.filter((file) => loadingOf(spec, file).listen.length > 0);
+      const readVariables = async (): Promise<Variables> =>
+        usesVariables(spec, files) ? (await inspector.context(spec, UNIT_USER, main)).variables : {};
+      const variables = await readVariables().catch(() => ({}));
+      const addressesOf = (patterns: ServiceSpec): Analysis['addresses'] => ({
+        before: listenAddresses(patterns, files, 'before', variables),
+        after: listenAddresses(patterns, files, 'after', variables),
+      });
+      return {
+        addresses: addressesOf(spec),
+        localAddresses: addedAddresses(
+          addressesOf({ ...spec, listen: spec.localAddresses ?? [], roles: {} }),
+        ),
+        pidFile: findMovedPidFile(spec.pidFilePattern, files),
+        startupSettings: (file, base, loaded) =>
+          compareStartupSettings(spec, { ...file, before: file[base] }, loaded),
+      };
+    },
+  };
+}
+
+function findMovedPidFile(pattern: string | undefined, files: readonly FileChange[]): Analysis['pidFile'] {
+  if (pattern === undefined) return undefined;
+  const pathIn = (content: Buffer | undefined) => findMatches(content, pattern)[0]?.[1];
+  for (const { dest, before, after } of files) {
+    const path = pathIn(after);
+    if (path?.startsWith('/') && path !== pathIn(before)) return { dest, path };
+  }
+  return undefined;
+}
