@@ -169,6 +169,11 @@ export interface FileChange {
   readonly isNew?: boolean | undefined;
   /** Whether nothing has shown that the service has loaded `before`, as when confetd takes a file over. */
   readonly isBeforeAssumed?: boolean | undefined;
+  /**
+   * Files with the same number have to switch at one instant, because one transaction has changed them. A lower number
+   * stands for an earlier change. Undefined counts as 0.
+   */
+  readonly atomicSet?: number | undefined;
   /** Set if the version before this one wasn't in effect. */
   readonly restartRequired?: RestartRequired | undefined;
 }
@@ -211,6 +216,8 @@ export interface ServiceChange {
   readonly isResumed?: boolean;
   /** How long the service must stay healthy after it has loaded the files. By default, its health is checked once. */
   readonly healthyForMs?: number;
+  /** Aborted when another change waits for this one: see `ServiceResult.watch`. */
+  readonly superseded?: AbortSignal | undefined;
   /** The revision of the keys that the newest file was rendered from, for `CONFETD_REVISION`. */
   readonly revision?: number;
   /** How long the check of the files took. Larger configurations need more time for the reload as well. */
@@ -260,6 +267,11 @@ export interface ServiceResult {
    * about that.
    */
   readonly restartRequired?: ReadonlyMap<string, RestartRequired>;
+  /**
+   * Set if the service is still being watched for its `healthyForMs`, because the change was `superseded`. Resolves with
+   * the reason if the service exits in that time, and otherwise with undefined. Never rejects.
+   */
+  readonly watch?: Promise<string | undefined>;
   /** Set if the exit of a `reload_cmd` is all that is known. A failure then needn't be the fault of the files. */
   readonly exit?: Exit;
 }

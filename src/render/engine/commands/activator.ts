@@ -43,7 +43,7 @@ export interface Activated extends FileChange {
   readonly restoreOnFailure: boolean;
 }
 
-export interface ActivationRequest extends Pick<ServiceChange, 'check'> {
+export interface ActivationRequest extends Pick<ServiceChange, 'check' | 'superseded'> {
   readonly preparation?: Preparation | undefined;
   readonly reloader: Reloader;
   readonly files: readonly Activated[];
@@ -139,7 +139,7 @@ export class Activator {
   }
 
   #apply(request: ActivationRequest): Promise<ServiceResult> {
-    const { reloader, files, purpose, isResumed, preparation, check, onRestart } = request;
+    const { reloader, files, purpose, isResumed, preparation, check, superseded, onRestart } = request;
     const { sensitivity, reporter, stopped } = this.#deps;
     const managed = files.map(({ file }) => file);
     const records = managed.map(({ record }) => record.value);
@@ -153,6 +153,7 @@ export class Activator {
       purpose,
       isResumed,
       check,
+      superseded,
       revision: max(files.map(({ revision }) => revision)),
       healthyForMs: max(managed.map(({ resource }) => resource.rollout?.healthyForMs)),
       checkMs: max(records.flatMap(({ check, verify }) => [check?.durationMs, verify?.durationMs])),

@@ -78,6 +78,13 @@ export class Controller {
     return this.#polled;
   }
 
+  /** The first revision that a file has yet to apply, or that a crash would still roll back; Infinity if there is none. */
+  get oldestPendingRevision(): number {
+    let oldest = this.files.oldestPendingRevision;
+    for (const { watched } of this.#serviceGroups) oldest = Math.min(oldest, watched.firstRevision);
+    return oldest;
+  }
+
   groupOf(file: ManagedFile): ReloadGroup | undefined {
     return this.#groupOf.get(file);
   }
@@ -88,6 +95,7 @@ export class Controller {
       isDebouncing: this.#timers.isDebouncing(group?.members.groupedWith(file) ?? file),
       deferral: group?.deferralOf(file),
       dueReload: group?.dueReloadOf(file),
+      watchedRevision: group?.watched.revisionOf(file.dest),
       retryAtMs:
         this.#deps.mode === 'daemon' ? (this.#timers.dueAtMs(file) ?? group?.retryAtMs(file)) : undefined,
       health: group?.health,
@@ -241,7 +249,11 @@ export class Controller {
   }
 
   #join(file: ManagedFile, key: string): ReloadGroup {
-    const group = this.#groups.get(key) ?? new ReloadGroup(key, this.#groupDeps);
+    const onWatched = (dests: readonly string[]): void => {
+      this.#start(group);
+      this.#deps.onReconciled([], dests);
+    };
+    const group = this.#groups.get(key) ?? new ReloadGroup(key, this.#groupDeps, onWatched);
     this.#groups.set(key, group);
     if (file.resource.service !== undefined) this.#serviceGroups.add(group);
     if (file.resource.service !== undefined) this.#polled.add(group);
@@ -277,6 +289,7 @@ export class Controller {
 
   /** `isOneOfMany`: the group waits for its turn, so that small changes can overtake it. */
   #start(group: ReloadGroup, isOneOfMany = false): void {
+    group.supersede();
     if (this.#running.has(group) || this.#deps.stopping.aborted) return;
     if (group.hasWork && !isOneOfMany) this.#running.set(group, this.#run(group));
     else if (group.hasWork || group.queue.isScanning) {

@@ -12,8 +12,9 @@ import {
   titleOf,
 } from '../commands/activator.js';
 import { type Checker, isDeferrable, type SwappedFile, type VerifyFailure } from '../commands/checker.js';
+import { atomicSets } from '../core/atomic-sets.js';
 import type { Retries } from '../core/batch.js';
-import { type Reason, ReasonError } from '../core/reasons.js';
+import { type Failure, type Reason, ReasonError } from '../core/reasons.js';
 import type { RecordUpdate } from '../core/record.js';
 import { failureOfChange, type Reload } from '../core/reload.js';
 import type { Event, Phase, Work } from '../core/state.js';
@@ -58,6 +59,8 @@ export interface ReconciledGroup {
   readonly key: string;
   readonly members: Members;
   dueReloads(): readonly ManagedFile[];
+  /** Aborted when another change waits for this reconcile. */
+  superseded(): AbortSignal | undefined;
   /** Asks the service for its generation. `reloadedAt`: the end of a reload that isn't recorded yet. */
   readGeneration(reloader?: Reloader, reloadedAt?: number): Promise<string>;
   /** Records something durably in the middle of an effect. Never rejects. */
@@ -81,6 +84,7 @@ export class Reconcile {
   /** What Planning has found, and the keys that it has used. */
   #evaluated: Pick<Evaluated, 'replacements' | 'usable'> = { replacements: new Map(), usable: new Set() };
   #snapshot: KeySnapshot | undefined;
+  #taken: ReadonlyMap<ManagedFile, Dirty> = new Map();
   #preparation: Preparation | undefined;
   /** For a runtime update: the generation in which the files were last seen as planned; '' if they weren't. */
   #baseGeneration: string | undefined;
@@ -104,10 +108,17 @@ export class Reconcile {
   }
 
   /** Takes over what Planning has found with these keys, and returns the settings for it. */
-  plan(evaluated: Evaluated, snapshot: KeySnapshot): Policy {
+  plan(evaluated: Evaluated, snapshot: KeySnapshot, taken: ReadonlyMap<ManagedFile, Dirty>): Policy {
+    this.#taken = taken;
     this.#evaluated = evaluated;
     this.#snapshot = snapshot;
     return this.#policy();
+  }
+
+  /** The event that rolls back the swaps of the transaction, which the service has loaded before it has exited. */
+  crashed(failure: Failure): Event {
+    this.#hasNotified = true;
+    return { type: 'Crashed', policy: this.#policy(), changes: this.#swappedChanges(), failure };
   }
 
   async run(state: Effect): Promise<Event> {
@@ -236,21 +247,28 @@ export class Reconcile {
     ];
     const rollout = this.#rollout();
     if (rollout !== undefined) this.#slot = { rollout: rollout.name, dests: destsOf(entries) };
-    const changes = entries.map(({ dest, digest, after, item, previous, restoreOnFailure }): FileDiff => {
-      const resource = this.#members.get(dest)?.resource;
-      return {
-        type: 'change',
-        dest,
-        unit: resource === undefined ? dest : unitOf(resource),
-        digest,
-        update: { dest, type: 'Applied', version: after, item, isCreated: previous === undefined },
-        restoreOnFailure,
-        hasCombinedCheck: false,
-      };
-    });
+    const changes = this.#swappedChanges();
     const policy = this.#policy();
     const reload = isRegrouped ? 'later' : policy.reload;
     return { type: 'Recovered', policy: { ...policy, reload }, changes, isComplete, isExhausted, updates };
+  }
+
+  /** The changes of a transaction that this reconcile hasn't planned. */
+  #swappedChanges(): readonly FileDiff[] {
+    return [...this.#transaction.entries.values()].map(
+      ({ dest, digest, after, item, previous, restoreOnFailure }): FileDiff => {
+        const resource = this.#members.get(dest)?.resource;
+        return {
+          type: 'change',
+          dest,
+          unit: resource === undefined ? dest : unitOf(resource),
+          digest,
+          update: { dest, type: 'Applied', version: after, item, isCreated: previous === undefined },
+          restoreOnFailure,
+          hasCombinedCheck: false,
+        };
+      },
+    );
   }
 
   async #sandbox(work: Work): Promise<Event> {
@@ -271,8 +289,10 @@ export class Reconcile {
   async #prepare(work: Work): Promise<Event> {
     const replacements = this.#replacementsOf(work);
     const { service, spec } = this.#reloader(replacements);
+    const sets = this.#atomicSets(replacements);
     const files = replacements.map(({ file, resource, desired, observed }) => ({
       dest: file.dest,
+      atomicSet: sets.get(file.dest),
       role: resource.role,
       allowsRestart: resource.allowsRestart,
       before: spec && appliedContent(file, observed.file),
@@ -298,6 +318,16 @@ export class Reconcile {
       this.#baseGeneration = isAsPlanned ? generation : '';
     }
     return { type: 'Prepared', needsReload: method === 'reload', pressure };
+  }
+
+  #atomicSets(replacements: readonly Replacement[]): ReadonlyMap<string, number> {
+    return atomicSets(
+      replacements.map(({ file, change: { dest, unit } }) => {
+        const revisions = this.#taken.get(file)?.revisions;
+        // A file that has been left behind also has the changes of earlier revisions.
+        return { dest, unit, revisions: revisions === 'unknown' || file.reason ? undefined : revisions };
+      }),
+    );
   }
 
   async #admit(work: Work): Promise<Event> {
@@ -443,6 +473,7 @@ export class Reconcile {
     const reloader = this.#reloader(this.#replacementsOf(work));
     const due = this.#group.dueReloads();
     const all = new Set([...this.#filesAt(changes.keys()), ...due]);
+    const sets = this.#atomicSets(this.#replacementsOf(work));
     // Somebody may have had the service load an edit, which the swap has then overwritten.
     const base = this.#baseGeneration;
     const lost = base !== undefined &&
@@ -450,12 +481,20 @@ export class Reconcile {
     const files = await Promise.all(
       [...all].map(async (file) => ({
         ...(await this.#activated(file, reloader, changes.get(file.dest))),
+        atomicSet: sets.get(file.dest),
         ...lost,
       })),
     );
     const isResumed = due.some(({ outdated }) => outdated !== undefined);
     const preparation = this.#preparation;
-    const request = { reloader, files, purpose: 'change', isResumed, preparation } as const;
+    const request = {
+      reloader,
+      files,
+      purpose: 'change',
+      isResumed,
+      preparation,
+      superseded: this.#group.superseded(),
+    } as const;
     if (preparation?.defersCheck !== true) return this.#notify(request, due);
 
     const deferred: { event?: Event & { readonly failure?: Reason | undefined } } = {};

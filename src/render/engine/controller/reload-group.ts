@@ -5,6 +5,7 @@ import { type Batch, dueBatch, retryAtMs } from '../core/batch.js';
 import { afterObservation, isReloadDue } from '../core/loaded.js';
 import { type Reason, type ReloadLoop, reasonOf } from '../core/reasons.js';
 import { type RecordUpdate, updated } from '../core/record.js';
+import { failureOfChange, type Reload } from '../core/reload.js';
 import type { Event, Group, Phase, Situation } from '../core/state.js';
 import { newGroup, resultWhileStalled, step, updatesOf } from '../core/step.js';
 import { destsOf, type Result } from '../core/types.js';
@@ -19,6 +20,7 @@ import { type EvaluateDeps, evaluateAll } from './evaluate-all.js';
 import { groupKeyOf, Members, unitOf } from './members.js';
 import { Reconcile, type ReconcileDeps } from './reconcile.js';
 import { Transaction, type TransactionDeps } from './transaction.js';
+import { WatchedChanges } from './watched-changes.js';
 import { type Candidates, SLICE, WorkQueue } from './work-queue.js';
 
 export type ReloadGroupDeps = Omit<ReconcileDeps, 'records'> &
@@ -43,6 +45,7 @@ const APPLYING: Reason = { code: 'Applying' };
 export class ReloadGroup {
   readonly key: string;
   readonly members = new Members();
+  readonly watched: WatchedChanges;
   readonly queue = new WorkQueue<ManagedFile>();
   readonly #deps: ReloadGroupDeps;
   readonly #mutex = new Mutex();
@@ -61,7 +64,11 @@ export class ReloadGroup {
   #processes = '';
   #scannedGeneration: string | undefined;
 
-  constructor(key: string, deps: ReloadGroupDeps) {
+  #superseded: AbortController | undefined;
+
+  /** `onWatched` is called when the watch after a reload has ended in the background. */
+  constructor(key: string, deps: ReloadGroupDeps, onWatched: (dests: readonly string[]) => void) {
+    this.watched = new WatchedChanges(onWatched);
     const journal = deps.journals.take(key);
     this.key = key;
     this.#deps = deps;
@@ -77,7 +84,7 @@ export class ReloadGroup {
 
   /** Whether a reconcile is due, apart from that of a scan. */
   get hasWork(): boolean {
-    return this.#wake !== 'no' || this.queue.hasDirty;
+    return this.#wake !== 'no' || this.queue.hasDirty || (this.isIdle && this.watched.failure !== undefined);
   }
 
   /** The files that the next reconcile would evaluate. */
@@ -138,12 +145,18 @@ export class ReloadGroup {
       : APPLYING;
   }
 
+  /** Lets the running reconcile leave the watch after its reload to the background, if a change waits. */
+  supersede(): void {
+    if (this.queue.hasDirty) this.#superseded?.abort();
+  }
+
   /** Whether a file's item is gone, and nothing is left to do for the file: it is removed, or isn't confetd's to remove. */
   isPruned(file: ManagedFile): boolean {
     const isDone =
       file.finished !== undefined &&
       (file.reason === undefined || file.reason.code === 'NotPruned') &&
-      !file.isDirty;
+      !file.isDirty &&
+      this.watched.revisionOf(file.dest) === undefined;
     return file.resource.absent && isDone && (this.dueReloadOf(file) ?? file.restartRequired) === undefined;
   }
 
@@ -265,10 +278,13 @@ export class ReloadGroup {
     const { clock, log } = this.#deps;
     const beganAtMs = clock.monotonicMs();
     const loopBefore = this.loop;
+    const crash = this.isIdle ? this.watched.failure : undefined;
+    if (crash !== undefined) this.#transaction = this.#reopenWatched();
     const reconcile = new Reconcile(this.#transaction, this.#deps, {
       key: this.key,
       members: this.members,
       dueReloads: () => [...this.members.unloaded].filter((file) => this.#isDue(file)),
+      superseded: () => this.#newSupersededSignal(),
       readGeneration: (...args) => this.#readGeneration(...args),
       writeAhead: (updates) => this.#writeAhead(updates),
       save: () => this.#save([...this.#unsaved]),
@@ -277,7 +293,12 @@ export class ReloadGroup {
     const updates = [...this.#requested]
       .filter((dest) => this.members.get(dest) !== undefined)
       .map((dest): RecordUpdate => ({ dest, type: 'Outdated', isReset: true }));
-    let event: Event = { type: 'Start', isAccepted: this.#wake === 'accepted', updates };
+    let event: Event = {
+      ...(crash === undefined
+        ? { type: 'Start', isAccepted: this.#wake === 'accepted' }
+        : reconcile.crashed(crash)),
+      updates,
+    };
     this.#requested.clear();
     this.#wake = 'no';
     for (;;) {
@@ -289,6 +310,8 @@ export class ReloadGroup {
       if (state.is === 'Idle' || state.is === 'Stalled') {
         await reconcile.end(state.results, retries);
         const results = this.#resultsOf(state, taken);
+        if (crash !== undefined) this.watched.clear();
+        else this.#watch(results, taken, reconcile.reloads);
         if (state.is === 'Idle') this.#transaction = new Transaction(this.key, undefined, this.#deps);
         return {
           files: [...results].map(([file, result]) => reconcile.reportOf(file, result, taken.get(file))),
@@ -308,6 +331,41 @@ export class ReloadGroup {
         return { type: 'Error', reason: reasonOf(error) };
       });
     }
+  }
+
+  #newSupersededSignal(): AbortSignal | undefined {
+    // Nothing follows a one-shot run that could roll a change back.
+    if (this.#deps.mode !== 'daemon') return undefined;
+    this.#superseded = new AbortController();
+    this.supersede();
+    return this.#superseded.signal;
+  }
+
+  #watch(
+    results: ReadonlyMap<ManagedFile, Result>,
+    taken: ReadonlyMap<ManagedFile, Dirty>,
+    reloads: readonly Reload[],
+  ): void {
+    const swapped = [...results].flatMap(([file, { type }]) => {
+      const entry = this.#transaction.entries.get(file.dest);
+      if (entry === undefined) return [];
+      return {
+        entry,
+        isKept: type === 'written',
+        revision: taken.get(file)?.range?.from ?? entry.after.revision,
+      };
+    });
+    this.watched.add(
+      swapped,
+      reloads.find((reload) => reload.purpose === 'change' && failureOfChange(reload) === undefined),
+    );
+  }
+
+  /** A transaction with the swaps that were still being watched. It has no journal: the next process repeats them. */
+  #reopenWatched(): Transaction {
+    const entries = this.watched.entries().filter(({ dest }) => this.members.get(dest) !== undefined);
+    for (const { dest } of entries) this.members.get(dest)?.onReverted(this.watched.revisionOf(dest) ?? 0);
+    return new Transaction(this.key, undefined, this.#deps, entries);
   }
 
   /** Changes records in memory. Nothing else does. */
@@ -438,7 +496,7 @@ export class ReloadGroup {
     const isForced = [...taken.values()].some(({ request }) => request === 'retry');
     return {
       type: 'Planned',
-      policy: reconcile.plan(evaluated, snapshot),
+      policy: reconcile.plan(evaluated, snapshot, taken),
       files: findings,
       isForced,
       updates,

@@ -6,7 +6,8 @@
  * Up to Journaling, no destination has changed, and a failure only drops files. From Swapping on, it leads through
  * RollingBack, and through Reloading if the service may have read the new files. A process that finds a journal begins
  * with Recovering, and continues with Verifying or RollingBack. Without a change, a reconcile goes from Planning to
- * Reloading if `loaded.ts` says so.
+ * Reloading if `loaded.ts` says so. If the service exits just after a change that has given way to the next one, a
+ * reconcile begins with RollingBack.
  */
 import { assert, backoffMs } from '../../../lib/index.js';
 import {
@@ -94,6 +95,7 @@ function transition(group: Group, state: Phase, event: Event, at: Situation): Gr
   const { type } = event;
   switch (state.is) {
     case 'Idle':
+      if (type === 'Crashed') return rollBack(group, workOnSwapped(event, at), event.failure);
       return type === 'Start'
         ? enter(group, { is: 'Planning', due: dueBatch(group.retries, at) })
         : undefined;
@@ -448,12 +450,9 @@ function withUnsaved(results: readonly Result[], unsaved: Failures): readonly Re
 
 // Recovery, errors and shutdown
 
-function onRecovered(
-  group: Group,
-  { policy, changes, isComplete, isExhausted }: On<'Recovered'>,
-  at: Moment,
-): Group {
-  const work: Work = {
+/** The work on changes that an earlier reconcile has swapped in. */
+function workOnSwapped({ policy, changes }: Pick<Work, 'policy' | 'changes'>, at: Moment): Work {
+  return {
     policy,
     changes,
     batch: undefined,
@@ -464,6 +463,11 @@ function onRecovered(
     sandbox: undefined,
     isNotified: true,
   };
+}
+
+function onRecovered(group: Group, event: On<'Recovered'>, at: Moment): Group {
+  const { isComplete, isExhausted } = event;
+  const work = workOnSwapped(event, at);
   if (!isComplete) return rollBack(group, work, { reason: APPLYING, cause: 'none' });
   if (!isExhausted) return enter(group, { is: 'Verifying', work });
   const reason: Reason = { code: 'ReloadInterrupted', isRepeated: true };

@@ -18,6 +18,7 @@ export type Trigger =
 /** Maximum number of changed keys kept per cause, and number of keys shown in a line on a terminal. */
 const MAX_KEYS = 10;
 const MAX_FIRST = 3;
+const MAX_REVISIONS = 256;
 
 /** Why a file has to be reconciled: everything that has accumulated since it last was. */
 export interface Dirty {
@@ -27,6 +28,8 @@ export interface Dirty {
   readonly request?: FileDiff['request'];
   /** The relevant changes of keys, newest first. */
   readonly cause?: RenderCause | undefined;
+  /** Their revisions, unless those are too many, or something other than keys has changed too. */
+  readonly revisions?: readonly number[] | 'unknown' | undefined;
   /** When those changes were committed, and their first few keys. */
   readonly commits?: FileDiff['cause'];
 }
@@ -40,9 +43,19 @@ export function dirtyFrom(keys: KeysChanged, names: readonly string[]): Dirty {
     .sort((a, b) => b.revision - a.revision);
   return {
     range,
+    revisions: revisionsOf(keys, names),
     cause: { revision: range.to, at, count: names.length, keys: newest },
     commits: { firstAtMs: committedAtMs, lastAtMs: committedAtMs, keys: names.slice(0, MAX_FIRST) },
   };
+}
+
+function revisionsOf({ range, namesByRevision }: KeysChanged, names: readonly string[]): Dirty['revisions'] {
+  if (range.from === range.to) return [range.to];
+  if (namesByRevision === undefined || Math.max(namesByRevision.size, names.length) > MAX_REVISIONS)
+    return 'unknown';
+  return [...namesByRevision].flatMap(([revision, some]) =>
+    names.some((name) => some.has(name)) ? revision : [],
+  );
 }
 
 export function merge(earlier: Dirty, later: Dirty): Dirty {
@@ -52,6 +65,9 @@ export function merge(earlier: Dirty, later: Dirty): Dirty {
     range: combine(earlier.range, later.range, (a, b) => ({ from: Math.min(a.from, b.from), to: b.to })),
     trigger: isWeak ? (earlier.trigger ?? later.trigger) : (later.trigger ?? earlier.trigger),
     request: earlier.request === 'retry' ? 'retry' : (later.request ?? earlier.request),
+    revisions: combine(earlier.revisions, later.revisions ?? (later.range && 'unknown'), (a, b) =>
+      a === 'unknown' || b === 'unknown' || a.length + b.length > MAX_REVISIONS ? 'unknown' : [...a, ...b],
+    ),
     cause: combine(earlier.cause, later.cause, (a, b) => ({
       ...b,
       count: a.count + b.count,

@@ -287,6 +287,12 @@ export class ManagedFile {
     this.#dependsOn = this.#hasStaleLookups ? 'subtrees' : 'lookups';
   }
 
+  /** The changes from this revision on are rolled back, although they had been applied. */
+  onReverted(revision: number): void {
+    this.#matchedRevision = Math.min(this.#matchedRevision, revision - 1);
+    this.#written = undefined;
+  }
+
   /** Ends a reconcile. If it has deferred the file, what it had taken is left to the next one. */
   finish(outcome: FileOutcome, content: Buffer | undefined): void {
     const { result, dirty, revision, swappedAtMs } = outcome;

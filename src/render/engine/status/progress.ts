@@ -31,7 +31,7 @@ export interface ProgressDeps {
     Loader,
     'errors' | 'warnings' | 'parents' | 'pendingRevision' | 'isEmpty' | 'isCurrent'
   >;
-  readonly controller: WaitedFiles;
+  readonly controller: WaitedFiles & { readonly oldestPendingRevision: number };
   readonly sensitivity: Pick<Sensitivity, 'isSensitive'>;
   readonly reporter: Pick<Reporter, 'emit' | 'meters'>;
   readonly options: Pick<RenderOptions, 'syncOnly'>;
@@ -77,7 +77,7 @@ export class Progress {
   update(): void {
     const { controller, reporter, mirror } = this.#deps;
     this.#waits.update();
-    const revision = Math.min(this.#expandedRevision(), controller.files.oldestPendingRevision - 1);
+    const revision = Math.min(this.#expandedRevision(), controller.oldestPendingRevision - 1);
     if (this.#pendingRevision !== undefined && this.#pendingRevision <= revision) {
       this.#pendingRevision = undefined;
       reporter.emit({ type: 'processed', revision });

@@ -31,6 +31,8 @@ interface ProofTask {
   readonly timeoutMs: number;
   /** See ServiceSpec.healthyForMs. */
   readonly healthyForMs: number;
+  /** Ends the wait for `healthyForMs` early, once the same main process has loaded the files. */
+  readonly superseded?: AbortSignal | undefined;
   /** See ServiceChange.redact. */
   readonly redact: (text: string) => string;
 }
@@ -40,6 +42,8 @@ interface ProofResult extends Pick<ServiceResult, 'status' | 'reason' | 'output'
   readonly main: ProcessInfo | undefined;
   /** Whether the service has said that it rejects the files, without ever having seemed to load them. */
   readonly isRejectedOutright?: boolean;
+  /** What is left of `healthyForMs`. */
+  readonly unwatchedMs?: number;
 }
 
 /**
@@ -57,8 +61,10 @@ export async function prove(task: ProofTask, main: ProcessInfo, signal: AbortSig
     });
   const { state, reason, output = '', isInconclusive } = await pollFor(task.timeoutMs);
   const activeReason = `${reason} after ${formatSeconds(clock.monotonicMs() - start)}`;
+  const endMs = clock.monotonicMs() + (state === 'active' || state === 'unverified' ? task.healthyForMs : 0);
   if (!monitor.hasExited)
-    await monitor.checkFor(state === 'active' || state === 'unverified' ? task.healthyForMs : 0, signal);
+    await monitor.checkUntil(endMs, signal, state === 'active' ? task.superseded : undefined);
+  const unwatchedMs = Math.max(0, endMs - clock.monotonicMs());
   if (monitor.hasExited) {
     const exitReason = `it exited ${formatSeconds(monitor.lastSeenMs - start)} after the reload`;
     return { status: 'rejected', reason: exitReason, output, main: undefined };
@@ -68,7 +74,7 @@ export async function prove(task: ProofTask, main: ProcessInfo, signal: AbortSig
     // Poll once more: some services log the reload before its errors, and systemd restarts a unit that has exited.
     const later = await pollFor(LAST_POLL_TIMEOUT_MS);
     if (later.state !== 'rejected')
-      return { status: state, reason: activeReason, output, main: monitor.main };
+      return { status: state, reason: activeReason, output, main: monitor.main, unwatchedMs };
     return { status: 'rejected', reason: later.reason, output: later.output ?? '', main: monitor.main };
   }
   if (state !== 'pending')
@@ -145,11 +151,13 @@ class LivenessMonitor {
   /** Clock.monotonicMs() at that time. */
   lastSeenMs: number;
   hasExited = false;
+  readonly #firstPid: number;
   readonly #find: FindMainAgain;
   readonly #clock: Clock;
 
   constructor(main: ProcessInfo, find: FindMainAgain, clock: Clock) {
     this.main = main;
+    this.#firstPid = main.pid;
     this.lastSeenMs = clock.monotonicMs();
     this.#find = find;
     this.#clock = clock;
@@ -168,12 +176,14 @@ class LivenessMonitor {
     return true;
   }
 
-  /** Keeps checking for `ms`, and beyond that while it is unclear whether the service has exited. */
-  async checkFor(ms: number, signal: AbortSignal): Promise<void> {
-    const end = this.#clock.monotonicMs() + ms;
+  /** Keeps checking until `endMs`, and beyond that while it is unclear whether the service has exited. */
+  async checkUntil(endMs: number, signal: AbortSignal, superseded: AbortSignal | undefined): Promise<void> {
     let running = await this.check();
-    while ((!running || this.#clock.monotonicMs() < end) && !this.hasExited && !signal.aborted) {
-      await sleep(this.#clock, LIVENESS_INTERVAL_MS, signal);
+    while ((!running || this.#clock.monotonicMs() < endMs) && !this.hasExited && !signal.aborted) {
+      const early = running && this.main.pid === this.#firstPid ? superseded : undefined;
+      if (early?.aborted) return;
+      const slept = sleep(this.#clock, LIVENESS_INTERVAL_MS, signal);
+      await (early === undefined ? slept : unlessAborted(slept, early));
       running = await this.check();
     }
   }

@@ -67,6 +67,12 @@ export class SimulatedService implements Service {
   onTaken: (dests: readonly string[]) => void = () => {};
   needsReload?: (files: readonly FileChange[]) => Promise<boolean>;
   pressure: number | undefined;
+  /** When it runs a deferred check. With `never`, its runtime updates succeed. */
+  checks: 'first' | 'beside' | 'never' = 'first';
+  /** If set, each reload that is superseded leaves its watch here, as the function that ends it. */
+  watches: ((reason: string | undefined) => void)[] | undefined;
+  /** The files of the last call of `prepare`. */
+  prepared: readonly FileChange[] = [];
   /** Overrides the result of `health()`, which otherwise follows `status` and `running`. */
   reportedHealth: Health | undefined;
   calls = 0;
@@ -94,10 +100,14 @@ export class SimulatedService implements Service {
       if (found !== undefined) conflicts.set(dest, found);
     }
     const method = (await this.needsReload?.(files)) === false ? 'runtime' : 'reload';
-    return { method, pressure: this.pressure, conflicts };
+    this.prepared = files;
+    return { method, pressure: this.pressure, conflicts, defersCheck: this.checks !== 'first' };
   }
 
-  async apply({ files, purpose, isResumed }: ServiceChange, signal: AbortSignal): Promise<ServiceResult> {
+  async apply(change: ServiceChange, signal: AbortSignal): Promise<ServiceResult> {
+    const { files, purpose, isResumed, check, superseded } = change;
+    if (this.checks === 'beside' && (await check?.()) === false)
+      return { status: 'rejected', reason: 'it has refused them', output: '', notified: false, steps: [] };
     if (++this.calls > 1) throw new Error('two calls at a time');
     await this.#files?.step('apply', purpose);
     const contents = this.#read();
@@ -112,7 +122,12 @@ export class SimulatedService implements Service {
     this.calls--;
     if (result.status !== 'active') return result;
     const ignored = files.filter((file) => this.#isIgnored(file));
-    return { ...result, restartRequired: new Map(ignored.map(({ dest }) => [dest, NEEDS_RESTART])) };
+    const { watches } = this;
+    return {
+      ...result,
+      restartRequired: new Map(ignored.map(({ dest }) => [dest, NEEDS_RESTART])),
+      ...(watches && superseded?.aborted && { watch: new Promise((resolve) => watches.push(resolve)) }),
+    };
   }
 
   async recheck({ files }: RecheckRequest): Promise<ReadonlyMap<string, RestartRequired>> {

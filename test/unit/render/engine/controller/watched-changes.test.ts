@@ -1,0 +1,70 @@
+import { describe, expect, it } from 'vitest';
+import type { Rig } from '../rig.js';
+import { both, started } from '../service-pair.js';
+
+/** Puts /a=2, and `next` while the service reloads for that. Returns both revisions. */
+async function overlapping(next: Readonly<Record<string, string>>) {
+  const rig = await started();
+  const watches: ((reason: string | undefined) => void)[] = [];
+  rig.service.watches = watches;
+  let second = 0;
+  rig.service.during = () => {
+    second ||= rig.source.put(next);
+  };
+  const first = await rig.put({ '/a': '2' });
+  const endWatch = async (reason?: string): Promise<void> => {
+    watches.shift()?.(reason);
+    await rig.advance(0);
+    await rig.renderer.idle();
+  };
+  return { rig, first, second, endWatch };
+}
+
+const processed = ({ events }: Rig) => events.findLast((event) => event.type === 'processed')?.revision;
+
+describe('a change that comes while the service is watched after a reload', () => {
+  it('is applied at once, but callers wait for the end of the watch', async () => {
+    const { rig, first, second, endWatch } = await overlapping({ '/b': '2' });
+    expect(rig.service.running).toEqual({ x: '2', y: '2' });
+    const answered: number[] = [];
+    const waits = [first, second].map((revision) =>
+      rig.wait(revision, 1000).finally(() => answered.push(revision)),
+    );
+    await rig.advance(1);
+    expect([answered, processed(rig)]).toEqual([[], first - 1]);
+    await endWatch();
+    for (const wait of waits) expect(await wait).toMatchObject({ errors: [], timedOut: false });
+    expect(processed(rig)).toBe(second);
+  });
+
+  it.each([
+    ['of another file', { '/b': '2' }],
+    ['of the same file', { '/a': '3' }],
+    ['that the service has rejected', { '/a': 'bad' }],
+  ])('%s is rolled back together with the watched one if the service exits', async (_name, next) => {
+    const { rig, first, second, endWatch } = await overlapping(next);
+    const waits = [first, second].map((revision) => rig.wait(revision, 1000));
+    rig.service.running = undefined;
+    rig.service.refuses = ({ x }) => x !== '1';
+    await endWatch('it exited');
+    expect(both(rig)).toEqual(['1', '1']);
+    expect(rig.service.running).toEqual({ x: '1', y: '1' });
+    expect(rig.status('x').lastError).toContain('the previous one was restored: it exited');
+    // The file that isn't at fault is tried by itself.
+    for (let retries = 0; retries < 4; retries++) await rig.advance(200);
+    await rig.advance(1000);
+    expect((await waits[0])?.errors).not.toEqual([]);
+    expect(rig.out('x')).toBe('1');
+  });
+
+  it("doesn't bring the content back that has made the service exit", async () => {
+    const { rig, endWatch } = await overlapping({ '/a': '3' });
+    await endWatch('it exited');
+    const attempts = rig.service.applied.length;
+    await rig.put({ '/a': '3' });
+    await rig.advance(3_600_000);
+    expect(rig.service.applied.slice(attempts)).toEqual([]);
+    await rig.put({ '/a': '4' });
+    expect(rig.service.running).toEqual({ x: '4', y: '1' });
+  });
+});
