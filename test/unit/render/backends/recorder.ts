@@ -1,5 +1,6 @@
 import { expect } from 'vitest';
 import type { ChangeBatch, Snapshot, SourceListener } from '../../../../src/render/backends/source.js';
+import { keyOfChange } from '../../../../src/render/backends/subtree.js';
 
 /** Records the events of a subscription, applies them to `state`, and lets tests wait for a condition. */
 export class Recorder implements SourceListener {
@@ -22,13 +23,20 @@ export class Recorder implements SourceListener {
   }
 
   changes(batch: ChangeBatch): void {
-    expect(batch.revision).toBeGreaterThan(this.revision);
+    // The exception that `ChangeBatch` states may repeat a revision: keys that were created and deleted again.
+    const before =
+      batch.revision === this.revision && batch.changes.length > 0 ? new Map(this.state) : undefined;
+    if (before === undefined) expect(batch.revision).toBeGreaterThan(this.revision);
     this.batches.push(batch);
     for (const change of batch.changes) {
       this.revisions.push(change.type === 'put' ? change.pair.modRevision : change.modRevision);
       if (change.type === 'put') this.state.set(change.pair.key, change.pair.value);
       else this.state.delete(change.key);
     }
+    if (before !== undefined)
+      expect(batch.changes.map(keyOfChange).filter((key) => before.has(key) || this.state.has(key))).toEqual(
+        [],
+      );
     this.revision = batch.revision;
     this.#wake();
   }
