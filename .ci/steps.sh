@@ -49,7 +49,7 @@ UNIT_PACKAGES=(acl attr haproxy nginx-light)
 # Those that all tests use. Debian's etcd is the last one with the v2 API.
 PACKAGES=(
   "${UNIT_PACKAGES[@]}"
-  bindfs chromium curl debhelper debootstrap iproute2 shellcheck systemd-container
+  bindfs certbot chromium curl debhelper debootstrap iproute2 pebble shellcheck systemd-container
   etcd-client etcd-server patroni postgresql python3-etcd python3-etcd3 redis-server
   apache2 bind9 bird2 caddy dnsmasq keepalived knot libfcgi-bin lighttpd mosquitto nsd openssh-server
   pgbouncer php-fpm prometheus rsyslog squid stunnel4 supervisor unbound varnish

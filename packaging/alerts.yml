@@ -116,6 +116,15 @@ groups:
           summary: '{{ $labels.instance }} has saved no snapshot for 12 hours'
           description: 'The log of confetd says why. Often, the disk of --snapshot-dir is full or not mounted.'
 
+      - alert: ConfetdFileCertificateExpires
+        expr: confetd_render_resource_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The certificate in {{ $labels.dest }} on {{ $labels.instance }} expires in less than two weeks'
+          description: 'Put a renewed one into the store. If you have, `confetctl render why {{ $labels.dest }}` says why it is not in the file.'
+
       - alert: ConfetdCertificateExpires
         expr: confetd_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         for: 1h

@@ -12,7 +12,9 @@ import { CAVEATS, caveatOf, isProblem, reasonName, reasonNames, STATES, stateNam
 /** The part of a host's status that is reported. */
 export interface ReportedStatus
   extends Pick<RenderStatusResponse, 'configErrors' | 'sourceError' | 'sensitiveSubtrees'>,
-    Partial<Pick<RenderStatusResponse, 'configErrorSubtrees' | 'skippedKeys' | 'changedRevision'>> {
+    Partial<
+      Pick<RenderStatusResponse, 'configErrorSubtrees' | 'itemSubtrees' | 'skippedKeys' | 'changedRevision'>
+    > {
   readonly resources: readonly ReportedFile[];
   readonly hooks?: readonly ReportedHookStatus[];
 }
@@ -170,7 +172,8 @@ export function buildReport(status: ReportedStatus, revision: number): HostRepor
     })
     // Many paused files must not displace one that has failed.
     .sort((a, b) => STATES.indexOf(a.state) - STATES.indexOf(b.state));
-  const subtrees = subtreesOf(status.resources);
+  // A key that is put where a `for_each` finds its items concerns the host before it has a file.
+  const subtrees = subtreesOf([...status.resources, { subtrees: status.itemSubtrees ?? [] }]);
   const waiting = status.resources
     .filter((file) => stateName(file.status) === 'pending')
     .map((file) => ({
@@ -227,7 +230,7 @@ export function buildReport(status: ReportedStatus, revision: number): HostRepor
   };
 }
 
-function subtreesOf(files: readonly ReportedFile[]): readonly string[] {
+function subtreesOf(files: readonly Pick<ReportedFile, 'subtrees'>[]): readonly string[] {
   return limitSubtrees(MAX_SUBTREES, [...new Set(files.flatMap(({ subtrees }) => subtrees))].sort());
 }
 

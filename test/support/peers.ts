@@ -9,6 +9,8 @@ const INSTALL = {
   etcd: 'npm run peers, or apt-get install etcd-server',
   etcdctl: 'npm run peers, or apt-get install etcd-client',
   etcdutl: 'npm run peers',
+  certbot: 'apt-get install certbot',
+  pebble: 'apt-get install pebble',
   chromium: 'apt-get install chromium',
   nginx: 'apt-get install nginx-light',
   haproxy: 'apt-get install haproxy',

@@ -759,6 +759,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"skipped_keys","jsonName":"skippedKeys","number":22,"type":"string","repeated":true},
     {"name":"config_error_subtrees","jsonName":"configErrorSubtrees","number":23,"type":"string","repeated":true},
     {"name":"changed_revision","jsonName":"changedRevision","number":24,"type":"int64"},
+    {"name":"item_subtrees","jsonName":"itemSubtrees","number":25,"type":"string","repeated":true},
   ],
   "confetdpb.HookStatus": [
     {"name":"name","number":1,"type":"string"},
@@ -807,6 +808,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"status","number":28,"type":"message","typeName":"confetdpb.Status"},
     {"name":"running","number":29,"type":"message","typeName":"confetdpb.RunningCommand"},
     {"name":"reload_due","jsonName":"reloadDue","number":30,"type":"bool"},
+    {"name":"certificate_expires_at","jsonName":"certificateExpiresAt","number":35,"type":"int64","oneof":"_certificate_expires_at"},
   ],
   "confetdpb.RunningCommand": [
     {"name":"kind","number":1,"type":"enum","typeName":"confetdpb.RunningCommand.Kind"},
@@ -888,7 +890,7 @@ export const ENUMS: Readonly<Record<string, Readonly<Record<string, number>>>> =
   "etcdserverpb.AlarmType": {"NONE":0,"NOSPACE":1,"CORRUPT":2},
   "confetdpb.KeyChange.Kind": {"PUT":0,"DELETE":1,"LEASE_END":2},
   "confetdpb.Status.State": {"UNSPECIFIED":0,"UP_TO_DATE":1,"PENDING":2,"BLOCKED":3,"PAUSED":4,"FAILED":5},
-  "confetdpb.Reason.Code": {"UNSPECIFIED":0,"APPLYING":1,"DEBOUNCING":2,"RATE_LIMITED":3,"RELOAD_LOOP":4,"ROLLOUT_WAIT":5,"HOOK_RUNNING":15,"HOOK_WAITING":16,"PAUSED":20,"ROLLOUT_PAUSED":21,"TOO_FEW_KEYS":30,"EMPTY_OUTPUT":31,"MODIFIED":32,"SOURCE_BEHIND":33,"SOURCE_CHANGED":34,"KEYS_MISSING":35,"GROUP_BLOCKED":36,"ROLLOUT_HALTED":37,"NOT_PRUNED":38,"SOURCE_CORRUPT":39,"CONFIG_INVALID":50,"TEMPLATE_FAILED":51,"WRITE_FAILED":52,"STATE_FAILED":53,"CHECK_FAILED":54,"VERIFY_FAILED":55,"RELOAD_FAILED":56,"RELOAD_INTERRUPTED":57,"SERVICE_CONFLICT":58,"SERVICE_UNREACHABLE":59,"SERVICE_REJECTED":60,"SERVICE_FAILED":61,"GROUP_ROLLED_BACK":62,"HOOK_FAILED":63,"SERVICE_CRASHED":64,"RESTART_REQUIRED":65,"UNVERIFIED":100,"NOT_RUNNING":101,"CHECK_SKIPPED":102,"CONFIG_IGNORED":103,"KEYS_SKIPPED":104,"NONDETERMINISTIC":105,"KEYS_DELETED":106,"OTHER_WRITER":107,"EDIT_OVERWRITTEN":108,"KEYS_UNUSED":110,"KEYS_ABSENT":111,"KEYS_RETAINED":112,"HOOK_GAP":120},
+  "confetdpb.Reason.Code": {"UNSPECIFIED":0,"APPLYING":1,"DEBOUNCING":2,"RATE_LIMITED":3,"RELOAD_LOOP":4,"ROLLOUT_WAIT":5,"HOOK_RUNNING":15,"HOOK_WAITING":16,"PAUSED":20,"ROLLOUT_PAUSED":21,"TOO_FEW_KEYS":30,"EMPTY_OUTPUT":31,"MODIFIED":32,"SOURCE_BEHIND":33,"SOURCE_CHANGED":34,"KEYS_MISSING":35,"GROUP_BLOCKED":36,"ROLLOUT_HALTED":37,"NOT_PRUNED":38,"SOURCE_CORRUPT":39,"CERTIFICATE_INVALID":45,"CONFIG_INVALID":50,"TEMPLATE_FAILED":51,"WRITE_FAILED":52,"STATE_FAILED":53,"CHECK_FAILED":54,"VERIFY_FAILED":55,"RELOAD_FAILED":56,"RELOAD_INTERRUPTED":57,"SERVICE_CONFLICT":58,"SERVICE_UNREACHABLE":59,"SERVICE_REJECTED":60,"SERVICE_FAILED":61,"GROUP_ROLLED_BACK":62,"HOOK_FAILED":63,"SERVICE_CRASHED":64,"RESTART_REQUIRED":65,"KEY_UNUSABLE":70,"UNVERIFIED":100,"NOT_RUNNING":101,"CHECK_SKIPPED":102,"CONFIG_IGNORED":103,"KEYS_SKIPPED":104,"NONDETERMINISTIC":105,"KEYS_DELETED":106,"OTHER_WRITER":107,"EDIT_OVERWRITTEN":108,"KEYS_UNUSED":110,"KEYS_ABSENT":111,"KEYS_RETAINED":112,"HOOK_GAP":120,"CERTIFICATE_PROBLEM":130,"CERTIFICATE_NAMES_LOST":131},
   "confetdpb.Exit.Type": {"UNSPECIFIED":0,"EXITED":1,"KILLED":2,"TIMED_OUT":3,"CANCELLED":4,"NOT_FOUND":5,"NOT_EXECUTABLE":6,"NOT_STARTED":7},
   "confetdpb.PreviewedFile.Effect": {"UNSPECIFIED":0,"CHANGED":1,"NEW":2,"REMOVED":3,"BLOCKED":4,"FAILED":5,"UNCHANGED":6},
   "confetdpb.FileCheck.Result": {"UNSPECIFIED":0,"PASSED":1,"FAILED":2,"UNCHECKED":3},

@@ -102,6 +102,7 @@ export enum Reason_Code {
   ROLLOUT_HALTED = 37,
   NOT_PRUNED = 38,
   SOURCE_CORRUPT = 39,
+  CERTIFICATE_INVALID = 45,
   /** CONFIG_INVALID - Failed. */
   CONFIG_INVALID = 50,
   TEMPLATE_FAILED = 51,
@@ -119,6 +120,7 @@ export enum Reason_Code {
   HOOK_FAILED = 63,
   SERVICE_CRASHED = 64,
   RESTART_REQUIRED = 65,
+  KEY_UNUSABLE = 70,
   /** UNVERIFIED - Warnings. RELOAD_LOOP is also one. */
   UNVERIFIED = 100,
   NOT_RUNNING = 101,
@@ -133,6 +135,8 @@ export enum Reason_Code {
   KEYS_ABSENT = 111,
   KEYS_RETAINED = 112,
   HOOK_GAP = 120,
+  CERTIFICATE_PROBLEM = 130,
+  CERTIFICATE_NAMES_LOST = 131,
 }
 
 /** How a command ended, or why it didn't start. */
@@ -537,6 +541,8 @@ export interface RenderStatusResponse {
   configErrorSubtrees: string[];
   /** The newest revision that has changed a key which a template may read, and that the states of the files reflect. */
   changedRevision: number;
+  /** Where each for_each finds its items, so that a new key there may get a file; '' is every key. */
+  itemSubtrees: string[];
 }
 
 export interface HookStatus {
@@ -627,6 +633,8 @@ export interface ResourceStatus {
     | undefined;
   /** The file in place has yet to be reloaded. */
   reloadDue: boolean;
+  /** When the certificate in the file expires, in Unix milliseconds; absent: it has none. */
+  certificateExpiresAt?: number | undefined;
 }
 
 export interface RunningCommand {
@@ -3514,6 +3522,7 @@ function createBaseRenderStatusResponse(): RenderStatusResponse {
     skippedKeys: [],
     configErrorSubtrees: [],
     changedRevision: 0,
+    itemSubtrees: [],
   };
 }
 
@@ -3584,6 +3593,9 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
     }
     if (message.changedRevision !== 0) {
       writer.uint32(192).int64(message.changedRevision);
+    }
+    for (const v of message.itemSubtrees) {
+      writer.uint32(202).string(v!);
     }
     return writer;
   },
@@ -3733,6 +3745,12 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
             message.changedRevision = reader.int64Number();
             continue;
           }
+          case 25: {
+            if (tag !== 202) throw wrongWireType(tag);
+
+            message.itemSubtrees.push(reader.string());
+            continue;
+          }
         }
         reader.skip(tag);
       }
@@ -3770,6 +3788,7 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
     message.skippedKeys = object.skippedKeys?.map((e) => e) || [];
     message.configErrorSubtrees = object.configErrorSubtrees?.map((e) => e) || [];
     message.changedRevision = object.changedRevision ?? 0;
+    message.itemSubtrees = object.itemSubtrees?.map((e) => e) || [];
     return message;
   },
 };
@@ -4123,6 +4142,7 @@ function createBaseResourceStatus(): ResourceStatus {
     status: undefined,
     running: undefined,
     reloadDue: false,
+    certificateExpiresAt: undefined,
   };
 }
 
@@ -4199,6 +4219,9 @@ export const ResourceStatus: MessageFns<ResourceStatus> = {
     }
     if (message.reloadDue !== false) {
       writer.uint32(240).bool(message.reloadDue);
+    }
+    if (message.certificateExpiresAt !== undefined) {
+      writer.uint32(280).int64(message.certificateExpiresAt);
     }
     return writer;
   },
@@ -4360,6 +4383,12 @@ export const ResourceStatus: MessageFns<ResourceStatus> = {
             message.reloadDue = reader.bool();
             continue;
           }
+          case 35: {
+            if (tag !== 280) throw wrongWireType(tag);
+
+            message.certificateExpiresAt = reader.int64Number();
+            continue;
+          }
         }
         reader.skip(tag);
       }
@@ -4413,6 +4442,7 @@ export const ResourceStatus: MessageFns<ResourceStatus> = {
       ? RunningCommand.fromPartial(object.running)
       : undefined;
     message.reloadDue = object.reloadDue ?? false;
+    message.certificateExpiresAt = object.certificateExpiresAt ?? undefined;
     return message;
   },
 };

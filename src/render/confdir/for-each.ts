@@ -11,6 +11,8 @@ const PLACEHOLDER = /\{\{\s*\.?(name|item)\s*\}\}/g;
  * nothing to a shell. A name also can't be mistaken for an option, or lead to another directory.
  */
 const ITEM_NAME = /^(?!-|\.\.?$)[\w.@+=:,-]+$/;
+/** Base64url, as in the tokens of ACME. It may begin with `-`, so it is allowed only where no command gets the file. */
+const TOKEN = /^[\w-]+$/;
 /** File systems allow 255 bytes. The name of a staged file is up to 27 bytes longer than that of its destination. */
 const MAX_NAME_BYTES = 228;
 
@@ -48,18 +50,20 @@ export function readForEach(
     );
   }
   const root = joinKey(prefix, literal.slice(0, literal.lastIndexOf('/') + 1));
-  return { glob, root, subtrees, prune: prune ?? true };
+  return { glob, root, subtrees, prune: prune ?? true, mayBeEmptied: !fields.has('min_entries') };
 }
 
 /** Returns why a key can't be an item of a `for_each`, and what to do about it; undefined if it can. */
 export function itemNameError(
-  { dest, forEach }: Pick<Resource, 'dest' | 'forEach'>,
+  resource: Pick<Resource, 'dest' | 'forEach' | 'checkCmd' | 'verifyCmd' | 'reloadCmd' | 'service'>,
   key: string,
 ): string | undefined {
+  const { dest, forEach, checkCmd, verifyCmd, reloadCmd, service } = resource;
+  const hasCommands = (checkCmd ?? verifyCmd ?? reloadCmd ?? service) !== undefined;
   const levels = forEach?.glob.split('/') ?? [''];
   // A level without wildcards is the operator's own text.
   const names = key.split('/').filter((part, index) => part !== levels[index] || /[*?[\\]/.test(part));
-  if (!names.every((name) => ITEM_NAME.test(name)))
+  if (!names.every((name) => ITEM_NAME.test(name) || (!hasCommands && TOKEN.test(name))))
     return 'rename it, using only A-Z, a-z, 0-9 and _.@+=:,- (not - at the start, and not . or .. alone)';
   const fileNames = dest
     .split('/')

@@ -92,7 +92,7 @@ export function readResource(
     ...reloading,
     checkCmd,
     service: undefined,
-    // With `prune`, an empty store would remove the files of all items, so that requires an explicit `min_entries = 0`.
+    // With `prune`, an empty store would remove the files of all items. `ForEach.mayBeEmptied` is the exception.
     minEntries:
       fields.integer('min_entries', 0, Number.MAX_SAFE_INTEGER) ?? (forEach?.prune === true ? 1 : 0),
     createDestDirs: fields.boolean('create_dest_dirs') ?? false,

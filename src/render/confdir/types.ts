@@ -211,6 +211,8 @@ export interface ForEach {
   readonly subtrees: readonly string[];
   /** Whether the files of removed items are deleted. */
   readonly prune: boolean;
+  /** `min_entries` isn't set, so its default doesn't apply if the last item is seen being deleted. */
+  readonly mayBeEmptied?: boolean;
 }
 
 /** One match of a `for_each`: the key or directory as the template sees it, and its last part. */

@@ -2,6 +2,7 @@ import pLimit from 'p-limit';
 import type { RunCommand } from '../../lib/subprocess/index.js';
 import type { History, Mirror } from '../backends/index.js';
 import type { ReservedDirectory } from '../confdir/index.js';
+import { PemParser } from './certificates/pem.js';
 import { Activator } from './commands/activator.js';
 import { Checker } from './commands/checker.js';
 import { skippingMissingPrograms } from './commands/output.js';
@@ -121,6 +122,7 @@ export function assemble(deps: RenderDeps, settings: AssemblySettings) {
   const fileDeps = {
     ...deps,
     sensitivity,
+    pemParser: new PemParser(clock),
     history,
     stopping,
     distrustsEmptyStore: mode === 'daemon' || (mode === 'preview' && hasStateDirectory),

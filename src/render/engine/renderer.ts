@@ -15,6 +15,7 @@ import {
   templateId,
 } from '../confdir/index.js';
 import { type Assembly, assemble } from './assembly.js';
+import { refusedContent } from './certificates/guard.js';
 import { Loader } from './config/loader.js';
 import { type ConfdCopy, SavedConfiguration } from './config/saved-configuration.js';
 import { Templates } from './config/templates.js';
@@ -323,15 +324,20 @@ export class Renderer {
 
   /**
    * Accepts the source for a destination, or for all if `dest` is '', even if it is behind the revision that the file
-   * was made from, has none of its keys, or has lost all of its leased ones. For one destination, it also tries the
-   * new files again if their rollback can't be written. Returns the destinations that a guard had protected. Fails with `not_found`.
+   * was made from, has none of its keys, or has lost all of its leased ones. For one destination, it also accepts a
+   * certificate that was refused, and tries the new files again if their rollback can't be written. Returns the destinations that a guard had protected. Fails with `not_found`.
    */
   async accept(dest: string): Promise<readonly string[]> {
     const retaining = this.#retention.dests;
     const isGuarded = (file: ManagedFile): boolean =>
       file.awaitsRevision || file.reason?.code === 'KeysMissing' || retaining.has(file.dest);
-    const files = this.#named(dest).filter((file) => dest !== '' || isGuarded(file));
+    const files = this.#named(dest).filter(
+      (file) => dest !== '' || (isGuarded(file) && refusedContent(file.reason) === undefined),
+    );
     const guarded = files.filter(isGuarded).map((file) => file.dest);
+    const refused = files
+      .filter((file) => refusedContent(file.reason) !== undefined)
+      .map((file) => file.dest);
     await mapConcurrently(files, CONCURRENCY, async (file) =>
       this.#controller.groupOf(file)?.accept(file, dest !== ''),
     );
@@ -344,7 +350,7 @@ export class Renderer {
       const message = `the keys are accepted, but only until confetd restarts: ${messageOf(cause)}`;
       throw new ConfetdError('data_dir', message, { cause });
     });
-    return guarded;
+    return [...new Set([...guarded, ...refused])];
   }
 
   /**

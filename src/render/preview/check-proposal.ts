@@ -24,6 +24,7 @@ import {
   MAX_FILES,
   namesOutside,
   type ProposedKey,
+  seeingDeletions,
   unreadNames,
   withKeys,
   withSkippedItems,
@@ -76,7 +77,7 @@ export async function checkProposedKeys(
   const related = declared.filter((resource) => sharingGroups(resource).some((group) => groups.has(group)));
   const snapshot = await load(combinedSubtrees(related));
   const before = await previewer.at(snapshot, related);
-  const after = await previewer.at(withKeys(snapshot, keys), related);
+  const after = await previewer.at(withKeys(snapshot, keys), related.map(seeingDeletions));
 
   const all = [...new Map([...before.resources, ...after.resources].map((one) => [one.dest, one])).values()];
   const [oldDests, newDests] = [before, after].map(

@@ -44,7 +44,7 @@ export async function previewProposedKeys(
   const snapshot = await load(subtrees, Math.max(0, changedAt - 1));
   const changed = changedAt > 0 ? await load(subtrees, changedAt) : withKeys(snapshot, keys);
   const before = await previewer.at(snapshot, affected);
-  const after = await previewer.at(changed, affected);
+  const after = await previewer.at(changed, affected.map(seeingDeletions));
   // Groups are ignored, so that each file is reported with its own problem only. Without the disk, every diff would
   // count as private.
   const options = { disk: true, ignoreGroups: true };
@@ -68,6 +68,11 @@ export async function previewProposedKeys(
     errors: withSkippedItems(after.errors, affected, written),
     unreadKeys: unreadNames(written, [...newFiles.values()]),
   };
+}
+
+/** A resource as it treats a change of keys: the daemon sees that, so it may delete the last item. */
+export function seeingDeletions(resource: Resource): Resource {
+  return resource.forEach?.mayBeEmptied === true ? { ...resource, minEntries: 0 } : resource;
 }
 
 /** The names of the keys that would get a value. */

@@ -131,7 +131,14 @@ export class Redactor {
     // The error may name this daemon's user and its key range.
     const showsSourceError = status.sourceError === '' || this.#viewer.isUser;
     const sourceError = showsSourceError ? status.sourceError : 'this user may not see the reason';
-    return { ...visible, sourceError, configErrors: [], configErrorSubtrees: [], warnings: [] };
+    return {
+      ...visible,
+      sourceError,
+      configErrors: [],
+      configErrorSubtrees: [],
+      itemSubtrees: [],
+      warnings: [],
+    };
   }
 
   /** The writer of a key learns which hidden files and hooks have failed or aren't confirmed, but not why. */

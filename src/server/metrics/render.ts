@@ -108,6 +108,20 @@ function registerResourceMetrics(registry: Registry, poller: StatusPoller): void
     'Expired keys that the file keeps.',
     ({ status }) => status?.warnings.find(({ code }) => code === Reason_Code.KEYS_RETAINED)?.count ?? 0,
   );
+  const expiry = {
+    name: 'confetd_render_resource_certificate_expiry_timestamp_seconds',
+    help: 'When the certificate in the file expires. Other files and bundles have no series.',
+    labelNames,
+  };
+  registry.gauge(expiry, async () =>
+    (await poller.get()).resources
+      .filter(({ certificateExpiresAt }) => certificateExpiresAt !== undefined)
+      .slice(0, MAX_SERIES)
+      .map(({ name, dest, certificateExpiresAt = 0 }) => [
+        certificateExpiresAt / 1000,
+        { resource: name, dest },
+      ]),
+  );
   counter('renders', 'Renders of the template.', ({ renders }) => renders);
   counter(
     'render_seconds',

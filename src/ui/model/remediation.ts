@@ -24,6 +24,7 @@ export function findRemediation({
     case 'SourceBehind':
     case 'SourceChanged':
     case 'KeysMissing':
+    case 'CertificateInvalid':
       return { action: 'accept', label: 'Write anyway', appliesToAll: false };
     case 'Paused':
       return { action: 'resume', label: 'Resume', appliesToAll: reason.all === true };

@@ -2,6 +2,7 @@ import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
+import { issue } from '../../support/certificates.js';
 import { Child, run } from '../../support/child.js';
 import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
 import { type Metrics, samplesOf, scrape } from '../../support/metrics.js';
@@ -89,7 +90,7 @@ describe('a daemon with failing resources', () => {
       `[template]\nsrc = "a.tmpl"\ndest = "${directory}/${name}.out"\n${rest}\n`;
     writeFiles(directory, {
       'snapshots/.keep': '',
-      'templates/a.tmpl': 'text\n',
+      'templates/a.tmpl': (await issue('site')).crt,
       'conf.d/reload.toml': resource('reload', 'reload_cmd = "false"'),
       'conf.d/service.toml': resource('service', 'service = "refuses"'),
       'conf.d/broken.toml': resource('broken', 'chek_cmd = "true"'),

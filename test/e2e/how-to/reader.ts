@@ -45,9 +45,8 @@ export class Reader {
     return found;
   }
 
-  /** Starts the daemon with the page's first inline command for it, but on free ports. */
-  async startDaemon(): Promise<Daemon> {
-    const args = this.inline('confetd --').split(' ').slice(1);
+  /** Starts the daemon on free ports, by default with the page's first inline command for it. */
+  async startDaemon(args = this.inline('confetd --').split(' ').slice(1)): Promise<Daemon> {
     const daemon = await Daemon.start({ cwd: this.directory, args });
     onTestFinished(async () => void (await daemon.stop()));
     this.#env.ETCDCTL_ENDPOINTS = daemon.endpoint;
@@ -55,8 +54,9 @@ export class Reader {
   }
 
   /** Runs commands until one of them fails. */
-  run(commands: string, env: Readonly<Record<string, string>> = {}): Promise<Result> {
-    return run('/bin/sh', ['-ec', commands], { cwd: this.directory, env: { ...this.#env, ...env } });
+  run(commands: string, env: Readonly<Record<string, string>> = {}, timeoutMs?: number): Promise<Result> {
+    const options = { cwd: this.directory, env: { ...this.#env, ...env }, ...(timeoutMs && { timeoutMs }) };
+    return run('/bin/sh', ['-ec', commands], options);
   }
 
   /** Like {@link run}, for commands that leave jobs in the background. Rejects if one of them fails. */

@@ -14,6 +14,13 @@ const file = (dest: string, more: object = {}) => ({
 const status = (resources: readonly object[], more: object = {}) =>
   RenderStatusResponse.fromPartial({ resources: [...resources], ...more });
 
+test('a host reads the keys among which a for_each finds its items, also before it has any', () => {
+  expect(buildReport(status([file('/a')], { itemSubtrees: ['/acme'] }), 7).subtrees).toEqual([
+    '/acme',
+    '/web',
+  ]);
+});
+
 test('a report names only the files that don’t match the keys', () => {
   const broken = {
     status: failed({ message: 'exit 1: broken', output: 'broken', rolledBack: true }, { appliedRevision: 3 }),

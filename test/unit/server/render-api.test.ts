@@ -36,6 +36,7 @@ test('a daemon without a member serves its renderer, and nothing else', async ()
           reportedAs: '',
           skippedKeys: [],
           configErrorSubtrees: [],
+          itemSubtrees: [],
           changedRevision: 0,
         }),
       why: () => Promise.reject(new Error('not used')),

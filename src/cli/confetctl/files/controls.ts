@@ -14,6 +14,7 @@ export const renderAccept = command({
   synopsis: 'FILE | HOOK | --all',
   description:
     'A file is blocked if the source is another cluster, is older than the file, or has none of its keys, or if it was edited by hand (on_drift = "report").\n' +
+    'For a FILE whose certificate was refused, accepts that content only.\n' +
     `Also drops the keys that a file keeps because all of their leases have expired together.\n${FILE_HELP}\n` +
     'For a HOOK that has failed, such as notify#1, skips the changes of its first failed run; later ones are delivered.',
   flags: { all: flag.boolean('every file that is blocked because of its source') },

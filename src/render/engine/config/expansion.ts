@@ -67,6 +67,8 @@ export class Expansion {
   #parents = new Map<string, Parent>();
   /** The last known items, by the name of the resource. */
   readonly #lastItems = new Map<string, ReadonlySet<string>>();
+  /** The resources whose last item was seen being deleted, and which allow that. */
+  readonly #emptied = new WeakSet<Resource>();
   #claims = new Claims([]);
   /** The current result, by destination. */
   readonly #files = new Map<string, Resource>();
@@ -111,7 +113,13 @@ export class Expansion {
   /** Follows keys that have just changed in the mirror. Returns whether they add or remove items. */
   onChange(names: ReadonlySet<string>): boolean {
     let isChanged = false;
-    for (const { matches } of this.#parents.values()) if (matches?.onChange(names) === true) isChanged = true;
+    for (const { resource, matches } of this.#parents.values()) {
+      const hadItems = matches !== undefined && matches.items.size > 0;
+      if (matches?.onChange(names) !== true) continue;
+      isChanged = true;
+      if (matches.items.size > 0) this.#emptied.delete(resource);
+      else if (hadItems && resource.forEach?.mayBeEmptied === true) this.#emptied.add(resource);
+    }
     return isChanged;
   }
 
@@ -146,6 +154,7 @@ export class Expansion {
       const parent: Parent = { resource, matches, overLimit: new Set(), orphans: new Map() };
       this.#parents.set(resource.name, parent);
       if (matches?.error !== undefined) return [];
+      if (matches !== undefined && matches.items.size > 0) this.#emptied.delete(resource);
       if (matches !== undefined) this.#lastItems.set(resource.name, matches.items);
       return this.#admit(parent, [...(this.#lastItems.get(resource.name) ?? [])]);
     });
@@ -222,7 +231,8 @@ export class Expansion {
   #decide(dests: readonly string[]): Pick<ExpansionUpdate, 'resources' | 'removed'> {
     const decided = new Map([...new Set(dests)].map((dest) => [dest, this.#assign(dest)]));
     for (const parent of this.#parents.values())
-      for (const [dest, orphan] of parent.orphans) decided.set(dest, hasTooFew(parent) ? undefined : orphan);
+      for (const [dest, orphan] of parent.orphans)
+        decided.set(dest, this.#hasTooFew(parent) ? undefined : orphan);
 
     const resources: Resource[] = [];
     const removed: string[] = [];
@@ -297,10 +307,17 @@ export class Expansion {
     return item && { ...item, dest, subtrees: [resource.forEach.root], absent: true };
   }
 
+  #hasTooFew({ resource, matches }: Parent): boolean {
+    return (matches?.items.size ?? 0) < resource.minEntries && !this.#emptied.has(resource);
+  }
+
   #problems(): Pick<Expanded, 'errors' | 'warnings'> {
     const parents = [...this.#parents.values()];
     return {
-      errors: [...parents.flatMap(errorsOf), ...[...this.#conflicts.values()].flat()],
+      errors: [
+        ...parents.flatMap((parent) => errorsOf(parent, this.#hasTooFew(parent))),
+        ...[...this.#conflicts.values()].flat(),
+      ],
       warnings: parents.flatMap(({ matches }) => matches?.warnings ?? []),
     };
   }
@@ -316,11 +333,7 @@ export class Expansion {
   }
 }
 
-function hasTooFew({ resource, matches }: Parent): boolean {
-  return (matches?.items.size ?? 0) < resource.minEntries;
-}
-
-function errorsOf(parent: Parent): readonly ConfigError[] {
+function errorsOf(parent: Parent, hasTooFew: boolean): readonly ConfigError[] {
   const { resource, matches, overLimit, orphans } = parent;
   if (matches === undefined) return [];
   if (matches.error !== undefined) return [errorAt(resource, `${matches.error}: its files stay as they are`)];
@@ -334,7 +347,7 @@ function errorsOf(parent: Parent): readonly ConfigError[] {
     const isFew = overLimit.size <= MAX_ATTRIBUTED;
     errors.push(isFew ? { ...error, subtrees: [...overLimit].map((key) => resource.prefix + key) } : error);
   }
-  if (orphans.size > 0 && hasTooFew(parent)) {
+  if (orphans.size > 0 && hasTooFew) {
     const what = `${matches.items.size} of at least ${resource.minEntries} items (min_entries): ${orphans.size} files without an item are kept (min_entries = 0 removes the last one too)`;
     errors.push(errorAt(resource, what));
   }

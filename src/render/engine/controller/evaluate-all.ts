@@ -2,6 +2,7 @@
 import { hash } from 'node:crypto';
 import type { Clock } from '../../../lib/io/index.js';
 import { inRole } from '../../confdir/index.js';
+import { retryDelayOf } from '../certificates/guard.js';
 import type { RecordUpdate } from '../core/record.js';
 import { stateOf } from '../core/status.js';
 import type { FileDiff, Finding } from '../core/types.js';
@@ -71,6 +72,9 @@ export async function evaluateAll(
     if (reason === undefined ? differences.length === 0 : isUsable) all.usable.add(file);
     // It is about to be forgotten, so it holds back no [[group]].
     if (reason?.code === 'NotPruned') return { dest, unit: dest, type: 'skipped', reason };
+    const retryInMs = reason && retryDelayOf(reason, clock.wallMs());
+    if (reason !== undefined && retryInMs !== undefined)
+      return { ...common, type: 'skipped', reason, retryInMs };
     if (reason !== undefined)
       return { ...common, type: stateOf(reason) === 'Failed' ? 'failed' : 'skipped', reason };
     if (desired === undefined || observed === undefined)

@@ -1,6 +1,7 @@
 import { Mutex, messageOf } from '../../../lib/index.js';
 import type { Log, Random } from '../../../lib/io/index.js';
 import type { Health } from '../../service/index.js';
+import { refusedContent } from '../certificates/guard.js';
 import { type Batch, dueBatch, retryAtMs } from '../core/batch.js';
 import { afterObservation, isReloadDue } from '../core/loaded.js';
 import { type Reason, type ReloadLoop, reasonOf } from '../core/reasons.js';
@@ -201,12 +202,15 @@ export class ReloadGroup {
   }
 
   /**
-   * Accepts the source for a file, which the caller has to save and mark dirty. With `keepsNewFiles`, a rollback of the
-   * file that has stalled is given up.
+   * Accepts the source for a file, or only its certificate if that was refused. The caller has to save the record and mark
+   * the file dirty. With `keepsNewFiles`, a rollback of the file that has stalled is given up.
    */
   accept(file: ManagedFile, keepsNewFiles: boolean): Promise<void> {
+    // A reconcile that runs now may find a content that the operator hasn't seen.
+    const digest = refusedContent(file.reason);
     return this.exclusively(async () => {
       await file.record.load();
+      if (digest !== undefined) return this.#write([{ dest: file.dest, type: 'ContentAccepted', digest }]);
       this.#write([{ dest: file.dest, type: 'Accepted' }]);
       file.renderer.clearStamp();
       if (keepsNewFiles && this.#transaction.entries.has(file.dest)) this.#wake = 'accepted';

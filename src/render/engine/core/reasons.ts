@@ -46,6 +46,8 @@ export type GuardReason =
     }
   /** `refuse_empty` */
   | { readonly code: 'EmptyOutput' }
+  /** The file in place has a valid certificate. `digest` identifies the new content. */
+  | (CertificateProblem & { readonly code: 'CertificateInvalid'; readonly digest: string })
   /** The file was edited by hand. With `awaitsRepair`, `on_drift` allows the next resync to overwrite the edit. */
   | { readonly code: 'Modified'; readonly detail: string; readonly awaitsRepair?: boolean }
   /** The keys are older than the file. This ends when the source catches up. */
@@ -81,6 +83,17 @@ export interface MissingKeys {
   readonly kind: 'emptyStore' | 'onlyOwnKeys' | 'emptyEntry' | 'vanished' | 'expired';
   /** The names concerned. */
   readonly keys: readonly string[];
+}
+
+export type CertificateProblem =
+  /** `atMs` is the end or the beginning of its validity, in Unix milliseconds. */
+  | { readonly kind: 'expired' | 'notYetValid'; readonly atMs: number }
+  /** A certificate follows its issuer; or the file has a chain, but not that of its certificate. */
+  | { readonly kind: 'order' | 'otherIssuer' };
+
+/** The key belongs to no certificate of the chain, or to a later one. */
+export interface KeyProblem {
+  readonly kind: 'mismatch' | 'notFirst';
 }
 
 /** Entries of `keys` in which the file finds no key since its definition was edited, or that have no key yet. */
@@ -135,6 +148,8 @@ export type FailureReason =
   | { readonly code: 'ReloadInterrupted'; readonly isRepeated: boolean }
   /** The file would harm the service in a way that its check doesn't detect, such as with a port that is in use. */
   | { readonly code: 'ServiceConflict'; readonly service: string; readonly detail: string }
+  /** The file has a certificate and a key that don't work together. `digest` identifies its content. */
+  | (KeyProblem & { readonly code: 'KeyUnusable'; readonly digest: string })
   /** The service couldn't be notified, so nothing is known about the new file. */
   | (ServiceFailure<'ServiceUnreachable'> & { readonly rolledBack: boolean })
   /** The service has rejected the new file. `cause` is set if it doesn't run with the previous one either. */
@@ -196,6 +211,10 @@ export type Warning =
     }
   /** confetd has overwritten an edit by hand, of which `path` is a copy. */
   | { readonly code: 'EditOverwritten'; readonly path: string }
+  /** The file is written all the same: it has no service, replaces no valid certificate, or was accepted. */
+  | ((CertificateProblem | KeyProblem) & { readonly code: 'CertificateProblem' })
+  /** The certificate isn't valid for `count` names of the one before it. `detail` lists some. */
+  | { readonly code: 'CertificateNamesLost'; readonly count: number; readonly detail: string }
   /** The file has been repaired again and again. */
   | { readonly code: 'OtherWriter' }
   | ReloadLoop;

@@ -28,6 +28,8 @@ export interface FileRecord {
 
   /** An operator has allowed the source to replace the file, even if it has no keys for it. */
   readonly accepted: boolean;
+  /** The digest of a content whose certificate an operator has accepted; '' if there is none. */
+  readonly acceptedContent: string;
   /**
    * The store has lost the revision that the file was rendered from. Its revisions will exceed that one again, so this
    * blocks the file until an operator accepts the source.
@@ -66,6 +68,8 @@ export interface FileVersion {
   readonly attributes: string;
   /** The `ServiceSpec.id` of the service that the resource named; '' if it named none. */
   readonly service: string;
+  /** When its certificate expires, in Unix milliseconds; undefined if it has none. */
+  readonly expiresAtMs?: number | undefined;
 }
 
 /** The last run of a command, or the last reload of a service. */
@@ -110,6 +114,8 @@ export type RecordUpdate = { readonly dest: string } & (
     }
   /** An operator, or `--accept-source`, accepts the keys as they are. */
   | { readonly type: 'Accepted' }
+  /** An operator accepts one content, whatever is wrong with its certificate. */
+  | { readonly type: 'ContentAccepted'; readonly digest: string }
   /** `isRestored`: confetd has just undone a swap. */
   | {
       readonly type: 'Observed';
@@ -178,6 +184,8 @@ function fieldsOf(record: FileRecord, update: RecordUpdate, reloader: string): P
         lostKeys: false,
         applied: applied && { ...applied, origin: '' },
       };
+    case 'ContentAccepted':
+      return { acceptedContent: update.digest };
     case 'Observed': {
       // Until confetd has written a file, it is somebody else's, who may change it and reload the service.
       const isOthers = applied === undefined && loaded?.is === 'Known' && update.isRestored !== true;
@@ -201,6 +209,7 @@ function fieldsOf(record: FileRecord, update: RecordUpdate, reloader: string): P
     case 'Applied':
       return {
         applied: update.version,
+        acceptedContent: record.acceptedContent === update.version.sha256 ? record.acceptedContent : '',
         item: update.item,
         isCreated: record.isCreated || update.isCreated,
         loaded: loaded?.is === 'Outdated' ? { ...loaded, rolledBack: '' } : loaded,

@@ -30,6 +30,7 @@ const STATES: Readonly<Record<Reason['code'], Exclude<StateName, 'UpToDate'>>> =
 
   TooFewKeys: 'Blocked',
   EmptyOutput: 'Blocked',
+  CertificateInvalid: 'Blocked',
   Modified: 'Blocked',
   SourceBehind: 'Blocked',
   SourceChanged: 'Blocked',
@@ -47,6 +48,7 @@ const STATES: Readonly<Record<Reason['code'], Exclude<StateName, 'UpToDate'>>> =
   VerifyFailed: 'Failed',
   ReloadFailed: 'Failed',
   ReloadInterrupted: 'Failed',
+  KeyUnusable: 'Failed',
   ServiceConflict: 'Failed',
   ServiceUnreachable: 'Failed',
   ServiceRejected: 'Failed',

@@ -2,6 +2,8 @@ import { ConfetdError } from '../../../lib/index.js';
 import { type Clock, isLogged, type Log } from '../../../lib/io/index.js';
 import type { Mirror } from '../../backends/index.js';
 import type { Resource } from '../../confdir/index.js';
+import { isPem } from '../certificates/pem.js';
+import { validityOf } from '../certificates/problems.js';
 import type { Pauses } from '../controller/pauses.js';
 import { emptyOutput, modified, tooFewKeys } from '../core/guards.js';
 import { type Reason, ReasonError, reasonOf, type Warning } from '../core/reasons.js';
@@ -101,10 +103,14 @@ export class Evaluator {
       await request.acquire?.();
       const record = recordFor(file, keys, found);
       const desired = await this.#render(file, record, keys, request.hasKeyChange, found);
-      if (request.isRenderOnly === true) return found;
+      if (request.isRenderOnly === true) {
+        if (isPem(desired.content)) await checkCertificate(file, record, desired.content, found);
+        return found;
+      }
       const observed = await this.#observe(file, found);
       checkRetention(lookups(), request.snapshot, found);
       await this.#compare(file, record, lookups(), desired, observed, found);
+      if (isPem(desired.content)) await checkCertificate(file, record, desired.content, found);
     } catch (error) {
       const reason = reasonOf(error);
       const isKept = stateOf(reason) !== 'Failed' || file.guard.mayBeWrongStore(file.record.value, lookups());
@@ -128,7 +134,7 @@ export class Evaluator {
     const { resource, template, templateError } = definition;
     const { dest, subtrees, minEntries, refuseEmpty, absent } = resource;
     const { revision } = keys;
-    found.warnings.set('skipped keys', undefined);
+    found.warnings.set('skipped keys', undefined).set('certificate', undefined).set('lost names', undefined);
     reporter.activity({ type: 'rendering', dest, revision });
     await sensitivity.assess(resource);
     if (absent) {
@@ -146,7 +152,9 @@ export class Evaluator {
 
     const state = { hasKeyChange, isEdited: isRedefined(definition, record.applied) };
     const { content, stamp } = await renderer.render({ resource, template, keys }, record.applied, state);
-    found.desired = { content, version: versionOf(file, keys, stamp), revision };
+    const validity = isPem(content) ? validityOf(await file.certificates.parse(content)) : undefined;
+    const version = { ...versionOf(file, keys, stamp), ...(validity && { expiresAtMs: validity.validToMs }) };
+    found.desired = { content, version, revision };
     found.warnings.set('skipped keys', skippedWarning([...renderer.skipped.values()]));
     found.warnings.set('nondeterminism', renderer.nondeterminism(resource));
     enforce(emptyOutput({ refuseEmpty, content }));
@@ -237,6 +245,22 @@ export class Evaluator {
 /** Ends an evaluation if a guard has returned a reason. */
 function enforce(reason: Reason | undefined): void {
   if (reason !== undefined) throw new ReasonError(reason);
+}
+
+async function checkCertificate(
+  { resource, certificates }: ManagedFile,
+  record: FileRecord,
+  content: Buffer,
+  { observed, warnings }: Evaluation,
+): Promise<void> {
+  const { reason, problem, lostNames } = await certificates.check(
+    resource,
+    record,
+    content,
+    observed?.file?.content,
+  );
+  enforce(reason);
+  warnings.set('certificate', problem).set('lost names', lostNames);
 }
 
 /** The record of a file, after `--accept-source` has had its effect. */

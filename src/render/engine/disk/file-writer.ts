@@ -3,6 +3,7 @@ import { basename, dirname, join } from 'node:path';
 import { ConfetdError, messageOf, systemCode } from '../../../lib/index.js';
 import type { Log, Random } from '../../../lib/io/index.js';
 import type { Resource } from '../../confdir/index.js';
+import { isPem } from '../certificates/pem.js';
 import type { Backups } from './backups.js';
 import { type Attributes, type CheckCopy, type FileNow, type RenderFiles, withoutSetId } from './files.js';
 import { fingerprintOf, type Observed, sha256 } from './observe.js';
@@ -131,16 +132,19 @@ export class FileWriter {
   async swap(staged: Staged): Promise<void> {
     const { files } = this.#deps;
     const { path, temporary, attributes, content, inPlace, stageDir } = staged;
+    // From 1.27.4 on, nginx keeps a certificate or key over a reload if its file has the same inode and mtime in seconds.
+    // An inode is reused as soon as it is free.
+    const isLater = isPem(content);
     try {
-      if (!inPlace) return await files.rename(temporary, path);
-      await files.overwrite(path, attributes, content);
+      if (!inPlace) return await files.rename(temporary, path, isLater);
+      await files.overwrite(path, attributes, content, isLater);
     } catch (error) {
       const code = systemCode(error);
       // There is no file whose attributes could be kept.
       if (inPlace && code === 'ENOENT') await files.create(path, attributes, content);
       // A bind mount: others have mounted the inode, so it must stay.
       else if (code === 'EBUSY' || (code === 'EXDEV' && stageDir === undefined))
-        await files.overwrite(path, attributes, content);
+        await files.overwrite(path, attributes, content, isLater);
       else throw error;
     }
     await this.discard(staged);
@@ -255,7 +259,7 @@ export class FileWriter {
       if (!['ENOSPC', 'EDQUOT'].includes(systemCode(error) ?? '')) return false;
       // A file that is overwritten in place needs the space that the copy has reserved.
       await this.discard({ temporary });
-      await this.#deps.files.overwrite(path, attributes, content);
+      await this.#deps.files.overwrite(path, attributes, content, isPem(content));
     }
     return true;
   }

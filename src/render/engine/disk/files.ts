@@ -67,10 +67,11 @@ export interface RenderFiles {
   ): Promise<CheckCopy | undefined>;
   /**
    * Writes into an existing file, for bind mounts, which can't be replaced. Not atomic. After a failure, the previous
-   * content is written back if possible.
+   * content is written back if possible. `isLater` is as for {@link rename}.
    */
-  overwrite(path: string, attributes: Attributes, content: Buffer): Promise<void>;
-  rename(from: string, to: string): Promise<void>;
+  overwrite(path: string, attributes: Attributes, content: Buffer, isLater?: boolean): Promise<void>;
+  /** With `isLater`, the file gets a later second as its modification time than the one that it replaces. */
+  rename(from: string, to: string, isLater?: boolean): Promise<void>;
   /** Whether files can be renamed from one directory into the other, which requires one mount of one file system. */
   canRename(from: string, to: string): Promise<boolean>;
   syncDirectory(directory: string): Promise<void>;

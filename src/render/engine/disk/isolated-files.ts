@@ -47,8 +47,11 @@ export function fileOperations(files: RenderFiles) {
       'createCheckCopy',
       async (...args) => (await files.createCheckCopy(...args))?.path,
     ),
-    overwrite: write('overwrite', (path, attributes, content) => files.overwrite(path, attributes, content)),
-    rename: move('rename', (from, to) => files.rename(from, to)),
+    overwrite: {
+      ...onPath('overwrite', (...args: Parameters<RenderFiles['overwrite']>) => files.overwrite(...args)),
+      bytes: (...[, , content]: Parameters<RenderFiles['overwrite']>) => content.length,
+    },
+    rename: move('rename', (...args: Parameters<RenderFiles['rename']>) => files.rename(...args)),
     canRename: move('canRename', (from, to) => files.canRename(from, to)),
     syncDirectory: onPath('syncDirectory', (path) => files.syncDirectory(path)),
     remove: onPath('remove', (path) => files.remove(path)),
@@ -78,11 +81,11 @@ function write<Result>(
   };
 }
 
-function move<Result>(
+function move<Rest extends unknown[], Result>(
   name: string,
-  run: (from: string, to: string) => Promise<Result>,
-): PathOperation<[string, string], Result> {
-  return { name, run, paths: (from, to) => [to, from] };
+  run: (from: string, to: string, ...rest: Rest) => Promise<Result>,
+): PathOperation<[string, string, ...Rest], Result> {
+  return { name, run, paths: (...[from, to]) => [to, from] };
 }
 
 function sizeOf(path: string): number {

@@ -8,6 +8,7 @@ import {
   fstatSync,
   fsync,
   ftruncateSync,
+  futimesSync,
   lstatSync,
   openSync,
   readdirSync,
@@ -25,7 +26,7 @@ import { promisify } from 'node:util';
 import pLimit from 'p-limit';
 import { ConfetdError, isAddonError, messageOf, systemCode, systemError } from '../../../lib/index.js';
 import type { Clock, Log } from '../../../lib/io/index.js';
-import { BlockingWritePolicy } from '../../../lib/io/index.js';
+import { BlockingWritePolicy, sleep } from '../../../lib/io/index.js';
 import {
   describeUser,
   type Entry,
@@ -42,6 +43,11 @@ import { type Attributes, type CheckCopy, type FileNow, MAX_FILE_BYTES, type Ren
 const MAX_PID = 2 ** 22;
 /** Maximum number of files and directories that are kept open while they are synced. */
 export const MAX_OPEN_FILES = 64;
+
+/** A modification time that is further ahead wasn't set by `makeLater`, and the new one differs from it anyway. */
+const MAX_AHEAD_MS = 86_400_000;
+/** After this long, a write gets another second than the last. The clock of file systems lags by a tick. */
+const NEXT_SECOND_MS = 1_020;
 
 const fdatasyncInPool = promisify(fdatasync);
 const fsyncInPool = promisify(fsync);
@@ -168,11 +174,11 @@ export class NodeRenderFiles implements RenderFiles {
     }
   }
 
-  overwrite(path: string, attributes: Attributes, content: Buffer): Promise<void> {
-    return this.#limit(() => this.#overwrite(path, attributes, content));
+  overwrite(path: string, attributes: Attributes, content: Buffer, isLater = false): Promise<void> {
+    return this.#limit(() => this.#overwrite(path, attributes, content, isLater));
   }
 
-  async #overwrite(path: string, attributes: Attributes, content: Buffer): Promise<void> {
+  async #overwrite(path: string, attributes: Attributes, content: Buffer, isLater: boolean): Promise<void> {
     const { file, stats, isExposed } = openFile(path, constants.O_RDWR);
     try {
       if (isExposed && !isTrusted(stats.uid) && (attributes.uid ?? stats.uid) !== stats.uid)
@@ -180,11 +186,15 @@ export class NodeRenderFiles implements RenderFiles {
           'config',
           `${path} isn't overwritten, because ${describeUser(stats.uid)} could have put it there and would keep access to it under its new owner: remove the file, or change its owner yourself`,
         );
+      const maySetTime = this.isRoot || stats.uid === process.geteuid?.();
+      if (isLater && !maySetTime && Math.abs(this.#clock.wallMs() - stats.mtimeMs) < NEXT_SECOND_MS)
+        await sleep(this.#clock, NEXT_SECOND_MS);
       const before = contentOf(file, stats, path);
       try {
         setOwner(file, attributes);
         setMode(file, attributes);
         replaceContent(file, content);
+        if (isLater && maySetTime) makeLater(file, stats);
         await this.#syncData(file, content.length);
       } catch (error) {
         try {
@@ -218,7 +228,16 @@ export class NodeRenderFiles implements RenderFiles {
     }
   }
 
-  async rename(from: string, to: string): Promise<void> {
+  async rename(from: string, to: string, isLater = false): Promise<void> {
+    const replaced = isLater ? atName(to, ({ stats }) => stats) : undefined;
+    if (replaced !== undefined) {
+      const { file } = openFile(from, constants.O_RDONLY);
+      try {
+        makeLater(file, replaced);
+      } finally {
+        closeSync(file);
+      }
+    }
     renameFile(from, to);
   }
 
@@ -324,6 +343,13 @@ function contentOf(file: number, { size }: Stats, path: string): Buffer {
 function replaceContent(file: number, content: Buffer): void {
   for (let at = 0; at < content.length; ) at += writeSync(file, content, at, content.length - at, at);
   ftruncateSync(file, content.length);
+}
+
+function makeLater(file: number, replaced: Stats): void {
+  const { atimeMs, mtimeMs } = fstatSync(file);
+  const second = Math.floor(replaced.mtimeMs / 1000) + 1;
+  if (mtimeMs < second * 1000 && second * 1000 < mtimeMs + MAX_AHEAD_MS)
+    futimesSync(file, atimeMs / 1000, second);
 }
 
 function setOwner(file: number, { uid, gid }: Attributes): void {

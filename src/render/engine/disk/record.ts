@@ -63,6 +63,7 @@ export const VERSION = {
   read: list(text),
   attributes: text,
   service: text,
+  expiresAtMs: v.fallback(v.optional(v.number()), undefined),
 };
 
 /** A state that can't be read is unknown. */
@@ -101,6 +102,7 @@ const RecordSchema = v.object({
   item,
   isCreated: flag,
   accepted: flag,
+  acceptedContent: text,
   lostRevision: flag,
   lostKeys: flag,
   populated: list(text),

@@ -3,6 +3,7 @@ import { commandText } from '../../../lib/subprocess/index.js';
 import { inSubtrees } from '../../backends/index.js';
 import type { Resource } from '../../confdir/index.js';
 import type { Dependencies } from '../../template/index.js';
+import { CertificateGuard, type CertificateGuardDeps } from '../certificates/guard.js';
 import { isExhausted, type Outdated } from '../core/loaded.js';
 import type { Reason, RestartRequiredReason, Warning } from '../core/reasons.js';
 import { stateOf } from '../core/status.js';
@@ -23,6 +24,8 @@ export type WarningTopic =
   | 'backup'
   | 'drift'
   | 'edit'
+  | 'certificate'
+  | 'lost names'
   | 'nondeterminism'
   | `${'deleted' | 'skipped' | 'unused' | 'absent' | 'retained'} keys`;
 
@@ -49,6 +52,7 @@ export class ManagedFile {
   readonly destination = new Destination();
   readonly renderer: FileRenderer;
   readonly guard: KeyGuard;
+  readonly certificates: CertificateGuard;
   readonly drift = new DriftTracker();
   readonly history = new FileHistory();
   #definition: Definition;
@@ -70,10 +74,15 @@ export class ManagedFile {
   #hasStaleLookups = false;
   readonly #warnings = new Map<WarningTopic, Warning>();
 
-  constructor(definition: Definition, record: ReadonlyRecord, deps: FileRendererDeps & KeyGuardDeps) {
+  constructor(
+    definition: Definition,
+    record: ReadonlyRecord,
+    deps: FileRendererDeps & KeyGuardDeps & CertificateGuardDeps,
+  ) {
     this.#definition = definition;
     this.record = record;
     this.guard = new KeyGuard(deps);
+    this.certificates = new CertificateGuard(deps);
     this.renderer = new FileRenderer({
       ...deps,
       onRendered: (durationMs) => {

@@ -58,6 +58,7 @@ export function statusOf(file: ManagedFile, input: StatusInput, clock: Clock): R
     service: service && encodeService(service),
     running: runningCommand(file, clock),
     reloadDue: dueReload !== undefined,
+    certificateExpiresAt: applied?.expiresAtMs,
     lines: history.lines,
     cause: file.reason === undefined || file.isSuperseded ? undefined : history.failedCause,
   };

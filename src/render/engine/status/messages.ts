@@ -1,5 +1,11 @@
 import { describeExit, type Exit } from '../../../lib/subprocess/index.js';
-import type { Reason, RestartRequiredReason, Warning } from '../core/reasons.js';
+import type {
+  CertificateProblem,
+  KeyProblem,
+  Reason,
+  RestartRequiredReason,
+  Warning,
+} from '../core/reasons.js';
 
 /**
  * The sentence for a reason or a warning: what has happened, and what to do about it. `dest` is the file, or the name
@@ -34,6 +40,8 @@ export function describeReason(reason: Reason | Warning, dest: string): string {
       return `${reason.count} of at least ${reason.minimum} entries (min_entries) under ${reason.keys.join(', ') || '/'}: ${dest} is left as it is`;
     case 'EmptyOutput':
       return `the text is empty (refuse_empty): ${dest} is left as it is`;
+    case 'CertificateInvalid':
+      return `${certificateText(reason)}: ${dest} keeps its valid certificate${reason.kind === 'notYetValid' ? ' until then' : ''}. To install the new one anyway, run confetctl render accept ${dest}, or remove the file`;
     case 'Modified':
       if (reason.awaitsRepair === true)
         return `edited by hand: ${reason.detail}; the next resync or change of its keys puts the file back and keeps a copy of the edit, or confetctl render retry ${dest} does so now`;
@@ -84,6 +92,8 @@ export function describeReason(reason: Reason | Warning, dest: string): string {
       return reason.isRepeated
         ? 'confetd has stopped twice during this reload: does the command restart confetd? It runs again when the file or the command changes'
         : 'the reload was interrupted because confetd is stopping: it is repeated at the next start';
+    case 'KeyUnusable':
+      return `${certificateText(reason)}: ${dest} is left as it is`;
     case 'ServiceConflict':
       return `${reason.service} can't use the new file: ${reason.detail}`;
     case 'ServiceUnreachable':
@@ -120,6 +130,10 @@ export function describeReason(reason: Reason | Warning, dest: string): string {
       return `${outageText(reason.keys)}: ${dest} keeps ${reason.count} of them until one returns. If they are gone for good, run confetctl render accept ${dest}`;
     case 'EditOverwritten':
       return `${dest} had been edited by hand, and was overwritten: the edit is kept as ${reason.path}`;
+    case 'CertificateProblem':
+      return `${certificateText(reason)}: clients may reject it`;
+    case 'CertificateNamesLost':
+      return `the new certificate isn't valid for ${reason.count} of the previous one's names: ${reason.detail}`;
     case 'OtherWriter':
       return `something else keeps changing ${dest}, and confetd keeps repairing it: is it written by another confetd or by a configuration management tool?`;
     case 'Nondeterministic': {
@@ -156,6 +170,22 @@ function sourceText(
       return `the file was rendered from the keys of another cluster, ${reason.before}, and this one is ${reason.now}; check the keys, then ${accept}`;
     case 'lostRevision':
       return `the store or the state directory was restored or has lost data since the file was made; check the keys, then ${accept}`;
+  }
+}
+
+function certificateText(problem: CertificateProblem | KeyProblem): string {
+  switch (problem.kind) {
+    case 'expired':
+      return `the certificate, or its issuer in the chain, expired at ${new Date(problem.atMs).toISOString()}`;
+    case 'notYetValid':
+      return `by this host's clock, the certificate isn't valid before ${new Date(problem.atMs).toISOString()}`;
+    case 'order':
+    case 'notFirst':
+      return "the chain is in the wrong order (the server's certificate comes first, and each issuer follows what it has signed)";
+    case 'otherIssuer':
+      return "the certificate's issuer isn't in the chain that follows it";
+    case 'mismatch':
+      return "the certificate and the private key don't belong together";
   }
 }
 

@@ -93,6 +93,7 @@ export class Progress {
       ...feed.state.fields,
       configErrors: errors.map(({ message }) => message),
       configErrorSubtrees: [...outermostSubtrees(errors.flatMap(({ subtrees }) => subtrees))],
+      itemSubtrees: [...outermostSubtrees(loader.parents.flatMap(({ forEach }) => forEach?.root ?? []))],
       skippedKeys: this.#skippedKeys(),
       changedRevision: Math.max(0, Math.min(this.#changedRevision, this.#expandedRevision())),
       filesKnown: this.#areFilesKnown,
@@ -216,7 +217,7 @@ export class Progress {
     const reason = reasonOfFile(factsOf(file, schedule));
     const warnings = [
       ...file.warnings.filter(({ code }) =>
-        code === 'EditOverwritten'
+        code === 'EditOverwritten' || code === 'CertificateProblem' || code === 'CertificateNamesLost'
           ? isAffected
           : isRead && (code === 'KeysSkipped' || code === 'KeysRetained'),
       ),

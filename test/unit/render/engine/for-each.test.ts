@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Resource } from '../../../../src/render/confdir/types.js';
 import { Rig, resource, sourceOf } from './rig.js';
+import { SPEC } from './simulated-service.js';
 
 function sites(
   more: Partial<Resource> = {},
@@ -221,6 +222,23 @@ describe('for_each', () => {
     expect(rig.statuses()).toHaveLength(1);
   });
 
+  it('removes the last file without min_entries, but only if it sees the deletion', async () => {
+    const keys = { '/sites/a': '1', '/port': '80' };
+    const declared = sites({ minEntries: 1 }, { mayBeEmptied: true });
+    const rig = await rigOf(keys, declared);
+    const revision = await rig.put({ '/sites/a': null });
+    expect(await rig.wait(revision, 1_000)).toMatchObject({ errors: [], warnings: [] });
+    expect(files(rig)).toEqual([]);
+
+    await rig.put({ '/sites/b': '1' });
+    rig.source.keys.delete('/sites/b');
+    rig.source.revision++;
+    rig.source.sendSnapshot();
+    await rig.renderer.idle();
+    expect(files(rig)).toEqual(['b.conf']);
+    expect(rig.renderer.status().configErrors).toEqual([expect.stringContaining('min_entries')]);
+  });
+
   it('removes nothing below min_entries items, with prune = false, or of a source that is behind', async () => {
     const keys = { '/sites/a': '1', '/sites/b': '1', '/port': '80' };
     for (const declared of [sites({ minEntries: 2 }), sites({}, { prune: false })]) {
@@ -360,6 +378,13 @@ describe('a key whose name is not allowed', () => {
       '/port': '80',
     });
     expect(files(rig)).toEqual(names.map((name) => `${name}.conf`));
+  });
+
+  it('isn’t a token of ACME that begins with a dash, if no command gets the file', async () => {
+    const keys = { '/sites/-A_b-9': '1', '/sites/--to=x': '1', '/port': '80' };
+    expect(files(await rigOf(keys, sites({ reloadCmd: undefined })))).toEqual(['-A_b-9.conf']);
+    for (const more of [{ checkCmd: 'check' }, { verifyCmd: 'verify' }, { service: SPEC }])
+      expect(files(await rigOf(keys, sites({ reloadCmd: undefined, ...more })))).toEqual([]);
   });
 
   it('may be in any level with a wildcard; the other levels are the operator’s', async () => {

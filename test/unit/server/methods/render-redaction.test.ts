@@ -65,7 +65,12 @@ describe('for a user who may read only /web', () => {
     const status = RenderStatusResponse.fromPartial({
       skippedKeys: ['/web/a', '/db/a'],
       configErrorSubtrees: ['/db'],
+      itemSubtrees: ['/db'],
     });
-    expect(redactor.status(status)).toMatchObject({ skippedKeys: ['/web/a'], configErrorSubtrees: [] });
+    expect(redactor.status(status)).toMatchObject({
+      skippedKeys: ['/web/a'],
+      configErrorSubtrees: [],
+      itemSubtrees: [],
+    });
   });
 });

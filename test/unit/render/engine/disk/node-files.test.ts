@@ -11,6 +11,7 @@ import {
   rm,
   stat,
   symlink,
+  utimes,
   writeFile,
 } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -32,6 +33,21 @@ beforeEach(async () => {
 afterEach(() => rm(directory, { recursive: true, force: true }));
 
 describe('NodeRenderFiles', () => {
+  it('gives each version a later second as its modification time on request, also an old copy', async () => {
+    const [path, copy] = [join(directory, 'x'), join(directory, 'copy')];
+    const attributes = { mode: 0o644, ...nobody };
+    const second = async (): Promise<number> => Math.floor((await stat(path)).mtimeMs / 1000);
+    const start = Math.floor(Date.now() / 1000) + 3_600;
+    for (const file of [copy, path]) await files.create(file, attributes, Buffer.from('old'));
+    await utimes(path, start, start);
+    await files.overwrite(path, attributes, Buffer.from('new'), true);
+    expect(await second()).toBe(start + 1);
+    await files.rename(copy, path, true);
+    expect(await second()).toBe(start + 2);
+    await files.overwrite(path, attributes, Buffer.from('new'));
+    expect(await second()).toBeLessThan(start);
+  });
+
   it('keeps a bounded number of files open, however many are written at once', async () => {
     const openFiles = (): number => readdirSync('/proc/self/fd').length;
     const paths = Array.from({ length: 4 * MAX_OPEN_FILES }, (_, at) => join(directory, String(at)));

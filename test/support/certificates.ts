@@ -1,0 +1,48 @@
+import { createPublicKey, generateKeyPairSync, type KeyObject } from 'node:crypto';
+import {
+  type CertificateOptions,
+  createCertificate,
+  generatePrivateKey,
+  privateKeyPem,
+} from '../../src/lib/node/x509.js';
+
+export interface Issued {
+  readonly name: string;
+  readonly privateKey: KeyObject;
+  /** In PEM format. */
+  readonly crt: string;
+  readonly key: string;
+}
+
+interface IssueOptions
+  extends Partial<Pick<CertificateOptions, 'validFromMs' | 'validToMs' | 'hosts' | 'ca'>> {
+  /** By default, it is self-signed, and has a new key. */
+  readonly by?: Issued;
+  readonly privateKey?: KeyObject;
+}
+
+/** By default, the certificate is valid from 2020 to 2049. */
+export async function issue(name: string, options: IssueOptions = {}): Promise<Issued> {
+  const { by, privateKey = generatePrivateKey(), ...rest } = options;
+  const crt = await createCertificate({
+    subject: name,
+    issuer: by?.name ?? name,
+    publicKey: createPublicKey(privateKey),
+    signer: by?.privateKey ?? privateKey,
+    validFromMs: Date.UTC(2020, 0, 1),
+    validToMs: Date.UTC(2049, 11, 31),
+    ...rest,
+  });
+  return { name, privateKey, crt, key: privateKeyPem(privateKey) };
+}
+
+/** A key of another type than those of {@link issue}. */
+export function rsaKey(): string {
+  return privateKeyPem(generateKeyPairSync('rsa', { modulusLength: 2048 }).privateKey);
+}
+
+export function encryptedKey({ privateKey }: Issued): string {
+  return privateKey
+    .export({ type: 'pkcs8', format: 'pem', cipher: 'aes-128-cbc', passphrase: 'secret' })
+    .toString();
+}
