@@ -93,6 +93,7 @@ install_peers() {
   install_packages "${PACKAGES[@]}"
   install_etcd
   test/support/peers/hashicorp.sh
+  test/support/peers/nginx.sh
 }
 
 # Prints the failures and, as the last line, the total of all reports. Exits with 1 if a step has failed.

@@ -140,6 +140,14 @@ export function hashicorp(name: 'consul' | 'vault'): string | undefined {
   return path ?? missing(`${name} is not installed (test/support/peers/hashicorp.sh)`);
 }
 
+/** The nginx of test/support/peers/nginx.sh, which is newer than Debian's; undefined, with a printed reason, without it. */
+export function newestNginx(): string | undefined {
+  const [, version = 'none'] =
+    /^version=(\S+)/m.exec(readFileSync('test/support/peers/nginx.sh', 'utf8')) ?? [];
+  const path = findIn([join(peersDirectory(), `nginx-${version}`, 'sbin')], 'nginx');
+  return path ?? missing(`nginx ${version} is not installed (test/support/peers/nginx.sh)`);
+}
+
 /** The directory of a client that only the nightly run tests; undefined in other runs, or with a printed reason. */
 export function nightlyClient(name: 'etcd3gw' | 'grpcurl' | 'jetcd' | 'kube-apiserver'): string | undefined {
   if (!NIGHTLY) return undefined;

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs the newest nginx that the trials run, once, into a cache outside the checkout, and prints its directory.
+# Installs the newest nginx that the tests run, once, into a cache outside the checkout, and prints its directory.
 # Needs micromamba.
 set -euo pipefail
 version=1.31.1

@@ -119,11 +119,19 @@ export interface KeyUse {
   readonly found: 'none' | 'own' | 'some';
 }
 
+interface Takeover {
+  readonly use: KeyUse;
+  /** This guard has blocked the file before, so the store is being filled. */
+  readonly wasBlocked: boolean;
+  /** For the file of a service: the directories and patterns in which the render has found no valid key. */
+  readonly emptyLists: readonly string[];
+}
+
 /** Each field is a ground for suspicion. Without one, a file may be written without keys: they were deleted. */
 export interface KeysInput {
   readonly origin: string;
-  /** There is no record of the file. `wasBlocked`: this guard has blocked it before, so the store is being filled. */
-  readonly takeover?: { readonly use: KeyUse; readonly wasBlocked: boolean } | undefined;
+  /** Set if there is no record of the file. */
+  readonly takeover?: Takeover | undefined;
   /** The entries of `keys` whose keys are gone, although they weren't seen being deleted. */
   readonly vanished: readonly string[];
 }
@@ -136,9 +144,10 @@ export function keysMissing({ origin, takeover, vanished }: KeysInput): Objectio
   return missing && { code: 'KeysMissing', ...missing, backend: backendOf(origin) };
 }
 
-function missingAtTakeover({ use, wasBlocked }: NonNullable<KeysInput['takeover']>): MissingKeys | undefined {
+function missingAtTakeover({ use, wasBlocked, emptyLists }: Takeover): MissingKeys | undefined {
   if (use.found === 'none' && readsKeys(use)) return { kind: 'emptyStore', keys: [] };
   if (use.found === 'own') return { kind: 'onlyOwnKeys', keys: [] };
+  if (emptyLists.length > 0) return { kind: 'emptyList', keys: emptyLists };
   // A key that is read by name either has a default or fails the render. An empty list does neither.
   const [empty] = wasBlocked ? emptyEntries(use, use.listed) : [];
   return empty === undefined ? undefined : { kind: 'emptyEntry', keys: [empty] };

@@ -76,11 +76,10 @@ export type GuardReason =
 
 export interface MissingKeys {
   /**
-   * `emptyStore`, `onlyOwnKeys` and `emptyEntry`: there is no record of the file. `vanished`: nobody saw the keys being
-   * deleted. `expired`: the `for_each` item is gone
-   * because all of its leases have expired.
+   * `emptyStore`, `onlyOwnKeys`, `emptyEntry` and `emptyList`: there is no record of the file. `vanished`: nobody saw the
+   * keys being deleted. `expired`: the `for_each` item is gone because all of its leases have expired.
    */
-  readonly kind: 'emptyStore' | 'onlyOwnKeys' | 'emptyEntry' | 'vanished' | 'expired';
+  readonly kind: 'emptyStore' | 'onlyOwnKeys' | 'emptyEntry' | 'emptyList' | 'vanished' | 'expired';
   /** The names concerned. */
   readonly keys: readonly string[];
 }

@@ -203,7 +203,7 @@ export class Evaluator {
   }
 
   async #compare(
-    { resource, definition, guard, drift, dest }: ManagedFile,
+    { resource, definition, renderer, guard, drift, dest }: ManagedFile,
     record: FileRecord,
     lookups: KeyLookups,
     desired: Desired,
@@ -224,7 +224,8 @@ export class Evaluator {
     );
     const differs = found.differences.length > 0;
     const isEdited = isRedefined(definition, record.applied);
-    if (differs && file !== undefined) enforce(await guard.checkReplacement(record, lookups, file, isEdited));
+    if (differs && file !== undefined)
+      enforce(await guard.checkReplacement(record, lookups, renderer.skipped, file, isEdited));
     const { populated, unused, absent } = guard.pass(record, lookups, isEdited);
     found.updates.push({ dest, type: 'Evaluated', reason: undefined, populated });
     found.warnings

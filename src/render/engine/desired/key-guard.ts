@@ -9,7 +9,7 @@ import {
   variableFor,
 } from '../../backends/index.js';
 import type { Resource } from '../../confdir/index.js';
-import type { Dependencies } from '../../template/index.js';
+import type { Dependencies, SkippedKey } from '../../template/index.js';
 import {
   absentKeys,
   backendOf,
@@ -25,9 +25,12 @@ import type { EntryWarning, GuardReason, Warning } from '../core/reasons.js';
 import type { FileRecord } from '../core/record.js';
 import type { FileNow } from '../disk/files.js';
 import { sha256 } from '../disk/observe.js';
+import { MirrorView } from '../keys/view.js';
 
 /** What follows the directory in which a pattern searches. */
 const FROM_FIRST_WILDCARD = /\/[^/]*[*?[].*/;
+/** The number of empty lists that a reason names. */
+const MAX_LISTS = 5;
 
 /** A render: its resource, its keys, and what it has looked up in them. */
 export interface KeyLookups {
@@ -90,6 +93,7 @@ export class KeyGuard {
   async checkReplacement(
     record: FileRecord,
     lookups: KeyLookups,
+    skipped: ReadonlyMap<string, SkippedKey>,
     file: FileNow,
     isEdited: boolean,
   ): Promise<GuardReason | undefined> {
@@ -109,7 +113,12 @@ export class KeyGuard {
     return keysMissing({
       origin: vanished?.origin ?? lookups.keys.origin,
       takeover: isTakeover
-        ? { use: this.#inStore(this.#keyUse(record, lookups), lookups), wasBlocked: lostKeys }
+        ? {
+            use: this.#inStore(this.#keyUse(record, lookups), lookups),
+            wasBlocked: lostKeys,
+            // The files of confd's resources, which name no service, are replaced as confd does.
+            emptyLists: lookups.resource.service === undefined ? [] : emptyLists(lookups, skipped),
+          }
         : undefined,
       vanished: vanished?.entries ?? [],
     });
@@ -293,6 +302,31 @@ function* listedDirectories({ resource, dependencies }: KeyLookups): Generator<s
   yield* dependencies.directories;
   for (const pattern of dependencies.patterns)
     if (!dependencies.relative.has(pattern)) yield resource.prefix + pattern.replace(FROM_FIRST_WILDCARD, '');
+}
+
+/** The first few directories and patterns, with the prefix, in which the render has found no key, or only `skipped` ones. */
+function emptyLists(
+  { resource, keys, dependencies }: KeyLookups,
+  skipped: ReadonlyMap<string, SkippedKey>,
+): readonly string[] {
+  if (dependencies === undefined) return [];
+  const { prefix } = resource;
+  const { directories, patterns } = dependencies;
+  const view = new MirrorView(keys, resource);
+  const empty: string[] = [];
+  for (const directory of directories) {
+    const path = `${directory}/`;
+    const isSkipped = (name: string): boolean => skipped.has(path + name) || skipped.has(`${path}${name}/`);
+    if (view.ls(path.slice(prefix.length)).every(isSkipped)) empty.push(path);
+  }
+  for (const pattern of patterns) {
+    // Functions that read a tree list both the keys and the subdirectories of each directory, and either may be empty.
+    const isOfTree = pattern.endsWith('/*') && directories.has(prefix + pattern.slice(0, -2));
+    const pairs = view.glob(pattern);
+    if (pairs.length === 0 ? !isOfTree : pairs.every(({ key }) => skipped.has(prefix + key)))
+      empty.push(prefix + pattern);
+  }
+  return empty.slice(0, MAX_LISTS);
 }
 
 /** How a record names an entry of `keys` in one layer. The store's entries keep their names if layers are added. */

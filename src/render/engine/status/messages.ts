@@ -207,6 +207,8 @@ function missingKeysText(
       return unknown('its template finds only keys that this host registers', 'another key');
     case 'emptyEntry':
       return unknown(`there is no key under ${keys[0]} yet`, 'one');
+    case 'emptyList':
+      return unknown(`its template finds no valid key in ${keys.join(', ')}`, 'one in each list');
     case 'expired':
       return `${outageText(keys)}: ${dest} isn't removed. If they are gone for good, run ${accept}`;
     case 'vanished':

@@ -2,9 +2,49 @@ import { describe, expect, it } from 'vitest';
 import type { Resource } from '../../../../src/render/confdir/types.js';
 import { renderOnce } from '../../../../src/render/engine/onetime.js';
 import { Rig, resource, sourceOf } from './rig.js';
+import { WEB } from './service-pair.js';
 import { wiped } from './wiped.js';
 
 const RELEASE = 'confetctl render accept /out/x';
+
+describe("the first takeover of a service's file", () => {
+  const half = (template = '*/s/a/* */s/b/*') => wiped({ '/s/a/1': 'a' }).template('x', template);
+
+  it.each([
+    ['*/s/a/* */s/b/*', '/s/b/*'],
+    ['*/s/a/* %/s/b', '/s/b/'],
+  ])('waits until each list of %s has a key', async (template, list) => {
+    const rig = await half(template).start(resource('x', WEB));
+    expect(rig.out('x')).toBe('servers: 10.0.0.1');
+    expect(rig.status('x').state).toBe('blocked');
+    expect(rig.status('x').lastError).toContain(`no valid key in ${list},`);
+    expect(rig.status('x').lastError).toContain(RELEASE);
+    await rig.put({ '/s/b/b': 'b' });
+    expect(rig.out('x')).toBe('a b');
+  });
+
+  it('goes ahead when an operator accepts the empty list', async () => {
+    const rig = await half().start(resource('x', WEB));
+    expect(await rig.renderer.accept('/out/x')).toEqual(['/out/x']);
+    await rig.renderer.idle();
+    expect(rig.out('x')).toBe('a ');
+  });
+
+  it('lets a list become empty afterwards', async () => {
+    const rig = await half('*/s/a/* %/s').start(resource('x', WEB));
+    await rig.put({ '/s/a/1': null });
+    expect(rig.out('x')).toBe(' ');
+  });
+
+  it.each<[string, string, Partial<Resource>, string]>([
+    ['a file without a service', '*/s/a/* */s/b/*', { reloadCmd: 'reload' }, 'a '],
+    ['a missing key that has a default', '*/s/a/* ?/s/b', WEB, 'a default'],
+    ['a directory of a tree that has only subdirectories', '%/s */s/*', WEB, 'a '],
+  ])("doesn't wait for %s", async (_what, template, more, expected) => {
+    const rig = await half(template).start(resource('x', more));
+    expect(rig.out('x')).toBe(expected);
+  });
+});
 
 describe('an existing file whose keys the store lacks', () => {
   it('is blocked, says why and how to go on, and is replaced with the first key', async () => {

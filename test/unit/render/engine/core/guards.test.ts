@@ -97,8 +97,8 @@ describe('keysMissing', () => {
     found: 'some',
     ...more,
   });
-  const takeover = (use: Partial<KeyUse>, wasBlocked = false) => ({
-    takeover: { use: useOf(use), wasBlocked },
+  const takeover = (use: Partial<KeyUse>, wasBlocked = false, emptyLists: string[] = []) => ({
+    takeover: { use: useOf(use), wasBlocked, emptyLists },
   });
 
   // biome-ignore format: one case per line
@@ -111,6 +111,7 @@ describe('keysMissing', () => {
     ['a store that is being filled lacks a listed entry', takeover({ populated: ['/name'] }, true), 'emptyEntry /s'],
     ['a store that is being filled lacks a named key', takeover({ populated: ['/s'] }, true), undefined],
     ['a store that was never empty lacks a listed entry', takeover({ populated: ['/name'] }), undefined],
+    ['a takeover finds empty lists', takeover({}, false, ['/s/a/*', '/s/b/*']), 'emptyList /s/a/* /s/b/*'],
     ['keys have vanished', { vanished: ['/s'] }, 'vanished /s'],
   ])('%s', (_case, input, expected) => {
     const reason = keysMissing({ origin: 'c1', vanished: [], ...input });
