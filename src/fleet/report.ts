@@ -37,7 +37,8 @@ type ReportedHookStatus = Pick<HookStatus, 'name' | 'wantedRevision' | 'subtrees
 export type ReasonFields = Pick<
   Reason,
   'code' | 'message' | 'rolledBack' | 'service' | 'by' | 'rollout' | 'host' | 'all'
->;
+> &
+  Partial<Pick<Reason, 'since'>>;
 
 // Reports are written by other hosts, so they are untrusted. Unknown fields are ignored: a newer version may add some.
 
@@ -69,6 +70,7 @@ const ReportedReasonSchema = v.object({
   rollout: v.optional(v.string()),
   host: v.optional(v.string()),
   all: v.optional(v.boolean()),
+  since: v.optional(v.number()),
 });
 export type ReportedReason = Readonly<v.InferOutput<typeof ReportedReasonSchema>>;
 
@@ -136,7 +138,9 @@ const HostReportSchema = v.object({
   /** The first warnings of files, such as `Unverified`; absent if there are none. */
   warnings: v.optional(list(FileWarningSchema)),
   /** For each caveat, the paths under which the files with such a warning may read keys; absent if no file has one. */
-  caveats: v.optional(list(v.object({ caveat: v.picklist(CAVEATS), subtrees: StringsSchema }))),
+  caveats: v.optional(
+    list(v.object({ caveat: v.picklist(CAVEATS), subtrees: StringsSchema, since: v.optional(v.number()) })),
+  ),
   /** The most recently written keys that are skipped, as in `RenderStatusResponse`; absent if there are none. */
   skipped: v.optional(StringsSchema),
   /** The hooks, the most severe state first, truncated to MAX_HOOKS; absent if there are none. */
@@ -184,15 +188,20 @@ export function buildReport(status: ReportedStatus, revision: number): HostRepor
       ...(file.reloadDue === true && { reloadDue: true }),
     }));
   const caveats = CAVEATS.flatMap((caveat) => {
-    const files = status.resources.filter(({ status }) =>
-      status?.warnings.some(({ code }) => caveatOf(reasonName(code)) === caveat),
-    );
-    return files.length === 0 ? [] : { caveat, subtrees: subtreesOf(files) };
+    const warningsOf = ({ status }: ReportedFile) =>
+      status?.warnings.filter(({ code }) => caveatOf(reasonName(code)) === caveat) ?? [];
+    const files = status.resources.filter((file) => warningsOf(file).length > 0);
+    const since = files.flatMap(warningsOf).reduce((newest, one) => Math.max(newest, one.since ?? 0), 0);
+    return files.length === 0 ? [] : { caveat, subtrees: subtreesOf(files), ...(since > 0 && { since }) };
   });
   const { changedRevision = 0, skippedKeys = [], configErrorSubtrees = [] } = status;
   const warnings = status.resources
     .flatMap(({ dest, status }) => (status?.warnings ?? []).map((warning) => ({ dest, warning })))
-    .sort((a, b) => Number(isUnverified(b.warning)) - Number(isUnverified(a.warning)))
+    .sort(
+      (a, b) =>
+        Number(isUnverified(b.warning)) - Number(isUnverified(a.warning)) ||
+        (b.warning.since ?? 0) - (a.warning.since ?? 0),
+    )
     .slice(0, MAX_WARNINGS)
     .map(({ dest, warning }) => ({ dest, reason: summarizeReason(warning) }));
   const hooks = (status.hooks ?? [])
@@ -300,8 +309,10 @@ function summarizeHook({ name, status, wantedRevision, subtrees }: ReportedHookS
 
 function summarizeReason(reason: ReasonFields | undefined): ReportedReason {
   if (reason === undefined) return { code: 'Unspecified', message: '' };
-  const { code, message, rolledBack, service, by, rollout, host, all } = reason;
-  const fields = Object.entries({ rolledBack, service, by, rollout, host, all }).filter(([, value]) => value);
+  const { code, message, rolledBack, service, by, rollout, host, all, since } = reason;
+  const fields = Object.entries({ rolledBack, service, by, rollout, host, all, since }).filter(
+    ([, value]) => value,
+  );
   return { code: reasonName(code), message: truncateMiddle(message), ...Object.fromEntries(fields) };
 }
 

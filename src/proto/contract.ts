@@ -11,8 +11,10 @@ export type Finding =
   | 'skipped'
   /** A file has a check that couldn't run. */
   | 'unchecked'
-  /** A file is written, but its service is stopped, or nothing proves that it has loaded the file. */
+  /** A file is written, but its service is stopped, doesn't include it, or shows no proof that it has loaded it. */
   | 'unconfirmed'
+  /** A service accepts the change, but has a warning that it didn't have before. */
+  | 'warned'
   /** No file or hook reads a key of the change. */
   | 'unread'
   /** Any other warning. Only a command that concerns all files counts these. */
@@ -32,6 +34,7 @@ export function isFailure(finding: Finding, { check = false, strict = false }: S
     case 'unchecked':
       return check || strict;
     case 'unconfirmed':
+    case 'warned':
     case 'unread':
     case 'warning':
       return strict;
@@ -39,11 +42,12 @@ export function isFailure(finding: Finding, { check = false, strict = false }: S
 }
 
 /** The findings that a warning of a file stands for if a change concerns that file. */
-export const CAVEATS = ['unconfirmed', 'unchecked'] as const satisfies readonly Finding[];
+export const CAVEATS = ['unconfirmed', 'unchecked', 'warned'] as const satisfies readonly Finding[];
 export type Caveat = (typeof CAVEATS)[number];
 
-/** Undefined for a warning that doesn't put in doubt that the file's service runs with it. */
+/** Undefined for a warning that doesn't put in doubt that the file's service runs with all of it. */
 export function caveatOf(warning: ReasonName): Caveat | undefined {
-  if (warning === 'NotRunning' || warning === 'Unverified') return 'unconfirmed';
+  if (warning === 'NotRunning' || warning === 'NotIncluded' || warning === 'Unverified') return 'unconfirmed';
+  if (warning === 'ServiceWarning') return 'warned';
   return warning === 'CheckSkipped' ? 'unchecked' : undefined;
 }

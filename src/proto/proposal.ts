@@ -7,7 +7,7 @@ import { type FileCheck, FileCheck_Result, PreviewedFile_Effect } from './genera
 export interface ProposedFileResult {
   readonly effect: PreviewedFile_Effect;
   readonly skipped: object | undefined;
-  readonly check: Pick<FileCheck, 'result' | 'unavailable'> | undefined;
+  readonly check: Pick<FileCheck, 'result' | 'detail' | 'unavailable'> | undefined;
 }
 
 /** The most severe finding about a file with proposed values; undefined if there is none. */
@@ -15,5 +15,6 @@ export function findingOfProposal({ effect, skipped, check }: ProposedFileResult
   const { FAILED, BLOCKED } = PreviewedFile_Effect;
   if (effect === FAILED || effect === BLOCKED || check?.result === FileCheck_Result.FAILED) return 'failed';
   if (skipped !== undefined) return 'skipped';
+  if (check?.result === FileCheck_Result.PASSED && check.detail !== '') return 'warned';
   return check?.unavailable === true ? 'unchecked' : undefined;
 }

@@ -69,7 +69,8 @@ const FINDINGS: Readonly<Record<Finding, string>> = {
   failed: 'there are errors',
   skipped: 'a value is skipped',
   unchecked: 'a check could not run',
-  unconfirmed: 'a service is stopped or unverified',
+  unconfirmed: 'a service is stopped, is unverified, or doesn’t include its file',
+  warned: 'a service has a new warning',
   unread: 'a key is read by no file or hook',
   warning: 'there are warnings',
 };

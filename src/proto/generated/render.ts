@@ -76,6 +76,8 @@ export interface Reason {
   minimum: number;
   /** WRITE_FAILED: the system's code, such as ENOSPC. */
   errno: string;
+  /** SERVICE_WARNING: the revision with which the service has begun to print it. */
+  since: number;
 }
 
 export enum Reason_Code {
@@ -134,6 +136,8 @@ export enum Reason_Code {
   KEYS_UNUSED = 110,
   KEYS_ABSENT = 111,
   KEYS_RETAINED = 112,
+  NOT_INCLUDED = 113,
+  SERVICE_WARNING = 114,
   HOOK_GAP = 120,
   CERTIFICATE_PROBLEM = 130,
   CERTIFICATE_NAMES_LOST = 131,
@@ -235,7 +239,10 @@ export enum PreviewedFile_Effect {
 
 export interface FileCheck {
   result: FileCheck_Result;
-  /** What the service has said, or why there was no check; redacted if it may quote a sensitive file. */
+  /**
+   * What the service has said, or why there was no check; redacted if it may quote a sensitive file. With PASSED, these
+   * are the warnings that are new with the change.
+   */
   detail: string;
   /** UNCHECKED only: it has a check, or may have one, that couldn't run. */
   unavailable: boolean;
@@ -891,6 +898,7 @@ function createBaseReason(): Reason {
     count: 0,
     minimum: 0,
     errno: "",
+    since: 0,
   };
 }
 
@@ -943,6 +951,9 @@ export const Reason: MessageFns<Reason> = {
     }
     if (message.errno !== "") {
       writer.uint32(130).string(message.errno);
+    }
+    if (message.since !== 0) {
+      writer.uint32(136).int64(message.since);
     }
     return writer;
   },
@@ -1056,6 +1067,12 @@ export const Reason: MessageFns<Reason> = {
             message.errno = reader.string();
             continue;
           }
+          case 17: {
+            if (tag !== 136) throw wrongWireType(tag);
+
+            message.since = reader.int64Number();
+            continue;
+          }
         }
         reader.skip(tag);
       }
@@ -1089,6 +1106,7 @@ export const Reason: MessageFns<Reason> = {
     message.count = object.count ?? 0;
     message.minimum = object.minimum ?? 0;
     message.errno = object.errno ?? "";
+    message.since = object.since ?? 0;
     return message;
   },
 };

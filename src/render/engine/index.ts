@@ -19,12 +19,14 @@
 export { checkFailure, type SwappedFile, verifyCommands } from './commands/checker.js';
 export { firstPosition } from './commands/diagnostics.js';
 export { lastLines, missingProgram } from './commands/output.js';
+export { findWarnings, isParse } from './commands/warnings.js';
 export type { Expanded } from './config/expansion.js';
 export { skippedItem } from './config/items.js';
 export { TextDisk } from './config/saved-templates.js';
 export { Templates } from './config/templates.js';
 export type { RolloutSlots, SlotDecision, SlotRequest } from './controller/rollout-slots.js';
 export type { Reason, RolloutStop } from './core/reasons.js';
+export { causesOf, type FoundWarning, MAX_NEW_WARNINGS } from './core/service-warnings.js';
 export { stateOf } from './core/status.js';
 export type { RenderDeps, RetriedFile, SandboxVerdict } from './deps.js';
 export { environmentOf, LOOKUP_TIMEOUT_MS } from './desired/file-renderer.js';

@@ -224,6 +224,7 @@ export class Renderer {
     this.#healthCheck ??= Promise.all(
       [...this.#controller.serviceGroups].map(async (group) => {
         if (await group.checkHealth()) reporter.onHealthChanged(group);
+        await group.findings.recheckInclusion();
         for (const file of await group.recheckRestartRequired()) {
           reporter.onInEffect(file);
           this.#forgetIfPruned(file);

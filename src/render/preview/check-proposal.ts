@@ -112,12 +112,19 @@ export async function checkProposedKeys(
     .filter(({ resource }) => !newFiles.has(resource.dest) && pruning.has(resource.item?.of))
     .map((file) => ({ ...file, content: undefined }));
   const files = [...[...newFiles.values()].filter((file) => problemOf(file) === undefined), ...removed];
+  const previous = [
+    ...[...oldFiles.values()].filter((file) => problemOf(file) === undefined),
+    ...files
+      .filter(({ resource }) => !oldFiles.has(resource.dest))
+      .map((file) => ({ ...file, content: undefined })),
+  ];
   // As in the daemon's status, a `for_each` stands for all of its items: the files of earlier ones may still be on the disk.
   const isDeclaredReadable = await mayRead(related.map(({ subtrees }) => subtrees));
   const verdicts = options.syncOnly
     ? undefined
     : await previewer.check({
         files,
+        previous,
         isChecked: ({ resource }) => checkedDests.has(resource.dest),
         // Which services read an outdated file is unknown, so any output may quote it.
         secret: (await hasSecrets(outdated, mayRead))
@@ -205,7 +212,7 @@ function fileCheck(
   if (verdicts === undefined) return unchecked('--sync-only runs no commands', withChecks.has(dest));
   const verdict = verdicts.get(dest);
   if (verdict === undefined) return unchecked('it has no check');
-  const detail = verdict.result === 'passed' ? '' : verdict.detail;
+  const detail = verdict.result === 'passed' ? (verdict.warnings ?? '') : verdict.detail;
   return { result: RESULTS[verdict.result], detail, unavailable: verdict.result === 'unchecked' };
 }
 
@@ -229,6 +236,6 @@ function listFiles(
 /** No file with a finding may be displaced by one with a lesser finding, since only the listed ones decide. */
 function severity(file: PreviewedFile): number {
   const finding = findingOfProposal(file);
-  if (finding !== undefined) return finding === 'unchecked' ? 2 : 3;
+  if (finding !== undefined) return finding === 'warned' ? 2 : finding === 'unchecked' ? 3 : 4;
   return file.check?.result === Result.UNCHECKED ? 1 : 0;
 }

@@ -15,11 +15,13 @@ import {
   sharingGroups,
   verifyCommands,
 } from '../engine/index.js';
+import { findNewWarnings, type PassedCheck } from './new-warnings.js';
 import type { Sandbox, SandboxCommand, SandboxFile, SandboxResult } from './sandbox/types.js';
 
 /** What the checks say about a file. Files that have failed the same command share one object. */
 export type Verdict =
-  | { readonly result: 'passed' }
+  /** `warnings` are those of the service that are new with the files, one in each line. */
+  | { readonly result: 'passed'; readonly warnings?: string }
   | { readonly result: 'failed'; readonly detail: string; readonly missingProgram: boolean }
   | { readonly result: 'unchecked'; readonly detail: string };
 
@@ -29,6 +31,8 @@ export type ProposedFile = Pick<PreviewFile, 'resource' | 'content' | 'isSensiti
 export interface CheckRequest {
   /** All files that the commands see instead of those on the host. */
   readonly files: readonly ProposedFile[];
+  /** The same before the change. A warning that the service has with these isn't new. */
+  readonly previous: readonly ProposedFile[];
   /** Selects those whose commands are run. */
   readonly isChecked: (file: ProposedFile) => boolean;
   /** Further files that no output may quote. */
@@ -66,18 +70,36 @@ export async function checkFiles(
   const results = commands.map((command) => ('command' in command ? ran[next++] : command));
   const sensitive = files.filter(({ isSensitive }) => isSensitive).map(({ resource }) => resource);
   const secretGroups = new Set([...secret, ...sensitive].flatMap(sharingGroups));
+  const redactorOf = (examined: readonly FileContent[]): Redact =>
+    examined.some(({ resource }) => sharingGroups(resource).some((group) => secretGroups.has(group)))
+      ? request.redact
+      : (text) => text;
+  const passed: PassedCheck[] = [];
   for (const [index, command] of planned.entries()) {
-    const isSecret = command.files.some(({ resource }) =>
-      sharingGroups(resource).some((group) => secretGroups.has(group)),
-    );
     const result = results[index] ?? { type: 'unfinished', reason: 'it has no result' };
-    const verdict = verdictOf(command, result, isSecret ? request.redact : (text) => text, request);
+    const verdict = verdictOf(command, result, redactorOf(command.files), request);
+    const prepared = commands[index];
+    if (result.type === 'ran' && result.ok && prepared !== undefined && 'command' in prepared)
+      passed.push({ command: prepared, files: command.files, output: result.output });
     const unread = new Set(result.type === 'ran' && result.ok ? result.unread : []);
     for (const { dest } of command.files.map(({ resource }) => resource)) {
       // Without having read the file, a command that succeeds says nothing about it.
       const earlier = verdicts.get(dest) ?? UNREAD;
       verdicts.set(dest, unread.has(dest) || severity(earlier) > severity(verdict) ? earlier : verdict);
     }
+  }
+  const runBefore = async (again: readonly SandboxCommand[]) =>
+    sandbox(await withOwners(request.previous, accounts), again, signal);
+  for (const { resource, text } of await findNewWarnings(passed, services, runBefore)) {
+    const verdict = verdicts.get(resource.dest);
+    if (verdict?.result !== 'passed') continue;
+    const output = redactorOf([{ resource, content: undefined }])(text);
+    const line = describeReason(
+      { code: 'ServiceWarning', service: resource.service?.name ?? '', output, since: 0 },
+      resource.dest,
+    );
+    const warnings = verdict.warnings === undefined ? line : `${verdict.warnings}\n${line}`;
+    verdicts.set(resource.dest, { result: 'passed', warnings });
   }
   return verdicts;
 }

@@ -240,8 +240,11 @@ async function runChecks(
   });
   const all = [...rendered, ...context];
   const dests = new Set(rendered.map(({ resource }) => resource.dest));
+  const files = all.filter((file) => problemOf(file) === undefined);
   return await previewer.check({
-    files: all.filter((file) => problemOf(file) === undefined),
+    files,
+    // All of the files are the change, so only the warnings that the service has without them are old.
+    previous: files.map((file) => (dests.has(file.resource.dest) ? { ...file, content: undefined } : file)),
     isChecked: ({ resource }) => dests.has(resource.dest),
     secret: all.filter(({ isSensitive }) => isSensitive).map(({ resource }) => resource),
     redact: discard,
@@ -251,7 +254,13 @@ async function runChecks(
 }
 
 function verdictProblems({ dest, position }: Resource, verdict: Verdict | undefined): readonly Problem[] {
-  if (verdict === undefined || verdict.result === 'passed') return [];
+  if (verdict === undefined) return [];
+  if (verdict.result === 'passed')
+    return (verdict.warnings?.split('\n') ?? []).map((line) => ({
+      severity: severityOf('warned'),
+      ...position,
+      message: `${dest}: ${line}`,
+    }));
   if (verdict.result === 'unchecked')
     return [
       { severity: severityOf('unchecked'), ...position, message: `${dest} is unchecked: ${verdict.detail}` },

@@ -2,7 +2,7 @@ import type { FileAddress } from './addresses.js';
 import type { ProcessInfo } from './host.js';
 import type { ProofStrategy } from './proof/strategy.js';
 import type { StepResult } from './steps.js';
-import type { FileChange, ServiceSpec } from './types.js';
+import type { FileChange, ServiceSpec, ServiceWarning } from './types.js';
 
 /**
  * What confetd knows about one kind of service: how to read its configuration, and how to verify a reload. `nginx/` and
@@ -23,6 +23,11 @@ export interface Driver {
   analyze(change: AnalyzedChange, signal: AbortSignal): Promise<Analysis>;
   /** `spec` has the reload and the proof of one role. */
   proofStrategy(spec: ServiceSpec): ProofStrategy;
+  /**
+   * Finds the warnings about the configuration in the output of a check that has passed, or, with `masterPid`, in what
+   * the service has logged during a reload.
+   */
+  readWarnings?(output: string, masterPid?: number): readonly ServiceWarning[];
 }
 
 export interface AnalyzedChange {

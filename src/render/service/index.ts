@@ -48,4 +48,5 @@ export type {
   ServiceResult,
   ServiceSpec,
   ServiceStep,
+  WarningSource,
 } from './types.js';

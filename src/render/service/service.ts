@@ -11,6 +11,8 @@ import type {
   ServiceChange,
   ServiceResult,
   ServiceSpec,
+  ServiceWarning,
+  WarningSource,
 } from './types.js';
 
 /** A service on this host. Calls never reject and are bounded by timeouts. `prepare` and `apply` are serialized. */
@@ -34,6 +36,10 @@ export interface Service {
    * unless that has been restarted or reloaded since the last call.
    */
   recheck?(request: RecheckRequest, signal: AbortSignal): Promise<ReadonlyMap<string, RestartRequired>>;
+  /** Undefined if the service's driver doesn't recognize warnings. */
+  readWarnings?(output: string, source: WarningSource): readonly ServiceWarning[] | undefined;
+  /** Like `Preparation.unused`, for files that are in place. Undefined if the configuration can't be read in time. */
+  findUnused?(files: readonly FileChange[]): Promise<ReadonlySet<string> | undefined>;
 }
 
 /** Returns the service for a spec: always the same object for the same `id`. */
@@ -56,6 +62,8 @@ export interface Preparation {
    * listens on. The caller must redact the descriptions.
    */
   readonly conflicts: ReadonlyMap<string, string>;
+  /** The destinations that the service is certain not to read. */
+  readonly unused?: ReadonlySet<string>;
   /** Whether the files may be swapped without the `deferrableCheck`: see `ServiceChange.check`. */
   readonly defersCheck?: boolean;
   /** These are for `apply` alone. */

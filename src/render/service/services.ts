@@ -34,6 +34,8 @@ import type {
   ServiceChange,
   ServiceResult,
   ServiceSpec,
+  ServiceWarning,
+  WarningSource,
 } from './types.js';
 
 /** Timeout for inspecting a service without changing it. */
@@ -146,6 +148,24 @@ class ManagedService implements Service {
     });
   }
 
+  readWarnings(output: string, source: WarningSource): readonly ServiceWarning[] | undefined {
+    return this.#driver.readWarnings?.(
+      output,
+      source === 'reload' ? (this.#state.lastMain?.pid ?? 0) : undefined,
+    );
+  }
+
+  findUnused(files: readonly FileChange[]): Promise<ReadonlySet<string> | undefined> {
+    const analyze = async (signal: AbortSignal): Promise<ReadonlySet<string>> => {
+      const located = await this.#locate();
+      const lookup = await this.#observer.observe(located, this.#state.lastMain, signal);
+      const main = lookup.state === 'running' ? lookup.main : undefined;
+      const change = { spec: this.#observer.withUnit(located), files, main, mayUpdate: false };
+      return (await this.#driver.analyze(change, signal)).unused ?? new Set();
+    };
+    return this.#locks.run(this.#spec, () => this.#inspect(analyze));
+  }
+
   recheck(request: RecheckRequest, signal: AbortSignal): Promise<ReadonlyMap<string, RestartRequired>> {
     const unchanged = new Map(request.files.map(({ dest, restartRequired }) => [dest, restartRequired]));
     return this.#locks.run(this.#spec, async () => {
@@ -199,6 +219,7 @@ class ManagedService implements Service {
       method: action.type === 'update' && !action.update.isLikelyToFail ? 'runtime' : 'reload',
       pressure,
       conflicts,
+      unused: analysis.unused ?? new Set(),
       defersCheck: timeOfCheck(action) !== 'before',
       plan,
       ...(polls && { baseline: { polls, probe: undefined } }),

@@ -298,6 +298,19 @@ export interface Health {
   readonly generation?: string | undefined;
 }
 
+/** `check`: the output of a command that parses the files. `reload`: what the service has logged while it loaded them. */
+export type WarningSource = 'check' | 'reload';
+
+/** Something that a service has said about files that it accepts. It may quote them, so the caller must redact it. */
+export interface ServiceWarning {
+  /** One line, without the prefix that the service gives all of its messages. */
+  readonly text: string;
+  /** The file that it names, if any. */
+  readonly path: string | undefined;
+  /** The same in each run, also if the line has moved or a copy of the file was checked. */
+  readonly fingerprint: string;
+}
+
 /** The account, variables, directory and arguments with which a recipe's check runs: those of the service. */
 export interface CheckContext extends CommandContext {
   /** The variables that not every account can read. Their values are hidden in the output. */

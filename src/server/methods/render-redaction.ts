@@ -38,6 +38,7 @@ const UNQUOTING_CODES: ReadonlySet<Code> = new Set([
   Code.SOURCE_CORRUPT,
   Code.KEYS_MISSING,
   Code.RELOAD_INTERRUPTED,
+  Code.NOT_INCLUDED,
   Code.CHECK_SKIPPED,
   Code.CONFIG_IGNORED,
   Code.KEYS_DELETED,
@@ -78,6 +79,8 @@ const SUMMARIES: Readonly<Partial<Record<Code, string>>> = {
   [Code.KEYS_SKIPPED]: 'its template skips keys',
   [Code.CHECK_SKIPPED]: 'check skipped',
   [Code.UNVERIFIED]: 'unverified',
+  [Code.NOT_INCLUDED]: "its service doesn't include it",
+  [Code.SERVICE_WARNING]: 'its service has a warning',
   [Code.NOT_RUNNING]: "its service isn't running",
 };
 
@@ -208,7 +211,7 @@ export class Redactor {
   }
 
   #reason(reason: Reason, dest: string): Reason {
-    const { code, by, rolledBack, service, rollout, host } = reason;
+    const { code, by, rolledBack, service, rollout, host, since } = reason;
     if (UNQUOTING_CODES.has(code)) return reason;
     const note = OWN_FILE_CODES.has(code)
       ? this.#quoteNote(dest)
@@ -216,7 +219,7 @@ export class Redactor {
     if (note === undefined) return reason;
     const summary = SUMMARIES[code] ?? 'there is a problem';
     const message = `${summary}${rolledBack ? ', and the previous file was restored' : ''}: ${note}`;
-    return Reason.fromPartial({ code, message, rolledBack, service, rollout, host });
+    return Reason.fromPartial({ code, message, rolledBack, service, rollout, host, since });
   }
 
   #file(file: ResourceStatus): ResourceStatus {

@@ -167,6 +167,7 @@ export function isRejectedPreview({ files = [], errors = [] }: Preview): boolean
         skipped,
         check: check && {
           result: toEnum(FileCheck_Result, check.result),
+          detail: check.detail ?? '',
           unavailable: check.unavailable === true,
         },
       }) ?? [],

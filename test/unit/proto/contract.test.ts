@@ -9,6 +9,7 @@ test.each<[Finding, string]>([
   ['skipped', 'a value of the change'],
   ['unchecked', 'is unchecked'],
   ['unconfirmed', 'its service is stopped'],
+  ['warned', 'new warning'],
   ['unread', 'No file or hook reads'],
 ])('the table in the documentation says when %s is a failure', (finding, words) => {
   const row = PAGE.split('\n').find((line) => line.startsWith('|') && line.includes(words));

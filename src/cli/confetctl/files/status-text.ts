@@ -2,7 +2,6 @@ import { authorText, oneLine, printableLine } from '../../../lib/text/index.js';
 import {
   type ChangedKey,
   type LineCounts,
-  Reason_Code,
   type RegistrationStatus,
   type RenderCause,
   type RenderStatusResponse,
@@ -10,7 +9,7 @@ import {
   RunningCommand_Kind,
   ServiceStatus_Result,
 } from '../../../proto/generated/render.js';
-import { type State, stateName } from '../../../proto/index.js';
+import { caveatOf, reasonName, type State, stateName } from '../../../proto/index.js';
 import { INDENT, type Indicators, labeled, wrap } from '../../output/layout.js';
 import { formatAge, formatTimestamp } from '../../output/time.js';
 import { hookLines } from './hooks.js';
@@ -117,7 +116,7 @@ function isLoaded({ status, service }: ResourceStatus): boolean {
   return (
     stateName(status) === 'up_to_date' &&
     (service?.restored ?? service)?.result === ServiceStatus_Result.ACTIVE &&
-    !status?.warnings.some(({ code }) => code === Reason_Code.UNVERIFIED || code === Reason_Code.NOT_RUNNING)
+    !status?.warnings.some(({ code }) => caveatOf(reasonName(code)) === 'unconfirmed')
   );
 }
 

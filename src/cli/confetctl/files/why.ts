@@ -4,6 +4,7 @@ import { type GoJson, oneLine, plural, printableLine } from '../../../lib/text/i
 import {
   type CommandStatus,
   type HookStatus,
+  Reason_Code,
   type RenderCause,
   type RenderReconcile,
   RenderReconcile_Trigger,
@@ -178,7 +179,8 @@ function attemptsByRevision({ status, verify }: RenderWhyResponse, nowMs: number
       field(name, `${oneLine(result)}, ${formatAge(at, nowMs)} ago, took ${formatTook(durationMs)}`),
     );
   }
-  if (service !== undefined) add(service.revision, ...serviceLines(service, nowMs));
+  const isUnused = status?.status?.warnings.some(({ code }) => code === Reason_Code.NOT_INCLUDED) === true;
+  if (service !== undefined) add(service.revision, ...serviceLines(service, isUnused, nowMs));
   return attempts;
 }
 
@@ -189,15 +191,16 @@ const OUTCOMES: Readonly<Partial<Record<ServiceStatus_Result, string>>> = {
   [ServiceStatus_Result.NOT_RUNNING]: 'was not running',
 };
 
-function describeOutcome(result: ServiceStatus_Result): string {
-  return OUTCOMES[result] ?? 'does not show whether it uses the file';
-}
-
 /** Describes what a service did with the new file, and with the previous one if that was restored. */
 function serviceLines(
   { name, at, result, reason, output, steps, restored }: ServiceStatus,
+  isUnused: boolean,
   nowMs: number,
 ): string[] {
+  const describeOutcome = (outcome: ServiceStatus_Result): string =>
+    isUnused && outcome === ServiceStatus_Result.ACTIVE
+      ? 'runs without the file'
+      : (OUTCOMES[outcome] ?? 'does not show whether it uses the file');
   return [
     field(name, `${describeOutcome(result)}, ${formatAge(at, nowMs)} ago: ${oneLine(reason)}`),
     ...stepLines(steps),

@@ -111,7 +111,7 @@ export async function awaitHosts(
   const lines = results.flatMap((result) => [
     ...labeled(result.host.name.padEnd(width), describeProgress(result)),
     ...(result.host.report?.warnings ?? []).flatMap(({ dest, reason }) =>
-      wrap(`warning: ${dest}: ${reason.message}`, INDENT),
+      isEarlier(reason.since, change) ? [] : wrap(`warning: ${dest}: ${reason.message}`, INDENT),
     ),
   ]);
   await report(lines.map((line) => `${printableLine(line)}\n`).join(''), {
@@ -248,7 +248,8 @@ async function checkHost(
   if (hasError) behind.push({ dest: 'its configuration', state: 'failed' });
 
   const ofChange: Caveat[] = [];
-  for (const { caveat, subtrees } of caveats) if (await concerns(subtrees)) ofChange.push(caveat);
+  for (const { caveat, subtrees, since } of caveats)
+    if (!isEarlier(since, change) && (await concerns(subtrees))) ofChange.push(caveat);
   const skipped = namesOf(change?.written ?? []).filter((name) => isSkipped(report.skipped ?? [], name));
   const findings: Finding[] = [...ofChange];
   if (skipped.length > 0) findings.push('skipped');
@@ -262,6 +263,11 @@ async function checkHost(
     skipped,
     findings,
   };
+}
+
+/** Whether a service already had its warning, which has begun at the revision `since`, before the change. */
+function isEarlier(since: number | undefined, change: Change | undefined): boolean {
+  return since !== undefined && change !== undefined && since < (change.since ?? change.revision + 1);
 }
 
 function describeProgress({

@@ -5,7 +5,7 @@ import { badArguments, type Invocation } from '../command.js';
 import type { Report } from '../report.js';
 
 export const STRICT_FLAG = flag.boolean(
-  'also fail if a service is stopped or unverified, if a check can’t run, or if no file reads a key',
+  'also fail if a service is stopped, is unverified or has a new warning, if a check can’t run, or if no file reads a key',
 );
 
 /** Flags of all commands that change keys. */

@@ -17,6 +17,7 @@ import type { ManagedFile } from '../file/managed-file.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
 import type { Reporter } from '../status/reporter.js';
 import { lastLines, redactOutput } from './output.js';
+import { findWarnings } from './warnings.js';
 
 /**
  * Time to wait after a reload command was killed: whatever killed it may be about to stop confetd too, as systemd does
@@ -93,6 +94,8 @@ export class Activator {
     if (result.exit?.type === 'killed') await sleep(clock, STOP_FOLLOWS_MS, stopping);
     const resources = files.map(({ file }) => file.resource);
     const hasReloaded = result.steps.some(({ type }) => type === 'reload' || type === 'start');
+    const warnings =
+      hasReloaded && result.status === 'active' && findWarnings(reloader.service, result.output, 'reload');
     const reload: Reload = {
       reloader: reloader.name,
       isService: reloader.spec !== undefined,
@@ -101,6 +104,7 @@ export class Activator {
       result: { ...result, output: lastLines(redactOutput(result.output, resources, sensitivity)) },
       isRuntimeUpdate: result.status !== 'rejected' && !hasReloaded,
       isInterrupted: this.#isInterrupted(result),
+      ...(warnings && { warnings }),
       beganAtMs,
       at: clock.wallMs(),
       durationMs,

@@ -20,12 +20,14 @@ import {
 } from '../../service/index.js';
 import { type Reason, reasonOf } from '../core/reasons.js';
 import type { CommandRecord, RecordUpdate } from '../core/record.js';
+import type { FoundWarning } from '../core/service-warnings.js';
 import type { ManagedFile } from '../file/managed-file.js';
 import type { Redact } from '../sensitive/redactions.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
 import type { Reporter } from '../status/reporter.js';
 import { aboutDestination, diagnostics, type Examined, firstPosition } from './diagnostics.js';
 import { lastLines, redactOutput, skippedProgram } from './output.js';
+import { findWarnings, isParse } from './warnings.js';
 
 /** Like one with {{.dest}}, a command with "$CONFETD_DEST" verifies a single file. */
 const PER_FILE = /CONFETD_(SRC|DEST)/;
@@ -65,6 +67,12 @@ export class Checker {
   readonly #deps: CheckerDeps;
   /** The files that were checked by a recipe with a `cleanup_cmd`, until their change has ended. */
   readonly #checked = new WeakMap<ManagedFile, CheckContext>();
+  /** What the service has said when it last accepted a file, until the end of that reconcile. Later parses have a higher `order`. */
+  readonly #warnings = new WeakMap<
+    ManagedFile,
+    { readonly found: readonly FoundWarning[]; readonly order: number }
+  >();
+  #parses = 0;
 
   constructor(deps: CheckerDeps) {
     this.#deps = deps;
@@ -209,6 +217,43 @@ export class Checker {
     log.debug({ command, outcome: describeExit(exit) }, 'command ran');
   }
 
+  /**
+   * Must be called with all files of a reconcile at its end. Returns the warnings of the last parse that one of the
+   * `selected` files has passed, without redaction; undefined if there was none.
+   */
+  takeWarnings(
+    files: readonly ManagedFile[],
+    selected: readonly ManagedFile[],
+  ): readonly FoundWarning[] | undefined {
+    const [last] = selected
+      .flatMap((file) => this.#warnings.get(file) ?? [])
+      .sort((a, b) => b.order - a.order);
+    for (const file of files) this.#warnings.delete(file);
+    return last?.found;
+  }
+
+  /** Has the service of a file parse its configuration. Undefined if that fails. It doesn't show in the file's status. */
+  async warningsInPlace({ resource }: ManagedFile): Promise<readonly FoundWarning[] | undefined> {
+    const { runVerify, services, stopping: signal } = this.#deps;
+    const { service, checkUser, dest, verifyTimeoutMs: timeoutMs } = resource;
+    const context = await this.#context([], resource, checkUser).catch(() => undefined);
+    if (service?.deferrableCheck === undefined || context === undefined) return undefined;
+    const target = { dests: [dest], revision: 0, context };
+    const { ok, output } = await runForFiles(runVerify, service.deferrableCheck, target, {
+      timeoutMs,
+      signal,
+    });
+    return ok ? findWarnings(services(service), output, 'check') : undefined;
+  }
+
+  #keepWarnings(command: CommandSpec, files: readonly ManagedFile[], output: string): void {
+    const spec = files[0]?.resource.service;
+    const found = spec && isParse(command, spec) && findWarnings(this.#deps.services(spec), output, 'check');
+    if (!found) return;
+    const parse = { found, order: ++this.#parses };
+    for (const file of files) this.#warnings.set(file, parse);
+  }
+
   async #context(
     files: readonly ManagedFile[],
     { service }: Resource,
@@ -244,6 +289,12 @@ export class Checker {
     // A staged file no longer exists when somebody reads this.
     const [dest = ''] = dests;
     const shown = substituteDest(command, dest);
+    if (ok && exit.type === 'exited')
+      this.#keepWarnings(
+        command,
+        files,
+        aboutDestination(result.output, { path: target.staged ?? dest, dest }),
+      );
     const output = redactOutput(result.output, resources, sensitivity);
     log.debug({ command: shown, outcome: describeExit(exit), ms: durationMs, output }, 'command ran');
     const { revision } = target;

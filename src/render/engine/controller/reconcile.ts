@@ -107,6 +107,11 @@ export class Reconcile {
     this.#deps = deps;
   }
 
+  /** Those of the changed files that the service doesn't include; undefined if it hasn't been asked. */
+  get unused(): ReadonlySet<string> | undefined {
+    return this.#preparation?.unused;
+  }
+
   /** Takes over what Planning has found with these keys, and returns the settings for it. */
   plan(evaluated: Evaluated, snapshot: KeySnapshot, taken: ReadonlyMap<ManagedFile, Dirty>): Policy {
     this.#taken = taken;

@@ -20,6 +20,7 @@ import type { GroupReport } from '../status/reports.js';
 import { type EvaluateDeps, evaluateAll } from './evaluate-all.js';
 import { groupKeyOf, Members, unitOf } from './members.js';
 import { Reconcile, type ReconcileDeps } from './reconcile.js';
+import { ServiceFindings } from './service-findings.js';
 import { Transaction, type TransactionDeps } from './transaction.js';
 import { WatchedChanges } from './watched-changes.js';
 import { type Candidates, SLICE, WorkQueue } from './work-queue.js';
@@ -48,6 +49,7 @@ export class ReloadGroup {
   readonly members = new Members();
   readonly watched: WatchedChanges;
   readonly queue = new WorkQueue<ManagedFile>();
+  readonly findings: ServiceFindings;
   readonly #deps: ReloadGroupDeps;
   readonly #mutex = new Mutex();
   #group: Group;
@@ -76,6 +78,16 @@ export class ReloadGroup {
     this.#group = newGroup(journal !== undefined);
     this.#transaction = new Transaction(key, journal, deps);
     this.#wake = journal === undefined ? 'no' : 'yes';
+    this.findings = new ServiceFindings(
+      {
+        members: this.members,
+        generation: () => this.generation,
+        isScanning: () => this.queue.isScanning,
+        idleState: () => (this.isIdle ? this.#group : undefined),
+        write: (updates) => this.#writeAhead(updates),
+      },
+      deps,
+    );
   }
 
   /** Only then may files leave, or be redefined. */
@@ -275,6 +287,7 @@ export class ReloadGroup {
     const { isReloadDue: isDue, nowMs } = this.#now();
     // During a backoff, a timer is set already.
     if (isDue && this.#group.reload.retryAtMs <= nowMs) this.wake();
+    else await this.findings.recheckWarnings();
   }
 
   /** Runs the state machine until it is idle or has stalled. Must be called within {@link exclusively}. */
@@ -284,6 +297,7 @@ export class ReloadGroup {
     const loopBefore = this.loop;
     const crash = this.isIdle ? this.watched.failure : undefined;
     if (crash !== undefined) this.#transaction = this.#reopenWatched();
+    const hadFiles = this.members.hasApplied();
     const reconcile = new Reconcile(this.#transaction, this.#deps, {
       key: this.key,
       members: this.members,
@@ -317,8 +331,10 @@ export class ReloadGroup {
         if (crash !== undefined) this.watched.clear();
         else this.#watch(results, taken, reconcile.reloads);
         if (state.is === 'Idle') this.#transaction = new Transaction(this.key, undefined, this.#deps);
+        const files = [...results].map(([file, result]) => reconcile.reportOf(file, result, taken.get(file)));
+        await this.findings.onReconciled(reconcile, files, hadFiles);
         return {
-          files: [...results].map(([file, result]) => reconcile.reportOf(file, result, taken.get(file))),
+          files,
           reloads: reconcile.reloads,
           loop: loopBefore ? undefined : this.loop,
           beganAtMs,

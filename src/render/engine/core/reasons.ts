@@ -188,6 +188,15 @@ export type Warning =
   | { readonly code: 'Unverified'; readonly service: string; readonly detail: string }
   /** The service was stopped on purpose, and reads the file when it starts. */
   | { readonly code: 'NotRunning'; readonly service: string; readonly detail: string }
+  /** The file is in place, but the configuration of its service doesn't include it. */
+  | { readonly code: 'NotIncluded'; readonly service: string }
+  /** The service accepts its files, but has had this warning `since` the revision of a change of this one. */
+  | {
+      readonly code: 'ServiceWarning';
+      readonly service: string;
+      readonly output: string;
+      readonly since: number;
+    }
   /** The file was written unchecked, because `program` isn't installed, or else because of `--sync-only`. */
   | { readonly code: 'CheckSkipped'; readonly program?: string | undefined }
   /** conf.d asks for something that is ignored, such as an owner that this host doesn't have. */

@@ -1,6 +1,7 @@
 /** A reload that has ended, and what its result means for the files. */
 import type { ServiceResult } from '../../service/index.js';
 import type { Failure, Reason } from './reasons.js';
+import type { FoundWarning } from './service-warnings.js';
 
 export interface Reload {
   /** The name of the service, or the `reload_cmd`. */
@@ -15,6 +16,8 @@ export interface Reload {
   readonly isRuntimeUpdate: boolean;
   /** It was given up because confetd is stopping, so `result` says nothing about the files. */
   readonly isInterrupted: boolean;
+  /** What a service has logged while it loaded the files, if its driver reads that. Unlike `result`, it isn't redacted. */
+  readonly warnings?: readonly FoundWarning[];
   /** Its start in terms of Clock.monotonicMs(), and its end in Unix milliseconds. */
   readonly beganAtMs: number;
   readonly at: number;

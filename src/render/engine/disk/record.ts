@@ -116,6 +116,16 @@ const RecordSchema = v.object({
     revision: number,
     restored: object(SERVICE_ANSWER),
   }),
+  warnings: list(
+    object({
+      id: text,
+      count: number,
+      source: word('check', 'reload'),
+      service: text,
+      text,
+      revision: number,
+    }),
+  ),
 });
 
 export function parseRecord(json: Readonly<Record<string, unknown>>): FileRecord {

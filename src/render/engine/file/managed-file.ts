@@ -26,6 +26,7 @@ export type WarningTopic =
   | 'edit'
   | 'certificate'
   | 'lost names'
+  | 'inclusion'
   | 'nondeterminism'
   | `${'deleted' | 'skipped' | 'unused' | 'absent' | 'retained'} keys`;
 
@@ -216,6 +217,11 @@ export class ManagedFile {
       restartRequired &&
       service && { code: 'RestartRequired', service: service.name, detail: restartRequired.reason }
     );
+  }
+
+  /** Whether its service is known not to include it. */
+  get isUnused(): boolean {
+    return this.#warnings.has('inclusion');
   }
 
   get warnings(): readonly Warning[] {

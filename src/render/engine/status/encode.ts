@@ -107,6 +107,8 @@ const CODES: Readonly<Record<(Reason | Warning)['code'], api.Reason_Code>> = {
 
   Unverified: api.Reason_Code.UNVERIFIED,
   NotRunning: api.Reason_Code.NOT_RUNNING,
+  NotIncluded: api.Reason_Code.NOT_INCLUDED,
+  ServiceWarning: api.Reason_Code.SERVICE_WARNING,
   CheckSkipped: api.Reason_Code.CHECK_SKIPPED,
   ConfigIgnored: api.Reason_Code.CONFIG_IGNORED,
   KeysSkipped: api.Reason_Code.KEYS_SKIPPED,

@@ -54,17 +54,31 @@ function editOf({
   return { code: 'Modified', detail: differences.join(', '), awaitsRepair: onDrift === 'repair' };
 }
 
-/** What wasn't confirmed about the file in place: its check, and that its service has loaded it. */
+export type ServiceWarning = Extract<Warning, { code: 'ServiceWarning' }>;
+
+/** The warnings of its service that changes of a file have brought, and that still apply. */
+export function shownWarnings({ resource: { service }, record }: ManagedFile): readonly ServiceWarning[] {
+  return record.value.warnings.flatMap(({ service: id, text: output, revision: since }) =>
+    output === '' || id !== service?.id
+      ? []
+      : { code: 'ServiceWarning', service: service.name, output, since },
+  );
+}
+
+/** What wasn't confirmed about the file in place: its check, and that its service has loaded it without a warning. */
 export function changeWarnings(
-  { resource, record }: ManagedFile,
+  file: ManagedFile,
   health: Health | undefined,
   syncOnly: boolean,
 ): readonly Warning[] {
+  const { resource, record, isUnused } = file;
   const { checkCmd, verifyCmd, service } = resource;
   const { check, verify } = record.value;
   const skipped = (checkCmd && skippedProgram(check)) || (verifyCmd && skippedProgram(verify));
   const warnings: (Warning | undefined)[] = [
-    service && serviceWarning(service.name, record.value.service, health),
+    // A stopped service won't read such a file when it starts either.
+    isUnused ? undefined : service && serviceWarning(service.name, record.value.service, health),
+    ...shownWarnings(file),
   ];
   if (syncOnly && (checkCmd ?? verifyCmd) !== undefined) warnings.unshift({ code: 'CheckSkipped' });
   else if (skipped) warnings.unshift({ code: 'CheckSkipped', program: skipped });

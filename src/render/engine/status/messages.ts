@@ -113,6 +113,10 @@ export function describeReason(reason: Reason | Warning, dest: string): string {
       return `unverified: ${reason.service}: ${reason.detail}`;
     case 'NotRunning':
       return `${reason.service}: ${reason.detail}. It reads the file when it starts`;
+    case 'NotIncluded':
+      return `${reason.service} doesn't include this file, so it is neither checked nor loaded: add it to the configuration of ${reason.service}, then reload that`;
+    case 'ServiceWarning':
+      return `${reason.service} warns: ${reason.output}`;
     case 'HookGap':
       return `it may have missed changes, because ${GAP_CAUSES[reason.gap]}: it has run with CONFETD_GAP=${reason.gap}`;
     case 'CheckSkipped':

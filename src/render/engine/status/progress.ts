@@ -145,7 +145,9 @@ export class Progress {
       ...files.flatMap((file) =>
         this.#noticesOf(file, mayRead(file.resource), request.includesEarlier === true || affected.has(file)),
       ),
-    ].filter((notice) => !(skipping.has(notice.dest) && isAboutSkippedKeys(notice)));
+    ].filter(
+      (notice) => !(skipping.has(notice.dest) && isAboutSkippedKeys(notice)) && !isEarlier(notice, request),
+    );
     // What has failed on a key may well read it.
     const unread = failures.length > 0 ? { unread: false, unreadKeys: [] } : {};
     return { ...progress, ...unread, hooks: [], ...encodeProblems(failures, notices) };
@@ -217,7 +219,10 @@ export class Progress {
     const reason = reasonOfFile(factsOf(file, schedule));
     const warnings = [
       ...file.warnings.filter(({ code }) =>
-        code === 'EditOverwritten' || code === 'CertificateProblem' || code === 'CertificateNamesLost'
+        code === 'EditOverwritten' ||
+        code === 'CertificateProblem' ||
+        code === 'CertificateNamesLost' ||
+        code === 'NotIncluded'
           ? isAffected
           : isRead && (code === 'KeysSkipped' || code === 'KeysRetained'),
       ),
@@ -228,6 +233,12 @@ export class Progress {
       ...warnings.map((warning) => ({ dest, warning })),
     ];
   }
+}
+
+/** Whether the service already had a warning before the change. */
+function isEarlier(notice: Notice, { revision, since = revision, includesEarlier }: WaitRequest): boolean {
+  const warning = 'warning' in notice ? notice.warning : undefined;
+  return includesEarlier !== true && warning?.code === 'ServiceWarning' && warning.since < since;
 }
 
 /** `ConfigIgnored` without a file is the warning of a `for_each`. */

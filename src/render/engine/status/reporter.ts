@@ -14,6 +14,7 @@ import type { Mode, RenderOptions } from '../options.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
 import { unifiedDiff } from './diff.js';
 import type { Activity, RenderEvent, ServiceSummary } from './events.js';
+import type { ServiceWarning } from './facts.js';
 import { describeReason } from './messages.js';
 import { Meters } from './meters.js';
 import { missedChange } from './missed-change.js';
@@ -178,7 +179,7 @@ export class Reporter {
       // A file that has only been recovered has yet to be compared with its keys.
       if (dirty !== undefined || !isFirst) this.#addToHistory(outcome, reason, beganAtMs, keys);
       if (service !== undefined && replacement !== undefined && swappedAtMs !== undefined)
-        this.onWritten(replacement, swappedAtMs, summaryOf(service, file.dest));
+        this.onWritten(replacement, swappedAtMs, summaryOf(service, file));
       if (reason !== undefined) this.#reportProblem(outcome, reason, isNew, retryAtMs(file));
       // The reload was given up by an earlier process.
       else if (isFirst && file.isReloadExhausted)
@@ -213,8 +214,35 @@ export class Reporter {
   }
 
   /** A file that wasn't in effect now is, although it hasn't changed. */
-  onInEffect({ dest, resource: { name, service } }: ManagedFile): void {
-    const message = `${dest} is now in effect`;
+  onInEffect(file: ManagedFile): void {
+    this.#onResolved(file, `${file.dest} is now in effect`);
+  }
+
+  /** It has been examined whether the service of a file includes it. */
+  onInclusion(file: ManagedFile, isIncluded: boolean): void {
+    const { service, absent } = file.resource;
+    if (file.isUnused && isIncluded && service !== undefined && !absent)
+      this.#onResolved(file, `${service.name} now includes ${file.dest}`);
+    this.warn(
+      file,
+      'inclusion',
+      isIncluded ? undefined : service && { code: 'NotIncluded', service: service.name },
+    );
+  }
+
+  /** The text of a warning may change without it being new, as when its line moves. */
+  onServiceWarnings(
+    file: ManagedFile,
+    before: readonly ServiceWarning[],
+    now: readonly ServiceWarning[],
+  ): void {
+    for (const warning of now)
+      if (!before.some(({ since }) => since === warning.since)) this.#warn(file.resource, warning);
+    if (now.length < before.length)
+      this.#onResolved(file, `a warning of ${before[0]?.service} about ${file.dest} has ended`);
+  }
+
+  #onResolved({ dest, resource: { name, service } }: ManagedFile, message: string): void {
     this.#deps.log.info({ dest, resource: name }, message);
     this.emit({ type: 'service', service: service?.name ?? '', status: 'running', message });
   }
@@ -326,7 +354,9 @@ export class Reporter {
       const member = group.members.get(other);
       if (member !== undefined) this.#reportRestartRequired(member);
     }
-    const used = dests.filter((one) => result.restartRequired?.has(one) !== true);
+    const isUnused = (one: string): boolean =>
+      failure === undefined && group.members.get(one)?.isUnused === true;
+    const used = dests.filter((one) => result.restartRequired?.has(one) !== true && !isUnused(one));
     if (used.length === 0 && dests.length > 0) return;
     if (failure !== undefined && mode !== 'daemon')
       log.error({ command, dests }, describeReason(failure, dest));
@@ -340,9 +370,11 @@ export class Reporter {
   }
 }
 
-/** With a `dest`, what the service did with that file. */
-function summaryOf({ reloader: name, result, durationMs }: Reload, dest = ''): ServiceSummary {
-  const restartRequired = result.restartRequired?.get(dest);
+/** With a `file`, what the service did with that. */
+function summaryOf({ reloader: name, result, durationMs }: Reload, file?: ManagedFile): ServiceSummary {
+  if (file?.isUnused)
+    return { name, status: 'unverified', reason: "it doesn't include the file", durationMs };
+  const restartRequired = file && result.restartRequired?.get(file.dest);
   return {
     name,
     status: restartRequired ? 'restartRequired' : result.status,

@@ -4,6 +4,7 @@ import type { Host } from '../host.js';
 import { recipeDriver } from '../recipe-driver.js';
 import { findSocketConflicts } from './socket-conflict.js';
 import { haproxyStrategy } from './strategy.js';
+import { readHaproxyWarnings } from './warnings.js';
 
 /** `socket` is the one to use if the command line names no master socket. */
 export function haproxyDriver(socket: string, host: Host, inspector: StartInspector): Driver {
@@ -11,6 +12,7 @@ export function haproxyDriver(socket: string, host: Host, inspector: StartInspec
   const strategy = haproxyStrategy(socket, host);
   return {
     locate: (spec) => Promise.resolve(spec),
+    readWarnings: readHaproxyWarnings,
     proofStrategy: (spec) => (spec.proof.type === 'haproxy' ? strategy : recipe.proofStrategy(spec)),
 
     async analyze(change, signal) {

@@ -204,7 +204,7 @@ function FileDiff({ file, impact }: { readonly file: PreviewedFile; readonly imp
         ? PRIVATE_DIFF_NOTICE
         : undefined;
   const shownDiff = notice === undefined && !isUnchanged ? (diff ?? '') : '';
-  const verdict = check?.result === 'PASSED' || effect === 'UNCHANGED' ? undefined : check?.detail;
+  const verdict = effect === 'UNCHANGED' ? undefined : check?.detail;
   const output = [problem?.message ?? verdict, skipped?.message].filter((text) => text).join('\n');
   // Errors may quote values, as the diff does. Those of a sensitive file arrive redacted.
   const details = (
@@ -244,6 +244,8 @@ function Verdict({ file: { effect, check, skipped } }: { readonly file: Previewe
   if (skipped !== undefined) return <span class="failed">skips the new value</span>;
   if (check === undefined) return null;
   if (check.result === 'FAILED') return <span class="failed">fails its check</span>;
+  if (check.result === 'PASSED' && check.detail)
+    return <span class="warning">passes its check with a warning</span>;
   return check.result === 'PASSED' ? (
     <span>passes its check</span>
   ) : (

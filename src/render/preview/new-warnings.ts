@@ -1,0 +1,56 @@
+import type { Resource } from '../confdir/index.js';
+import { causesOf, findWarnings, isParse, MAX_NEW_WARNINGS, type RenderDeps } from '../engine/index.js';
+import type { SandboxCommand, SandboxResult } from './sandbox/types.js';
+
+interface CheckedFile {
+  readonly resource: Resource;
+  readonly content: Buffer | undefined;
+}
+
+export interface PassedCheck {
+  readonly command: SandboxCommand;
+  readonly files: readonly CheckedFile[];
+  readonly output: string;
+}
+
+/**
+ * Finds the warnings that services have with the proposed files, but not with the previous ones, and returns each with the
+ * files that have caused it. The texts aren't redacted. `runBefore` runs commands on the previous files, and is only
+ * called if there are warnings. If a command fails there, all of its warnings are new.
+ */
+export async function findNewWarnings(
+  passed: readonly PassedCheck[],
+  services: RenderDeps['services'],
+  runBefore: (commands: readonly SandboxCommand[]) => Promise<readonly SandboxResult[]>,
+): Promise<readonly { readonly resource: Resource; readonly text: string }[]> {
+  // Each parse sees all files of its service, so the last one stands for the others.
+  const byService = new Map<string, { check: PassedCheck; files: Map<string, CheckedFile> }>();
+  for (const check of passed) {
+    const spec = check.files[0]?.resource.service;
+    if (spec === undefined || !isParse(check.command.command, spec)) continue;
+    const files = byService.get(spec.id)?.files ?? new Map<string, CheckedFile>();
+    for (const file of check.files) files.set(file.resource.dest, file);
+    byService.set(spec.id, { check, files });
+  }
+  const warned = [...byService.values()].flatMap(({ check, files }) => {
+    const spec = check.files[0]?.resource.service;
+    const read = (output: string) => (spec && findWarnings(services(spec), output, 'check')) ?? [];
+    const found = read(check.output);
+    const changed = [...files].map(([dest, file]) => ({ ...file, dest }));
+    return found.length === 0 ? [] : { command: check.command, changed, found, read };
+  });
+  if (warned.length === 0) return [];
+
+  const results = await runBefore(warned.map(({ command }) => command));
+  return warned.flatMap(({ changed, found, read }, index) => {
+    const result = results[index];
+    const before = result?.type === 'ran' && result.ok ? read(result.output) : [];
+    const counts = new Map(before.map(({ id, count }) => [id, count]));
+    return found
+      .filter(({ id, count }) => count > (counts.get(id) ?? 0))
+      .slice(0, MAX_NEW_WARNINGS)
+      .flatMap((warning) =>
+        causesOf(warning, changed).map(({ resource }) => ({ resource, text: warning.text })),
+      );
+  });
+}

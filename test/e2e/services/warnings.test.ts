@@ -1,0 +1,165 @@
+// What nginx and HAProxy have to say about files that they accept: their warnings, and that they don't include a file.
+import { chmodSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { Child } from '../../support/child.js';
+import { claimPort, Daemon, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+import { peer, peers } from '../../support/peers.js';
+import { mainFile } from '../how-to/nginx-host.js';
+
+const CONFLICT = 'nginx warns: conflicting server name "shop.test"';
+
+/** A daemon that can be restarted with the same data. */
+async function startDaemon(directory: string) {
+  const args = ['--confdir', directory, '--data-dir', join(directory, 'data')];
+  let daemon = await Daemon.start({ cwd: directory, args });
+  onTestFinished(async () => void (await daemon.stop()));
+  const confetctl = (...words: string[]) => daemon.confetctl(...words);
+  return {
+    confetctl,
+    put: (key: string, value: string, ...flags: string[]) => confetctl('put', '--wait', ...flags, key, value),
+    status: async () => (await confetctl('render', 'status')).stdout.replace(/\s+/g, ' '),
+    log: () => daemon.process.output,
+    restart: async () => {
+      await daemon.stop();
+      daemon = await Daemon.start({ cwd: directory, args });
+      await confetctl('render', 'wait');
+    },
+  };
+}
+
+/** A running nginx that includes `enabled/*`, and a resource for each of the files `a` and `b`, which are in `place`. */
+async function nginxHost(place: 'enabled' | 'available', settings = '') {
+  const directory = scratch();
+  // A file that others can't read is sensitive.
+  chmodSync(directory, 0o755);
+  const port = await claimPort();
+  const site = (name: string, more = ''): string =>
+    `${more}server { listen 127.0.0.1:${port}; server_name ${name}; }\n`;
+  const resource = (name: string): string => `[[template]]
+src = "${name}.tmpl"
+dest = "${directory}/${place}/${name}"
+keys = ["/${name}"]
+service = { name = "nginx", config = "${directory}/nginx.conf" }
+min_reload_interval = "0s"
+${settings}
+`;
+  mkdirSync(join(directory, 'available'));
+  writeFiles(directory, {
+    'nginx.conf': mainFile(directory, 'include enabled/*;'),
+    // This warning is older than confetd.
+    'enabled/old': site('old.test', 'gzip_types text/html;\n'),
+    'conf.d/sites.toml': resource('a') + resource('b'),
+    'templates/a.tmpl': '{{getv "/a" ""}}',
+    'templates/b.tmpl': '{{getv "/b" ""}}',
+  });
+  const args = ['-p', directory, '-c', `${directory}/nginx.conf`, '-g', 'daemon off;'];
+  const master = new Child(peer('nginx') ?? '', args);
+  onTestFinished(async () => void (await master.end('SIGTERM')));
+  await expect.poll(() => fetch(`http://127.0.0.1:${port}/`).then(() => true)).toBe(true);
+  const reload = (): void =>
+    void process.kill(Number(readFileSync(join(directory, 'nginx.pid'), 'utf8')), 'SIGHUP');
+  return { directory, site, reload };
+}
+
+describe.skipIf(!peers('nginx'))('a warning of nginx', () => {
+  test('is reported with the change that brings it, by the status while it lasts, and by no other change', async () => {
+    const { directory, site } = await nginxHost('enabled');
+    const { confetctl, put, status, log, restart } = await startDaemon(directory);
+    const quiet = { code: 0, stderr: '' };
+    expect(await put('/a', site('shop.test'), '--strict')).toMatchObject(quiet);
+
+    const second = site('shop.test', '\n');
+    const checked = await confetctl('put', '--check', '--strict', '/b', second);
+    expect(checked).toMatchObject({ code: 1, stderr: expect.stringContaining('has a new warning') });
+    expect(checked.stdout + checked.stderr).toContain(`check passed: ${CONFLICT}`);
+    expect(checked.stdout + checked.stderr).not.toContain('MIME');
+
+    const warned = await put('/b', second);
+    expect([warned.code, warned.stderr.split('\n').length]).toEqual([0, 2]);
+    expect(warned.stderr).toContain(`enabled/b: ${CONFLICT}`);
+    expect(log()).toContain('nginx warns: conflicting server name');
+    const why = await confetctl('render', 'why', `${directory}/enabled/b`);
+    expect(why.stdout.replace(/\s+/g, ' ')).toContain(CONFLICT);
+
+    await restart();
+    expect(await put('/b', `\n${second}`, '--check', '--strict')).toMatchObject(quiet);
+    expect(await put('/a', site('shop.test', '\n'), '--strict')).toMatchObject(quiet);
+    expect((await status()).match(/nginx warns/g)).toHaveLength(1);
+
+    // The other file of the two is corrected.
+    expect(await put('/a', site('other.test'), '--strict')).toMatchObject(quiet);
+    expect(await status()).not.toContain('warns');
+    expect(await put('/a', site('shop.test'), '--strict')).toMatchObject({ code: 1 });
+  });
+
+  test('ends when somebody else removes its cause and reloads', async () => {
+    const { directory, site, reload } = await nginxHost('enabled');
+    const { put, status } = await startDaemon(directory);
+    expect((await put('/a', site('old.test'))).stderr).toContain('conflicting server name "old.test"');
+    rmSync(join(directory, 'enabled/old'));
+    reload();
+    await expect.poll(status).toMatch(/^(?!.*warns).*up to date/);
+  });
+
+  test('is redacted if a file is sensitive', async () => {
+    const { directory, site } = await nginxHost('enabled', 'sensitive = true');
+    const { confetctl, put, status, log } = await startDaemon(directory);
+    const { stdout, stderr } = await put('/a', site('shop.test') + site('shop.test'), '--check');
+    expect(stderr).toContain('nginx warns: [redacted');
+    expect(stdout + stderr + (await status()) + log()).not.toContain('shop.test');
+    const why = await confetctl('render', 'why', '--reveal', `${directory}/enabled/a`);
+    expect(why.stdout.replace(/\s+/g, ' ')).toContain(CONFLICT);
+  });
+
+  test('reaches validate and a one-shot, and fails them with --strict', async () => {
+    const { directory, site } = await nginxHost('enabled');
+    writeFiles(directory, { 'keys.json': JSON.stringify({ a: site('shop.test'), b: site('shop.test') }) });
+    for (const command of [
+      ['validate', '--mock', 'keys.json'],
+      ['file', '--file', 'keys.json', '--onetime', '--state-dir', 'state'],
+    ]) {
+      const run = (...flags: string[]) =>
+        runConfetd([...command, '--confdir', directory, ...flags], { cwd: directory });
+      const { code, stdout, stderr } = await run();
+      expect([code, stdout + stderr]).toEqual([
+        0,
+        expect.stringContaining('nginx warns: conflicting server name'),
+      ]);
+      expect(stdout + stderr).not.toContain('MIME');
+      expect((await run('--strict')).code).toBe(1);
+    }
+  });
+});
+
+test.skipIf(!peers('haproxy'))(
+  'a warning of HAProxy stays the same although its line and its file move',
+  async () => {
+    const directory = scratch();
+    chmodSync(directory, 0o755);
+    writeFiles(directory, {
+      'conf.d/haproxy.toml': '[template]\nsrc = "h.tmpl"\ndest = "haproxy.cfg"\nservice = "haproxy"\n',
+      'templates/h.tmpl': `defaults
+  mode http
+  timeout connect 5s
+  timeout client 5s
+  timeout server 5s
+{{getv "/above" ""}}
+frontend front
+  bind 127.0.0.1:${await claimPort()}
+  use_backend web
+{{getv "/rule" ""}}
+backend web
+`,
+    });
+    const { put, status } = await startDaemon(directory);
+    const warning = /haproxy warns: parsing \[\S+\/haproxy.cfg:\d+\] : a 'http-request' rule placed after/;
+    expect((await put('/rule', '  http-request deny')).stderr).toMatch(warning);
+    const { stdout, stderr } = await put('/above', '\n\n', '--check');
+    expect(stdout + stderr).not.toContain('warns');
+    expect(await status()).toMatch(warning);
+    expect(await status()).toContain('haproxy.cfg:12]');
+    await put('/rule', '');
+    expect(await status()).not.toContain('warns');
+  },
+);
