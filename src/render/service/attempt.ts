@@ -257,11 +257,9 @@ export class Attempt {
 
   /** Corrects what a service has kept from before, although it has loaded the files. */
   async #correct(result: ServiceResult, main: ProcessInfo): Promise<ServiceResult> {
-    const { spec, strategy, change } = this.#options;
+    const { strategy } = this.#options;
     if (strategy.correct === undefined || result.status !== 'active') return result;
-    const update = await this.#recordUpdate((deadline) =>
-      strategy.correct?.(change.files, spec.config, main, deadline),
-    );
+    const update = await this.#recordUpdate((deadline) => strategy.correct?.(main, deadline));
     if (update === undefined) return result;
     return {
       ...result,

@@ -141,6 +141,14 @@ export interface Sockets {
   connect(host: string, port: number, signal: AbortSignal): Promise<void>;
 }
 
+export interface FileIdentity {
+  readonly id: string;
+  readonly uid: number;
+  readonly isDirectory: boolean;
+  /** Differs after the file was written or replaced. */
+  readonly version: string;
+}
+
 interface HostFile {
   readonly text: string;
   /** Modification time in milliseconds since the Unix epoch. */
@@ -173,7 +181,7 @@ export interface HostFiles {
   /** The paths that match wildcards in the last part of a path, in order. A path without any stands for itself. */
   expand(pattern: string): Promise<readonly string[]>;
   /** The owner of a file, and an ID that is the same for all paths that lead to it. Undefined if it can't be found. */
-  identify(path: string): Promise<{ readonly id: string; readonly uid: number } | undefined>;
+  identify(path: string): Promise<FileIdentity | undefined>;
   /**
    * Resolves with undefined if there is no such file. Like `list` and `linkTarget`, it rejects if that isn't known, and
    * for a path on a network mount, which may hang.

@@ -130,13 +130,13 @@ const CLIENTS: readonly ConnectionOptions[] = [
 ];
 
 /** For each host and kind of client, the fingerprints of the chain that HAProxy presents. */
-async function presented(haproxy: Instance): Promise<unknown> {
+async function presented(haproxy: Instance, name = 'tls.sock'): Promise<unknown> {
   const chains: Record<string, readonly string[]> = {};
   for (const servername of HOSTS) {
     for (const [index, client] of CLIENTS.entries()) {
       const socket = connectTls({
         ...client,
-        path: haproxy.path('tls.sock'),
+        path: haproxy.path(name),
         servername,
         rejectUnauthorized: false,
       });
@@ -224,6 +224,55 @@ describe.each(await haproxyPrograms())('data files of HAProxy $version', (progra
     expect(methods).not.toContain('reload');
   }, 300_000);
 
+  test('single entries of all match types equal a reload, and are sent by themselves', async () => {
+    const prng = new Prng(SEED);
+    const pick = (items: readonly string[]): string => items[prng.below(items.length)] ?? '';
+    const matches = Object.keys(KEYS) as Match[];
+    const config = frontend(
+      ...matches.flatMap((match) => {
+        const fetch = match === 'ip' ? 'req.hdr_ip(x)' : match === 'int' ? 'req.hdr_val(x)' : 'req.fhdr(x)';
+        return [
+          `http-request set-var(txn.${match}) ${fetch},map_${match}(${match}.map)`,
+          `http-request set-var(txn.${match}_acl) int(1) if { ${fetch} -i -m ${match} -f ${match}.acl }`,
+        ];
+      }),
+      respond(matches.map((match) => `%[var(txn.${match})]|%[var(txn.${match}_acl)]`).join(',')),
+    );
+    const entry = (name: string): string =>
+      `${pick(KEYS[name.slice(0, -4) as Match])}${name.endsWith('.map') ? ` ${prng.below(1e6)} ${pick(TEXTS)}` : ''}\n`;
+    const lines = new Map(
+      matches
+        .flatMap((match) => [`${match}.map`, `${match}.acl`])
+        .map((name) => [name, [entry(name), entry(name), entry(name)]]),
+    );
+    const first = {
+      'haproxy.cfg': config,
+      ...Object.fromEntries([...lines].map(([name, all]) => [name, all.join('')])),
+    };
+    const changes = Array.from({ length: NIGHTLY ? 5 : 1 }, () => [...lines])
+      .flat()
+      .flatMap(([name, all]) =>
+        [
+          () => all.splice(prng.below(all.length + 1), 0, entry(name)),
+          () => all.splice(prng.below(all.length), 1),
+          ...(name.endsWith('.map') ? [() => all.splice(1, 1, all[1]?.replace(/ \d+/, '$&0') ?? '')] : []),
+        ].map((edit) => {
+          edit();
+          return { [name]: all.join('') };
+        }),
+      );
+    const reasons: string[] = [];
+    const methods = await compareWithReload(program, {
+      versions: versions(first, ...changes),
+      onResult: ({ reason }) => reasons.push(reason),
+      // These requests also fill the cache of lookups for the next change.
+      observe: (haproxy) => lookUp(haproxy, [...TEXTS, 'x.a.b', '/a/b/c', ...QUERIES.int, ...QUERIES.ip]),
+    });
+    expect(methods).not.toContain('reload');
+    for (const verb of ['added', 'changed', 'removed'])
+      expect(reasons.join('\n')).toContain(`1 line ${verb}`);
+  }, 300_000);
+
   test('maps and ACL files take a reload where the socket can’t do the same', async () => {
     const lines = (count: number, text: string): string =>
       Array.from({ length: count }, (_, at) => `k${at} ${text}\n`).join('');
@@ -300,10 +349,60 @@ describe.each(await haproxyPrograms())('data files of HAProxy $version', (progra
     ] as const;
     const methods = await compareWithReload(program, {
       versions: versions(first, ...steps.map(([, change]) => change)),
-      observe: presented,
+      observe: (haproxy) => presented(haproxy),
     });
     expect(methods).toEqual(steps.map(([method]) => method));
   });
+
+  test('relative names are found by default-path and crt-base, and keys by ssl-load-extra-del-ext', async () => {
+    const global = 'global\n default-path origin etc\n crt-base certs\n ssl-load-extra-del-ext\n';
+    const pair = async (): Promise<Files> => {
+      const { crt, key } = await issue('a.test');
+      return { 'etc/certs/a.crt': crt, 'etc/certs/a.key': key };
+    };
+    const config = `${global}${tls('crt a.crt', 'http-request set-var(txn.a) path,map(a.map)')}`;
+    const first = { 'haproxy.cfg': config, 'etc/a.map': 'a 1\n', ...(await pair()) };
+    const methods = await compareWithReload(program, {
+      versions: versions(first, await pair(), { 'etc/a.map': 'a 2\n' }),
+      observe: async (haproxy) => [await presented(haproxy), await entriesOf(haproxy, 'map', 'a.map')],
+    });
+    expect(methods).toEqual(['runtime', 'runtime']);
+  });
+
+  test.skipIf(program.version.startsWith('2.'))(
+    'a certificate is replaced under its aliases too',
+    async () => {
+      const pair = async (name: string, host: string): Promise<Files> => {
+        const { crt, key } = await issue(host);
+        return { [`certs/${name}.crt`]: crt, [`keys/${name}.pem`]: key };
+      };
+      const stores = `crt-store sites
+ load crt site.pem alias site
+crt-store
+ crt-base certs
+ key-base keys
+ load crt b.crt key b.pem alias b
+`;
+      const first = {
+        'haproxy.cfg': `${stores}${tls('crt @sites/site crt @/b crt-list list', 'bind unix@other.sock ssl crt site.pem')}`,
+        list: 'certs/c.crt [key keys/c.pem]\n',
+        'site.pem': pem(await issue('a.test')),
+        ...(await pair('b', 'b.test')),
+        ...(await pair('c', 'c.test')),
+      };
+      const changes = [
+        { 'site.pem': pem(await issue('new.test')) },
+        { 'site.pem': pem(await issue('new.test')) },
+        await pair('b', 'b.test'),
+        await pair('c', 'c.test'),
+      ];
+      const methods = await compareWithReload(program, {
+        versions: versions(first, ...changes),
+        observe: async (haproxy) => [await presented(haproxy), await presented(haproxy, 'other.sock')],
+      });
+      expect(methods).toEqual(changes.map(() => 'runtime'));
+    },
+  );
 
   test('a certificate with another key, or during somebody’s transaction, isn’t sent', async () => {
     const [a, b, next] = [await issue('a.test'), await issue('b.test'), await issue('a.test')];
@@ -337,7 +436,7 @@ describe.each(await haproxyPrograms())('data files of HAProxy $version', (progra
       'a.map': 'disable frontend f\n'.repeat(2_000),
     });
     expect(result.status).toBe('rejected');
-    expect(result.steps[0]?.text).toMatch(/^can't change the running process: a\.map: /);
+    expect(result.steps[0]?.text).toMatch(/^can't change the running process: \S+\/a\.map: /);
     expect(await haproxy.command('show stat')).toMatch(/^f,FRONTEND,.*,OPEN,/m);
     expect(await lookUp(haproxy, ['disable'])).toEqual(['old']);
   });

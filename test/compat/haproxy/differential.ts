@@ -3,6 +3,7 @@
  * confetd activates them in one, and the other is always reloaded. After each change, they must behave alike.
  */
 import { expect } from 'vitest';
+import type { ServiceResult } from '../../../src/render/service/types.js';
 import { type Files, Instance } from './instance.js';
 import type { Program } from './programs.js';
 
@@ -16,6 +17,7 @@ export interface Scenario {
   before?(haproxy: Instance, old: Files, next: Files): Promise<() => Promise<unknown>>;
   /** Describes the state and the behavior after a change. The results for the two processes must be equal. */
   observe(haproxy: Instance, files: Files): Promise<unknown>;
+  onResult?(result: ServiceResult): void;
 }
 
 /** How confetd has activated a change, judging by HAProxy's worker process. */
@@ -35,6 +37,7 @@ export async function compareWithReload(program: Program, scenario: Scenario): P
       const [result] = await Promise.all([updated.apply(files), reloaded.reload(files)]);
       const context = `change ${methods.length + 1}: ${result.reason}\n${describeChange(old, files)}`;
       expect(result.status, `${context}\n${updated.process.output}`).toBe('active');
+      scenario.onResult?.(result);
       methods.push((await updated.worker()) === worker ? 'runtime' : 'reload');
       const [actual, expected] = await Promise.all(
         both.map(async (one, index) => ({

@@ -1,10 +1,10 @@
 import { rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import { expect } from 'vitest';
 import { NodeClock } from '../../../src/lib/node/clock.js';
 import { processList } from '../../../src/render/service/haproxy/command-socket.js';
 import { linuxHost } from '../../../src/render/service/linux/host.js';
-import type { Service } from '../../../src/render/service/service.js';
+import type { Preparation, Service } from '../../../src/render/service/service.js';
 import { createServices } from '../../../src/render/service/services.js';
 import type {
   FileChange,
@@ -16,7 +16,10 @@ import { Child } from '../../support/child.js';
 import { eventually, scratch, writeFiles } from '../../support/daemon.js';
 import type { Program } from './programs.js';
 
-/** Texts by their paths, which are relative to HAProxy's working directory. The main file is `haproxy.cfg`. */
+/**
+ * Texts by their paths, which are relative to HAProxy's working directory. The main file is `haproxy.cfg`. HAProxy also
+ * reads `conf.d` if it starts with a file there.
+ */
 export type Files = Readonly<Record<string, string>>;
 
 export interface Setup {
@@ -42,7 +45,8 @@ export class Instance {
     const { hasMasterSocket = true, env = {} } = setup;
     this.#write(files);
     const socket = hasMasterSocket ? ['-S', 'unix@master.sock'] : [];
-    const args = ['-W', ...socket, '-f', this.path('haproxy.cfg'), '-p', 'haproxy.pid'];
+    const directory = Object.keys(files).some((name) => name.startsWith('conf.d/')) ? ['-f', 'conf.d'] : [];
+    const args = ['-W', ...socket, '-f', this.path('haproxy.cfg'), ...directory, '-p', 'haproxy.pid'];
     this.process = new Child(program.path, args, { cwd: this.directory, env });
     this.#service = createServices(host)(this.#spec(setup));
   }
@@ -67,6 +71,11 @@ export class Instance {
   /** The PID of the current worker. */
   async worker(): Promise<number | undefined> {
     return (await processList(this.path('master.sock'), host.sockets, forever))?.workers[0];
+  }
+
+  /** What confetd would do about the files. */
+  prepare(files: Files): Promise<Preparation> {
+    return this.#service.prepare(this.#changes(files));
   }
 
   /** Replaces the files, and lets confetd activate them. */
@@ -109,18 +118,22 @@ export class Instance {
     );
   }
 
-  #write(files: Files): readonly FileChange[] {
+  #changes(files: Files): readonly FileChange[] {
     const old = this.#files;
-    this.#files = files;
     const content = (text: string | undefined) => (text === undefined ? undefined : Buffer.from(text));
     return Object.keys({ ...old, ...files })
       .filter((name) => old[name] !== files[name])
-      .map((name) => {
-        const text = files[name];
-        if (text === undefined) rmSync(this.path(name));
-        else writeFiles(this.directory, { [name]: text });
-        return { dest: this.path(name), before: content(old[name]), after: content(text) };
-      });
+      .map((name) => ({ dest: this.path(name), before: content(old[name]), after: content(files[name]) }));
+  }
+
+  #write(files: Files): readonly FileChange[] {
+    const changes = this.#changes(files);
+    this.#files = files;
+    for (const { dest, after } of changes) {
+      if (after === undefined) rmSync(dest);
+      else writeFiles(this.directory, { [relative(this.directory, dest)]: after.toString() });
+    }
+    return changes;
   }
 
   #spec({ hasReloadCmd = false, proofTimeoutMs = 30_000 }: Setup): ServiceSpec {

@@ -5,67 +5,65 @@ interface Server {
   readonly upstream: number;
   readonly weight: number;
   readonly disabled: boolean;
-  readonly backup: boolean;
   readonly options: string;
 }
 
-/** These are drawn more often: with the others, most changes end in a reload, which tests nothing of the runtime API. */
-const ORDER_INDEPENDENT = ['balance roundrobin', 'balance leastconn', 'balance random'];
-
-/** Each list has ordinary entries, and those for which the runtime API is known to differ from a reload. */
+/** Each pair of lists has the entries of the allowlist, and those that are known to differ from a reload. */
 const BALANCE = [
   '',
-  ...ORDER_INDEPENDENT,
-  ...ORDER_INDEPENDENT,
-  ...ORDER_INDEPENDENT,
-  'balance first',
-  'balance uri',
-  'balance uri\nhash-type consistent',
+  'balance roundrobin',
+  'balance roundrobin',
+  'balance leastconn',
+  'balance leastconn',
+  'balance random',
 ];
-const DIRECTIVES = [
-  'option allbackups',
-  'option redispatch',
-  'option httpchk',
-  'cookie S insert',
-  'http-response set-header set-cookie id=%[srv_id]',
-];
+const OTHER_BALANCE = ['balance first', 'balance uri', 'balance uri\nhash-type consistent'];
+const DIRECTIVES = ['option allbackups', 'option redispatch', 'option httpchk'];
+const OTHER_DIRECTIVES = ['http-response set-header set-cookie id=%[srv_id]'];
 const OPTIONS = [
   'check',
   'check rise 3 fall 4',
   'check observe layer7 error-limit 5 on-error mark-down',
-  'check on-marked-down shutdown-sessions',
-  'maxconn 2',
-  'maxconn 20 maxqueue 9',
-  'minconn 20',
   'pool-max-conn 7 pool-purge-delay 60s',
   'proto h2',
   'send-proxy',
   'send-proxy-v2 check',
-  'slowstart 1h',
   'ssl verify none sni str(example.com)',
   'ssl verify none alpn h2',
+];
+const OTHER_OPTIONS = [
+  'backup',
+  'check on-marked-down shutdown-sessions',
+  'maxconn 2',
+  'maxconn 20 maxqueue 9',
+  'minconn 20',
+  'slowstart 1h',
 ];
 const NAMES = ['a', 'b', 'c', 'd', 'e'];
 
 /** Returns versions of a backend's lines, for `serverScenario`. Each differs from the last in a few servers. */
 export function randomBackends(prng: Prng, changes: number): readonly string[] {
   const pick = <T>(items: readonly T[]): T => items[prng.below(items.length)] as T;
-  const options = (): string => (prng.chance(0.5) ? pick(OPTIONS) : '');
+  // Most backends keep to the allowlist: a reload tests nothing of the runtime API.
+  const isPlain = prng.chance(0.8);
+  const draw = (plain: readonly string[], other: readonly string[]): string =>
+    pick(isPlain || prng.chance(0.5) ? plain : other);
+  const options = (): string => (prng.chance(0.5) ? draw(OPTIONS, OTHER_OPTIONS) : '');
   const defaults = options();
+  const hasCookies = prng.chance(0.25);
   const head = [
-    pick(BALANCE),
+    draw(BALANCE, OTHER_BALANCE),
     'http-reuse always',
-    ...DIRECTIVES.filter(() => prng.chance(0.12)),
+    prng.chance(0.4) && draw(DIRECTIVES, OTHER_DIRECTIVES),
+    hasCookies && 'cookie S insert indirect',
     defaults && `default-server ${defaults}`,
   ];
-  const backupShare = pick([0, 0.2, 0.8]);
   const create = (name: string): Server => ({
     name,
     upstream: prng.below(4),
     weight: 1 + prng.below(3),
-    disabled: prng.chance(0.15),
-    backup: prng.chance(backupShare),
-    options: defaults === '' ? options() : '',
+    disabled: prng.chance(0.1),
+    options: [defaults === '' && options(), hasCookies && `cookie ${name}`].filter(Boolean).join(' '),
   });
   const servers = NAMES.slice(0, 3).map(create);
   const insert = (server: Server): unknown => servers.splice(prng.below(servers.length + 1), 0, server);
@@ -100,8 +98,8 @@ export function randomBackends(prng: Prng, changes: number): readonly string[] {
   return versions;
 }
 
-function formatServer({ name, upstream, weight, disabled, backup, options }: Server): string {
-  return [`server ${name} @${upstream} weight ${weight}`, options, backup && 'backup', disabled && 'disabled']
+function formatServer({ name, upstream, weight, disabled, options }: Server): string {
+  return [`server ${name} @${upstream} weight ${weight}`, options, disabled && 'disabled']
     .filter(Boolean)
     .join(' ');
 }

@@ -22,9 +22,16 @@ const CHECK_CONFIGURED_AND_ENABLED = 0x06;
 const MIN_REQUESTS = 12;
 const MAX_REQUESTS = 600;
 
-/** A main file with these lines in its backend. `@0` to `@3` stand for the endpoints of the upstreams. */
-function configuration(backend: string, { endpoints }: Upstreams): string {
-  return `global
+/** `conf.d`: as with Debian's unit, the backend is in a file of its own, and its defaults are in the main file. */
+export type Layout = 'one file' | 'conf.d';
+
+/** A configuration with these lines in its backend. `@0` to `@3` stand for the endpoints of the upstreams. */
+export function configuration(
+  lines: string,
+  { endpoints, pem }: Upstreams,
+  layout: Layout = 'one file',
+): Files {
+  const main = `global
   nbthread 1
   maxconn 100
 defaults
@@ -36,18 +43,22 @@ defaults
 frontend front
   bind unix@front.sock
   default_backend web
-backend web
+`;
+  const backend = `backend web
   http-send-name-header x-name
   use-server %[req.hdr(x-server)] if { req.hdr(x-server) -m found }
-${backend.replace(/@(\d)/g, (_, index) => endpoints[Number(index)] ?? '').replace(/^/gm, '  ')}
+${lines.replace(/@(\d)/g, (_, index) => endpoints[Number(index)] ?? '').replace(/^/gm, '  ')}
 `;
+  return layout === 'conf.d'
+    ? { 'haproxy.cfg': main, 'conf.d/web.cfg': backend, 'tls.pem': pem }
+    : { 'haproxy.cfg': `${main}${backend}`, 'tls.pem': pem };
 }
 
+const backendOf = (files: Files): string => files['conf.d/web.cfg'] ?? files['haproxy.cfg'] ?? '';
+
 /** Takes a backend through these versions of its lines, with requests in flight during each change. */
-export function serverScenario(backends: readonly string[], upstreams: Upstreams): Scenario {
-  const versions: readonly Files[] = backends.map((backend) => ({
-    'haproxy.cfg': configuration(backend, upstreams),
-  }));
+export function serverScenario(backends: readonly string[], upstreams: Upstreams, layout?: Layout): Scenario {
+  const versions = backends.map((backend) => configuration(backend, upstreams, layout));
   /** Idle connections to a previous address fill a server's pool for some seconds, so that it keeps no new ones. */
   const hasMoved = (name: string, files: Files): boolean => {
     const past = backends.slice(0, versions.indexOf(files) + 1);
@@ -73,7 +84,7 @@ export function serverScenario(backends: readonly string[], upstreams: Upstreams
       // With `maxconn 2`, this one waits in the backend's queue. With `balance random`, that is a matter of chance.
       await start([undefined]);
       return async () => {
-        const isFull = /conn 2\b/.test(`${old['haproxy.cfg']}${next['haproxy.cfg']}`);
+        const isFull = /conn 2\b/.test(`${backendOf(old)}${backendOf(next)}`);
         const meanwhile = isFull ? [] : await requestEach(haproxy, await runningNames(haproxy, next));
         gate.release();
         const inFlight = routes(await Promise.all(responses));
@@ -95,6 +106,7 @@ export function serverScenario(backends: readonly string[], upstreams: Upstreams
         reuses: names.filter(
           (name, index) => !hasMoved(name, files) && (second[index]?.isReused || third[index]?.isReused),
         ),
+        persistence: await describePersistence(haproxy, files, names),
         balancing: await describeBalancing(haproxy, files),
       };
     },
@@ -105,9 +117,18 @@ const routes = (answers: readonly Answer[]): string[] => answers.map(({ route })
 
 export async function request(
   haproxy: Instance,
-  { server, gate, path = '/' }: { server?: string | undefined; gate?: string; path?: string },
+  {
+    server,
+    gate,
+    cookie,
+    path = '/',
+  }: { server?: string | undefined; gate?: string; cookie?: string; path?: string },
 ): Promise<Answer> {
-  const headers = { ...(server && { 'x-server': server }), ...(gate && { 'x-gate': gate }) };
+  const headers = {
+    ...(server && { 'x-server': server }),
+    ...(gate && { 'x-gate': gate }),
+    ...(cookie && { cookie }),
+  };
   try {
     const sent = get({ socketPath: haproxy.path('front.sock'), path, headers, agent: false });
     const [response] = (await once(sent, 'response')) as [IncomingMessage];
@@ -124,9 +145,23 @@ function requestEach(haproxy: Instance, names: readonly string[]): Promise<reado
   return Promise.all(names.map((server) => request(haproxy, { server })));
 }
 
+/** Where the cookie of each running server leads, twice, so that a balanced request shows. */
+async function describePersistence(
+  haproxy: Instance,
+  files: Files,
+  names: readonly string[],
+): Promise<readonly string[]> {
+  if (!backendOf(files).includes('cookie S ')) return [];
+  const cookies = names.flatMap(
+    (name) => new RegExp(`server ${name} .*cookie (\\w+)`).exec(backendOf(files))?.[1] ?? [],
+  );
+  const answers = cookies.flatMap((value) => [1, 2].map(() => request(haproxy, { cookie: `S=${value}` })));
+  return routes(await Promise.all(answers));
+}
+
 /** Where each path goes if that is determined, and otherwise the set of servers that get requests. */
 async function describeBalancing(haproxy: Instance, files: Files): Promise<readonly string[]> {
-  const file = files['haproxy.cfg'] ?? '';
+  const file = backendOf(files);
   const isDetermined = /balance (uri|first)/.test(file);
   const usable = (await stats(haproxy)).filter((row) => isRunning(row) && row.weight !== '0');
   const active = usable.filter((row) => row.act === '1').length;
@@ -167,8 +202,7 @@ async function describeServers(haproxy: Instance, files: Files): Promise<unknown
 const isRunning = ({ svname, status = '' }: Row): boolean =>
   svname !== 'BACKEND' && /^(UP|no check|DRAIN)/.test(status);
 
-const isInFile = ({ svname }: Row, files: Files): boolean =>
-  files['haproxy.cfg']?.includes(`server ${svname} `) === true;
+const isInFile = ({ svname }: Row, files: Files): boolean => backendOf(files).includes(`server ${svname} `);
 
 async function runningNames(haproxy: Instance, files: Files): Promise<readonly string[]> {
   const rows = (await stats(haproxy)).filter((row) => isRunning(row) && isInFile(row, files));

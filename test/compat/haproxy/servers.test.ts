@@ -1,11 +1,15 @@
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { Prng } from '../../../src/lib/prng.js';
+import { allowlistOf, SERVER_KEYWORDS } from '../../../src/render/service/haproxy/allowlist.js';
+import { parseVersion } from '../../../src/render/service/haproxy/version.js';
+import { run } from '../../support/child.js';
 import { eventually } from '../../support/daemon.js';
 import { NIGHTLY, SEED } from '../../support/nightly.js';
 import { compareWithReload, type Method } from './differential.js';
+import { Instance } from './instance.js';
 import { haproxyPrograms } from './programs.js';
 import { randomBackends } from './random-backends.js';
-import { queued, request, serverScenario } from './server-scenario.js';
+import { configuration, queued, request, serverScenario } from './server-scenario.js';
 import { Upstreams } from './upstreams.js';
 
 const BACKENDS = Number(process.env.TEST_BACKENDS ?? (NIGHTLY ? 150 : 6));
@@ -13,6 +17,37 @@ const CHANGES_PER_BACKEND = 8;
 
 const reuse = (...lines: readonly string[]): string => ['http-reuse always', ...lines].join('\n');
 const random = (...lines: readonly string[]): string => ['balance random', ...lines].join('\n');
+
+/** Together, these have every keyword of the allowlist. */
+const LISTED_OPTIONS = [
+  'enabled weight 2 pool-max-conn 7 pool-purge-delay 60s send-proxy',
+  'check inter 1h fastinter 1h downinter 1h rise 3 fall 4 observe layer7 error-limit 5 on-error mark-down send-proxy-v2',
+  'check ssl verify none ca-file tls.pem sni str(example.com) check-ssl check-sni example.com',
+  'port 1',
+  'cookie NAME',
+  'guid web.NAME',
+  'ssl verify none verifyhost example.com crt tls.pem alpn h2',
+  'proto h2 no-check max-reuse 100 id 1NUMBER',
+  'init-addr last,libc',
+];
+
+/** Lines that `haproxy -c` may reject, depending on the version. */
+const DOUBTFUL_LINES = [
+  'server b @1 ssl',
+  'server b @1 ssl verify required ca-file missing.pem',
+  'server b @1 ssl verify maybe',
+  'server b @1 ssl verify none sni nonsense(x)',
+  'server b @1 check inter 0',
+  'server b @1 check inter 1x',
+  'server b @1 check rise 0',
+  'server b @1 check port 0 check-ssl',
+  'server b @1 observe layer9',
+  'server b @1 pool-max-conn -2',
+  'server b @1 weight 257',
+  'server b @1 guid web',
+  'server b [127.0.0.1]:1',
+  'server b/c @1',
+];
 
 /** Changes at which the runtime API differs from a reload unless confetd takes care. */
 const KNOWN_TRAPS: Readonly<Record<string, readonly string[]>> = {
@@ -91,6 +126,49 @@ describe.each(await haproxyPrograms())('HAProxy $version behaves as after a relo
     await compareWithReload(program, serverScenario(backends, upstreams));
   });
 
+  test('the samples have every keyword of the allowlist', () => {
+    const words = new Set(['disabled', ...LISTED_OPTIONS.flatMap((options) => options.split(' '))]);
+    expect([...SERVER_KEYWORDS.keys()].filter((keyword) => !words.has(keyword))).toEqual([]);
+  });
+
+  const { addKeywords = new Set() } = allowlistOf(parseVersion(program.version)) ?? {};
+  const listed = LISTED_OPTIONS.filter(
+    (options) => !(options.startsWith('guid') && program.version.startsWith('2.')),
+  );
+  test.each(listed)('servers with %s are drained, disabled and removed without a reload', async (options) => {
+    const server = (name: string, number: number, more = ''): string =>
+      `server ${name} @${number} ${options.replace('NAME', name).replace('NUMBER', `${number}`)} ${more}`;
+    const [a, b] = [`balance roundrobin\ncookie S insert indirect\n${server('a', 0)}`, server('b', 1)];
+    const changes = [`${b} weight 0`, `${b} weight 3`, `${b} disabled`, b, '', server('c', 2)];
+    const scenario = serverScenario(
+      [b, ...changes].map((line) => `${a}\n${line}`),
+      upstreams,
+      'conf.d',
+    );
+    const canAdd = options.split(' ').every((word) => !SERVER_KEYWORDS.has(word) || addKeywords.has(word));
+    expect(await compareWithReload(program, scenario)).toEqual([
+      ...changes.slice(1).map(() => 'runtime'),
+      canAdd ? 'runtime' : 'reload',
+    ]);
+  });
+
+  test('no change that `haproxy -c` rejects is accepted without that check', async () => {
+    const rest = 'use-server named if { path /named }\nserver a @0';
+    const first = configuration(`${rest}\nserver named @2`, upstreams);
+    const haproxy = await Instance.start(program, first);
+    onTestFinished(() => haproxy.stop());
+    expect(await haproxy.prepare(configuration(rest, upstreams))).toMatchObject({
+      method: 'runtime',
+      defersCheck: false,
+    });
+    for (const line of DOUBTFUL_LINES) {
+      const { steps } = await haproxy.apply(configuration(`${rest}\nserver named @2\n${line}`, upstreams));
+      const { code } = await run(program.path, ['-c', '-f', 'haproxy.cfg'], { cwd: haproxy.directory });
+      if (steps.some(({ type, ok }) => type === 'update' && ok)) expect(code, line).toBe(0);
+      expect(await haproxy.apply(first, 'rollback')).toMatchObject({ status: 'active' });
+    }
+  }, 120_000);
+
   test('queued requests of a removed server beside an idle one, with the default of balance', async () => {
     const rest = 'timeout queue 5s\ndefault-server maxconn 1\nserver b @1';
     const { versions } = serverScenario([`${rest}\nserver a @0 weight 256`, rest], upstreams);
@@ -116,7 +194,12 @@ describe.each(await haproxyPrograms())('HAProxy $version behaves as after a relo
   const seeds = Array.from({ length: BACKENDS }, (_, index) => SEED + index);
   test.each(seeds)('random changes of servers, TEST_SEED=%i', async (seed) => {
     const backends = randomBackends(new Prng(seed), CHANGES_PER_BACKEND);
-    methods.push(...(await compareWithReload(program, serverScenario(backends, upstreams))));
+    methods.push(
+      ...(await compareWithReload(
+        program,
+        serverScenario(backends, upstreams, seed % 2 === 0 ? 'conf.d' : 'one file'),
+      )),
+    );
   });
 
   test('a good share of the random changes needs no reload', async ({ annotate }) => {

@@ -27,18 +27,21 @@ const ADDRESSES = ['127.0.0.1', '127.0.0.1', '127.0.0.2', '127.0.0.3'];
 /** The servers behind HAProxy. Each one speaks HTTP/1.1 and HTTP/2, with or without TLS and the PROXY protocol. */
 export class Upstreams {
   readonly endpoints: string[] = [];
+  /** Their certificate and its key. */
+  readonly pem: string;
   readonly #listeners: Server[] = [];
   readonly #gates = new Map<string, Gate>();
   readonly #secureContext: SecureContext;
   #nextGate = 0;
 
-  private constructor(secureContext: SecureContext) {
-    this.#secureContext = secureContext;
+  private constructor(pem: string) {
+    this.pem = pem;
+    this.#secureContext = createSecureContext({ cert: pem, key: pem });
   }
 
   static async start(): Promise<Upstreams> {
     const { crt, key } = await issueKeyPair();
-    const upstreams = new Upstreams(createSecureContext({ cert: crt, key }));
+    const upstreams = new Upstreams(`${crt}${key}`);
     for (const address of ADDRESSES) {
       const listener = createServer({ noDelay: true }, (socket) => {
         upstreams.#accept(socket, [`${socket.localAddress}:${socket.localPort}`]);

@@ -66,6 +66,7 @@ frontend f
     bind 127.0.0.1:${port}
     default_backend web
 backend web
+    balance roundrobin
 ${servers.map(([name, at, options = '']) => `    server ${name} 127.0.0.1:${ports[at]} ${options}\n`).join('')}`;
 
   /** Starts HAProxy with the current file. */
@@ -83,7 +84,7 @@ ${servers.map(([name, at, options = '']) => `    server ${name} 127.0.0.1:${port
       reload: { signal: 'SIGUSR2' },
       startCmd: undefined,
       restartFor: [],
-      listen: ['^\\s*bind\\s+([^\\s#]+)'],
+      listen: [],
       proof: { type: 'haproxy', socket: join(directory, 'none.sock') },
       probe: { http: `http://127.0.0.1:${port}/`, tcp: undefined, command: undefined, timeoutMs: 5_000 },
       reloadTimeoutMs: 10_000,
@@ -120,7 +121,7 @@ ${servers.map(([name, at, options = '']) => `    server ${name} 127.0.0.1:${port
     const [result] = await change(`${configuration(['a', 1])}    retries 2\n`);
     expect(result).toMatchObject({ status: 'active', notified: true });
     expect(result.reason).toMatch(/^a new worker process after \d\.\d+ s$/);
-    expect(stepNames(result)).toEqual(['reload', 'proof', 'probe']);
+    expect(stepNames(result)).toEqual(['update failed', 'reload', 'proof', 'probe']);
     expect(await fetchPage()).toBe('1');
   });
 
@@ -199,7 +200,7 @@ ${servers.map(([name, at, options = '']) => `    server ${name} 127.0.0.1:${port
     };
     expect(await request()).toMatch(/\n0$/);
     const [result] = await change(tcp(['b', 1, ends]));
-    expect(stepNames(result)).toEqual(['reload', 'proof', 'probe']);
+    expect(stepNames(result)).toEqual(['update failed', 'reload', 'proof', 'probe']);
     expect(await fetchPage()).toBe('1');
     expect(await request()).toMatch(/\n0$/);
     connection.destroy();
@@ -254,7 +255,7 @@ service = { name = "haproxy", config = "${file}", pid_file = "${directory}/hapro
     const { daemon, put } = await startDaemon(join(directory, 'relay.sock'));
     const why = async (): Promise<string> =>
       (await daemon.confetctl('render', 'why', '--reveal', file)).stdout;
-    const socket = new CommandSocket(admin, 'worker', linuxHost(new NodeClock()).sockets);
+    const socket = new CommandSocket(admin, 'worker', linuxHost(new NodeClock()).sockets, new NodeClock());
     const servers = async (): Promise<readonly string[]> => [
       ...(await socket.servers('web', forever)).keys(),
     ];
@@ -304,7 +305,7 @@ service = { name = "haproxy", config = "${file}", pid_file = "${directory}/hapro
       await put(
         ['always', 0, `weight ${round + 2}`],
         ...names.map((name): ServerLine => {
-          // Adding a disabled server with a health check needs a reload too.
+          // Adding a disabled server needs a reload too.
           const options = ['', 'weight 5', previous.includes(name) ? 'disabled' : ''][prng.below(3)] ?? '';
           return [name, name.charCodeAt(0) % ports.length, options];
         }),
@@ -318,7 +319,7 @@ service = { name = "haproxy", config = "${file}", pid_file = "${directory}/hapro
     expect(await workers()).toEqual(before);
 
     // The file matches the runtime state, so a reload changes nothing.
-    const socket = new CommandSocket(path, 'master', sockets);
+    const socket = new CommandSocket(path, 'master', sockets, new NodeClock());
     const servers = (): Promise<unknown> => socket.servers('web', forever);
     const count = readFileSync(file, 'utf8').match(/^ {4}server /gm)?.length ?? 0;
     await eventually(async () => expect(await servers()).toHaveProperty('size', count));

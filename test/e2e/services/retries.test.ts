@@ -167,12 +167,12 @@ describe.each([
       onTestFinished(() => void other.close());
       await once(other, 'listening');
       const proxy = await startManagedProxy(kind, { sites: (own) => sites(own, '{{getv "/main/line" ""}}') });
-      // The patterns of the recipes don't find a directive whose name is in quotation marks.
+      // confetd resolves no host names, and nginx's patterns don't find a name in quotation marks.
       const quote = isHidden ? '"' : '';
       const line =
         kind === NGINX
           ? `${quote}listen${quote} 127.0.0.1:${port};`
-          : `${quote}bind${quote} 127.0.0.1:${port}`;
+          : `bind ipv4@${isHidden ? 'localhost' : '127.0.0.1'}:${port}`;
       expect((await proxy.put('/main/line', line)).code).toBe(1);
       expect((await proxy.status()).reason.code).toBe(isHidden ? 'ServiceRejected' : 'ServiceConflict');
       other.close();

@@ -9,7 +9,7 @@ const DELAY_MS = 2_000;
 /** Many units count as started before their daemon answers. */
 const START_MS = 30_000;
 
-const REFUSED = ['CheckFailed', 'VerifyFailed', 'ServiceConflict'];
+const REFUSED = ['CheckFailed', 'VerifyFailed', 'ServiceConflict', 'KeyUnusable'];
 
 /** The outcome that a status reports, or a description of it if it is none that a trial may have. */
 function outcomeOf(files: readonly FileStatus[], wasRestarted: boolean): string {

@@ -16,7 +16,7 @@ import {
   type CheckContext,
   type ComparedService,
   compareFiles,
-  createProofStrategy,
+  createDriver,
   createServices,
   findMainProcess,
   type Host,
@@ -197,7 +197,7 @@ async function checkProof(spec: ServiceSpec, host: Host, lookup: ProcessLookup):
   if (spec.proof.type === 'exit' && spec.compareCmd !== undefined)
     return { ok: true, text: 'is the comparison' };
   return withDeadline(host.clock, spec.proofTimeoutMs, undefined, async (signal) => {
-    const strategy = createProofStrategy(spec, host, new StartInspector(host));
+    const strategy = createDriver(spec, host, new StartInspector(host)).proofStrategy(spec);
     await strategy.captureBaseline(lookup.main, signal);
     if (spec.proof.type === 'log') return { ok: true, text: 'can be read' };
     const poll = await strategy.captureBaseline(undefined, signal);

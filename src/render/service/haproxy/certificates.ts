@@ -1,6 +1,9 @@
-import type { X509Certificate } from 'node:crypto';
+import { X509Certificate } from 'node:crypto';
 import { certificateWithKey } from '../../../lib/node/index.js';
+import type { FileIdentity, Host } from '../host.js';
 import { batches, type CommandSocket, MAX_REQUEST_BYTES } from './command-socket.js';
+
+export const MAX_PEM_BYTES = 64 * 1024;
 
 const PEM_BLOCK = /^-----BEGIN ([A-Z0-9 ]+)-----\n(?:[A-Za-z0-9+/=]+\n)+-----END \1-----$/gm;
 
@@ -20,6 +23,7 @@ interface CertificateDeps {
 }
 
 export const isPem = (file: Buffer): boolean => file.includes('-----BEGIN ');
+export const hasCertificate = (pem: string): boolean => pem.includes('CERTIFICATE-----');
 export const hasPrivateKey = (pem: string): boolean => pem.includes('PRIVATE KEY-----');
 
 /**
@@ -47,40 +51,93 @@ interface CertificateSelector {
   readonly isRsa: boolean;
 }
 
-/**
- * Throws if a renewed certificate shares a host name with another one. After a reload, the first in the configuration
- * gets that name, but a renewal moves a certificate to the end. HAProxy doesn't show which `bind` has which
- * certificate, so all of them count.
- *
- * `names`: all of HAProxy's certificates. `aliases`: all its names for the file of a renewal.
- */
-export async function assertNoSharedHost(
-  renewals: readonly { readonly renewal: Renewal; readonly aliases: readonly string[] }[],
+/** A certificate of the running process. */
+export interface LoadedCertificate {
+  readonly name: string;
+  readonly path: string;
+  /** Undefined if confetd can't find the file. */
+  readonly file: FileIdentity | undefined;
+}
+
+/** Knows the host names of HAProxy's certificates, and reads a file again only if it has changed. */
+export class HostNames {
+  readonly #host: Pick<Host, 'files'>;
+  /** By the version of a file. */
+  #selectors = new Map<string, CertificateSelector>();
+
+  constructor(host: Pick<Host, 'files'>) {
+    this.#host = host;
+  }
+
+  /**
+   * Throws if a renewed certificate shares a host name with another one. After a reload, the first in the configuration
+   * gets that name, but a renewal moves a certificate to the end. HAProxy doesn't show which `bind` has which
+   * certificate, so all of them count.
+   */
+  async assertNotShared(
+    renewals: readonly Renewal[],
+    loaded: readonly LoadedCertificate[],
+    deps: CertificateDeps,
+  ): Promise<void> {
+    const filters = await readFilters(deps);
+    const selectors = new Map(await this.#read(loaded));
+    const unread = loaded.map(({ name }) => name).filter((name) => !selectors.has(name));
+    for (const [name, selector] of await describeCertificates(unread, deps)) selectors.set(name, selector);
+    for (const { name, certificate } of renewals) selectors.set(name, selectorOf(certificate));
+    const keysOf = (name: string): readonly string[] => {
+      const { hosts = [], isRsa } = selectors.get(name) ?? {};
+      return [...hosts, ...(filters.get(name) ?? [])].map((host) => `${isRsa} ${host.toLowerCase()}`);
+    };
+    const renewed = new Map(renewals.flatMap((renewal) => keysOf(renewal.name).map((key) => [key, renewal])));
+    const copies = new Map(renewals.map(({ name, certificate }) => [name, certificate.fingerprint]));
+    for (const { name } of loaded) {
+      for (const key of keysOf(name)) {
+        const renewal = renewed.get(key);
+        if (renewal !== undefined && copies.get(name) !== renewal.certificate.fingerprint)
+          throw new Error(`${renewal.name} shares a host name with ${name}`);
+      }
+    }
+  }
+
+  /** Leaves out the files that confetd can't read. Reading one is much faster than having HAProxy describe it. */
+  async #read(loaded: readonly LoadedCertificate[]): Promise<ReadonlyMap<string, CertificateSelector>> {
+    const byName = new Map<string, CertificateSelector>();
+    const byVersion = new Map<string, CertificateSelector>();
+    for (const { name, path, file } of loaded) {
+      const selector = file && (this.#selectors.get(file.version) ?? (await this.#readFile(path)));
+      if (file === undefined || selector === undefined) continue;
+      byName.set(name, selector);
+      byVersion.set(file.version, selector);
+      // Also kept if the time runs out, so that the next change continues from here.
+      this.#selectors.set(file.version, selector);
+    }
+    this.#selectors = byVersion;
+    return byName;
+  }
+
+  async #readFile(path: string): Promise<CertificateSelector | undefined> {
+    try {
+      const file = await this.#host.files.read(path, MAX_PEM_BYTES);
+      return file && selectorOf(new X509Certificate(file.text));
+    } catch {
+      return undefined;
+    }
+  }
+}
+
+async function describeCertificates(
   names: readonly string[],
-  deps: CertificateDeps,
-): Promise<void> {
-  const filters = await readFilters(deps);
-  const owners = new Map<string, Set<string>>();
-  const keysOf = (name: string, { hosts, isRsa }: CertificateSelector): readonly string[] =>
-    [...hosts, ...(filters.get(name) ?? [])].map((host) => `${isRsa} ${host.toLowerCase()}`);
-  const add = (name: string, selector: CertificateSelector): void => {
-    for (const key of keysOf(name, selector))
-      owners.set(key, (owners.get(key) ?? new Set<string>()).add(name));
-  };
+  { socket, signal }: CertificateDeps,
+): Promise<ReadonlyMap<string, CertificateSelector>> {
+  const selectors = new Map<string, CertificateSelector>();
   for (const batch of batches(names, (name) => 2 * Buffer.byteLength(name) + 'show ssl cert ; '.length)) {
     const commands = batch.map((name) => ['show', 'ssl', 'cert', name]);
-    const descriptions = (await deps.socket.send(commands, deps.signal)).split(/^Filename: /m).slice(1);
+    const descriptions = (await socket.send(commands, signal)).split(/^Filename: /m).slice(1);
     if (descriptions.length !== batch.length)
       throw new Error("HAProxy doesn't describe all its certificates");
-    for (const [at, name] of batch.entries()) add(name, parseDescription(descriptions[at] ?? ''));
+    for (const [at, name] of batch.entries()) selectors.set(name, parseDescription(descriptions[at] ?? ''));
   }
-  for (const { renewal } of renewals) add(renewal.name, selectorOf(renewal.certificate));
-  for (const { renewal, aliases } of renewals) {
-    const other = keysOf(renewal.name, selectorOf(renewal.certificate))
-      .flatMap((key) => [...(owners.get(key) ?? [])])
-      .find((name) => !aliases.includes(name));
-    if (other !== undefined) throw new Error(`${renewal.name} shares a host name with ${other}`);
-  }
+  return selectors;
 }
 
 /** By certificate, the host names that lines of crt-lists assign to it. */

@@ -1,208 +1,345 @@
+// Decides whether a change of the configuration needs no reload. Each function throws if it does, with the file, the
+// line and the keyword that are the cause.
 import { isDeepStrictEqual } from 'node:util';
-import type { FileChange } from '../types.js';
-import { type Backend, parseConfiguration, parseServerLine, type ServerLine } from './configuration.js';
-import { formatEndpoint, type Server } from './server.js';
+import { SliceBudget, type Sliced } from '../../../lib/index.js';
+import { type Allowlist, isAllowedDirective } from './allowlist.js';
+import {
+  describeStatement,
+  findDirectives,
+  inheritance,
+  isBackendServer,
+  memoize,
+  nameOf,
+  type Place,
+  type Section,
+  type Source,
+  type Statement,
+} from './document.js';
+import { findOption, formatEndpoint, keywordsOf, NAME, parseServer, type Server } from './server.js';
+import { argumentOf, type Line } from './tokenizer.js';
 
-/** The servers of one backend that differ between two files. */
+/** The servers of one backend that differ between two versions of the configuration. */
 export interface BackendChange {
+  /** That of its file. */
+  readonly path: string;
   readonly name: string;
-  /** Whether a connection to a server can serve several requests, as it can in every mode but `tcp`. */
-  readonly reusesConnections: boolean;
-  /** The balancing algorithm without its arguments, such as `random`. */
-  readonly balance: string;
-  readonly before: readonly ServerLine[];
-  readonly after: readonly ServerLine[];
+  /** Whether its servers can get another address. */
+  readonly canMove: boolean;
+  /** All `server` lines. */
+  readonly before: readonly Line[];
+  readonly after: readonly Line[];
   readonly added: readonly Server[];
-  readonly modified: readonly ServerModification[];
+  /** Those of which only the address, the weight or `disabled` has changed, as they are afterwards. */
+  readonly modified: readonly Server[];
   readonly removed: readonly Server[];
+  /** Whether `haproxy -c` may reject the change although the runtime API accepts it. */
+  readonly needsCheck: boolean;
 }
 
-/** A server of which only the address, the weight or `disabled` has changed. */
-export interface ServerModification {
-  readonly before: Server;
-  readonly after: Server;
+/** Two versions of a backend that differ only in their `server` lines. */
+export interface ChangedBackend {
+  readonly before: Place;
+  readonly after: Place;
+}
+
+interface ServerLine extends Statement {
+  /** The `default-server` lines that precede it. */
+  readonly defaults: readonly Line[];
 }
 
 /** With more changes than this, a reload takes less time. */
 const MAX_CHANGES = 100;
+const SERVERS_PER_SLICE = 1_000;
+const NEWLINE = 0x0a;
+/** Stands for every name among the names that a section mentions. */
+const ANY_NAME = '*';
 
-/**
- * Balancing algorithms that depend on neither the position nor the ID of a server, so that a later reload doesn't
- * redistribute requests.
- */
-const ORDER_INDEPENDENT: readonly string[] = ['roundrobin', 'leastconn', 'random'];
+const NO_UPDATE = "isn't known to work without a reload";
 
-/**
- * Returns the changes of servers between the loaded files and the new ones, if the runtime API is known to have the
- * same effect as a reload. Returns undefined otherwise, and also if no server has changed: a reload is then what was
- * asked for, for example by a new comment, to load other files again. `defaultBalance` is the algorithm of a backend
- * that names none, or undefined if that isn't known.
- */
-export function serverChanges(
-  files: readonly FileChange[],
-  defaultBalance: string | undefined,
-): readonly BackendChange[] | undefined {
-  const changes: BackendChange[] = [];
-  for (const { before, after, isBeforeAssumed } of files) {
-    // HAProxy shows its servers, but not whether it has the other lines of the previous file.
-    if (before === undefined || after === undefined || isBeforeAssumed === true) return undefined;
-    if (before.equals(after)) continue;
-    const found = compareFiles(before, after, defaultBalance);
-    if (found === undefined || found.length === 0) return undefined;
-    changes.push(...found);
+function reloadFor(statement: Statement, reason: string, keyword?: string): never {
+  throw new Error(`${describeStatement(statement, keyword)} ${reason}`);
+}
+
+/** Returns the backends in which two versions of a file differ. Throws if anything but their servers does. */
+export function changedBackends(before: Source, after: Source): readonly ChangedBackend[] {
+  const sectionsOf = ({ document }: Source) => document.sections.filter(({ lines }) => !lines.every(isBlank));
+  const [old, sections] = [sectionsOf(before), sectionsOf(after)];
+  const changed: ChangedBackend[] = [];
+  for (let at = 0; at < Math.max(old.length, sections.length); at++) {
+    const [previous, section] = [old[at], sections[at]];
+    if (previous === section) continue;
+    const [oldLines, lines] = [otherLines(before, previous), otherLines(after, section)];
+    for (let index = 0; index < Math.max(oldLines.length, lines.length); index++) {
+      const [oldLine, line] = [oldLines[index], lines[index]];
+      if (oldLine?.line.text === line?.line.text) continue;
+      const isShorter = index === 0 ? old.length > sections.length : oldLines.length > lines.length;
+      if (line !== undefined && !isShorter) reloadFor(line, 'was added or changed');
+      if (oldLine !== undefined) reloadFor(oldLine, 'of the previous version was removed or changed');
+    }
+    if (previous !== undefined && (section?.kind === 'backend' || section?.kind === 'listen'))
+      changed.push({ before: { source: before, section: previous }, after: { source: after, section } });
   }
-  const count = changes.reduce((sum, change) => sum + countChanges(change), 0);
-  return count === 0 || count > MAX_CHANGES ? undefined : changes;
+  // `haproxy -c` takes such a file for truncated.
+  if (after.document.content.at(-1) !== NEWLINE)
+    throw new Error(`${after.path} doesn't end with a line feed`);
+  return changed;
 }
 
-/** The names of the servers that are, or may be, backup servers. Of those, the first that is up gets the requests. */
-function backupNames(lines: readonly ServerLine[]): readonly string[] {
-  return lines
-    .filter(({ text, settings }) => /\sbackup\b|["'\\]/.test(` ${settings.defaultServer} ${text}`))
-    .map(({ name }) => name);
+/** Comments count: a new one is a way to ask for a reload. */
+function otherLines(source: Source, section: Section | undefined): readonly Statement[] {
+  if (section === undefined) return [];
+  return section.lines
+    .filter((line) => !isBlank(line) && !isBackendServer(section, line))
+    .map((line) => ({ source, section, line }));
 }
 
-function compareFiles(
-  oldFile: Buffer,
-  newFile: Buffer,
-  defaultBalance: string | undefined,
-): readonly BackendChange[] | undefined {
-  const before = parseConfiguration(oldFile);
-  const after = parseConfiguration(newFile);
-  if (before === undefined || after === undefined || before.dependsOnServers || after.dependsOnServers)
-    return undefined;
-  if (!isDeepStrictEqual(before.otherLines, after.otherLines)) return undefined;
+function isBlank({ words, comment, isWellFormed }: Line): boolean {
+  return words.length === 0 && comment === '' && isWellFormed;
+}
+
+/** Returns what the runtime API has to do. Throws unless all of it is on the allowlist. `sources` are the new files. */
+export function* serverChanges(
+  sources: readonly Source[],
+  backends: readonly ChangedBackend[],
+  allowlist: Allowlist,
+): Sliced<readonly BackendChange[]> {
+  const [condition] = findDirectives(sources, ['.if']);
+  if (condition !== undefined) reloadFor(condition, 'can only be evaluated by HAProxy');
+  const budget = new SliceBudget(SERVERS_PER_SLICE);
+  const references: (Place & References)[] = [];
+  for (const source of sources) {
+    for (const section of source.document.sections) {
+      references.push({ source, section, ...referencesOf(section) });
+      if (budget.consume(section.lines.length / 10)) yield;
+    }
+  }
+  const chains = inheritance(sources);
   const changes: BackendChange[] = [];
-  for (const [index, backend] of after.backends.entries()) {
-    const old = before.backends[index]?.servers ?? [];
-    if (isDeepStrictEqual(old, backend.servers)) continue;
-    const balance = (backend.settings.balance ?? defaultBalance)?.replace(/\(.*/, '');
-    if (balance === undefined) return undefined;
-    const change = compareBackend(old, backend, balance);
-    if (change === undefined || !keepsOrder(change) || strandsQueue(change)) return undefined;
-    if (countChanges(change) > 0) changes.push(change);
+  let count = 0;
+  for (const backend of backends) {
+    const { source, section } = backend.after;
+    const header = { source, section, line: section.lines[0] as Line };
+    const name = nameOf(section);
+    const parents = chains.get(section);
+    if (parents === undefined || !NAME.test(name))
+      reloadFor(header, 'has a name or defaults that only HAProxy knows');
+    const change = yield* compareBackend(backend, parents, allowlist, budget);
+    const size = change.added.length + change.modified.length + change.removed.length;
+    if (size === 0) continue;
+    assertIndependent(name, references);
+    count += size;
+    if (count > MAX_CHANGES) reloadFor(header, `brings the changed servers to more than ${MAX_CHANGES}`);
+    const isNamed = (server: Server): boolean =>
+      references.some(
+        (other) =>
+          other.names.has(ANY_NAME) ||
+          other.names.has(`${name}/${server.name}`) ||
+          (other.names.has(server.name) && (other.section === section || other.section.kind === 'defaults')),
+      );
+    // The runtime API takes a server out of service before it notices that a line names it.
+    changes.push({ ...change, needsCheck: change.needsCheck || change.removed.some(isNamed) });
   }
   return changes;
 }
 
-function compareBackend(
-  before: readonly ServerLine[],
-  backend: Backend,
-  balance: string,
-): BackendChange | undefined {
-  const { name, settings, servers: after } = backend;
-  const old = new Map(before.map((line) => [line.name, line]));
-  const names = new Set(after.map((line) => line.name));
-  // Duplicate names are ambiguous.
-  if (!settings.known || old.size < before.length || names.size < after.length) return undefined;
+function* compareBackend(
+  backend: ChangedBackend,
+  parents: readonly Place[],
+  allowlist: Allowlist,
+  budget: SliceBudget,
+): Sliced<BackendChange> {
+  const canMove = readSettings(backend.after, parents, allowlist) === 'tcp' || allowlist.movesHttpServers;
+  const inherited = parents.flatMap(({ section }) => section.directives.filter(isDefaultServer));
+  const before = yield* listServers(backend.before, inherited, budget);
+  const after = yield* listServers(backend.after, inherited, budget);
   const added: Server[] = [];
-  const modified: ServerModification[] = [];
+  const modified: Server[] = [];
   const removed: Server[] = [];
-  for (const line of after) {
-    const previous = old.get(line.name);
-    if (previous !== undefined && isSame(previous, line)) continue;
-    const server = parseServerLine(line);
-    if (server === undefined) return undefined;
+  for (const [name, current] of after) {
+    const previous = before.get(name);
+    if (previous?.line.text === current.line.text && previous.defaults.length === current.defaults.length)
+      continue;
+    const server = requireServer(current);
     if (previous === undefined) {
-      // A server that was added without a reload gets no cookie.
-      if (settings.cookie || !server.operations.includes('add')) return undefined;
+      assertCanAdd(current, server, allowlist, after);
       added.push(server);
-    } else {
-      const oldServer = parseServerLine(previous);
-      if (oldServer === undefined || !canModify(oldServer, server)) return undefined;
-      if (!isDeepStrictEqual(oldServer, server)) modified.push({ before: oldServer, after: server });
-      else if (previous.comment !== line.comment) return undefined;
+      continue;
     }
+    const old = requireServer(previous);
+    if (!isDeepStrictEqual(old, server)) {
+      assertCanModify(current, old, server, canMove ? undefined : allowlist.branch);
+      modified.push(server);
+    } else if (previous.line.comment !== current.line.comment) reloadFor(current, 'has another comment');
   }
-  for (const line of before.filter(({ name }) => !names.has(name))) {
-    const server = parseServerLine(line);
-    if (!server?.operations.includes('disable')) return undefined;
-    removed.push(server);
-  }
-  const reusesConnections = settings.mode !== 'tcp';
-  return { name, reusesConnections, balance, before, after, added, modified, removed };
+  for (const [name, previous] of before) if (!after.has(name)) removed.push(requireServer(previous));
+  const linesOf = (servers: typeof after): readonly Line[] => [...servers.values()].map(({ line }) => line);
+  return {
+    path: backend.after.source.path,
+    name: nameOf(backend.after.section),
+    canMove,
+    before: linesOf(before),
+    after: linesOf(after),
+    added,
+    modified,
+    removed,
+    needsCheck: added.some((server) => namesOtherCaFile(server, before)),
+  };
 }
 
-function isSame(before: ServerLine, after: ServerLine): boolean {
+/** The runtime API takes a CA file from memory, although it may no longer be on disk. */
+function namesOtherCaFile({ options }: Server, before: ReadonlyMap<string, ServerLine>): boolean {
+  const [, file] = findOption(options, 'ca-file') ?? [];
   return (
-    before.text === after.text &&
-    before.comment === after.comment &&
-    before.settings.defaultServer === after.settings.defaultServer
+    file !== undefined &&
+    ![...before.values()].some(({ line, defaults }) =>
+      [line, ...defaults].some(({ words }) => argumentOf(words, 'ca-file') === file),
+    )
   );
 }
 
-function canModify(before: Server, after: Server): boolean {
-  const { operations } = after;
+const isDefaultServer = ({ words }: Line): boolean => words[0] === 'default-server';
+
+/** Checks the directives of a backend and its defaults, and returns its mode. */
+function readSettings(backend: Place, parents: readonly Place[], allowlist: Allowlist): string {
+  const statements = [...parents, backend].flatMap((place) =>
+    place.section.directives.map((line) => ({ ...place, line })),
+  );
+  for (const statement of statements) {
+    const { words } = statement.line;
+    const keyword = ['option', 'no', 'mode'].includes(words[0] ?? '') ? words.join(' ') : words[0];
+    if (!isAllowedDirective(words)) reloadFor(statement, NO_UPDATE, keyword);
+    if (isDefaultServer(statement.line)) assertListed(statement);
+  }
+  const last = (keyword: string) => statements.findLast(({ line }) => line.words[0] === keyword);
+  const balance = last('balance');
+  const algorithm = balance?.line.words[1]?.split('(')[0] ?? '';
+  if (balance !== undefined && !allowlist.algorithms.includes(algorithm))
+    reloadFor(balance, `${NO_UPDATE} in HAProxy ${allowlist.branch}`, `balance ${algorithm}`);
+  return last('mode')?.line.words[1] ?? 'tcp';
+}
+
+function assertListed(statement: Statement): void {
+  const { unlisted } = keywordsOf(statement.line);
+  if (unlisted !== undefined) reloadFor(statement, NO_UPDATE, unlisted);
+}
+
+/** The servers of a backend by their names. Unchanged servers count too, because they share its queue. */
+function* listServers(
+  { source, section }: Place,
+  inherited: readonly Line[],
+  budget: SliceBudget,
+): Sliced<ReadonlyMap<string, ServerLine>> {
+  const servers = new Map<string, ServerLine>();
+  let defaults = inherited;
+  for (const line of section.lines) {
+    if (isDefaultServer(line)) defaults = [...defaults, line];
+    if (!isBackendServer(section, line)) continue;
+    const server = { source, section, line, defaults };
+    const name = line.words[1] ?? '';
+    assertListed(server);
+    if (servers.has(name)) reloadFor(server, 'repeats a name');
+    servers.set(name, server);
+    if (budget.consume(1)) yield;
+  }
+  return servers;
+}
+
+function requireServer(statement: ServerLine): Server {
   return (
-    isDeepStrictEqual(before.options, after.options) &&
-    (formatEndpoint(before) === formatEndpoint(after) || operations.includes('move')) &&
-    (before.disabled === after.disabled || operations.includes(after.disabled ? 'disable' : 'enable'))
+    parseServer(statement.line, statement.defaults) ??
+    reloadFor(statement, 'has no plain name, IP address and port')
   );
 }
 
-/** Whether the process will have the order of the file wherever that matters. It puts an added server last. */
-function keepsOrder({ balance, before, after, added, modified, removed }: BackendChange): boolean {
-  const names = (servers: readonly { readonly name: string }[]) => servers.map(({ name }) => name);
-  if (!ORDER_INDEPENDENT.includes(balance))
-    return (
-      isDeepStrictEqual(names(before), names(after)) &&
-      modified.every((server) => server.before.weight === server.after.weight)
+function assertCanAdd(
+  statement: ServerLine,
+  { name, weight, disabled, options }: Server,
+  { addKeywords, branch }: Allowlist,
+  servers: ReadonlyMap<string, ServerLine>,
+): void {
+  const [unlisted] = options.find(([keyword]) => !addKeywords.has(keyword)) ?? [];
+  if (unlisted !== undefined)
+    reloadFor(statement, `of a new server takes a reload in HAProxy ${branch}`, unlisted);
+  if (disabled || weight === 0)
+    reloadFor(statement, 'of a new server takes a reload', disabled ? 'disabled' : 'weight 0');
+  // Of two servers with one cookie, the first gets the requests, and an added one is always the last.
+  const [, cookie] = findOption(options, 'cookie') ?? [];
+  const hasCookie = ({ line, defaults }: ServerLine): boolean =>
+    line.words[1] !== name && [line, ...defaults].some(({ words }) => argumentOf(words, 'cookie') === cookie);
+  if (cookie !== undefined && [...servers.values()].some(hasCookie))
+    reloadFor(statement, 'is that of another server too', 'cookie');
+}
+
+/** `fixedIn` is the branch of HAProxy if it can't move this server. */
+function assertCanModify(
+  statement: Statement,
+  before: Server,
+  after: Server,
+  fixedIn: string | undefined,
+): void {
+  if (!isDeepStrictEqual(before.options, after.options)) {
+    const differs = (server: Server, other: Server) =>
+      server.options.find((option) => !other.options.some((one) => isDeepStrictEqual(one, option)));
+    reloadFor(statement, 'of a server was changed', (differs(after, before) ?? differs(before, after))?.[0]);
+  }
+  if (fixedIn !== undefined && formatEndpoint(before) !== formatEndpoint(after))
+    reloadFor(
+      statement,
+      `has another address, and this HAProxy ${fixedIn} would reuse connections to the previous one`,
     );
-  const gone = new Set(names(removed));
-  const backups = backupNames(after);
-  const kept = backupNames(before).filter((name) => !gone.has(name));
-  return isDeepStrictEqual([...kept, ...names(added).filter((name) => backups.includes(name))], backups);
+  // A server that was added at run time, and is enabled without weight, can get requests all the same.
+  if (before.disabled && !after.disabled && after.weight === 0)
+    reloadFor(statement, 'of a server that is enabled takes a reload', 'weight 0');
 }
 
-/**
- * Whether requests that wait for a free server could be left without one, and time out. After a reload, the old worker
- * would serve them. Only a server that keeps running is certain to take them over.
- */
-function strandsQueue(change: BackendChange): boolean {
-  const { before, after } = change;
-  if (!before.some(hasLimit)) return false;
-  if (mayQueueForBackup(before) && entersWithoutDequeuing(change)) return true;
-  const old = usableServers(before);
-  const remaining = new Set(usableServers(after).map(({ name }) => name));
-  // With `balance random`, a request that draws a full server is queued even while others are idle, and they don't take it.
-  if (change.balance === 'random') return old.some(({ name }) => !remaining.has(name));
-  // Backup servers serve the queue only while there is no other.
-  const active = old.filter(({ options }) => !options.includes('backup'));
-  const serving = active.length > 0 ? active : old.slice(0, 1);
-  return serving.length > 0 && !serving.some(({ name }) => remaining.has(name));
+/** What the lines of a section say about servers, which may be those of any backend. */
+interface References {
+  /** Lines whose effect a runtime update doesn't preserve: for all backends, or for the one that they track. */
+  readonly dependents: readonly {
+    readonly line: Line;
+    readonly keyword: string;
+    readonly backend?: string;
+  }[];
+  /** Everything that could be `SERVER` or `BACKEND/SERVER`. */
+  readonly names: ReadonlySet<string>;
 }
 
-/**
- * Whether requests may be waiting for a backup server, which stops serving the queue when another server comes into
- * service. The active servers of the file don't rule that out, because they may be down.
- */
-export function mayQueueForBackup(lines: readonly ServerLine[]): boolean {
-  return lines.some(hasLimit) && backupNames(lines).length > 0;
-}
+/** A server's ID is its position in the file, and its initial weight can't be changed. */
+const FIXED_PROPERTIES = ['srv_id', 'srv_iweight'];
 
-/**
- * Whether a server comes into service without taking requests from the backend's queue. That happens if its weight is
- * raised from 0 (seen in HAProxy 2.6.12), and if it has no connection limit (3.0.11).
- */
-function entersWithoutDequeuing({ before, after, modified }: BackendChange): boolean {
-  const old = new Set(usableServers(before).map(({ name }) => name));
-  return (
-    modified.some((server) => server.before.weight === 0 && server.after.weight > 0) ||
-    usableServers(after.filter((line) => !hasLimit(line))).some(({ name }) => !old.has(name))
-  );
-}
+const referencesOf = memoize((section: Section): References => {
+  const dependents: References['dependents'][number][] = [];
+  const names = new Set<string>();
+  for (const line of section.lines.slice(1)) {
+    const { words, hasVariables } = line;
+    const [first = ''] = words;
+    const tracked = argumentOf(words, 'track');
+    if (tracked !== undefined)
+      dependents.push({
+        line,
+        keyword: 'track',
+        ...(!hasVariables && { backend: tracked.split('/')[0] ?? '' }),
+      });
+    if (isBackendServer(section, line) && !words.some((word) => word.includes('('))) continue;
+    const property = FIXED_PROPERTIES.find((fetch) => words.some((word) => word.includes(fetch)));
+    // Lua can do anything.
+    if (property !== undefined || first.startsWith('lua-load'))
+      dependents.push({ line, keyword: property ?? first });
+    if (hasVariables && words.some((word) => word === 'use-server' || word.includes('srv_')))
+      names.add(ANY_NAME);
+    for (const word of words.slice(1)) for (const name of word.split(/[^\w.:/-]+/)) names.add(name);
+  }
+  return { dependents, names };
+});
 
-function hasLimit({ text, settings }: ServerLine): boolean {
-  return /\s(?:max|min)conn\s/.test(` ${settings.defaultServer} ${text}`);
-}
-
-/** The servers that get requests if they are healthy and nobody has changed them by hand. */
-export function usableServers(lines: readonly ServerLine[]): readonly Server[] {
-  return lines
-    .flatMap((line) => parseServerLine(line) ?? [])
-    .filter((server) => !server.disabled && server.weight > 0);
-}
-
-function countChanges({ added, modified, removed }: BackendChange): number {
-  return added.length + modified.length + removed.length;
+function assertIndependent(backend: string, references: readonly (Place & References)[]): void {
+  for (const { source, section, dependents } of references) {
+    const found = dependents.find((dependent) => (dependent.backend ?? backend) === backend);
+    if (found !== undefined)
+      reloadFor(
+        { source, section, line: found.line },
+        `may depend on the servers of ${backend}`,
+        found.keyword,
+      );
+  }
 }

@@ -1,3 +1,5 @@
+import { runInSlices, SliceBudget, type Sliced } from '../../../lib/index.js';
+import type { Clock } from '../../../lib/io/index.js';
 import type { Sockets } from '../host.js';
 import { parseVersion, type Version } from './version.js';
 
@@ -15,6 +17,8 @@ export interface ProcessList {
 
 /** The state of a server in the running process. */
 export interface RunningServer {
+  readonly backend: string;
+  readonly name: string;
   readonly address: string;
   readonly port: number;
   readonly weight: number;
@@ -36,6 +40,8 @@ const FORCED_MAINTENANCE = 0x01;
 const ANY_MAINTENANCE = 0x63;
 const FORCED_DRAIN = 0x08;
 const CHECK_ENABLED = 0x04;
+
+const SERVERS_PER_SLICE = 1_000;
 
 /** A request must fit into HAProxy's buffer, which has 16,384 bytes unless `tune.bufsize` is set. */
 export const MAX_REQUEST_BYTES = 8_000;
@@ -84,8 +90,10 @@ export class CommandSocket {
   readonly #path: string;
   readonly #prefix: string;
   readonly #sockets: Pick<Sockets, 'request'>;
+  readonly #clock: Clock;
 
-  constructor(path: string, owner: 'master' | 'worker', sockets: Pick<Sockets, 'request'>) {
+  constructor(path: string, owner: 'master' | 'worker', sockets: Pick<Sockets, 'request'>, clock: Clock) {
+    this.#clock = clock;
     this.#path = path;
     // The master passes all further commands of a line on to the worker.
     this.#prefix = owner === 'master' ? '@1; ' : '';
@@ -131,31 +139,45 @@ export class CommandSocket {
 
   /** The servers of a backend by their names. */
   async servers(backend: string, signal: AbortSignal): Promise<ReadonlyMap<string, RunningServer>> {
-    const lines = (await this.run([`show servers state ${backend}`], signal)).split('\n');
-    const columns = lines
-      .find((line) => line.startsWith('# '))
-      ?.slice(2)
-      .split(' ');
-    if (columns === undefined) throw new Error(`unexpected response from HAProxy: ${lines[0]}`);
-    const rows = lines.filter((line) => /^\d+ /.test(line)).map((line) => line.split(' '));
-    return new Map(
-      rows.map((row) => {
-        const field = (column: string): string => row[columns.indexOf(column)] ?? '';
-        const hasBits = (column: string, bits: number): boolean => (Number(field(column)) & bits) !== 0;
-        return [
-          field('srv_name'),
-          {
-            address: field('srv_addr'),
-            port: Number(field('srv_port')),
-            weight: Number(field('srv_uweight')),
-            disabled: hasBits('srv_admin_state', FORCED_MAINTENANCE),
-            isDrained: hasBits('srv_admin_state', FORCED_DRAIN),
-            isStopped: field('srv_op_state') === '0' && !hasBits('srv_admin_state', ANY_MAINTENANCE),
-            isChecked: hasBits('srv_check_state', CHECK_ENABLED),
-            checkPort: Number(field('srv_check_port')),
-          },
-        ];
-      }),
-    );
+    const servers = await this.#states(`show servers state ${backend}`, signal);
+    return new Map(servers.map((server) => [server.name, server]));
   }
+
+  allServers(signal: AbortSignal): Promise<readonly RunningServer[]> {
+    return this.#states('show servers state', signal);
+  }
+
+  async #states(command: string, signal: AbortSignal): Promise<readonly RunningServer[]> {
+    return runInSlices(parseServerStates(await this.run([command], signal)), () => this.#clock.yield());
+  }
+}
+
+/** Parses the response to `show servers state`, which is also the format of a server state file. */
+export function* parseServerStates(text: string): Sliced<readonly RunningServer[]> {
+  const lines = text.split('\n');
+  const header = lines.find((line) => line.startsWith('# '));
+  if (header === undefined) throw new Error(`unexpected response from HAProxy: ${lines[0]}`);
+  const columns = new Map(header.split(' ').map((column, at) => [column, at - 1]));
+  const budget = new SliceBudget(SERVERS_PER_SLICE);
+  const servers: RunningServer[] = [];
+  for (const line of lines) {
+    if (!/^\d+ /.test(line)) continue;
+    const row = line.split(' ');
+    const field = (column: string): string => row[columns.get(column) ?? row.length] ?? '';
+    const hasBits = (column: string, bits: number): boolean => (Number(field(column)) & bits) !== 0;
+    servers.push({
+      backend: field('be_name'),
+      name: field('srv_name'),
+      address: field('srv_addr'),
+      port: Number(field('srv_port')),
+      weight: Number(field('srv_uweight')),
+      disabled: hasBits('srv_admin_state', FORCED_MAINTENANCE),
+      isDrained: hasBits('srv_admin_state', FORCED_DRAIN),
+      isStopped: field('srv_op_state') === '0' && !hasBits('srv_admin_state', ANY_MAINTENANCE),
+      isChecked: hasBits('srv_check_state', CHECK_ENABLED),
+      checkPort: Number(field('srv_check_port')),
+    });
+    if (budget.consume(1)) yield;
+  }
+  return servers;
 }

@@ -1,156 +1,176 @@
-import { dependsOnServers, isKnownDirective } from './directives.js';
-import { parseServer, type Server } from './server.js';
+import { basename, dirname, isAbsolute } from 'node:path';
+import { mapConcurrently, messageOf, runInSlices } from '../../../lib/index.js';
+import type { FileIdentity, Host } from '../host.js';
+import type { FileChange } from '../types.js';
+import { type Document, looksLikeConfiguration, parseDocument, type Source } from './document.js';
 
-/** A configuration file, split into the servers of its backends and everything else. */
+export const STAT_CONCURRENCY = 16;
+const MAX_FILES = 20_000;
+const MAX_FILE_BYTES = 64 << 20;
+
+/** The roles of services/haproxy.toml whose files are never a configuration. */
+const DATA_ROLES: ReadonlySet<string | undefined> = new Set(['map', 'acl', 'certificate']);
+
+export const hasDataRole = ({ role }: FileChange): boolean => DATA_ROLES.has(role);
+
+/** How HAProxy is started. */
+export interface Invocation {
+  /** The files and directories of its command line. */
+  readonly files: readonly string[];
+  /** Whether `files` are those of a running process. Otherwise, there may be more. */
+  readonly isRunning: boolean;
+  /** Where confetd finds HAProxy's root directory: '' unless that has other mounts. */
+  readonly root: string;
+  /** Its working directory, as it sees it. */
+  readonly directory: string;
+  /** See `Options`. */
+  readonly rejectsWarnings: boolean;
+  readonly pidFile: string | undefined;
+}
+
+export interface ConfigurationFile extends Source {
+  /** Its path as HAProxy sees it. `path` is the destination instead if the file has changed. */
+  readonly name: string;
+  readonly change: FileChange | undefined;
+}
+
+/** HAProxy's configuration files before and after a change, in the order in which it reads them. */
 export interface Configuration {
-  /** All other lines that aren't blank, including comments. */
-  readonly otherLines: readonly string[];
-  /** Whether a line can depend on the servers of any backend in a way that the runtime API doesn't preserve. */
-  readonly dependsOnServers: boolean;
-  readonly backends: readonly Backend[];
+  readonly invocation: Invocation;
+  readonly before: readonly ConfigurationFile[];
+  readonly after: readonly ConfigurationFile[];
+  /** Says why, if files may be missing. Changed files that look like a configuration are then taken for one. */
+  readonly problem: string | undefined;
 }
 
-export interface Backend {
+interface Entry {
   readonly name: string;
-  readonly settings: Settings;
-  readonly servers: readonly ServerLine[];
+  readonly identity?: FileIdentity | undefined;
+  readonly change: FileChange | undefined;
 }
 
-export interface ServerLine {
-  readonly name: string;
-  readonly text: string;
-  readonly comment: string;
-  /** The settings in effect at this line: a `default-server` further down doesn't apply. */
-  readonly settings: Settings;
+/** Doesn't normalize, because `..` may follow a link. */
+export function joinPath(directory: string, name: string): string {
+  return isAbsolute(name) || directory === '' ? name : `${directory.replace(/\/$/, '')}/${name}`;
 }
 
-/** The settings of a backend that affect its servers, including those inherited from a `defaults` section. */
-interface Settings {
-  /** The keywords of all `default-server` lines so far. */
-  readonly defaultServer: string;
-  /** Undefined without a `balance` line. The default depends on the version. */
-  readonly balance: string | undefined;
-  readonly cookie: boolean;
-  readonly mode: string;
-  /** False if some of the settings may come from another file. */
-  readonly hasDefaults: boolean;
-  /** Whether all settings are in this file, and their effect on the runtime API is known. */
-  readonly known: boolean;
-}
+/** Reads the configuration of one HAProxy, and keeps it, so that the next call parses only what has changed. */
+export class ConfigurationReader {
+  readonly #host: Pick<Host, 'files' | 'clock'>;
+  /** By name, the files of the last call. `version` is undefined if the content came from a change. */
+  #cache: ReadonlyMap<string, { readonly version: string | undefined; readonly document: Document }> =
+    new Map();
 
-/** Every keyword that begins a section. */
-const SECTIONS: ReadonlySet<string> = new Set([
-  'acme',
-  'backend',
-  'cache',
-  'crt-store',
-  'defaults',
-  'fcgi-app',
-  'frontend',
-  'global',
-  'http-errors',
-  'listen',
-  'log-forward',
-  'log-profile',
-  'mailers',
-  'peers',
-  'program',
-  'resolvers',
-  'ring',
-  'traces',
-  'userlist',
-]);
-
-const DEFAULT_SETTINGS: Settings = {
-  defaultServer: '',
-  balance: undefined,
-  cookie: false,
-  mode: 'tcp',
-  hasDefaults: true,
-  known: true,
-};
-const UNKNOWN_SETTINGS: Settings = { ...DEFAULT_SETTINGS, hasDefaults: false, known: false };
-
-const QUOTES = /["'\\]/;
-/** The characters that a section header can contain. */
-const SECTION_HEADER = /^[\w.:\s-]+$/;
-
-/**
- * Parses a file that HAProxy accepts. Returns undefined if it contains conditions, which only HAProxy can evaluate, or
- * if it doesn't begin with a section, as a map, a Lua script or an error page usually doesn't.
- */
-export function parseConfiguration(file: Buffer): Configuration | undefined {
-  const otherLines: string[] = [];
-  const backends: Backend[] = [];
-  const defaults = new Map<string, Settings>();
-  /** Applies to sections without `from`. It may come from an earlier file. */
-  let latest = UNKNOWN_SETTINGS;
-  let settings = latest;
-  let section = '';
-  let name = '';
-  let servers: ServerLine[] = [];
-  let isDependent = false;
-
-  const endSection = (): void => {
-    if (section === 'defaults') {
-      latest = settings;
-      defaults.set(name, settings);
-    }
-    if (section === 'backend' || section === 'listen') backends.push({ name, settings, servers });
-  };
-  // In Latin-1, different bytes are always different characters.
-  for (const line of file.toString('latin1').split('\n')) {
-    const [text, comment] = splitComment(line);
-    if (text === '') {
-      if (comment !== '') otherLines.push(line);
-      continue;
-    }
-    isDependent ||= dependsOnServers(text);
-    const [, keyword = '', argument = ''] = /^(\S+)\s*(\S*)/.exec(text) ?? [];
-    if (keyword.startsWith('.')) return undefined;
-    if (section === '' && !(SECTIONS.has(keyword) && SECTION_HEADER.test(text))) return undefined;
-    if (keyword === 'server' && (section === 'backend' || section === 'listen')) {
-      servers.push({ name: argument, text, comment, settings });
-      continue;
-    }
-    otherLines.push(line);
-    if (SECTIONS.has(keyword)) {
-      endSection();
-      section = keyword;
-      servers = [];
-      const [, from] = /\sfrom\s+(\S+)/.exec(text) ?? [];
-      name = argument === 'from' ? '' : argument;
-      const base = from === undefined ? latest : defaults.get(from);
-      // A defaults section inherits nothing unless it has `from`.
-      settings = section === 'defaults' && from === undefined ? DEFAULT_SETTINGS : (base ?? UNKNOWN_SETTINGS);
-    } else settings = applyDirective(settings, text, keyword, argument);
+  constructor(host: Pick<Host, 'files' | 'clock'>) {
+    this.#host = host;
   }
-  endSection();
-  return section === '' ? undefined : { otherLines, dependsOnServers: isDependent, backends };
-}
 
-/** Parses a `server` line. Returns undefined if only HAProxy understands it. */
-export function parseServerLine({ text, settings }: ServerLine): Server | undefined {
-  const { defaultServer } = settings;
-  if (QUOTES.test(text) || QUOTES.test(defaultServer)) return undefined;
-  return parseServer(defaultServer.split(/\s+/).filter(Boolean), text.split(/\s+/));
-}
+  /** The contents in `changes` take the place of those on disk. */
+  async read(invocation: Invocation, changes: readonly FileChange[]): Promise<Configuration> {
+    const candidates = changes.filter((change) => !hasDataRole(change));
+    const problems: string[] = [];
+    if (!invocation.isRunning) problems.push("confetd can't tell which files HAProxy reads");
+    const entries = await this.#list(invocation, candidates, problems);
+    const cache = new Map<string, { version: string | undefined; document: Document }>();
+    const before: ConfigurationFile[] = [];
+    const after: ConfigurationFile[] = [];
+    const addChanged = async (name: string, change: FileChange, isCertain: boolean): Promise<void> => {
+      let document = this.#cache.get(name)?.document;
+      for (const [list, content] of [[before, change.before] as const, [after, change.after] as const]) {
+        if (content === undefined) continue;
+        document = await this.#parse(content, document);
+        if (!isCertain && !looksLikeConfiguration(document)) continue;
+        list.push({ path: change.dest, name, document, change });
+        cache.set(name, { version: undefined, document });
+      }
+    };
 
-function applyDirective(settings: Settings, text: string, keyword: string, argument: string): Settings {
-  if (!isKnownDirective(text)) return { ...settings, known: false };
-  if (keyword === 'balance') return { ...settings, balance: argument };
-  if (keyword === 'mode') return { ...settings, mode: argument };
-  if (keyword === 'cookie') return { ...settings, cookie: true };
-  if (keyword !== 'default-server') return settings;
-  return {
-    ...settings,
-    defaultServer: `${settings.defaultServer} ${text.slice(keyword.length).trim()}`.trim(),
-  };
-}
+    for (const { name, identity, change } of entries) {
+      if (change !== undefined) {
+        await addChanged(name, change, true);
+        continue;
+      }
+      try {
+        const document = await this.#readFile(name, invocation, identity);
+        const file = { path: name, name, document, change };
+        cache.set(name, { version: identity?.version, document });
+        before.push(file);
+        after.push(file);
+      } catch (error) {
+        problems.push(`confetd can't read ${name}: ${messageOf(error)}`);
+      }
+    }
+    if (problems.length > 0) {
+      const listed = new Set(entries.map(({ change }) => change));
+      for (const change of candidates) if (!listed.has(change)) await addChanged(change.dest, change, false);
+    }
+    this.#cache = cache;
+    return { invocation, before, after, problem: problems[0] };
+  }
 
-function splitComment(line: string): readonly [text: string, comment: string] {
-  const start = line.indexOf('#');
-  // In quotes or after a backslash, `#` may be an ordinary character.
-  if (start < 0 || QUOTES.test(line.slice(0, start))) return [line.trim(), ''];
-  return [line.slice(0, start).trim(), line.slice(start)];
+  /** Expands directories, and finds the changed files among the result, whatever the spelling of their paths. */
+  async #list(
+    { files: given, root, directory }: Invocation,
+    changes: readonly FileChange[],
+    problems: string[],
+  ): Promise<readonly Entry[]> {
+    const { files } = this.#host;
+    const identify = (name: string) => files.identify(`${root}${name}`);
+    const located = await mapConcurrently(changes, STAT_CONCURRENCY, async (change) => ({
+      change,
+      id: (await files.identify(change.dest))?.id,
+      parentId: (await files.identify(dirname(change.dest)))?.id,
+    }));
+    const byId = new Map(
+      located.flatMap(({ id, change }) => (id === undefined ? [] : [[id, change] as const])),
+    );
+    /** By name, the changed files in a directory. A new or removed one may not be on disk. */
+    const changesIn = (parent: FileIdentity | undefined): ReadonlyMap<string, FileChange> =>
+      new Map(
+        located
+          .filter(({ parentId }) => parentId !== undefined && parentId === parent?.id)
+          .map(({ change }) => [basename(change.dest), change]),
+      );
+
+    const entries: Entry[] = [];
+    for (const name of given.map((path) => joinPath(directory, path))) {
+      const identity = await identify(name);
+      if (identity?.isDirectory !== true) {
+        const change =
+          identity === undefined
+            ? changesIn(await identify(dirname(name))).get(basename(name))
+            : byId.get(identity.id);
+        entries.push({ name, identity, change });
+        continue;
+      }
+      const changed = changesIn(identity);
+      const onDisk = (await files.expand(`${root}${name}/*.cfg`)).map((path) => basename(path));
+      const names = [...new Set([...onDisk, ...changed.keys()])]
+        .filter((file) => file.endsWith('.cfg') && !file.startsWith('.'))
+        .sort();
+      if (entries.length + names.length > MAX_FILES) {
+        problems.push(`HAProxy has more than ${MAX_FILES} configuration files`);
+        break;
+      }
+      const found = await mapConcurrently(names, STAT_CONCURRENCY, async (file) => {
+        const path = joinPath(name, file);
+        const own = await identify(path);
+        return { name: path, identity: own, change: changed.get(file) ?? byId.get(own?.id ?? '') };
+      });
+      entries.push(...found.filter((entry) => entry.identity?.isDirectory !== true));
+    }
+    return entries;
+  }
+
+  async #readFile(name: string, { root }: Invocation, identity: FileIdentity | undefined): Promise<Document> {
+    const cached = this.#cache.get(name);
+    if (identity !== undefined && cached?.version === identity.version) return cached.document;
+    const file = await this.#host.files.read(`${root}${name}`, MAX_FILE_BYTES);
+    if (file === undefined) throw new Error('there is no such file');
+    return this.#parse(Buffer.from(file.text), cached?.document);
+  }
+
+  async #parse(content: Buffer, previous: Document | undefined): Promise<Document> {
+    return runInSlices(parseDocument(content, previous), () => this.#host.clock.yield());
+  }
 }

@@ -1,209 +1,256 @@
 // Data files are maps, ACL files and certificates: what HAProxy's configuration refers to, and its runtime API can
 // replace.
-import { messageOf, runInSlices } from '../../../lib/index.js';
+import { messageOf, runInSlices, type Sliced } from '../../../lib/index.js';
 import { plural } from '../../../lib/text/index.js';
-import type { Host, ProcessInfo } from '../host.js';
-import type { StepResult } from '../steps.js';
-import type { FileChange } from '../types.js';
+import type { FileIdentity, Host } from '../host.js';
 import {
-  assertNoSharedHost,
+  type HostNames,
+  hasCertificate,
   hasPrivateKey,
   isPem,
+  MAX_PEM_BYTES,
   parseRenewal,
   type Renewal,
   renewCertificate,
 } from './certificates.js';
 import type { CommandSocket } from './command-socket.js';
-import { Inventory } from './inventory.js';
-import { type PatternKind, type Patterns, parsePatterns, replacePatterns } from './patterns.js';
-
-/** The roles of services/haproxy.toml whose files are never a configuration. */
-const DATA_ROLES: ReadonlySet<string | undefined> = new Set(['map', 'acl', 'certificate']);
+import type { Configuration } from './configuration.js';
+import { Inventory, type LoadedFile } from './inventory.js';
+import { findSiblings, findUncertainPath, type Siblings } from './paths.js';
+import {
+  editPatterns,
+  findEdit,
+  type PatternEdit,
+  type PatternKind,
+  type Patterns,
+  parsePatterns,
+  replacePatterns,
+} from './patterns.js';
 
 /** With more certificates than this, a reload takes less time. */
 const MAX_RENEWALS = 100;
-const MAX_PEM_BYTES = 64 * 1024;
-const KEY_SUFFIX = '.key';
 /** Files beside a certificate that only a reload reads. */
 const COMPANION_SUFFIXES = ['.ocsp', '.issuer', '.sctl'];
 
-export const hasDataRole = ({ role }: FileChange): boolean => DATA_ROLES.has(role);
-
-/** How the data files of a change reach the running process. */
-export interface DataPlan {
-  /** The copies of at most one map or ACL file. */
-  readonly patterns: readonly Patterns[];
-  readonly renewals: readonly Renewal[];
-  /** The remaining files, which may be configurations. */
-  readonly others: readonly FileChange[];
-}
-
-interface DataDeps {
-  readonly socket: CommandSocket;
-  /** The user who controls the socket or the process. Undefined if that is root or confetd's own user. */
-  readonly recipient: number | undefined;
-  readonly host: Host;
-  readonly main: ProcessInfo;
-  readonly signal: AbortSignal;
-}
-
-/** A file that is replaced: neither new nor removed, and with a known content in the running process. */
-interface ReplacedDataFile {
+/** A file that is replaced: neither new nor removed. */
+export interface ReplacedFile {
   readonly dest: string;
   readonly before: Buffer;
   readonly after: Buffer;
+  /** See `FileChange`. */
+  readonly isBeforeAssumed: boolean;
 }
 
-/** Plans and performs the live update of data files, for one change. */
-export class DataUpdate {
-  readonly #deps: DataDeps;
-  readonly #inventory: Inventory;
+/** How the data files of a change reach the running process. */
+export interface DataPlan {
+  readonly patterns: readonly PatternPlan[];
+  readonly renewals: readonly Renewal[];
+  /** Each changed file, once for each path by which HAProxy reads it. */
+  readonly links: readonly { readonly dest: string; readonly path: string }[];
+}
 
-  constructor(deps: DataDeps) {
-    this.#deps = deps;
-    this.#inventory = new Inventory(deps);
-  }
+/** The change of one map or ACL file. */
+interface PatternPlan extends ReplacedFile {
+  readonly copies: readonly Pick<Patterns, 'kind' | 'name'>[];
+  /** One entry, or else all entries of each copy. */
+  readonly change: { readonly edit: PatternEdit } | { readonly whole: readonly Patterns[] };
+}
 
-  /**
-   * Changes nothing, and may be called before or after the swap. Throws, with the reason, if the result of a live update
-   * could differ from that of a reload.
-   */
-  async plan(files: readonly FileChange[]): Promise<DataPlan> {
-    const { host, recipient } = this.#deps;
-    const patternFiles: (readonly Patterns[])[] = [];
-    const others: FileChange[] = [];
-    const certificates = new CertificateFiles(this.#inventory, this.#deps);
-    for (const file of files) {
-      const { dest, before, after, role } = file;
-      if (role === 'main' || before === undefined || after === undefined) {
-        if (hasDataRole(file)) throw new Error(describeUnknown(file));
-        others.push(file);
-        continue;
-      }
-      const copies = await this.#planPatterns({ dest, before, after });
-      if (copies.length > 0) patternFiles.push(copies);
-      const isCertificate = isPem(after) && (await certificates.add(dest, after));
-      if (copies.length > 0 || isCertificate)
-        assertMayReceive(recipient, dest, (await host.files.identify(dest))?.uid);
-      else if (hasDataRole(file))
-        throw new Error(`HAProxy doesn't list ${dest} as a map, an ACL file or a certificate`);
-      else others.push(file);
-    }
-    // Certificates don't count: a handshake is over before any rule is evaluated.
-    if (patternFiles.length > 0 && patternFiles.length + others.length > 1)
-      throw new Error('several files have changed, and only a reload switches them at the same instant');
-    const renewals = await certificates.renewals();
-    if (renewals.length > 0)
-      await assertNoSharedHost(renewals, await this.#inventory.names('certificate'), this.#deps);
-    return { patterns: patternFiles.flat(), renewals: renewals.map(({ renewal }) => renewal), others };
-  }
+export interface DataDeps {
+  readonly socket: CommandSocket;
+  /** The user who controls the socket or the process. Undefined if that is root or confetd's own user. */
+  readonly recipient: number | undefined;
+  readonly host: Pick<Host, 'files' | 'clock'>;
+  readonly signal: AbortSignal;
+}
 
-  /** If this fails, the process may have a part of the change, and the reload that follows completes it. */
-  async run(plan: DataPlan): Promise<StepResult> {
-    try {
-      return { ok: true, text: (await this.#apply(plan)).join('; ') };
-    } catch (error) {
-      return { ok: false, text: `can't change the running process: ${messageOf(error)}` };
-    }
+/**
+ * Changes nothing, and may be called before or after the swap. Throws, with the reason, if the result of a runtime
+ * update could differ from that of a reload. `allowsEdits`: whether single entries may be changed.
+ */
+export async function planDataFiles(
+  files: readonly ReplacedFile[],
+  options: {
+    readonly configuration: Configuration;
+    readonly hostNames: HostNames;
+    readonly allowsEdits: boolean;
+  },
+  deps: DataDeps,
+): Promise<DataPlan> {
+  const { configuration, hostNames, allowsEdits } = options;
+  const { socket, host, recipient, signal } = deps;
+  const inventory = new Inventory({ socket, files: host.files, configuration, signal });
+  const certificates = new CertificateFiles(inventory, configuration, deps);
+  const patterns: PatternPlan[] = [];
+  const links: DataPlan['links'][number][] = [];
+  for (const file of files) {
+    const { dest, after } = file;
+    const identity = await host.files.identify(dest);
+    if (identity === undefined) throw new Error(`there is no ${dest}`);
+    const maps = await inventory.copiesOf('map', dest, identity);
+    const acls = (await inventory.copiesOf('acl', dest, identity)).filter(({ name }) =>
+      maps.every((map) => map.name !== name),
+    );
+    const paths = [
+      ...[...maps, ...acls].map(({ path }) => path),
+      ...(isPem(after) ? await certificates.add(dest, identity, after) : []),
+    ];
+    if (paths.length === 0)
+      throw new Error(`HAProxy doesn't list ${dest} as a map, an ACL file or a certificate`);
+    assertMayReceive(recipient, dest, identity.uid);
+    links.push(...paths.map((path) => ({ dest, path })));
+    const copies = [
+      ...maps.map(({ name }) => ({ kind: 'map' as const, name })),
+      ...acls.map(({ name }) => ({ kind: 'acl' as const, name })),
+    ];
+    const [first] = copies;
+    if (first === undefined) continue;
+    const edit =
+      allowsEdits && !file.isBeforeAssumed && copies.length === 1
+        ? await parseInSlices(dest, findEdit(first.kind, file.before, after), host)
+        : undefined;
+    patterns.push({
+      ...file,
+      copies,
+      change: edit ? { edit } : { whole: await parseCopies(file, copies, host) },
+    });
   }
+  const renewals = await certificates.renewals();
+  if (renewals.length > 0)
+    await hostNames.assertNotShared(renewals, await inventory.all('certificate'), deps);
+  return { patterns, renewals, links };
+}
 
-  /** Returns descriptions of what was changed. */
-  async #apply({ patterns, renewals }: DataPlan): Promise<readonly string[]> {
-    const { host } = this.#deps;
-    const done: string[] = [];
-    const [first] = patterns;
-    if (first !== undefined) {
-      await withErrorPrefix(first.name, () =>
-        replacePatterns(patterns, { ...this.#deps, clock: host.clock }),
-      );
-      const names = patterns.length > 1 ? `, under ${patterns.length} names` : '';
-      const noun = first.kind === 'map' ? 'map' : 'ACL file';
-      done.push(`${noun} without a reload: ${plural(first.entries.length, 'line')}${names}`);
-    }
-    for (const renewal of renewals)
-      await withErrorPrefix(renewal.name, () => renewCertificate(renewal, this.#deps));
-    if (renewals.length > 0) done.push(`certificates without a reload: ${renewals.length} replaced`);
-    return done;
-  }
+/**
+ * Returns descriptions of what was changed. If this rejects, the process may have a part of the change, and the reload
+ * that follows completes it.
+ */
+export async function updateDataFiles(plan: DataPlan, deps: DataDeps): Promise<readonly string[]> {
+  const { host, recipient } = deps;
+  // The swap may have given a file another owner.
+  for (const { dest } of recipient === undefined ? [] : plan.links)
+    assertMayReceive(recipient, dest, (await host.files.identify(dest))?.uid);
+  const done: string[] = [];
+  for (const patterns of plan.patterns)
+    done.push(await withErrorPrefix(patterns.dest, () => updatePatterns(patterns, deps)));
+  for (const renewal of plan.renewals)
+    await withErrorPrefix(renewal.name, () => renewCertificate(renewal, deps));
+  if (plan.renewals.length > 0) done.push(`certificates without a reload: ${plan.renewals.length} replaced`);
+  return done;
+}
 
-  async #planPatterns({ dest, before, after }: ReplacedDataFile): Promise<readonly Patterns[]> {
-    const maps = await this.#inventory.namesOf('map', dest);
-    const names = new Set([...maps, ...(await this.#inventory.namesOf('acl', dest))]);
-    const parse = (kind: PatternKind, file: Buffer): Promise<readonly string[]> =>
-      withErrorPrefix(dest, () =>
-        runInSlices(parsePatterns(kind, file), () => this.#deps.host.clock.yield()),
-      );
-    const copies: Patterns[] = [];
-    for (const name of names) {
-      const kind = maps.includes(name) ? 'map' : 'acl';
-      const entries = await parse(kind, after);
-      const sample = entries[0] ?? (await parse(kind, before))[0];
-      if (sample === undefined) throw new Error(`${dest} had no entries, and has none now`);
-      copies.push({ kind, name, entries, sample });
-    }
-    return copies;
+const EDIT_RESULTS = { set: 'changed', add: 'added', del: 'removed' } as const;
+
+async function updatePatterns(plan: PatternPlan, { socket, host, signal }: DataDeps): Promise<string> {
+  const { copies, change } = plan;
+  const [first] = copies;
+  const deps = { socket, clock: host.clock, signal };
+  const prefix = `${first?.kind === 'map' ? 'map' : 'ACL file'} without a reload`;
+  if ('edit' in change && first !== undefined && (await editPatterns(first, change.edit, deps)))
+    return `${prefix}: 1 line ${EDIT_RESULTS[change.edit.verb]}`;
+  const whole = 'whole' in change ? change.whole : await parseCopies(plan, copies, host);
+  await replacePatterns(whole, deps);
+  const names = copies.length > 1 ? `, under ${copies.length} names` : '';
+  return `${prefix}: ${plural(whole[0]?.entries.length ?? 0, 'line')}${names}`;
+}
+
+async function parseCopies(
+  { dest, before, after }: ReplacedFile,
+  copies: PatternPlan['copies'],
+  host: DataDeps['host'],
+): Promise<readonly Patterns[]> {
+  const parse = (kind: PatternKind, file: Buffer) => parseInSlices(dest, parsePatterns(kind, file), host);
+  const parsed: Patterns[] = [];
+  for (const { kind, name } of copies) {
+    const entries = await parse(kind, after);
+    const sample = entries[0] ?? (await parse(kind, before))[0];
+    if (sample === undefined) throw new Error(`${dest} had no entries, and has none now`);
+    parsed.push({ kind, name, entries, sample });
   }
+  return parsed;
+}
+
+function parseInSlices<T>(dest: string, work: Sliced<T>, { clock }: DataDeps['host']): Promise<T> {
+  return withErrorPrefix(dest, () => runInSlices(work, () => clock.yield()));
 }
 
 /** Collects the changed PEM files, and combines each certificate with its key. */
 class CertificateFiles {
   readonly #inventory: Inventory;
+  readonly #configuration: Configuration;
+  readonly #siblings: Siblings;
   readonly #deps: DataDeps;
-  /** The new contents, by HAProxy's name for the file. */
+  /** The new contents, by the paths at which HAProxy reads them. */
   readonly #texts = new Map<string, string>();
-  /** For each affected certificate, all of HAProxy's names for it. */
-  readonly #aliases = new Map<string, readonly string[]>();
+  readonly #affected = new Set<LoadedFile>();
 
-  constructor(inventory: Inventory, deps: DataDeps) {
+  constructor(inventory: Inventory, configuration: Configuration, deps: DataDeps) {
     this.#inventory = inventory;
+    this.#configuration = configuration;
+    this.#siblings = findSiblings(configuration.after);
     this.#deps = deps;
   }
 
-  /** Returns whether HAProxy has loaded the file as a certificate or as the key of one. */
-  async add(dest: string, content: Buffer): Promise<boolean> {
+  /** Returns the paths at which HAProxy has loaded the file as a certificate or as the key of one. */
+  async add(dest: string, identity: FileIdentity, content: Buffer): Promise<readonly string[]> {
     // After `commit ssl ca-file`, the handshake would still tell clients the names of the old CAs.
-    if ((await this.#inventory.namesOf('ca', dest)).length > 0) throw new Error(`${dest} is a ca-file`);
-    let isLoaded = false;
-    for (const suffix of dest.endsWith(KEY_SUFFIX) ? ['', KEY_SUFFIX] : ['']) {
-      const names = await this.#inventory.namesOf('certificate', dest, suffix);
-      if (names.length > 0 && content.length > MAX_PEM_BYTES)
-        throw new Error(`${dest} is too large for HAProxy's socket`);
-      for (const name of names) {
-        this.#texts.set(`${name}${suffix}`, content.toString());
-        if (suffix === '' || !this.#aliases.has(name))
-          this.#aliases.set(name, suffix === '' ? names : [name]);
-        isLoaded = true;
-      }
+    if ((await this.#inventory.copiesOf('ca', dest, identity)).length > 0)
+      throw new Error(`${dest} is a ca-file`);
+    const uncertain = this.#configuration.problem ?? findUncertainPath(this.#configuration.after);
+    if (uncertain !== undefined) throw new Error(uncertain);
+    if (content.length > MAX_PEM_BYTES) throw new Error(`${dest} is too large for HAProxy's socket`);
+    const text = content.toString();
+    const paths: string[] = [];
+    const use = (certificate: LoadedFile, path: string): void => {
+      this.#affected.add(certificate);
+      this.#texts.set(path, text);
+      paths.push(path);
+    };
+    for (const copy of await this.#inventory.copiesOf('certificate', dest, identity)) use(copy, copy.path);
+    const mayBeSibling = dest.endsWith('.key') || !hasCertificate(text);
+    for (const certificate of await this.#inventory.all('certificate')) {
+      const key = certificate.stated !== undefined || mayBeSibling ? this.#keyPath(certificate) : undefined;
+      if (key !== undefined && (await this.#deps.host.files.identify(key))?.id === identity.id)
+        use(certificate, key);
     }
-    if (this.#aliases.size > MAX_RENEWALS)
+    if (this.#affected.size > MAX_RENEWALS)
       throw new Error(`more than ${MAX_RENEWALS} certificates have changed`);
-    return isLoaded;
+    return paths;
   }
 
-  async renewals(): Promise<readonly { renewal: Renewal; aliases: readonly string[] }[]> {
+  async renewals(): Promise<readonly Renewal[]> {
     const renewals = [];
-    for (const [name, aliases] of this.#aliases) {
-      for (const suffix of COMPANION_SUFFIXES)
-        if (await this.#inventory.exists(`${name}${suffix}`))
-          throw new Error(`only a reload reads ${name}${suffix}`);
-      const pem = await this.#read(name);
+    for (const certificate of this.#affected) {
+      const { name, path, stated } = certificate;
+      if (stated?.hasExtraFiles) throw new Error(`${name} has options that only a reload applies`);
+      for (const companion of COMPANION_SUFFIXES.map((suffix) => this.#siblings.pathOf(path, suffix)))
+        if (await this.#deps.host.files.identify(companion))
+          throw new Error(`only a reload reads ${companion}`);
+      const pem = await this.#read(path);
+      const keyPath = this.#keyPath(certificate);
+      if (hasPrivateKey(pem) && stated?.key !== undefined && stated.key !== path)
+        throw new Error(`${name} has a key both in its own file and in ${stated.key}`);
       // At run time, HAProxy doesn't look for the key on the disk.
-      const key = hasPrivateKey(pem) ? '' : await this.#read(`${name}${KEY_SUFFIX}`);
-      renewals.push({
-        renewal: await withErrorPrefix(name, () => parseRenewal(name, `${pem}\n${key}`)),
-        aliases,
-      });
+      const key = hasPrivateKey(pem) || keyPath === undefined ? '' : await this.#read(keyPath);
+      // A reload takes no chain from there.
+      if (hasCertificate(key)) throw new Error(`${keyPath} contains a certificate`);
+      renewals.push(await withErrorPrefix(name, () => parseRenewal(name, `${pem}\n${key}`)));
     }
     return renewals;
   }
 
-  async #read(name: string): Promise<string> {
-    const changed = this.#texts.get(name);
+  #keyPath({ path, stated }: LoadedFile): string | undefined {
+    if (stated !== undefined) return stated.key;
+    return this.#siblings.hasKey ? this.#siblings.pathOf(path, '.key') : undefined;
+  }
+
+  async #read(path: string): Promise<string> {
+    const changed = this.#texts.get(path);
     if (changed !== undefined) return changed;
     const { host, recipient } = this.#deps;
-    const file = await host.files.read(await this.#inventory.pathOf(name), MAX_PEM_BYTES);
-    if (file === undefined) throw new Error(`there is no ${name}`);
-    assertMayReceive(recipient, name, file.untrustedUid);
+    const file = await host.files.read(path, MAX_PEM_BYTES);
+    if (file === undefined) throw new Error(`there is no ${path}`);
+    assertMayReceive(recipient, path, file.untrustedUid);
     return file.text;
   }
 }
@@ -214,12 +261,6 @@ function assertMayReceive(recipient: number | undefined, name: string, owner: nu
     throw new Error(
       `HAProxy's master process or its socket belongs to user ${recipient}, who doesn't own ${name}`,
     );
-}
-
-function describeUnknown({ dest, after }: FileChange): string {
-  return after === undefined
-    ? `${dest} was removed`
-    : `${dest} is new, or confetd doesn't know which version of it HAProxy has`;
 }
 
 /** Adds the name of a file to the message of an error. */

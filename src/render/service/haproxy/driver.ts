@@ -1,32 +1,161 @@
+import { messageOf } from '../../../lib/index.js';
+import { addedAddresses, type FileAddress } from '../addresses.js';
+import { UNIT_USER } from '../check/context.js';
 import type { StartInspector } from '../check/inspector.js';
-import type { Driver } from '../driver.js';
-import type { Host } from '../host.js';
-import { recipeDriver } from '../recipe-driver.js';
+import type { Analysis, AnalyzedChange, Driver } from '../driver.js';
+import type { Host, ProcessInfo } from '../host.js';
+import { createProofStrategy } from '../proof/select.js';
+import type { ServiceSpec } from '../types.js';
+import { parseCommandLine } from './command-line.js';
+import { type Configuration, ConfigurationReader, type Invocation, joinPath } from './configuration.js';
+import { Connector } from './connection.js';
+import { DrainingServers } from './draining-servers.js';
+import { findListeners, findPidFile, listenersHaveVariables, type NetworkListener } from './listeners.js';
+import { UpdatePlanner } from './planner.js';
 import { findSocketConflicts } from './socket-conflict.js';
 import { haproxyStrategy } from './strategy.js';
+import type { Variables } from './tokenizer.js';
+import { findUnusedFiles } from './unused.js';
 import { readHaproxyWarnings } from './warnings.js';
+
+/** That of services/haproxy.toml. Any other one was set on purpose. */
+const DEFAULT_PID_FILE = '/run/haproxy.pid';
+
+const INTERRUPTED = "an earlier change wasn't completed, so the state of the running process isn't known";
 
 /** `socket` is the one to use if the command line names no master socket. */
 export function haproxyDriver(socket: string, host: Host, inspector: StartInspector): Driver {
-  const recipe = recipeDriver(host, inspector);
-  const strategy = haproxyStrategy(socket, host);
+  const { files, processes } = host;
+  const reader = new ConfigurationReader(host);
+  const connector = new Connector(socket, host);
+  const draining = new DrainingServers(host.clock);
+  const planner = new UpdatePlanner(host, connector, draining);
+
+  /** By the command line of the main process, or else by the settings of the resource and the unit. */
+  async function findInvocation(spec: ServiceSpec, main: ProcessInfo | undefined): Promise<Invocation> {
+    const config = spec.config === undefined ? [] : [spec.config];
+    if (main === undefined) {
+      const context = await inspector.context(spec, UNIT_USER, undefined).catch(() => undefined);
+      const options = parseCommandLine(['haproxy', ...(context?.args ?? [])].join(' '));
+      const directory = context?.directory ?? '/';
+      return { ...options, files: [...config, ...options.files], isRunning: false, root: '', directory };
+    }
+    const [commandLine, directory, hasOtherMounts] = await Promise.all([
+      processes.commandLine(main.pid),
+      processes.workingDirectory(main.pid),
+      processes.hasOtherMounts(main.pid),
+    ]);
+    const options = parseCommandLine(commandLine);
+    return options.files.length === 0
+      ? { ...options, files: config, isRunning: false, root: '', directory }
+      : { ...options, isRunning: true, root: hasOtherMounts ? `/proc/${main.pid}/root` : '', directory };
+  }
+
+  async function readEnvironment({ spec, main }: AnalyzedChange): Promise<Variables> {
+    const { variables } = await inspector.context(spec, UNIT_USER, main);
+    return (name) => (Object.hasOwn(variables, name) ? variables[name] : undefined);
+  }
+
+  async function analyzeListeners(
+    change: AnalyzedChange,
+    { before, after }: Configuration,
+    isUpdate: boolean,
+  ): Promise<Pick<Analysis, 'addresses' | 'localAddresses' | 'conflicts'>> {
+    const dests = new Set([...before, ...after].flatMap((file) => file.change?.dest ?? []));
+    if (dests.size === 0) return { addresses: { before: [], after: [] }, localAddresses: [] };
+    // Asking systemd for the variables starts a program, and an update changes no listener.
+    const needsVariables = !isUpdate && listenersHaveVariables([...before, ...after]);
+    const environment = needsVariables ? await readEnvironment(change).catch(() => undefined) : undefined;
+    const old = findListeners(before, (name) => environment?.(name));
+    const next = findListeners(after, (name) => environment?.(name));
+    const addressesOf = (listeners: readonly NetworkListener[]): readonly FileAddress[] =>
+      listeners
+        .filter(({ source }) => dests.has(source.path))
+        .map(({ host, port, protocol, source }) => ({ host, port, protocol, dest: source.path }));
+    const addresses = { before: addressesOf(old.network), after: addressesOf(next.network) };
+    const local = addressesOf(next.network.filter(({ isTransparent }) => !isTransparent));
+    const oldPaths = new Set(old.unix.map(({ path }) => path));
+    const sockets = next.unix
+      .filter(({ path, source }) => path.startsWith('/') && !oldPaths.has(path) && dests.has(source.path))
+      .map(({ path, source }) => ({ dest: source.path, path }));
+    const conflicts =
+      change.main && (await findSocketConflicts(sockets, change.main, host).catch(() => undefined));
+    return {
+      addresses,
+      localAddresses: addedAddresses({ before: addresses.before, after: local }),
+      ...(conflicts && { conflicts }),
+    };
+  }
+
+  async function chooseMethod(
+    { files: changed, main, mayUpdate }: AnalyzedChange,
+    configuration: Configuration,
+    signal: AbortSignal,
+  ): Promise<Pick<Analysis, 'update' | 'reloadCause'>> {
+    if (main === undefined) return {};
+    if (!mayUpdate) return { reloadCause: INTERRUPTED };
+    try {
+      return { update: await planner.plan(changed, configuration, main, signal) };
+    } catch (error) {
+      return { reloadCause: messageOf(error) };
+    }
+  }
+
+  /** The path of `-p`, or else that of `pidfile`. Another user's process can't choose which file confetd reads. */
+  async function findOtherPidFile(
+    spec: ServiceSpec,
+    main: ProcessInfo | undefined,
+  ): Promise<string | undefined> {
+    if (main !== undefined && (await processes.find(main.pid))?.started === main.started) {
+      const { pidFile, root, directory } = await findInvocation(spec, main);
+      if (root !== '' || (await processes.untrustedUid(main.pid)) !== undefined) return undefined;
+      if (pidFile !== undefined) return joinPath(directory, pidFile);
+    }
+    if (spec.config === undefined) return undefined;
+    const invocation = {
+      ...parseCommandLine(''),
+      files: [spec.config],
+      isRunning: false,
+      root: '',
+      directory: '/',
+    };
+    return findPidFile((await mainFileReader.read(invocation, [])).after)?.path;
+  }
+  /** A reader keeps only the files of its last call. */
+  const mainFileReader = new ConfigurationReader(host);
+
   return {
-    locate: (spec) => Promise.resolve(spec),
     readWarnings: readHaproxyWarnings,
-    proofStrategy: (spec) => (spec.proof.type === 'haproxy' ? strategy : recipe.proofStrategy(spec)),
+
+    async locate(spec, main) {
+      if (spec.pidFile !== DEFAULT_PID_FILE || (await files.identify(spec.pidFile)) !== undefined)
+        return spec;
+      const pidFile = await findOtherPidFile(spec, main).catch(() => undefined);
+      return pidFile !== undefined && (await files.identify(pidFile)) !== undefined
+        ? { ...spec, pidFile }
+        : spec;
+    },
+
+    proofStrategy(spec) {
+      if (spec.proof.type !== 'haproxy') return createProofStrategy(spec, host, inspector);
+      const readConfiguration = async (main: ProcessInfo): Promise<Configuration> => {
+        const running = await reader.read(await findInvocation(spec, main), []);
+        // The paths of another user's process may lead nowhere for confetd.
+        return running.after.length > 0 ? running : reader.read(await findInvocation(spec, undefined), []);
+      };
+      return haproxyStrategy({ host, connector, draining, readConfiguration });
+    },
 
     async analyze(change, signal) {
-      const { files, main, mayUpdate } = change;
-      const analysis = await recipe.analyze(change, signal);
-      if (main === undefined) return analysis;
-      const conflicts = await findSocketConflicts(files, main, host).catch(() => new Map<string, string>());
-      const method = mayUpdate
-        ? await strategy.planUpdate(files, main, signal)
-        : {
-            reloadCause:
-              "an earlier change wasn't completed, so the state of the running process isn't known",
-          };
-      return { ...analysis, conflicts, ...method };
+      const configuration = await reader.read(await findInvocation(change.spec, change.main), change.files);
+      const method = await chooseMethod(change, configuration, signal);
+      return {
+        ...method,
+        ...(await analyzeListeners(change, configuration, method.update !== undefined)),
+        unused: findUnusedFiles(change.files, configuration),
+        // A reload replaces the worker, and with it all settings.
+        startupSettings: () => ({ state: 'same', loaded: '', example: '' }),
+      };
     },
   };
 }

@@ -1,9 +1,10 @@
 import { basename, isAbsolute } from 'node:path';
 import { mapConcurrently } from '../../../lib/index.js';
-import type { Host, ProcessInfo } from '../host.js';
+import type { FileIdentity, HostFiles } from '../host.js';
+import type { LoadedCertificate } from './certificates.js';
 import type { CommandSocket } from './command-socket.js';
-
-const STAT_CONCURRENCY = 16;
+import { type Configuration, joinPath, STAT_CONCURRENCY } from './configuration.js';
+import { baseDirectories, type Certificate, findCertificates } from './paths.js';
 
 /** For each kind of file, the command that lists them and the pattern of a name in its response. */
 const LISTINGS = {
@@ -17,29 +18,58 @@ type Kind = keyof typeof LISTINGS;
 
 interface InventoryDeps {
   readonly socket: CommandSocket;
-  readonly host: Pick<Host, 'files' | 'processes'>;
-  readonly main: ProcessInfo;
+  readonly files: HostFiles;
+  readonly configuration: Configuration;
   readonly signal: AbortSignal;
 }
 
+/** A file that HAProxy has loaded, under one of its names. */
+export type LoadedFile = LoadedCertificate & Pick<Certificate, 'stated'>;
+
 /**
- * The files that a running HAProxy has loaded, for the duration of one change. HAProxy knows a file by its spelling in
- * the configuration, and keeps a separate copy for each spelling.
+ * The files that a running HAProxy has loaded, for the duration of one plan. HAProxy knows a file by its spelling in
+ * the configuration or by an alias, and keeps a separate copy for each name.
  */
 export class Inventory {
   readonly #deps: InventoryDeps;
-  readonly #names = new Map<Kind, readonly string[]>();
-  readonly #ids = new Map<string, string | undefined>();
-  #directories: Promise<readonly [root: string, working: string]> | undefined;
+  readonly #files = new Map<Kind, readonly LoadedFile[]>();
+  readonly #directories: readonly string[];
 
   constructor(deps: InventoryDeps) {
     this.#deps = deps;
+    this.#directories = baseDirectories(deps.configuration);
   }
 
-  /** The names of all files of a kind. A map that an ACL uses (`-M`) is listed as both. */
-  async names(kind: Kind): Promise<readonly string[]> {
-    const known = this.#names.get(kind);
+  /** All files of a kind. A map that an ACL uses (`-M`) is listed as both. */
+  async all(kind: Kind): Promise<readonly LoadedFile[]> {
+    const known = this.#files.get(kind);
     if (known !== undefined) return known;
+    const { files, configuration } = this.#deps;
+    const names = await this.#names(kind);
+    const declared = kind === 'certificate' ? await findCertificates(configuration, files) : [];
+    const stated = new Map(declared.filter((one) => one.stated).map((one) => [one.name, one]));
+    const found = await mapConcurrently(names, STAT_CONCURRENCY, async (name) => {
+      const certificate = stated.get(name);
+      return certificate
+        ? { ...certificate, file: await files.identify(certificate.path) }
+        : this.#locate(name);
+    });
+    this.#files.set(kind, found);
+    return found;
+  }
+
+  /** The copies of the file at `dest`. Throws if there is a name that may mean it, but that confetd can't resolve. */
+  async copiesOf(kind: Kind, dest: string, identity: FileIdentity): Promise<readonly LoadedFile[]> {
+    const all = await this.all(kind);
+    const lost = all.find(
+      ({ name, file }) => file === undefined && (name.startsWith('@') || basename(name) === basename(dest)),
+    );
+    if (lost !== undefined)
+      throw new Error(`HAProxy has loaded ${lost.name}, which confetd can't find and which may be ${dest}`);
+    return all.filter(({ file }) => file?.id === identity.id);
+  }
+
+  async #names(kind: Kind): Promise<readonly string[]> {
     const { socket, signal } = this.#deps;
     const { command, name } = LISTINGS[kind];
     const response = await socket.send([command], signal);
@@ -47,48 +77,19 @@ export class Inventory {
       throw new Error(`\`${command.join(' ')}\` shows a transaction that hasn't been committed`);
     if (!response.startsWith('# '))
       throw new Error(`\`${command.join(' ')}\` failed, so the socket may lack \`level admin\``);
-    const names = [...response.matchAll(name)].map(([, found = '']) => found).filter((found) => found.trim());
-    this.#names.set(kind, names);
-    return names;
+    return [...response.matchAll(name)].map(([, found = '']) => found).filter((found) => found.trim());
   }
 
-  /**
-   * The names that, followed by `suffix`, lead to the file at `dest`. Throws if there is a name that may mean it but
-   * leads nowhere, as with `default-path`.
-   */
-  async namesOf(kind: Kind, dest: string, suffix = ''): Promise<readonly string[]> {
-    const id = (await this.#deps.host.files.identify(dest))?.id;
-    if (id === undefined) return [];
-    const names = await this.names(kind);
-    const ids = await mapConcurrently(names, STAT_CONCURRENCY, (name) => this.#idOf(`${name}${suffix}`));
-    const lost = names.find(
-      (name, at) => ids[at] === undefined && basename(`${name}${suffix}`) === basename(dest),
-    );
-    if (lost !== undefined)
-      throw new Error(`HAProxy has loaded ${lost}, which confetd can't find and which may be ${dest}`);
-    return names.filter((_, at) => ids[at] === id);
-  }
-
-  /** Whether there is a file with this name. */
-  async exists(name: string): Promise<boolean> {
-    return (await this.#idOf(name)) !== undefined;
-  }
-
-  /** The path at which confetd finds what HAProxy calls `name`. It isn't normalized, because it may contain links. */
-  async pathOf(name: string): Promise<string> {
-    const { processes } = this.#deps.host;
-    const { pid } = this.#deps.main;
-    this.#directories ??= Promise.all([
-      processes.hasOtherMounts(pid).then((hasOthers) => (hasOthers ? `/proc/${pid}/root` : '')),
-      processes.workingDirectory(pid),
-    ]);
-    const [root, working] = await this.#directories;
-    return isAbsolute(name) ? `${root}${name}` : `${root}${working}/${name}`;
-  }
-
-  async #idOf(name: string): Promise<string | undefined> {
-    if (!this.#ids.has(name))
-      this.#ids.set(name, (await this.#deps.host.files.identify(await this.pathOf(name)))?.id);
-    return this.#ids.get(name);
+  /** A relative name that leads to different files from different directories counts as not found. */
+  async #locate(name: string): Promise<LoadedFile> {
+    const { files, configuration } = this.#deps;
+    const found: LoadedFile[] = [];
+    const directories = this.#directories;
+    for (const directory of isAbsolute(name) ? [''] : directories) {
+      const path = `${configuration.invocation.root}${joinPath(directory, name)}`;
+      const file = await files.identify(path);
+      if (file !== undefined && found[0]?.file?.id !== file.id) found.push({ name, path, file });
+    }
+    return (found.length === 1 ? found[0] : undefined) ?? { name, path: name, file: undefined };
   }
 }

@@ -1,5 +1,5 @@
-// Maps and ACL files, which HAProxy calls patterns. They are always replaced as a whole: `set` and `del` affect all
-// duplicates of a key, and `add` appends, although for most match types the first line wins.
+// Maps and ACL files, which HAProxy calls patterns. One entry can be changed by itself. Otherwise they are replaced as a
+// whole, so that requests see all changes at the same instant.
 import { isUtf8 } from 'node:buffer';
 import { runInSlices, SliceBudget, type Sliced } from '../../../lib/index.js';
 import type { Clock } from '../../../lib/io/index.js';
@@ -7,6 +7,8 @@ import { batches, type CommandSocket, MAX_REQUEST_BYTES } from './command-socket
 
 /** A reload reads a larger file faster, and the listing of one may exceed the limit of a response. */
 const MAX_FILE_BYTES = 4 << 20;
+/** Escapes can double the length. */
+const MAX_LINE_BYTES = MAX_REQUEST_BYTES / 4;
 const LINES_PER_SLICE = 1_000;
 const NEWLINE = 0x0a;
 
@@ -23,9 +25,7 @@ export function* parsePatterns(kind: PatternKind, file: Buffer): Sliced<readonly
   for (let start = 0, number = 1; start < file.length; number++) {
     const newline = file.indexOf(NEWLINE, start);
     const end = newline < 0 ? file.length : newline;
-    // Escapes can double the length.
-    if (end - start > MAX_REQUEST_BYTES / 4)
-      throw new Error(`line ${number} is too long for HAProxy's socket`);
+    if (end - start > MAX_LINE_BYTES) throw new Error(`line ${number} is too long for HAProxy's socket`);
     const entry = parseLine(kind, file.toString('utf8', start, end));
     if (entry !== undefined) entries.push(entry);
     if (budget.consume(1, end - start)) yield;
@@ -44,6 +44,87 @@ function parseLine(kind: PatternKind, line: string): string | undefined {
   while (value[length - 1] === ' ' || value[length - 1] === '\t') length--;
   // Without the space, a key that has no value would take the next line of a payload.
   return `${key} ${value.slice(0, length)}`;
+}
+
+/** The only entry in which two versions of a file differ. No other entry has its key. */
+export interface PatternEdit {
+  readonly verb: 'set' | 'add' | 'del';
+  /** The key, followed by the value if a map gets one. */
+  readonly words: readonly string[];
+  /** Whether nothing follows it in the file. */
+  readonly isLast: boolean;
+}
+
+/** Parses only the lines that differ. Returns undefined unless one command can have the effect of the change. */
+export function* findEdit(kind: PatternKind, before: Buffer, after: Buffer): Sliced<PatternEdit | undefined> {
+  const { start, suffix } = commonLines(before, after);
+  const oldPart = before.subarray(start, before.length - suffix);
+  const newPart = after.subarray(start, after.length - suffix);
+  if (Math.max(oldPart.length, newPart.length) > MAX_LINE_BYTES || before.includes(0)) return undefined;
+  const split = (entry: string): readonly string[] =>
+    kind === 'acl' ? [entry] : [entry.slice(0, entry.indexOf(' ')), entry.slice(entry.indexOf(' ') + 1)];
+  const [old, ...otherOld] = (yield* parsePatterns(kind, oldPart)).map(split);
+  const [added, ...otherAdded] = (yield* parsePatterns(kind, newPart)).map(split);
+  const [key] = added ?? old ?? [];
+  // In a command, `#` begins the ID of an entry, and no word can be empty.
+  if (key === undefined || key.startsWith('#') || added?.includes('')) return undefined;
+  if (otherOld.length + otherAdded.length > 0 || (old !== undefined && old[0] !== key)) return undefined;
+
+  // `set` and `del` affect all entries with a key.
+  const budget = new SliceBudget(LINES_PER_SLICE);
+  for (const rest of [after.subarray(0, start), after.subarray(after.length - suffix)]) {
+    for (let at = rest.indexOf(key); at >= 0; ) {
+      const newline = rest.indexOf(NEWLINE, at);
+      const end = newline < 0 ? rest.length : newline;
+      const entry = parseLine(kind, rest.toString('utf8', rest.lastIndexOf(NEWLINE, at) + 1, end));
+      if (entry !== undefined && split(entry)[0] === key) return undefined;
+      if (budget.consume(1, end - at)) yield;
+      at = rest.indexOf(key, end);
+    }
+  }
+  const isLast = suffix === 0;
+  if (added === undefined) return { verb: 'del', words: [key], isLast };
+  if (old === undefined) return { verb: 'add', words: added, isLast };
+  return kind === 'map' ? { verb: 'set', words: added, isLast } : undefined;
+}
+
+/** The lengths in bytes of the whole lines that two files have in common at their start and at their end. */
+function commonLines(a: Buffer, b: Buffer): { readonly start: number; readonly suffix: number } {
+  const longest = (limit: number, isCommon: (length: number) => boolean): number => {
+    let [low, high] = [0, limit];
+    while (low < high) {
+      const middle = Math.ceil((low + high) / 2);
+      if (isCommon(middle)) low = middle;
+      else high = middle - 1;
+    }
+    return low;
+  };
+  const shorter = Math.min(a.length, b.length);
+  const prefix = longest(shorter, (length) => a.compare(b, 0, length, 0, length) === 0);
+  const start = a.subarray(0, prefix).lastIndexOf(NEWLINE) + 1;
+  const suffix = longest(shorter - start, (length) => a.subarray(-length).equals(b.subarray(-length)));
+  const beginsLine = (file: Buffer): boolean => (file[file.length - suffix - 1] ?? NEWLINE) === NEWLINE;
+  if (beginsLine(a) && beginsLine(b)) return { start, suffix };
+  const newline = a.indexOf(NEWLINE, a.length - suffix);
+  return { start, suffix: newline < 0 ? 0 : a.length - newline - 1 };
+}
+
+/** Changes one entry. Resolves with false, having changed nothing, if the file has to be replaced instead. */
+export async function editPatterns(
+  { kind, name }: Pick<Patterns, 'kind' | 'name'>,
+  { verb, words, isLast }: PatternEdit,
+  deps: PatternDeps,
+): Promise<boolean> {
+  // `add` appends, but the first entry of a map that matches wins. If keys are matched exactly, only one can.
+  if (verb === 'add' && kind === 'map') {
+    const response = await deps.socket.send([['get', 'map', name, words[0] ?? '']], deps.signal);
+    const lookups = response.trim().split('\n');
+    const isSafe = (lookup: string): boolean =>
+      lookup.endsWith(', found=no') && (isLast || lookup.startsWith('type=str, '));
+    if (!lookups.every(isSafe)) return false;
+  }
+  await sendSilent([[verb, kind, name, ...words]], deps);
+  return true;
 }
 
 /** What a map or an ACL file is to contain. */

@@ -1,8 +1,5 @@
 import type { Host, ProcessInfo } from '../host.js';
 import { socketsOfTree } from '../process/tree.js';
-import { findMatchesInEach } from '../regex-search.js';
-import type { FileChange } from '../types.js';
-import { hasDataRole } from './data-files.js';
 
 /** The flags of a listening socket in /proc/net/unix. */
 const LISTENING_FLAGS = '00010000';
@@ -13,14 +10,11 @@ const MAX_TABLE_BYTES = 16 << 20;
  * socket file, and the other process would be unreachable even after a rollback.
  */
 export async function findSocketConflicts(
-  files: readonly FileChange[],
+  added: readonly { readonly dest: string; readonly path: string }[],
   main: ProcessInfo,
   host: Host,
 ): Promise<ReadonlyMap<string, string>> {
   const found = new Map<string, string>();
-  const configurations = files.filter((file) => !hasDataRole(file));
-  const old = new Set(socketPaths(configurations, 'before').map(({ path }) => path));
-  const added = socketPaths(configurations, 'after').filter(({ path }) => !old.has(path));
   if (added.length === 0) return found;
   const table = (await host.files.read(`/proc/${main.pid}/net/unix`, MAX_TABLE_BYTES))?.text ?? '';
   const own = await socketsOfTree(main, host);
@@ -36,19 +30,4 @@ export async function findSocketConflicts(
       found.set(dest, `another process listens on ${path}, and HAProxy would take its place`);
   }
   return found;
-}
-
-/** Returns the paths of Unix sockets in `bind` and `stats socket` lines. */
-function socketPaths(
-  files: readonly FileChange[],
-  version: 'before' | 'after',
-): readonly { readonly dest: string; readonly path: string }[] {
-  const contents = files.map((file) => file[version]);
-  const matches = findMatchesInEach(contents, String.raw`^\s*(?:bind|stats\s+socket)\s+([^\s#]+)`);
-  return files.flatMap(({ dest }, index) =>
-    (matches[index] ?? [])
-      .flatMap(([, addresses = '']) => addresses.split(','))
-      .map((address) => ({ dest, path: address.replace(/^unix@/, '') }))
-      .filter(({ path }) => path.startsWith('/')),
-  );
 }

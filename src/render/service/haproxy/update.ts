@@ -1,12 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '../../../lib/index.js';
 import type { StepResult } from '../steps.js';
-import { type BackendChange, mayQueueForBackup, usableServers } from './changes.js';
+import type { BackendChange } from './changes.js';
 import type { CommandSocket, RunningServer } from './command-socket.js';
-import { parseServerLine, type ServerLine } from './configuration.js';
 import type { DrainingServers } from './draining-servers.js';
-import { formatEndpoint, type Server } from './server.js';
-import { balancesAddedServersAtRandom, poolsByAddress } from './version.js';
+import { endpointOf, findOption, formatEndpoint, type Server } from './server.js';
+import type { Line } from './tokenizer.js';
 
 /** What has to be done in a backend. A server that returns while it is still draining counts as modified. */
 interface Plan {
@@ -65,51 +64,43 @@ export class ServerUpdate {
     const { name: backend } = change;
     const servers = await this.#readServers(backend, change.before);
     const added: Server[] = [];
-    const kept = change.modified.map(({ after }) => after);
+    const kept = [...change.modified];
     for (const server of change.added) {
       const name = `${backend}/${server.name}`;
       const previous = this.#draining.reclaim(name);
       if (previous === undefined) added.push(server);
-      // A backup server would get its previous position back.
-      else if (isDeepStrictEqual(previous.options, server.options) && !server.options.includes('backup'))
-        kept.push(server);
+      else if (isDeepStrictEqual(previous.options, server.options)) kept.push(server);
       else throw new Error(`the previous server ${name} still has connections`);
     }
-    if (
-      change.balance === 'random' &&
-      added.length > 0 &&
-      !balancesAddedServersAtRandom(await this.#socket.version(this.#signal))
-    )
-      throw new Error(`this version of HAProxy would give added servers of ${backend} too few requests`);
     const modified = [];
     for (const server of kept) {
       const name = `${backend}/${server.name}`;
       const running = servers.get(server.name);
       if (running === undefined) throw new Error(`it has no server ${name}`);
-      if (!hasState(running, server) && !server.operations.includes(server.disabled ? 'disable' : 'enable'))
-        throw new Error(`the state of ${name} was set by hand, and its keywords let only a reload reset it`);
-      if (mayQueueForBackup(change.before) && isOutOfServiceByHand(server.name, running, change.before))
-        throw new Error(`${name} was taken out of service by hand, and might not take over queued requests`);
-      if (change.reusesConnections && formatEndpoint(running) !== formatEndpoint(server))
-        await this.#assertCanMove(name);
+      // See the same two cases in changes.ts, which doesn't know what the running process has.
+      if (running.disabled && !server.disabled && server.weight === 0)
+        throw new Error(`${name} was disabled by hand, and can't be enabled without weight`);
+      if (!change.canMove && formatEndpoint(running) !== formatEndpoint(server))
+        throw new Error(`this version of HAProxy would reuse connections to the previous address of ${name}`);
       modified.push({ server, running });
     }
     return { name: backend, added, modified };
   }
 
-  async #assertCanMove(name: string): Promise<void> {
-    if (!poolsByAddress(await this.#socket.version(this.#signal)))
-      throw new Error(`this version of HAProxy would reuse connections to the previous address of ${name}`);
-  }
-
   async #add(backend: string, server: Server): Promise<void> {
     const name = `${backend}/${server.name}`;
-    const options = [...FILE_DEFAULTS, ...server.options, ...checkOptions(server), 'weight', server.weight];
+    const options = [
+      ...FILE_DEFAULTS,
+      ...server.options.flat(),
+      ...checkOptions(server),
+      'weight',
+      server.weight,
+    ];
     const command = `add server ${name} ${formatEndpoint(server)} ${options.join(' ')}`;
     await this.#command(command, 'New server registered.');
-    if (server.options.includes('check')) await this.#command(`enable health ${name}`);
+    if (findOption(server.options, 'check')) await this.#command(`enable health ${name}`);
     // A new server is in maintenance. The keyword `enabled` would end that without giving it any requests.
-    if (!server.disabled) await this.#command(`set server ${name} state ready`);
+    await this.#command(`set server ${name} state ready`);
   }
 
   /** Sets everything that differs from the server's line, including what an operator has set by hand. */
@@ -140,19 +131,16 @@ export class ServerUpdate {
   }
 
   /** Reads the servers of a backend. Throws unless they have the names and addresses of `lines`. */
-  async #readServers(
-    backend: string,
-    lines: readonly ServerLine[],
-  ): Promise<ReadonlyMap<string, RunningServer>> {
+  async #readServers(backend: string, lines: readonly Line[]): Promise<ReadonlyMap<string, RunningServer>> {
     const running = await this.#socket.servers(backend, this.#signal);
-    const names = new Set(lines.map(({ name }) => name));
+    const names = new Set(lines.map(({ words }) => words[1]));
     for (const [name, { disabled }] of running) {
       if (!names.has(name) && !(disabled && this.#draining.has(`${backend}/${name}`)))
         throw new Error(`it has a server ${backend}/${name}, which isn't in the file`);
     }
     for (const line of lines) {
-      const { name } = line;
-      const server = parseServerLine(line);
+      const name = line.words[1] ?? '';
+      const server = endpointOf(line);
       const found = running.get(name);
       if (found === undefined) throw new Error(`it has no server ${backend}/${name}`);
       if (server !== undefined && formatEndpoint(found) !== formatEndpoint(server))
@@ -167,13 +155,13 @@ export class ServerUpdate {
    */
   async #verify({ name: backend, after, added, modified }: BackendChange): Promise<void> {
     const running = await this.#readServers(backend, after);
-    for (const server of [...added, ...modified.map((modification) => modification.after)]) {
+    for (const server of [...added, ...modified]) {
       const name = `${backend}/${server.name}`;
       const found = running.get(server.name);
       if (found?.weight !== server.weight) throw new Error(`the weight of ${name} is ${found?.weight}`);
       if (!hasState(found, server))
         throw new Error(`${name} is ${server.disabled ? 'still' : 'not'} enabled`);
-      if (added.includes(server) && server.options.includes('check') && !found.isChecked)
+      if (added.includes(server) && findOption(server.options, 'check') && !found.isChecked)
         throw new Error(`the health check of ${name} isn't enabled`);
     }
   }
@@ -196,18 +184,14 @@ export class ServerUpdate {
 
 /** In a file, checks use TLS and the PROXY protocol if the requests do, unless they go to another port. */
 function checkOptions({ options }: Server): readonly string[] {
-  if (!options.includes('check') || options.includes('port')) return [];
+  const has = (keyword: string): boolean => findOption(options, keyword) !== undefined;
+  if (!has('check') || has('port')) return [];
   return [
-    ...(options.includes('ssl') ? ['check-ssl'] : []),
-    ...(options.some((option) => option.startsWith('send-proxy')) ? ['check-send-proxy'] : []),
+    ...(has('ssl') ? ['check-ssl'] : []),
+    ...(has('send-proxy') || has('send-proxy-v2') ? ['check-send-proxy'] : []),
   ];
 }
 
 function hasState(running: RunningServer, { disabled }: Server): boolean {
   return running.disabled === disabled && !running.isDrained;
-}
-
-function isOutOfServiceByHand(name: string, running: RunningServer, lines: readonly ServerLine[]): boolean {
-  const isOutOfService = running.disabled || running.isDrained || running.weight === 0;
-  return isOutOfService && usableServers(lines).some((server) => server.name === name);
 }

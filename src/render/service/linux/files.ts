@@ -22,8 +22,10 @@ const MAX_LINES_BYTES = 1 << 20;
 export const hostFiles: HostFiles = {
   async read(path, maxBytes = MAX_SMALL_BYTES) {
     let opened: OpenFile;
+    // Links below the root directory of a process are resolved as that process sees them.
+    const [, root = '', inside = path] = /^(\/proc\/\d+\/root)(\/.*)$/s.exec(path) ?? [];
     try {
-      opened = openFile(path, constants.O_RDONLY);
+      opened = openFile(inside, constants.O_RDONLY, { follow: true, root });
     } catch (error) {
       if (systemCode(error) === 'ENOENT') return undefined;
       throw error;
@@ -49,7 +51,10 @@ export const hostFiles: HostFiles = {
 
   async identify(path) {
     const stats = await stat(path, { bigint: true }).catch(() => undefined);
-    return stats && { id: `${stats.dev}:${stats.ino}`, uid: Number(stats.uid) };
+    if (stats === undefined) return undefined;
+    const id = `${stats.dev}:${stats.ino}`;
+    const version = `${id}:${stats.size}:${stats.ctimeNs}`;
+    return { id, uid: Number(stats.uid), isDirectory: stats.isDirectory(), version };
   },
 
   // These system calls are synchronous, because a round trip to the thread pool takes ten times as long as they do.

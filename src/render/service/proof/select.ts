@@ -1,5 +1,4 @@
 import type { StartInspector } from '../check/inspector.js';
-import { haproxyStrategy } from '../haproxy/strategy.js';
 import type { Host } from '../host.js';
 import type { ServiceSpec } from '../types.js';
 import { logStrategy } from './log.js';
@@ -23,7 +22,7 @@ export function createProofStrategy(spec: ServiceSpec, host: Host, inspector: St
     case 'log':
       return logStrategy(proof, spec, host);
     case 'haproxy':
-      return haproxyStrategy(proof.socket, host);
+      return unverifiableStrategy("a role can have HAProxy's proof only if its recipe has it too");
   }
 }
 

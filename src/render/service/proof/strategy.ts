@@ -1,7 +1,7 @@
 import type { ProcessInfo } from '../host.js';
 import type { ReloadResult } from '../reload.js';
 import type { StepResult } from '../steps.js';
-import type { FileChange, ServiceChange } from '../types.js';
+import type { ServiceChange } from '../types.js';
 
 /**
  * Verifies that a running service has loaded its new files. There is one implementation for each type of `Proof`, and
@@ -26,15 +26,10 @@ export interface ProofStrategy {
    */
   reload?(main: ProcessInfo, signal: AbortSignal): Promise<ReloadResult | undefined>;
   /**
-   * Called after the service has loaded its files, of which `config` is the main one. Corrects what it has kept from
-   * before. Returns undefined if there was nothing. Unless the result is `ok`, the change is unverified.
+   * Called after the service has loaded its files. Corrects what it has kept from before. Returns undefined if there was
+   * nothing. Unless the result is `ok`, the change is unverified.
    */
-  correct?(
-    files: readonly FileChange[],
-    config: string | undefined,
-    main: ProcessInfo,
-    signal: AbortSignal,
-  ): Promise<StepResult | undefined>;
+  correct?(main: ProcessInfo, signal: AbortSignal): Promise<StepResult | undefined>;
 }
 
 /**

@@ -1,11 +1,9 @@
 import { expect, test } from 'vitest';
 import { listenAddresses } from '../../../../src/render/service/addresses.js';
-import { findSocketConflicts } from '../../../../src/render/service/haproxy/socket-conflict.js';
 import { findMatchesInEach } from '../../../../src/render/service/regex-search.js';
 import { compareStartupSettings } from '../../../../src/render/service/startup-settings.js';
 import type { ServiceSpec } from '../../../../src/render/service/types.js';
 import { webSpec } from './fake-web-server.js';
-import { SimulatedHost } from './simulated-host.js';
 
 const parseAddresses = (after: Buffer, spec: ServiceSpec) =>
   listenAddresses(spec, [{ dest: 'a', before: undefined, after }], 'after').map(({ host, port }) => ({
@@ -17,7 +15,7 @@ const change = (before: string, after: string) => [
   { dest: '/etc/web.conf', before: Buffer.from(before), after: Buffer.from(after) },
 ];
 
-test.each(['\n', '\r\n', '\r', ' \t\n'])('many blank lines don’t slow a search down: %j', async (line) => {
+test.each(['\n', '\r\n', '\r', ' \t\n'])('many blank lines don’t slow a search down: %j', (line) => {
   const blank = line.repeat(100_000);
   const spec = { ...webSpec, listen: ['^\\s*listen (\\d+)'], restartFor: ['^\\s*user .*'] };
   const file = `${blank}  listen 80${blank}user web`;
@@ -25,13 +23,6 @@ test.each(['\n', '\r\n', '\r', ' \t\n'])('many blank lines don’t slow a search
   const states = (after: string) => change(file, after).map((one) => compareStartupSettings(spec, one).state);
   expect(states(`${file}2`)).toEqual(['different']);
   expect(states(`${file}\n`)).toEqual(['same']);
-
-  const host = new SimulatedHost();
-  const main = host.start('haproxy');
-  host.texts.set(`/proc/${main.pid}/net/unix`, '0: 00000002 00000000 00010000 0001 01 999 /run/web\n');
-  expect(
-    [...(await findSocketConflicts(change('', `${blank}bind /run/web`), main, host)).values()].join(),
-  ).toContain('/run/web');
 });
 
 test('a pattern that takes too long finds nothing', () => {

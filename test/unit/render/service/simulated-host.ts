@@ -214,8 +214,11 @@ export class SimulatedHost implements Host {
       return text === undefined ? undefined : { text, changedMs, untrustedUid: this.owners.get(path) };
     },
     expand: (pattern) => Promise.resolve([pattern]),
-    identify: (path) =>
-      Promise.resolve(this.texts.has(path) ? { id: path, uid: this.owners.get(path) ?? 0 } : undefined),
+    identify: async (path) => {
+      const version = this.texts.get(path);
+      const uid = this.owners.get(path) ?? 0;
+      return version === undefined ? undefined : { id: path, uid, isDirectory: false, version };
+    },
     status: async (path) => {
       const text = this.texts.get(path);
       if (text === undefined) return undefined;

@@ -1,28 +1,32 @@
-import { beforeEach, describe, expect, test } from 'vitest';
+import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { runToCompletion } from '../../../../../src/lib/sliced.js';
 import { CommandSocket } from '../../../../../src/render/service/haproxy/command-socket.js';
 import { parsePatterns } from '../../../../../src/render/service/haproxy/patterns.js';
-import { haproxyStrategy } from '../../../../../src/render/service/haproxy/strategy.js';
 import type { ProcessInfo } from '../../../../../src/render/service/host.js';
 import { createServices } from '../../../../../src/render/service/services.js';
 import type { FileChange } from '../../../../../src/render/service/types.js';
 import { issueKeyPair, type KeyPair } from '../../../../e2e/services/tls.js';
 import { SimulatedHost, systemError } from '../simulated-host.js';
-import { runUpdate } from './run-update.js';
+import { DriverRig, haproxySpec, STATS as SOCKET } from './driver-rig.js';
 
 // test/compat/haproxy compares the results with a real HAProxy. These are the failures that it can't produce at will.
 const forever = new AbortController().signal;
-const SOCKET = '/run/admin.sock';
 
 let host: SimulatedHost;
 let main: ProcessInfo;
+let rig: DriverRig;
 let requests: string[];
 /** The first pattern that matches a request decides the response. */
 let responses: [RegExp, string | Error][];
 
+const start = (user?: number): ProcessInfo =>
+  host.start('haproxy', { title: 'haproxy -f /haproxy.cfg', ...(user !== undefined && { user }) });
+
 beforeEach(() => {
   host = new SimulatedHost();
-  main = host.start('haproxy');
+  main = start();
+  rig = new DriverRig(host);
+  host.texts.set('/haproxy.cfg', 'global\n');
   requests = [];
   responses = [];
   host.unixSockets.set(SOCKET, (text) => {
@@ -38,8 +42,7 @@ function replaced(dest: string, role: string, before: string, after: string): Fi
   return { dest, role, before: Buffer.from(before), after: Buffer.from(after) };
 }
 
-const update = (...files: readonly FileChange[]) =>
-  host.finish(runUpdate(haproxyStrategy(SOCKET, host), files, main));
+const update = (...files: readonly FileChange[]) => host.finish(rig.update(files, main));
 const sent = (verb: string): readonly string[] => requests.filter((text) => text.startsWith(verb));
 
 describe('maps', () => {
@@ -67,6 +70,73 @@ describe('maps', () => {
       'add map @7 /a.map <<\na 2\n\n',
       'clear map @7 /a.map\n',
     ]);
+  });
+
+  describe('one entry', () => {
+    const edit = (before: string, after: string) => update(replaced('/a.map', 'map', before, after));
+    const changes = () => requests.filter((text) => !/^(show|get) /.test(text));
+    beforeEach(
+      () =>
+        void responses.unshift(
+          [/^show version/, '3.0.11\n'],
+          [/^get/, 'type=str, case=sensitive, found=no\n\n'],
+        ),
+    );
+
+    test.each([
+      ['a 1\nab 2\n', 'a 1 x;\nab 2\n', 'set map /a.map a 1\\ x\\;\n'],
+      ['a 1\nab 2\nac 3', 'a 1\nac 3', 'del map /a.map ab\n'],
+      ['a b\n', 'a b\nb 2', 'add map /a.map b 2\n'],
+      ['a 1\n', '# a\nb 1\na 1\n', 'add map /a.map b 1\n'],
+    ])('from %j to %j is sent by itself', async (before, after, command) => {
+      expect(await edit(before, after)).toMatchObject({ ok: true });
+      expect(changes()).toEqual([command]);
+    });
+
+    test.each([
+      ['a 1\nb 2\n a 3\n', 'a 2\nb 2\n a 3\n'],
+      ['a 1\na 1\n', 'a 1\n'],
+      ['a 1\nb 1\n', 'a 2\nb 2\n'],
+      ['a 1\n', 'b 1\n'],
+      ['a 1\n', 'a\n'],
+      [' #a 1\n', ' #a 2\n'],
+    ])('from %j to %j replaces the map', async (before, after) => {
+      await edit(before, after);
+      expect(changes()[0]).toBe('prepare map /a.map\n');
+    });
+
+    test('that comes before others replaces a map whose order matters', async () => {
+      responses.unshift([
+        /^get/,
+        'type=str, case=sensitive, found=no\ntype=reg, case=sensitive, found=no\n\n',
+      ]);
+      await edit('a 1\n', 'b 1\na 1\n');
+      expect(changes()[0]).toBe('prepare map /a.map\n');
+    });
+
+    test('replaces the map if HAProxy may have another version of it', async () => {
+      await update({ ...replaced('/a.map', 'map', 'a 1\n', 'a 2\n'), isBeforeAssumed: true });
+      expect(changes()[0]).toBe('prepare map /a.map\n');
+    });
+
+    test('whose command is cut off takes a reload', async () => {
+      responses.unshift([/^set/, '']);
+      expect(await edit('a 1\n', 'a 2\n')).toMatchObject({
+        ok: false,
+        text: expect.stringContaining('set map: no response'),
+      });
+    });
+  });
+
+  test('maps of different transactions are changed in their order, and those of one take a reload', async () => {
+    responses.unshift(
+      [/^show version/, '3.0.11\n'],
+      [/^show map\n/, `${listing('/a.map')}${listing('/b.map')}`],
+    );
+    const [a, b] = [replaced('/a.map', 'map', 'k 1\n', 'k 2\n'), replaced('/b.map', 'map', 'k 1\n', 'k 2\n')];
+    expect((await update(a, b)).text).toContain('/a.map and /b.map have changed together');
+    expect(await update({ ...a, atomicSet: 2 }, { ...b, atomicSet: 1 })).toMatchObject({ ok: true });
+    expect(sent('set')).toEqual(['set map /b.map k 2\n', 'set map /a.map k 2\n']);
   });
 
   test('a map takes a reload if it comes with the repair of a configuration that HAProxy may have loaded', async () => {
@@ -100,23 +170,7 @@ describe('maps', () => {
     };
     host.start('haproxy', { parent: main.pid });
     host.texts.set('/run/haproxy.pid', `${main.pid}`);
-    const service = createServices(host)({
-      name: 'haproxy',
-      id: 'haproxy',
-      programs: ['haproxy'],
-      pidFile: '/run/haproxy.pid',
-      unit: undefined,
-      logFile: undefined,
-      reload: { signal: 'SIGUSR2' },
-      startCmd: undefined,
-      restartFor: [],
-      listen: [],
-      proof: { type: 'haproxy', socket: SOCKET },
-      probe: undefined,
-      reloadTimeoutMs: 5_000,
-      proofTimeoutMs: 5_000,
-      healthyForMs: 0,
-    });
+    const service = createServices(host)(haproxySpec);
     const result = await host.finish(
       service.apply({ files: [change()], purpose: 'change', checkMs: 0 }, forever),
     );
@@ -156,7 +210,7 @@ describe('maps', () => {
   });
 
   test('a process of another user is sent only files that this user owns', async () => {
-    main = host.start('haproxy', { user: 99 });
+    main = start(99);
     expect((await update(change()))?.text).toContain("user 99, who doesn't own /a.map");
     expect(sent('add')).toEqual([]);
     host.owners.set('/a.map', 99);
@@ -183,7 +237,8 @@ describe('maps', () => {
     responses.unshift([/^show servers/, '1\n# be_id srv_name srv_addr srv_port\n3 a 10.0.0.1 80\n']);
     const text = 'defaults\nload-server-state-from-file global\nbackend web\nserver a 10.0.0.1:81\n';
     const files = [replaced('/a.map', role, '', text)];
-    expect(await haproxyStrategy(SOCKET, host).correct?.(files, undefined, main, forever)).toBeUndefined();
+    await update(...files);
+    expect(await rig.strategy.correct?.(main, forever)).toBeUndefined();
     expect(sent('set')).toEqual([]);
   });
 
@@ -202,7 +257,7 @@ describe('maps', () => {
 });
 
 test('nothing in a map, an ACL file or a certificate becomes a command', async () => {
-  const socket = new CommandSocket(SOCKET, 'worker', host.sockets);
+  const socket = new CommandSocket(SOCKET, 'worker', host.sockets, host.clock);
   await socket.send([['add', 'acl', 'a\\; help <<\tb']], forever);
   expect(requests).toEqual(['add acl a\\\\\\;\\ help\\ \\<\\<\\\tb\n']);
   for (const text of ['', 'a\n\nhelp', '\r', 'a\0']) {
@@ -234,6 +289,26 @@ describe('certificates', () => {
     expect((await update(change()))?.text).toContain('HAProxy has another certificate after the update');
   });
 
+  test('other certificates are read once, and not described by HAProxy', async () => {
+    host.texts.set('/b.pem', pair.crt);
+    responses.unshift([/^show ssl cert\n/, '# filename\n/a.pem\n/b.pem\n\n']);
+    const read = vi.spyOn(host.files, 'read');
+    for (let round = 0; round < 2; round++)
+      expect((await update(change()))?.text).toContain('/a.pem shares a host name with /b.pem');
+    expect(read.mock.calls.filter(([path]) => path === '/b.pem')).toHaveLength(1);
+    expect(sent('show ssl cert /')).toEqual([]);
+  });
+
+  test('an alias that confetd can’t resolve may be the same file', async () => {
+    responses.unshift([/^show ssl cert\n/, '# filename\n/a.pem\n@sites/site\n\n']);
+    expect((await update(change()))?.text).toContain("@sites/site, which confetd can't find");
+  });
+
+  test('a key that HAProxy wouldn’t read at its start isn’t sent', async () => {
+    host.texts.set('/haproxy.cfg', 'global\n ssl-load-extra-files none\n').set('/a.pem.key', pair.key);
+    expect((await update(change(pair.crt)))?.text).toContain('contains no private key');
+  });
+
   test('a failed commit is aborted', async () => {
     responses.unshift([/^commit/, "Can't commit /a.pem!\n\n"]);
     expect((await update(change()))?.text).toContain("Can't commit /a.pem!");
@@ -256,7 +331,7 @@ describe('certificates', () => {
   });
 
   test('the owner of a certificate doesn’t get the key beside it', async () => {
-    main = host.start('haproxy', { user: 99 });
+    main = start(99);
     host.owners.set(SOCKET, 99).set('/a.pem', 99);
     host.texts.set('/a.pem.key', pair.key);
     expect((await update(change(pair.crt)))?.text).toContain("user 99, who doesn't own /a.pem.key");

@@ -1,28 +1,12 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { unlessAborted } from '../../../../../src/lib/io/index.js';
-import { findSocketConflicts } from '../../../../../src/render/service/haproxy/socket-conflict.js';
-import { haproxyStrategy } from '../../../../../src/render/service/haproxy/strategy.js';
 import type { PollResult } from '../../../../../src/render/service/proof/strategy.js';
 import { createServices } from '../../../../../src/render/service/services.js';
-import type { ServiceSpec } from '../../../../../src/render/service/types.js';
-import { webSpec } from '../fake-web-server.js';
 import { SimulatedHost, type SimulatedProcess, systemError } from '../simulated-host.js';
-import { expectsUpdate, runUpdate } from './run-update.js';
+import { DriverRig, haproxySpec } from './driver-rig.js';
 
 const forever = new AbortController().signal;
 const MASTER = '/run/haproxy-master.sock';
-const STATS = '/run/haproxy/admin.sock';
-
-const haproxySpec: ServiceSpec = {
-  ...webSpec,
-  config: undefined,
-  programs: ['haproxy'],
-  pidFile: '/run/haproxy.pid',
-  reload: { signal: 'SIGUSR2' },
-  proof: { type: 'haproxy', socket: STATS },
-  reloadTimeoutMs: 30_000,
-  proofTimeoutMs: 5_000,
-};
 
 let host: SimulatedHost;
 let main: SimulatedProcess;
@@ -62,7 +46,7 @@ function respondWith(responses: Responses): void {
 /** The results of polling after a reload, one for each state of the master process. */
 async function pollResults(...states: readonly Responses[]): Promise<readonly PollResult[]> {
   respondWith({ 'show proc': list(4, 0, 50) });
-  const poll = await host.finish(haproxyStrategy(STATS, host).captureBaseline(main, forever));
+  const poll = await host.finish(new DriverRig(host).strategy.captureBaseline(main, forever));
   const found: PollResult[] = [];
   for (const responses of states) {
     respondWith(responses);
@@ -96,7 +80,7 @@ test('a reload has succeeded when the new worker responds and the old one is sto
 
 test('a request that the master never answers for a worker doesn’t hold up the proof', async () => {
   respondWith({ 'show proc': list(4, 0, 50) });
-  const poll = await host.finish(haproxyStrategy(STATS, host).captureBaseline(main, forever));
+  const poll = await host.finish(new DriverRig(host).strategy.captureBaseline(main, forever));
   const responses: Record<string, string> = { 'show proc': list(5, 0, 51) };
   host.sockets.request = async (_path, text, signal) => {
     const response = responses[text.trim()] ?? (await unlessAborted(new Promise<string>(() => {}), signal));
@@ -202,7 +186,7 @@ describe('a change', () => {
 });
 
 test('a start counts only when the first worker has loaded its files', async () => {
-  const poll = await haproxyStrategy(STATS, host).captureBaseline(undefined, forever);
+  const poll = await new DriverRig(host).strategy.captureBaseline(undefined, forever);
   host.start('haproxy', { parent: main.pid });
   main.blocksSignalsUntilMs = 1_000;
   expect(await poll(main, forever)).toMatchObject({ state: 'pending' });
@@ -215,7 +199,7 @@ test('a reload waits for a master socket that refuses connections', async () => 
     if (host.clock.monotonicMs() < 2_500) throw systemError('ECONNREFUSED');
     return list(4, 0, 50);
   });
-  await host.finish(haproxyStrategy(STATS, host).captureBaseline(main, forever));
+  await host.finish(new DriverRig(host).strategy.captureBaseline(main, forever));
   expect(host.clock.monotonicMs()).toBeGreaterThanOrEqual(2_500);
   expect(host.clock.monotonicMs()).toBeLessThan(2_600);
 });
@@ -224,7 +208,7 @@ test('without a master socket, a new worker has to outlive the loading, and the 
   main = host.start('haproxy');
   const old = host.start('haproxy', { parent: main.pid });
   host.listen(old, 80);
-  const poll = await host.finish(haproxyStrategy(STATS, host).captureBaseline(main, forever));
+  const poll = await host.finish(new DriverRig(host).strategy.captureBaseline(main, forever));
   const failed = { state: 'pending', output: expect.stringContaining('-S /run/') };
   expect(await poll(main, forever)).toMatchObject(failed);
 
@@ -249,7 +233,7 @@ test('a reload without a new worker doesn’t count as loaded because confetd ma
   host.processes.signal = () => {
     throw systemError('EPERM');
   };
-  const poll = await host.finish(haproxyStrategy(STATS, host).captureBaseline(main, forever));
+  const poll = await host.finish(new DriverRig(host).strategy.captureBaseline(main, forever));
   await host.clock.advance(2_000);
   expect(await poll(main, forever)).toMatchObject({ state: 'pending', reason: 'no new worker process' });
 });
@@ -261,136 +245,17 @@ test('a process of another user can name only that user’s socket', async () =>
     return list(4, 0, 50);
   });
   main = host.start('haproxy', { title: `haproxy -S ${MASTER}`, user: 99 });
-  await host.finish(haproxyStrategy(STATS, host).captureBaseline(main, forever));
+  await host.finish(new DriverRig(host).strategy.captureBaseline(main, forever));
   expect(requests).toEqual([]);
   host.owners.set(MASTER, 99);
-  await host.finish(haproxyStrategy(STATS, host).captureBaseline(main, forever));
+  await host.finish(new DriverRig(host).strategy.captureBaseline(main, forever));
   expect(requests).toEqual(['show proc\n']);
 });
 
 test('without a master process, the reason says how to start HAProxy', async () => {
-  const poll = await host.finish(haproxyStrategy(STATS, host).captureBaseline(main, forever));
+  const poll = await host.finish(new DriverRig(host).strategy.captureBaseline(main, forever));
   expect(await poll(main, forever)).toMatchObject({
     state: 'rejected',
     reason: expect.stringContaining('start it with haproxy -W -S /run/haproxy-master.sock'),
   });
-});
-
-test('a stats socket is enough to change servers', async () => {
-  const requests: string[] = [];
-  host.unixSockets.set(STATS, (text) => {
-    requests.push(text);
-    if (text === 'show version\n') return '3.0.11\n';
-    return text.startsWith('show servers')
-      ? '1\n# be_id srv_name srv_addr srv_port srv_uweight srv_admin_state\n3 a 10.0.0.1 80 1 0\n'
-      : 'Unknown command';
-  });
-  main = host.start('haproxy');
-  const file = (...names: readonly string[]): Buffer =>
-    Buffer.from(`defaults\nbackend web\n${names.map((name) => `server ${name} 10.0.0.1:80\n`).join('')}`);
-  const files = [{ dest: 'haproxy.cfg', before: file('a'), after: file('a', 'b') }];
-  const strategy = haproxyStrategy(STATS, host);
-  expect(await expectsUpdate(strategy, files, main)).toBe(true);
-  expect(await runUpdate(strategy, files, main)).toMatchObject({ ok: false });
-  expect(requests.at(-1)).toMatch(/^add server web\/b 10\.0\.0\.1:80 /);
-});
-
-test('servers take a reload if HAProxy may never have loaded the previous file', async () => {
-  host.unixSockets.set(MASTER, () => list(4, 0, 50));
-  const file = (end: string): Buffer => Buffer.from(`defaults\nbackend web\nserver a 10.0.0.1:80 ${end}\n`);
-  const files = [
-    { dest: 'haproxy.cfg', role: 'main', before: file(''), after: file('weight 2'), isBeforeAssumed: true },
-  ];
-  const strategy = haproxyStrategy(STATS, host);
-  expect(await expectsUpdate(strategy, files, main)).toBe(false);
-  expect(await runUpdate(strategy, files, main)).toBeUndefined();
-});
-
-test('after a rejected command, changes count as reloads until HAProxy accepts one or is replaced', async () => {
-  let weight = 1;
-  let isAllowed = false;
-  host.unixSockets.set(STATS, (text) => {
-    if (text === 'show version\n') return '3.0.11\n';
-    if (text.startsWith('show servers'))
-      return `1\n# be_id srv_name srv_addr srv_port srv_uweight srv_admin_state\n3 a 10.0.0.1 80 ${weight} 0\n`;
-    if (!isAllowed || !text.startsWith('set server')) return 'Permission denied\n';
-    weight = Number(text.trim().split(' ').at(-1));
-    return '\n';
-  });
-  main = host.start('haproxy');
-  const file = (end: string): Buffer => Buffer.from(`defaults\nbackend web\nserver a 10.0.0.1:80 ${end}\n`);
-  const heavier = [{ dest: 'haproxy.cfg', before: file(''), after: file('weight 2') }];
-  const comment = [{ dest: 'haproxy.cfg', before: file(''), after: file('# new') }];
-  const strategy = haproxyStrategy(STATS, host);
-  const canUpdate = () => expectsUpdate(strategy, heavier, main);
-
-  expect(await canUpdate()).toBe(true);
-  expect(await runUpdate(strategy, heavier, main)).toMatchObject({ ok: false });
-  expect(await canUpdate()).toBe(false);
-  // This is a reload, so it doesn't show whether commands are allowed.
-  expect(await expectsUpdate(strategy, comment, main)).toBe(false);
-  expect(await runUpdate(strategy, comment, main)).toBeUndefined();
-  expect(await canUpdate()).toBe(false);
-
-  const failedMain = main;
-  main = host.start('haproxy');
-  expect(await canUpdate()).toBe(true);
-  main = failedMain;
-  isAllowed = true;
-  expect(await runUpdate(strategy, heavier, main)).toMatchObject({ ok: true });
-  expect(await canUpdate()).toBe(true);
-});
-
-test('a socket without permission is the reason for a reload, and for not trusting a state file', async () => {
-  host.unixSockets.set(MASTER, () => {
-    throw systemError('EACCES');
-  });
-  const change = (line: string) => {
-    const file = (weight: number) =>
-      Buffer.from(`defaults\n${line}\nbackend web\nserver a 10.0.0.1:80 weight ${weight}\n`);
-    return [{ dest: 'haproxy.cfg', before: file(1), after: file(2) }];
-  };
-  const strategy = haproxyStrategy(STATS, host);
-  const refusal = { ok: false, text: expect.stringContaining("no permission to use HAProxy's socket") };
-  expect(await expectsUpdate(strategy, change(''), main)).toBe(false);
-  expect(await runUpdate(strategy, change(''), main)).toEqual(refusal);
-  expect(await strategy.correct?.(change(''), undefined, main, forever)).toBeUndefined();
-  const withState = change('load-server-state-from-file global');
-  expect(await strategy.correct?.(withState, undefined, main, forever)).toEqual(refusal);
-});
-
-test('an update that hangs halfway says so, and makes a rollback reload even if nothing else reached HAProxy', async () => {
-  host.texts.set('/run/haproxy.pid', `${main.pid}`);
-  let isHanging = false;
-  host.sockets.request = async (_path, text) => {
-    isHanging ||= text.includes('set server');
-    if (isHanging) return new Promise(() => {});
-    if (text === 'show proc\n') return list(4, 0, 50);
-    if (text.includes('show version')) return '2.6.12\n';
-    return '1\n# be_id srv_name srv_addr srv_port srv_uweight srv_admin_state\n3 a 10.0.0.1 80 1 0\n';
-  };
-  const service = createServices(host)(haproxySpec);
-  const file = (end: string): Buffer => Buffer.from(`defaults\nbackend web\nserver a 10.0.0.1:80 ${end}\n`);
-  const files = [{ dest: 'haproxy.cfg', before: file(''), after: file('weight 2') }];
-  expect(await host.finish(service.apply({ files, purpose: 'change', checkMs: 0 }, forever))).toMatchObject({
-    status: 'rejected',
-    notified: true,
-    steps: [{ type: 'update', ok: false, text: "changing the running process didn't finish within 5 s" }],
-  });
-});
-
-test('a Unix socket that another process listens on is a conflict', async () => {
-  const before = Buffer.from('frontend f\n bind :80\n');
-  const after = Buffer.from('frontend f\n bind :80,unix@/run/other.sock\n');
-  const files = [{ dest: 'haproxy.cfg', before, after }];
-  const table = (path: string): string =>
-    `Num RefCount Protocol Flags Type St Inode Path\n0000: 00000002 00000000 00010000 0001 01 77 ${path}\n`;
-  const findConflict = async () => (await findSocketConflicts(files, main, host)).get('haproxy.cfg');
-  host.texts.set(`/proc/${main.pid}/net/unix`, table('/run/other.sock'));
-  expect(await findConflict()).toContain('another process listens on /run/other.sock');
-  // Another HAProxy's socket still has its temporary name there.
-  host.texts.set(`/proc/${main.pid}/net/unix`, table('/run/other.sock.123.tmp'));
-  expect(await findConflict()).toContain('another process listens on /run/other.sock');
-  host.texts.set(`/proc/${main.pid}/net/unix`, table('/run/another.sock'));
-  expect(await findConflict()).toBeUndefined();
 });

@@ -1,12 +1,13 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { serverChanges } from '../../../../../src/render/service/haproxy/changes.js';
+import type { BackendChange } from '../../../../../src/render/service/haproxy/changes.js';
 import { CommandSocket } from '../../../../../src/render/service/haproxy/command-socket.js';
 import { DrainingServers } from '../../../../../src/render/service/haproxy/draining-servers.js';
 import { ServerUpdate } from '../../../../../src/render/service/haproxy/update.js';
 import type { StepResult } from '../../../../../src/render/service/steps.js';
 import { VirtualClock } from '../../../../sim/clock.js';
 import { FakeHaproxy, type FakeServer } from './fake-haproxy.js';
+import { changesBetween } from './sources.js';
 
 type State = Readonly<Record<string, Omit<FakeServer, 'connections'>>>;
 
@@ -20,13 +21,20 @@ type Lines = Readonly<Record<string, Line>>;
 
 const signal = new AbortController().signal;
 
-function configFile(lines: Lines, balance: string): Buffer {
+function configFile(lines: Lines): string {
   const servers = Object.entries(lines).map(([name, { port, weight, disabled, options }]) =>
-    ['server', name, `10.0.0.1:${port}`, options, weight && `weight ${weight}`, disabled && 'disabled']
+    [
+      'server',
+      name,
+      `10.0.0.1:${port}`,
+      options,
+      weight !== undefined && `weight ${weight}`,
+      disabled && 'disabled',
+    ]
       .filter(Boolean)
       .join(' '),
   );
-  return Buffer.from(['defaults', 'mode http', 'backend web', `balance ${balance}`, ...servers].join('\n  '));
+  return `${['defaults', 'mode http', 'backend web', 'balance leastconn', ...servers].join('\n  ')}\n`;
 }
 
 /** What HAProxy has after it was started with a file. */
@@ -44,28 +52,17 @@ class Rig {
   readonly haproxy = new FakeHaproxy();
   readonly clock = new VirtualClock();
   readonly draining = new DrainingServers(this.clock);
-  readonly socket = new CommandSocket('/run/haproxy.sock', 'master', this.haproxy);
-  readonly #balance: string;
+  readonly socket = new CommandSocket('/run/haproxy.sock', 'master', this.haproxy, this.clock);
   #lines: Lines;
 
-  constructor(lines: Lines, balance = 'leastconn') {
-    this.#balance = balance;
+  constructor(lines: Lines) {
     this.#lines = lines;
     this.#start(lines);
   }
 
   /** Replaces the file. Resolves with undefined if that needs a reload, and reloads if the update isn't complete. */
   async change(lines: Lines): Promise<StepResult | undefined> {
-    const changes = serverChanges(
-      [
-        {
-          dest: 'haproxy.cfg',
-          before: configFile(this.#lines, this.#balance),
-          after: configFile(lines, this.#balance),
-        },
-      ],
-      undefined,
-    );
+    const changes = this.#plan(lines);
     this.#lines = lines;
     await this.draining.pause();
     const update = changes && (await new ServerUpdate(this.socket, this.draining, signal).run(changes));
@@ -88,6 +85,14 @@ class Rig {
     );
   }
 
+  #plan(lines: Lines): readonly BackendChange[] | undefined {
+    try {
+      return changesBetween(configFile(this.#lines), configFile(lines), { version: this.haproxy.version });
+    } catch {
+      return undefined;
+    }
+  }
+
   #start(lines: Lines): void {
     this.haproxy.servers.clear();
     for (const [name, server] of Object.entries(expectedState(lines)))
@@ -101,7 +106,7 @@ test('random changes of servers lead to the state of the new file', async () => 
   const line = fc.record({
     port: fc.integer({ min: 1, max: 3 }),
     weight: fc.option(fc.integer({ min: 1, max: 256 }), { nil: undefined }),
-    disabled: fc.boolean(),
+    disabled: fc.nat(9).map((value) => value === 0),
     options: fc.oneof(
       { weight: 19, arbitrary: fc.constant('check inter 1s') },
       { weight: 1, arbitrary: fc.constant('backup') },
@@ -123,7 +128,7 @@ test('random changes of servers lead to the state of the new file', async () => 
         expect(rig.state()).toEqual(expectedState(file));
       }
     }),
-    // About 57% of the changes need no reload. In a smaller sample, that share can fall below half by chance.
+    // Most changes need no reload. In a small sample, their share can fall below half by chance.
     { numRuns: 1_000 },
   );
   expect(updates).toBeGreaterThan(reloads);
@@ -179,48 +184,18 @@ test('a changed line resets what an operator has set for that server', async () 
   expect(rig.haproxy.servers.get('a')).toMatchObject({ isDrained: false, weight: 1 });
 });
 
-test('a server that would start slowly is reset by a reload', async () => {
-  const slow = { ...a, options: 'slowstart 9s' };
-  const rig = new Rig({ a: slow });
-  Object.assign(rig.haproxy.servers.get('a') ?? {}, { maintenance: true });
-  expect((await rig.change({ a: { ...slow, weight: 2 } }))?.text).toContain('web/a was set by hand');
-});
-
-test.each([{ weight: 0 }, { isDrained: true }, { maintenance: true }])(
-  'a server with %o by hand is reset by a reload if a backup server may have a queue',
-  async (state) => {
-    const b = { ...a, options: 'maxconn 9 backup' };
-    const rig = new Rig({ a, b });
-    Object.assign(rig.haproxy.servers.get('a') ?? {}, state);
-    expect(await rig.change({ a: { ...a, weight: 2 }, b })).toMatchObject({ ok: false });
-    expect(await rig.change({ a: { ...a, weight: 3 }, b })).toMatchObject({ ok: true });
-  },
-);
-
-test.each([
-  ['2.6.12-1+deb12u4', false],
-  ['3.0.9', false],
-  ['3.0.11-1+deb13u4', true],
-  ['3.1.0', false],
-  ['3.2.0', true],
-  ['Unknown command', false],
-])('whether version %s can change an address: %s', async (version, ok) => {
+test('a server that was disabled by hand isn’t enabled without weight', async () => {
   const rig = new Rig({ a });
-  rig.haproxy.version = version;
-  expect(await rig.change({ a: { ...a, port: 2 } })).toMatchObject({ ok });
+  Object.assign(rig.haproxy.servers.get('a') ?? {}, { maintenance: true });
+  expect((await rig.change({ a: { ...a, weight: 0 } }))?.text).toContain('web/a was disabled by hand');
 });
 
-test.each([
-  ['2.6.12-1+deb12u4', 'random', false],
-  ['2.8.5', 'random(3)', false],
-  ['Unknown command', 'random', false],
-  ['3.0.11-1+deb13u4', 'random', true],
-  ['2.6.12-1+deb12u4', 'roundrobin', true],
-])('whether version %s can add a server with balance %s: %s', async (version, balance, ok) => {
-  const rig = new Rig({ a }, balance);
-  rig.haproxy.version = version;
-  expect(await rig.change({ a, b: a })).toMatchObject({ ok });
-  expect(await rig.change({ a: { ...a, weight: 2 } })).toMatchObject({ ok: true });
+test('in 2.6, a server that returns with another address while it has connections takes a reload', async () => {
+  const rig = new Rig({ a, b: a });
+  rig.haproxy.version = '2.6.12';
+  for (const server of rig.haproxy.servers.values()) server.connections = 1;
+  await rig.change({ a });
+  expect((await rig.change({ a, b: { ...a, port: 7 } }))?.text).toContain('would reuse connections');
 });
 
 test('a server is enabled before another is disabled', async () => {

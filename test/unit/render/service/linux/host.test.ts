@@ -1,4 +1,4 @@
-import { execFileSync, spawn } from 'node:child_process';
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import {
@@ -14,7 +14,7 @@ import {
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { NodeClock } from '../../../../../src/lib/node/clock.js';
 import { linuxHost } from '../../../../../src/render/service/linux/host.js';
 
@@ -227,3 +227,15 @@ describe('a launched command', () => {
     await launched.close();
   });
 });
+
+test.skipIf(spawnSync('unshare', ['--mount', 'true']).status !== 0)(
+  'a file below the root directory of a process is the one that this process sees',
+  async () => {
+    writeFileSync(join(directory, 'file'), 'outside');
+    const script = 'mount -t tmpfs none "$0" && printf inside > "$0/file" && echo && exec sleep 60';
+    const child = spawn('unshare', ['--mount', 'sh', '-c', script, directory]);
+    onTestFinished(() => void child.kill());
+    await once(child.stdout, 'data');
+    expect((await host.files.read(`/proc/${child.pid}/root${directory}/file`))?.text).toBe('inside');
+  },
+);

@@ -1,0 +1,183 @@
+// What the differential test in test/compat/haproxy has shown to have the same effect through the runtime API as through
+// a reload. Everything else takes a reload. Before you add an entry, add it to that test, and run it on all branches.
+import type { Version } from './version.js';
+
+/** What the runtime API may do to the servers of one branch of HAProxy. */
+export interface Allowlist {
+  /** Such as `3.0`. */
+  readonly branch: string;
+  /**
+   * Those of `balance` that depend on neither the position nor the ID of a server. The branch's default must be among
+   * them: `roundrobin` up to 3.2, and `random` in 3.4.
+   */
+  readonly algorithms: readonly string[];
+  /** The keywords of a server that is added. */
+  readonly addKeywords: ReadonlySet<string>;
+  /**
+   * Whether the address of an HTTP server can change. Without this, a connection that is busy during the change returns
+   * to the pool, and takes requests to the previous address for as long as they keep coming.
+   */
+  readonly movesHttpServers: boolean;
+}
+
+/** The keywords that every branch can add a server with, each with its number of arguments. */
+const ADD_KEYWORDS = {
+  'ca-file': 1,
+  check: 0,
+  'check-sni': 1,
+  'check-ssl': 0,
+  disabled: 0,
+  downinter: 1,
+  enabled: 0,
+  'error-limit': 1,
+  fall: 1,
+  fastinter: 1,
+  inter: 1,
+  observe: 1,
+  'on-error': 1,
+  'pool-max-conn': 1,
+  'pool-purge-delay': 1,
+  port: 1,
+  rise: 1,
+  'send-proxy': 0,
+  'send-proxy-v2': 0,
+  sni: 1,
+  ssl: 0,
+  verify: 1,
+  weight: 1,
+};
+
+/**
+ * The keywords that the servers of a changed backend may have. Left out on purpose are those with which requests queue
+ * or depend on the order or history of servers: `maxconn`, `minconn`, `backup`, `slowstart` and `on-marked-down`.
+ */
+export const SERVER_KEYWORDS: ReadonlyMap<string, number> = new Map(
+  Object.entries({
+    ...ADD_KEYWORDS,
+    alpn: 1,
+    cookie: 1,
+    crt: 1,
+    guid: 1,
+    id: 1,
+    'init-addr': 1,
+    'max-reuse': 1,
+    'no-check': 0,
+    proto: 1,
+    verifyhost: 1,
+  }),
+);
+
+/** With `balance random`, added servers displace each other (HAProxy issue 3413). */
+const BRANCH_2: Omit<Allowlist, 'branch'> = {
+  algorithms: ['roundrobin', 'leastconn'],
+  addKeywords: new Set(Object.keys(ADD_KEYWORDS)),
+  movesHttpServers: false,
+};
+
+const BRANCH_3: Omit<Allowlist, 'branch'> = {
+  algorithms: ['roundrobin', 'leastconn', 'random'],
+  addKeywords: new Set([...BRANCH_2.addKeywords, 'cookie', 'guid']),
+  movesHttpServers: true,
+};
+
+/** Undefined for a branch that wasn't tested. */
+export function allowlistOf({ major, minor, patch }: Version): Allowlist | undefined {
+  const branch = `${major}.${minor}`;
+  if (branch === '2.6') return { ...BRANCH_2, branch };
+  if (branch === '3.0') return { ...BRANCH_3, branch, movesHttpServers: patch >= 11 };
+  return branch === '3.2' || branch === '3.4' ? { ...BRANCH_3, branch } : undefined;
+}
+
+/**
+ * The lines of a backend or a `defaults` section that treat a server alike whether it comes from the file or from the
+ * runtime API. With any other line, every change of the backend is a reload. Among those left out on purpose are
+ * `load-server-state-from-file`, `dynamic-cookie-key`, `server-template`, `force-persist` and `option persist`.
+ */
+const DIRECTIVES: ReadonlySet<string> = new Set([
+  'acl',
+  'backlog',
+  'balance',
+  'bind',
+  'capture',
+  'compression',
+  'default-server',
+  'default_backend',
+  'description',
+  'error-log-format',
+  'errorfile',
+  'errorfiles',
+  'errorloc',
+  'fullconn',
+  'hash-type',
+  'http-after-response',
+  'http-check',
+  'http-error',
+  'http-request',
+  'http-response',
+  'http-reuse',
+  'http-send-name-header',
+  'log',
+  'log-format',
+  'log-format-sd',
+  'log-tag',
+  'maxconn',
+  'monitor',
+  'monitor-uri',
+  'rate-limit',
+  'redirect',
+  'retries',
+  'retry-on',
+  'stats',
+  'stick',
+  'stick-table',
+  'tcp-check',
+  'tcp-request',
+  'tcp-response',
+  'timeout',
+  'unique-id-format',
+  'unique-id-header',
+  'use-server',
+  'use_backend',
+]);
+
+/** The same for the arguments of `option` and `no option`. */
+const OPTIONS: ReadonlySet<string> = new Set([
+  'abortonclose',
+  'allbackups',
+  'clitcpka',
+  'contstats',
+  'dontlog-normal',
+  'dontlognull',
+  'forwardfor',
+  'http-buffer-request',
+  'http-ignore-probes',
+  'http-keep-alive',
+  'http-server-close',
+  'httpchk',
+  'httpclose',
+  'httplog',
+  'httpslog',
+  'log-health-checks',
+  'log-separate-errors',
+  'logasap',
+  'mysql-check',
+  'originalto',
+  'pgsql-check',
+  'redis-check',
+  'redispatch',
+  'socket-stats',
+  'splice-auto',
+  'srvtcpka',
+  'tcp-check',
+  'tcpka',
+  'tcplog',
+]);
+
+/** Whether a changed backend, or its defaults, may have a line with these words. */
+export function isAllowedDirective(words: readonly string[]): boolean {
+  const [keyword = '', argument = ''] = words[0] === 'no' ? words.slice(1) : words;
+  if (keyword === 'mode') return argument === 'http' || argument === 'tcp';
+  // An added server gets no dynamic cookie.
+  if (keyword === 'cookie') return !words.includes('dynamic');
+  return keyword === 'option' ? OPTIONS.has(argument) : DIRECTIVES.has(keyword);
+}

@@ -1,0 +1,107 @@
+import { messageOf, systemCode } from '../../../lib/index.js';
+import { sleep, withDeadline } from '../../../lib/io/index.js';
+import type { Host, ProcessInfo, Sockets } from '../host.js';
+import { parseCommandLine } from './command-line.js';
+import { CommandSocket, type ProcessList, processList } from './command-socket.js';
+import type { Configuration } from './configuration.js';
+import { findListeners } from './listeners.js';
+import type { AskMaster } from './reload.js';
+
+const RETRY_INTERVAL_MS = 20;
+/** The master process doesn't respond during a reload, which takes 2.5 s if a port is in use. */
+const MASTER_TIMEOUT_MS = 4_000;
+
+/** A socket of HAProxy that has responded. */
+export interface Connection {
+  readonly socket: CommandSocket;
+  /** Undefined for a `stats socket`. */
+  readonly master: { readonly ask: AskMaster; readonly list: ProcessList } | undefined;
+  /** See `DataDeps.recipient`. */
+  readonly recipient: number | undefined;
+}
+
+/** Finds the socket of one HAProxy: the master socket of its command line, or else the one that the resource names. */
+export class Connector {
+  readonly #configured: string;
+  readonly #host: Host;
+
+  constructor(configured: string, host: Host) {
+    this.#configured = configured;
+    this.#host = host;
+  }
+
+  /** Waits until the socket responds, which it may not do just after a reload. Rejects if there is none. */
+  async connect(main: ProcessInfo, signal: AbortSignal): Promise<Connection> {
+    const { clock, processes } = this.#host;
+    const { masterSocket } = parseCommandLine(await processes.commandLine(main.pid));
+    const paths = masterSocket === undefined ? [this.#configured] : pathsOf(masterSocket, main);
+    return withDeadline(clock, MASTER_TIMEOUT_MS, signal, async (deadline) => {
+      for (;;) {
+        try {
+          return await this.#connectToAny(paths, main, deadline);
+        } catch (error) {
+          if (deadline.aborted || ['ENOENT', 'EACCES'].includes(systemCode(error) ?? '')) throw error;
+        }
+        await sleep(clock, RETRY_INTERVAL_MS, deadline);
+      }
+    });
+  }
+
+  /** For commands to the worker, which a `stats socket` of the configuration takes too. Its errors are for the operator. */
+  async connectToWorker(
+    main: ProcessInfo,
+    { before }: Configuration,
+    signal: AbortSignal,
+  ): Promise<Connection> {
+    try {
+      return await this.connect(main, signal).catch((error: unknown) => {
+        const admin = findListeners(before, () => undefined).unix.filter(({ isAdmin }) => isAdmin);
+        if (admin.length === 0) throw error;
+        return this.#connectToAny(
+          admin.flatMap(({ path }) => pathsOf(path, main)),
+          main,
+          signal,
+        );
+      });
+    } catch (error) {
+      throw new Error(
+        systemCode(error) === 'EACCES'
+          ? "confetd has no permission to use HAProxy's socket"
+          : `confetd can't use HAProxy's socket (${messageOf(error)})`,
+      );
+    }
+  }
+
+  async #connectToAny(paths: readonly string[], main: ProcessInfo, signal: AbortSignal): Promise<Connection> {
+    const host = this.#host;
+    let failure: unknown;
+    // Any user can start a process that looks like HAProxy, and name any socket in its command line.
+    const user = await host.processes.untrustedUid(main.pid);
+    for (const path of paths) {
+      try {
+        // All requests go to a socket of this one user, even if the process exits or the socket is replaced.
+        const owner = (path === this.#configured ? undefined : user) ?? (await host.sockets.owner(path));
+        const sockets: Pick<Sockets, 'request'> = {
+          request: (to, text, deadline) => host.sockets.request(to, text, deadline, owner),
+        };
+        const list = await processList(path, sockets, signal);
+        return {
+          socket: new CommandSocket(path, list === undefined ? 'worker' : 'master', sockets, host.clock),
+          master: list && {
+            list,
+            ask: (command, deadline) => sockets.request(path, `${command}\n`, deadline),
+          },
+          recipient: [0, host.accounts.ownUid].includes(owner) ? user : owner,
+        };
+      } catch (error) {
+        failure = error;
+      }
+    }
+    throw failure;
+  }
+}
+
+/** Where confetd may find a socket that a process names. One in a container has its own root directory. */
+function pathsOf(path: string, { pid }: ProcessInfo): readonly string[] {
+  return path.startsWith('/') ? [`/proc/${pid}/root${path}`, path] : [`/proc/${pid}/cwd/${path}`];
+}
