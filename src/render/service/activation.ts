@@ -202,7 +202,8 @@ export class Activation {
   /** Some services log an error at a reload for a setting that takes a restart. That is no fault of the file. */
   async #isExpectedRejection(load: Load, { status, notified }: ServiceResult): Promise<boolean> {
     const isOfReload = status === 'rejected' && notified && this.#steps.at(-1)?.type !== 'probe';
-    return isOfReload && this.#isPartial(load) && this.#hasSurvived();
+    // nginx ignores such a setting silently, and loads nothing of the files that it rejects.
+    return isOfReload && load.spec.driver !== 'nginx' && this.#isPartial(load) && this.#hasSurvived();
   }
 
   /** The restored files aren't the cause of a probe that still fails if the service hasn't taken them. */

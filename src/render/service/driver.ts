@@ -16,6 +16,8 @@ export interface Driver {
    * concurrently, so it has to be cheap. Never rejects.
    */
   locate(spec: ServiceSpec, main: ProcessInfo | undefined): Promise<ServiceSpec>;
+  /** The account of the workers, as `USER` or `USER:GROUP`. Undefined if it is that of the main process, or unknown. */
+  workerUser?(spec: ServiceSpec): Promise<string | undefined>;
   /**
    * Reads a change, before or after its swap: the contents in `files` take the place of those on disk. Changes nothing,
    * and starts no program of the service. What it can't read or doesn't understand is left out, for the service to judge.

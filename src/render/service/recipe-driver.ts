@@ -4,10 +4,9 @@ import type { StartInspector } from './check/inspector.js';
 import type { Analysis, Driver } from './driver.js';
 import type { Host } from './host.js';
 import { createProofStrategy } from './proof/select.js';
-import { findMatches } from './regex-search.js';
 import { loadingOf } from './roles.js';
 import { compareStartupSettings } from './startup-settings.js';
-import type { FileChange, ServiceSpec } from './types.js';
+import type { ServiceSpec } from './types.js';
 
 /** The driver for any service: it finds addresses and settings in the changed files by the patterns of the recipe. */
 export function recipeDriver(host: Host, inspector: StartInspector): Driver {
@@ -30,20 +29,9 @@ export function recipeDriver(host: Host, inspector: StartInspector): Driver {
         localAddresses: addedAddresses(
           addressesOf({ ...spec, listen: spec.localAddresses ?? [], roles: {} }),
         ),
-        pidFile: findMovedPidFile(spec.pidFilePattern, files),
         startupSettings: (file, base, loaded) =>
           compareStartupSettings(spec, { ...file, before: file[base] }, loaded),
       };
     },
   };
-}
-
-function findMovedPidFile(pattern: string | undefined, files: readonly FileChange[]): Analysis['pidFile'] {
-  if (pattern === undefined) return undefined;
-  const pathIn = (content: Buffer | undefined) => findMatches(content, pattern)[0]?.[1];
-  for (const { dest, before, after } of files) {
-    const path = pathIn(after);
-    if (path?.startsWith('/') && path !== pathIn(before)) return { dest, path };
-  }
-  return undefined;
 }

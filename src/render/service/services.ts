@@ -3,6 +3,7 @@ import { Mutex } from '../../lib/index.js';
 import { unlessAborted, withDeadline } from '../../lib/io/index.js';
 import { Activation } from './activation.js';
 import { isRunning, type ServiceState } from './attempt.js';
+import { UNIT_USER, WORKER_USER } from './check/context.js';
 import { StartInspector } from './check/inspector.js';
 import { findConflicts } from './conflicts.js';
 import { timeOfCheck } from './decide.js';
@@ -119,7 +120,8 @@ class ManagedService implements Service {
         ? await this.#inspect((signal) => this.#observer.observe(spec, this.#state.lastMain, signal))
         : undefined;
     const main = lookup?.state === 'running' ? lookup.main : undefined;
-    return this.#inspector.context(this.#observer.withUnit(spec), user, main);
+    const account = user === WORKER_USER ? await this.#driver.workerUser?.(spec) : user;
+    return this.#inspector.context(this.#observer.withUnit(spec), account ?? UNIT_USER, main);
   }
 
   prepare(files: readonly FileChange[]): Promise<Preparation> {

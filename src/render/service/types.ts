@@ -19,6 +19,8 @@ export interface ServiceSpec {
    * if a recipe has replaced it with another one.
    */
   readonly deferrableCheck?: CommandSpec | undefined;
+  /** The names of the settings that resources state, such as `pid_file`. A driver may replace the values of the others. */
+  readonly givenSettings?: readonly string[];
   /** Whether a setting differs from the recipe's default. */
   readonly isCustomized?: boolean;
   /** The main configuration file. A process whose command line names a different one belongs to another instance. */
@@ -56,8 +58,6 @@ export interface ServiceSpec {
   readonly cleanupCmd?: CommandSpec | undefined;
   /** Like `listen`, for the addresses that the service can bind only if the host has them. */
   readonly localAddresses?: readonly string[];
-  /** A regular expression whose first group finds the path of the PID file in a file. */
-  readonly pidFilePattern?: string | undefined;
   /** Starts the service where systemd doesn't manage it; undefined if confetd can't. */
   readonly startCmd: CommandSpec | undefined;
   /**

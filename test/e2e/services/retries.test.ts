@@ -167,12 +167,9 @@ describe.each([
       onTestFinished(() => void other.close());
       await once(other, 'listening');
       const proxy = await startManagedProxy(kind, { sites: (own) => sites(own, '{{getv "/main/line" ""}}') });
-      // confetd resolves no host names, and nginx's patterns don't find a name in quotation marks.
-      const quote = isHidden ? '"' : '';
-      const line =
-        kind === NGINX
-          ? `${quote}listen${quote} 127.0.0.1:${port};`
-          : `bind ipv4@${isHidden ? 'localhost' : '127.0.0.1'}:${port}`;
+      // confetd resolves no host names.
+      const address = `${isHidden ? 'localhost' : '127.0.0.1'}:${port}`;
+      const line = kind === NGINX ? `listen ${address};` : `bind ipv4@${address}`;
       expect((await proxy.put('/main/line', line)).code).toBe(1);
       expect((await proxy.status()).reason.code).toBe(isHidden ? 'ServiceRejected' : 'ServiceConflict');
       other.close();

@@ -103,7 +103,8 @@ interface Finding {
 const LABEL_WIDTH = 'configuration'.length;
 
 async function runChecks(recipe: FilledRecipe, host: Host): Promise<readonly Finding[]> {
-  const spec = { ...recipe.spec, reloadTimeoutMs: COMMAND_TIMEOUT_MS };
+  const configured = { ...recipe.spec, reloadTimeoutMs: COMMAND_TIMEOUT_MS };
+  const spec = await createDriver(configured, host, new StartInspector(host)).locate(configured, undefined);
   const { signal } = new AbortController();
   const lookup = await findMainProcess(spec, host, undefined, signal);
   const main = { ...spec, ...loadingOf(spec, { role: 'main' }) };

@@ -67,7 +67,6 @@ export function fillRecipe(recipe: Recipe, values: SettingValues): FilledRecipe 
       ),
       checkArgs: fillCheckArgs(recipe.checkArgs ?? [], values),
       localAddresses: (recipe.localAddresses ?? []).map((pattern) => fillPattern(pattern, values)),
-      pidFilePattern: recipe.pidFilePattern && fillPattern(recipe.pidFilePattern, values),
       cleanupCmd: command(recipe.cleanupCmd),
       startCmd: command(recipe.startCmd),
       probe: recipe.probe && fillProbe(recipe.probe, values),

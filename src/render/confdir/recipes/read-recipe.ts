@@ -59,7 +59,6 @@ export function readRecipe(bytes: Buffer, file: string, name: string, base?: Rec
     checkUser: reader.string(root, 'check_user') ?? base?.checkUser ?? UNIT_USER,
     checkArgs: reader.options(root, 'check_args') ?? base?.checkArgs ?? [],
     localAddresses: reader.addresses(root, 'local_addresses') ?? base?.localAddresses ?? [],
-    pidFilePattern: reader.pattern(root, 'pid_file_pattern') ?? base?.pidFilePattern,
     cleanupCmd: reader.serviceCommand(root, 'cleanup_cmd') ?? base?.cleanupCmd,
     reload: readReload(root, reader.serviceCommand(root, 'reload_cmd')) ?? base?.reload,
     restartFor: reader.patterns(root, 'restart_for') ?? base?.restartFor ?? [],

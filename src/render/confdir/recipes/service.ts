@@ -79,6 +79,7 @@ export function fillService(declaration: ServiceDeclaration, given = declaration
       ...spec,
       id,
       probe: probe ?? spec.probe,
+      givenSettings: [...given.keys()],
       isUnitAssumed: given.has('pid_file') && !given.has('unit'),
     },
     mainFileHint:

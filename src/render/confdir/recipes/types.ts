@@ -12,6 +12,7 @@ export interface Recipe
     ServiceSpec,
     | 'id'
     | 'isCustomized'
+    | 'givenSettings'
     | 'deferrableCheck'
     | 'config'
     | 'pidFile'

@@ -9,6 +9,8 @@ import type { UnitSettings } from './unit-settings.js';
 
 /** The `check_user` that stands for the account with which the service is started. */
 export const UNIT_USER = 'unit';
+/** The `check_user` that stands for the account of its workers: see `Driver.workerUser`. */
+export const WORKER_USER = 'workers';
 
 const MAX_ENVIRONMENT_FILE_BYTES = 64 * 1024;
 /** Stands in for a user that exists only while its unit runs. */
@@ -125,15 +127,19 @@ interface Account {
   readonly credentials: Credentials;
 }
 
-async function namedAccount(name: string, host: Host): Promise<Account | undefined> {
+/** `account` is `USER`, or `USER:GROUP` for another group than the user's own. */
+async function namedAccount(account: string, host: Host): Promise<Account | undefined> {
   if (host.accounts.ownUid !== 0) return undefined;
+  const [name = '', group] = account.split(':');
   const user = await host.accounts.user(name);
   if (user === undefined)
     throw new ConfetdError(
       'config',
       `the check has to run as the user ${name}, who doesn't exist: create the user, or correct the service's settings`,
     );
-  const { uid, gid, groups } = user;
+  const { uid } = user;
+  const gid = (group === undefined ? undefined : await host.accounts.group(group)) ?? user.gid;
+  const groups = user.groups.map((id) => (id === user.gid ? gid : id));
   return uid === 0 ? undefined : { user, credentials: { uid, gid, groups, capabilities: [] } };
 }
 

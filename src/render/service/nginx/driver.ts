@@ -1,9 +1,176 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { FileAddress } from '../addresses.js';
 import type { StartInspector } from '../check/inspector.js';
-import type { Driver } from '../driver.js';
-import type { Host } from '../host.js';
-import { recipeDriver } from '../recipe-driver.js';
+import type { Analysis, AnalyzedChange, Driver, StartupSettings } from '../driver.js';
+import type { Host, ProcessInfo } from '../host.js';
+import { createProofStrategy } from '../proof/select.js';
+import type { FileChange, ServiceSpec } from '../types.js';
+import { type Configuration, readConfiguration } from './configuration.js';
+import { FileCache, Snapshot } from './files.js';
+import { Instance, type Invocation, pidFileOf } from './instance.js';
+import { findListens, socketKey, socketsOf } from './listeners.js';
+import { nginxStrategy } from './proof.js';
+import {
+  compareSocketOptions,
+  findChangedZones,
+  findLostMultipath,
+  findOverlappingSockets,
+  quote,
+} from './startup-settings.js';
 import { readNginxWarnings } from './warnings.js';
 
+const SAME: StartupSettings = { state: 'same', loaded: '', example: '' };
+const NO_ANALYSIS: Analysis = {
+  addresses: { before: [], after: [] },
+  localAddresses: [],
+  startupSettings: () => SAME,
+};
+
+type Versions = Readonly<Record<'before' | 'after', Configuration>>;
+
 export function nginxDriver(host: Host, inspector: StartInspector): Driver {
-  return { ...recipeDriver(host, inspector), readWarnings: readNginxWarnings };
+  const cache = new FileCache(host);
+  const instance = new Instance(host, cache);
+
+  async function analyze(change: AnalyzedChange, signal: AbortSignal): Promise<Analysis> {
+    const { spec, files, main } = change;
+    if (main !== undefined) instance.remember(main);
+    const invocation = await instance.invocation(spec, main);
+    const snapshot = new Snapshot(host, cache, signal);
+    for (const { dest } of files) await snapshot.addDestination(dest);
+    const read = (version: keyof Versions) =>
+      readConfiguration(
+        invocation.config,
+        snapshot,
+        new Map(files.map((file) => [file.dest, file[version]])),
+      );
+    const after = await read('after');
+    const before = (await keepsDirectives(files, after, snapshot)) ? after : await read('before');
+    const versions = { before, after };
+    snapshot.trimCache();
+    const startupSettings = await analyzeSettings(versions, change, host);
+    const isHarmless = (file: FileChange): boolean =>
+      (file.role === 'certificate' || after.included.get(file.dest)?.isTopLevel === false) &&
+      startupSettings(file, 'before', file.restartRequired?.settings ?? '').state === 'same';
+    return {
+      addresses: { before: addressesOf(before), after: addressesOf(after) },
+      // nginx's check binds the addresses, and a reload that can't does no harm.
+      localAddresses: [],
+      pidFile: findMovedPidFile(versions, invocation),
+      unused: invocation.isCertain && after.isComplete ? await findUnused(files, after, snapshot) : new Set(),
+      startupSettings,
+      isReloadSafe: main !== undefined && files.every(isHarmless) && (await canReadLog(spec, main, host)),
+    };
+  }
+
+  return {
+    locate: (spec, main) => instance.locate(spec, main).catch(() => spec),
+    workerUser: (spec) => instance.workerUser(spec),
+    analyze: (change, signal) => analyze(change, signal).catch(() => NO_ANALYSIS),
+    readWarnings: readNginxWarnings,
+    proofStrategy(spec) {
+      const strategy = createProofStrategy(spec, host, inspector);
+      return spec.proof.type === 'workers' ? nginxStrategy(strategy, spec, host) : strategy;
+    },
+  };
+}
+
+/** Whether a change leaves all directives alone that confetd uses, as one of an upstream or a certificate does. */
+async function keepsDirectives(
+  files: readonly FileChange[],
+  { included, hasAllChanges }: Configuration,
+  snapshot: Snapshot,
+): Promise<boolean> {
+  for (const { dest, before, after } of files) {
+    if (before === undefined || after === undefined) return false;
+    if (!included.has(dest)) continue;
+    const old = await snapshot.parse(before).catch(() => undefined);
+    if (!hasAllChanges || !isDeepStrictEqual(old, await snapshot.parse(after))) return false;
+  }
+  return true;
+}
+
+function addressesOf(configuration: Configuration): readonly FileAddress[] {
+  const addresses = new Map<string, FileAddress>();
+  for (const listen of findListens(configuration, ({ dest }) => dest !== undefined)) {
+    const { host, port, protocol, statement } = listen;
+    const { dest = '' } = statement;
+    addresses.set(`${socketKey(listen)} ${dest}`, {
+      host: host === '0.0.0.0' ? undefined : host,
+      port,
+      protocol,
+      dest,
+    });
+  }
+  return [...addresses.values()];
+}
+
+function findMovedPidFile({ before, after }: Versions, invocation: Invocation): Analysis['pidFile'] {
+  const dest = after.statements.find(({ name }) => name === 'pid')?.dest;
+  const path = pidFileOf(after.statements, invocation);
+  const isMoved =
+    dest !== undefined && path !== undefined && path !== pidFileOf(before.statements, invocation);
+  return isMoved ? { dest, path } : undefined;
+}
+
+/** nginx also reads pages and scripts, without including them. So a file counts only if it is clearly a configuration. */
+async function findUnused(
+  files: readonly FileChange[],
+  { included }: Configuration,
+  snapshot: Snapshot,
+): Promise<ReadonlySet<string>> {
+  const unused = new Set<string>();
+  for (const { dest, role = 'fragment', after } of files) {
+    if (after === undefined || included.has(dest) || (role !== 'fragment' && role !== 'main')) continue;
+    const file = await snapshot.parse(after).catch(() => undefined);
+    if (file !== undefined && (file.directives.length > 0 || (file.isComplete && dest.endsWith('.conf'))))
+      unused.add(dest);
+  }
+  return unused;
+}
+
+async function analyzeSettings(
+  { before, after }: Versions,
+  { files, main }: AnalyzedChange,
+  { processes, sockets }: Host,
+): Promise<Analysis['startupSettings']> {
+  if (main === undefined || !before.hasAllChanges || !after.hasAllChanges) return () => SAME;
+  if (before === after && files.every(({ restartRequired }) => restartRequired === undefined))
+    return () => SAME;
+  const uid = (await processes.start(main.pid))?.uid;
+  // The port of a server without `listen`.
+  const defaultPort = uid === undefined ? undefined : uid === 0 ? 80 : 8000;
+  const open = {
+    before: socketsOf(findListens(before, undefined, defaultPort)),
+    after: socketsOf(findListens(after, undefined, defaultPort)),
+  };
+  const incompatible = [
+    ...findChangedZones(before, after),
+    ...findLostMultipath(open.before, open.after),
+    ...(await findOverlappingSockets(open.before, open.after, () => sockets.listeners(main.pid))),
+  ];
+  return (file, base, loaded) => {
+    const [changed] = incompatible.find((pair) => pair.some(({ dest }) => dest === file.dest)) ?? [];
+    if (changed !== undefined && base === 'before')
+      return { state: 'incompatible', loaded, example: quote(changed) };
+    const settings = compareSocketOptions(open[base], open.after, file.dest, loaded);
+    const isUnknown =
+      file[base] === undefined && file.after !== undefined && file.isNew !== true && loaded === '';
+    return isUnknown && settings.state === 'different' ? { ...SAME, state: 'unknown' } : settings;
+  };
+}
+
+/** Whether confetd would see the line with which the master rejects a reload. */
+async function canReadLog(
+  { logFile }: ServiceSpec,
+  { pid }: ProcessInfo,
+  { files, processes }: Host,
+): Promise<boolean> {
+  if (logFile === undefined) return false;
+  try {
+    await files.lines(logFile, await files.size(logFile));
+    return (await processes.errorFile(pid)) === logFile || (await processes.hasOpen(pid, logFile));
+  } catch {
+    return false;
+  }
 }

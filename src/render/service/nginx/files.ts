@@ -7,7 +7,7 @@ const MAX_FILE_BYTES = 8 << 20;
 /** The limits of one snapshot. A step is a directive, a file or a name in a directory. */
 const MAX_TOTAL_BYTES = 64 << 20;
 const MAX_STEPS = 1_000_000;
-const STEPS_PER_SLICE = 500;
+const STEPS_PER_SLICE = 250;
 const MAX_LINKS = 40;
 /** A file that is younger may be written again without getting another time. */
 const TIMESTAMP_RESOLUTION_MS = 100;
@@ -181,7 +181,7 @@ export class Snapshot {
 
   async #directoryId(path: string, links = 0): Promise<string> {
     const status = await this.#status(path);
-    return status?.id ?? (path === dirname(path) ? '' : this.#locate(path, links));
+    return status?.id ?? (path === dirname(path) ? 'root' : this.#locate(path, links));
   }
 }
 

@@ -28,8 +28,8 @@ export interface Listen {
 }
 
 /**
- * Returns the `listen` directives for IP addresses. An HTTP server without one listens on `defaultPort`, and is left out
- * if that isn't given.
+ * Returns the different `listen` directives for IP addresses. An HTTP server without one listens on `defaultPort`, and is
+ * left out if that isn't given.
  */
 export function findListens(
   configuration: Configuration,
@@ -37,11 +37,15 @@ export function findListens(
   defaultPort?: number,
 ): readonly Listen[] {
   const listens: Listen[] = [];
+  const seen = new Set<string>();
   let rangePorts = 0;
   for (const module of modulesOf(configuration))
     for (const server of childrenOf(module, 'server'))
       for (const statement of listensOf(server, module.name === 'http' ? defaultPort : undefined)) {
-        const parsed = isWanted(statement) ? parseListen(statement.args) : undefined;
+        if (!isWanted(statement)) continue;
+        const text = `${module.name} ${statement.dest} ${statement.args.join(' ')}`;
+        const parsed = seen.has(text) ? undefined : parseListen(statement.args);
+        seen.add(text);
         if (parsed === undefined) continue;
         const { first, last, ...listen } = parsed;
         rangePorts += last - first;

@@ -56,10 +56,16 @@ export async function prove(task: ProofTask, main: ProcessInfo, signal: AbortSig
   const monitor = new LivenessMonitor(main, task.find, clock);
   const pollFor = (ms: number): Promise<PollResult> =>
     withDeadline(clock, ms, signal, async (deadline) => {
-      const { quote, ...result } = await pollUntilFinal(task, monitor, deadline);
-      return quote === undefined ? result : { ...result, reason: `${result.reason} ${task.redact(quote)}` };
+      const { quote, ...polled } = await pollUntilFinal(task, monitor, deadline);
+      return quote === undefined ? polled : { ...polled, reason: `${polled.reason} ${task.redact(quote)}` };
     });
-  const { state, reason, output = '', isInconclusive } = await pollFor(task.timeoutMs);
+  let result: PollResult;
+  let waitedMs = 0;
+  do {
+    result = await pollFor(task.timeoutMs);
+    waitedMs += task.timeoutMs;
+  } while (result.isLoading === true && !monitor.hasExited && !signal.aborted);
+  const { state, reason, output = '', isInconclusive } = result;
   const activeReason = `${reason} after ${formatSeconds(clock.monotonicMs() - start)}`;
   const endMs = clock.monotonicMs() + (state === 'active' || state === 'unverified' ? task.healthyForMs : 0);
   if (!monitor.hasExited)
@@ -80,7 +86,7 @@ export async function prove(task: ProofTask, main: ProcessInfo, signal: AbortSig
   if (state !== 'pending')
     return { status: state, reason, output, main: monitor.main, isRejectedOutright: state === 'rejected' };
   if (isInconclusive === true) return { status: 'unverified', reason, output, main: monitor.main };
-  const timeoutReason = `${reason} within ${formatSeconds(task.timeoutMs)}`;
+  const timeoutReason = `${reason} within ${formatSeconds(waitedMs)}`;
   return { status: 'rejected', reason: timeoutReason, output, main: monitor.main };
 }
 
@@ -134,8 +140,9 @@ async function requireListeners(
   main: ProcessInfo,
 ): Promise<PollResult> {
   if (addresses.length === 0) return active;
-  const ports = new Set((await host.sockets.listeners(main.pid)).map(({ port }) => port));
-  const missing = addresses.find(({ port }) => !ports.has(port));
+  const listeners = await host.sockets.listeners(main.pid);
+  const open = new Set(listeners.flatMap(({ protocol, port }) => [`${protocol} ${port}`, `any ${port}`]));
+  const missing = addresses.find(({ protocol = 'any', port }) => !open.has(`${protocol} ${port}`));
   return missing === undefined
     ? active
     : { state: 'pending', reason: 'nothing listens on port', quote: String(missing.port) };

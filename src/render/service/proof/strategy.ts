@@ -43,6 +43,8 @@ export interface PollResult {
   readonly state: 'active' | 'rejected' | 'pending' | 'unverified';
   /** With `pending`: confetd can't see enough to attribute it to the files, so the timeout means `unverified`. */
   readonly isInconclusive?: boolean;
+  /** With `pending`: the service is still reading its files, so the timeout begins again. The strategy limits that. */
+  readonly isLoading?: boolean;
   /** The observation, such as `2 new workers` or `no new workers`. The caller appends the elapsed time. */
   readonly reason: string;
   /** Text from the service or its files. It is redacted if necessary, and appended to the reason. */

@@ -1,0 +1,48 @@
+import type { Host, ProcessInfo } from '../host.js';
+import { processKey } from '../process/tree.js';
+import type { ProofStrategy } from '../proof/strategy.js';
+import type { ServiceSpec } from '../types.js';
+
+/** After the master has loaded the files, the old workers need a moment to stop listening. */
+const HANDOVER_MS = 1_000;
+
+/**
+ * Adds what the master process shows to the proof by new `workers`. It blocks its signals until it has loaded the files
+ * and started the workers, or has logged an emergency and given up. That line alone isn't enough: after one about a port
+ * that is taken, nginx tries again.
+ */
+export function nginxStrategy(workers: ProofStrategy, spec: ServiceSpec, host: Host): ProofStrategy {
+  const { processes, files, clock } = host;
+  const { logFile = '' } = spec;
+  const isLoading = async ({ pid }: ProcessInfo): Promise<boolean> =>
+    (await processes.isBusy(pid)) || processes.defers(pid, 'SIGHUP');
+  return {
+    ...workers,
+
+    async captureBaseline(before, signal, change) {
+      const poll = await workers.captureBaseline(before, signal, change);
+      if (before === undefined) return poll;
+      const old = new Set((await processes.children(before.pid)).map(processKey));
+      const logEnd = await files.size(logFile);
+      const limitMs = clock.monotonicMs() + spec.reloadTimeoutMs;
+      let loadingUntilMs = Number.NEGATIVE_INFINITY;
+      // A worker that was just started has no title yet.
+      const hasNewChild = async ({ pid }: ProcessInfo): Promise<boolean> =>
+        (await processes.children(pid)).some((child) => !old.has(processKey(child)));
+      const hasLoggedEmergency = async ({ pid }: ProcessInfo): Promise<boolean> => {
+        const ownPid = (await processes.namespacePids(pid)).at(-1);
+        return new RegExp(`^[\\d/]+ [\\d:]+ \\[emerg\\] ${ownPid}#`, 'm').test(
+          await files.tail(logFile, logEnd),
+        );
+      };
+      return async (main, deadline) => {
+        const result = await poll(main, deadline);
+        if (result.state !== 'pending') return result;
+        if (await isLoading(main)) loadingUntilMs = Math.min(clock.monotonicMs() + HANDOVER_MS, limitMs);
+        else if (!(await hasNewChild(main)) && (await hasLoggedEmergency(main)))
+          return { state: 'rejected', reason: 'its reload failed' };
+        return { ...result, isLoading: clock.monotonicMs() < loadingUntilMs };
+      };
+    },
+  };
+}
