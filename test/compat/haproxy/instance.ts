@@ -79,8 +79,12 @@ export class Instance {
   }
 
   /** Replaces the files, and lets confetd activate them. */
-  apply(files: Files, purpose: ServiceChange['purpose'] = 'change'): Promise<ServiceResult> {
-    return this.#service.apply({ files: this.#write(files), purpose, checkMs: 20 }, forever);
+  apply(
+    files: Files,
+    purpose: ServiceChange['purpose'] = 'change',
+    check?: ServiceChange['check'],
+  ): Promise<ServiceResult> {
+    return this.#service.apply({ files: this.#write(files), purpose, checkMs: 20, check }, forever);
   }
 
   /** Replaces the files, and reloads HAProxy without confetd. */

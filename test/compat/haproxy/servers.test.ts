@@ -161,10 +161,12 @@ describe.each(await haproxyPrograms())('HAProxy $version behaves as after a relo
       method: 'runtime',
       defersCheck: false,
     });
+    const check = async (): Promise<boolean> =>
+      (await run(program.path, ['-c', '-f', 'haproxy.cfg'], { cwd: haproxy.directory })).code === 0;
     for (const line of DOUBTFUL_LINES) {
-      const { steps } = await haproxy.apply(configuration(`${rest}\nserver named @2\n${line}`, upstreams));
-      const { code } = await run(program.path, ['-c', '-f', 'haproxy.cfg'], { cwd: haproxy.directory });
-      if (steps.some(({ type, ok }) => type === 'update' && ok)) expect(code, line).toBe(0);
+      const files = configuration(`${rest}\nserver named @2\n${line}`, upstreams);
+      const { status } = await haproxy.apply(files, 'change', check);
+      expect(status, line).toBe((await check()) ? 'active' : 'rejected');
       expect(await haproxy.apply(first, 'rollback')).toMatchObject({ status: 'active' });
     }
   }, 120_000);

@@ -52,6 +52,7 @@ test.each([
   [a, `${a}\n server b [10.0.0.2]:80`, 'f:9: `server`'],
   [a, `${a}\n server b "$IP:80"`, 'f:9: `server`'],
   [a, `${a}\n server b/c 10.0.0.2:80`, 'f:9: `server`'],
+  [a, `${a}\n ${b}\rcheck`, 'f:9: `server`'],
   [a, `${a}\n ${b}${' weight 1'.repeat(31)}`, 'f:9: `server`'],
   [a, `${a}\n ${b} weight 999 weight 1`, 'f:9: `weight`'],
   [a, `${a}\n ${b} inter`, 'f:9: `inter`'],
