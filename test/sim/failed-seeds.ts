@@ -209,4 +209,9 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     profile: 'renderer',
     bug: 'a power loss brought back the copy of a removed item, which was then restored and never removed again',
   },
+  {
+    seed: 180,
+    profile: 'renderer',
+    bug: 'a service stayed stopped for the next process if its restart had failed after the stop',
+  },
 ];

@@ -6,8 +6,10 @@ import { FileWriter } from '../../../src/render/engine/disk/file-writer.js';
 import { Journals } from '../../../src/render/engine/disk/journal.js';
 import { Renderer } from '../../../src/render/engine/renderer.js';
 import { Waits } from '../../../src/render/engine/status/waits.js';
+import { ServiceObserver } from '../../../src/render/service/observer.js';
+import type { Service, Services } from '../../../src/render/service/service.js';
 import { codeOf } from '../renderer/check/answer-check.js';
-import { SimulatedService } from '../renderer/service.js';
+import type { DepsWrapper } from '../renderer/host.js';
 import { wrap } from '../wrap.js';
 import type { PlantedBug } from './planted-bug.js';
 
@@ -59,24 +61,57 @@ const skipDirectorySync: PlantedBug = {
   plant: () => wrap(FileWriter.prototype, 'sync', () => () => Promise.resolve()),
 };
 
+/** Replaces `Service.apply`. */
+function withApply(decorate: (apply: Service['apply']) => Service['apply']): DepsWrapper {
+  return (deps) => {
+    const decorated = new WeakSet<Service>();
+    const services: Services = (spec) => {
+      const service = deps.services(spec);
+      if (!decorated.has(service)) service.apply = decorate(service.apply.bind(service));
+      decorated.add(service);
+      return service;
+    };
+    return { ...deps, services };
+  };
+}
+
 /** The previous files are restored, but the service isn't told. */
 const skipReloadAfterRollback: PlantedBug = {
   ...OF_RENDERER,
   name: 'roll back without a reload',
-  wrapDeps: (deps) => ({
-    ...deps,
-    services: (spec) => {
-      const service = deps.services(spec);
-      return {
-        health: () => service.health(),
-        prepare: (files) => service.prepare(files),
-        apply: async (change, signal) =>
-          change.purpose === 'rollback'
-            ? { status: 'active', reason: '', output: '', notified: false, steps: [] }
-            : service.apply(change, signal),
-      };
-    },
+  wrapDeps: withApply(
+    (apply) =>
+      async (change, ...rest) =>
+        change.purpose === 'rollback'
+          ? { status: 'active', reason: '', output: '', notified: false, steps: [] }
+          : apply(change, ...rest),
+  ),
+};
+
+const acceptErrorBeforeReload: PlantedBug = {
+  ...OF_RENDERER,
+  name: 'take an error before the signal for a reload without proof',
+  wrapDeps: withApply((apply) => async (change, ...rest) => {
+    const result = await apply(change, ...rest);
+    const hasThrown = result.mayHeal === true && !result.notified;
+    return hasThrown ? { ...result, status: 'unverified', notified: true } : result;
   }),
+};
+
+const forgetRestart: PlantedBug = {
+  ...OF_RENDERER,
+  name: 'forget a restart that was interrupted',
+  wrapDeps: withApply(
+    (apply) =>
+      (change, ...rest) =>
+        apply({ ...change, isRestarting: false }, ...rest),
+  ),
+};
+
+const skipWatchAfterReload: PlantedBug = {
+  ...OF_RENDERER,
+  name: 'stop watching a service as soon as it has reloaded',
+  wrapDeps: (deps) => ({ ...deps, services: (spec) => deps.services({ ...spec, healthyForMs: 0 }) }),
 };
 
 /** Without rule 2 of `core/batch.ts`, a certificate and its key block each other. */
@@ -127,11 +162,11 @@ const ignoreGeneration: PlantedBug = {
   name: "ignore a service's generation",
   plant: () =>
     wrap(
-      SimulatedService.prototype,
+      ServiceObserver.prototype,
       'health',
       (health) =>
-        async function (this: SimulatedService) {
-          return { ...(await health.call(this)), generation: undefined };
+        async function (this: ServiceObserver, ...args) {
+          return { ...(await health.apply(this, args)), generation: undefined };
         },
     ),
 };
@@ -210,6 +245,9 @@ export const RENDERER_BUGS: readonly PlantedBug[] = [
   ignoreFailedSwap,
   skipDirectorySync,
   skipReloadAfterRollback,
+  acceptErrorBeforeReload,
+  forgetRestart,
+  skipWatchAfterReload,
   skipCombinedAttempt,
   ignoreHealth,
   hideFailureFromWait,

@@ -50,6 +50,7 @@ export function commandRunner(world: World, process: Process): RunCommand {
       world.trace.add('run', `${words.join(' ')}: ${exit.type === 'exited' ? exit.code : exit.type}`);
       world.count(ok ? 'commands' : 'failed commands');
       if (!ok) world.checks.files.onFailure();
+      if (!ok && kind !== 'reload') world.checks.reloads.onCheckFailed(named);
       end?.(ok);
       if (kind === 'verify') world.checks.files.onVerificationEnd(program?.files(named) ?? []);
       return { ok, exit, output: ok ? '' : 'invalid', durationMs: world.clock.monotonicMs() - beganMs };
@@ -76,7 +77,7 @@ function interpret(world: World, words: readonly string[], named: readonly strin
   if (verb === 'reload') {
     const perform = (): boolean => {
       checks.reloads.onReload(program, named);
-      return program.load(program.files(named));
+      return program.reloadByCommand(named);
     };
     return { kind: 'reload', program, perform };
   }

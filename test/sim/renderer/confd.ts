@@ -131,7 +131,7 @@ function randomProgram(dice: Dice, name: string, kind: ProgramConfig['kind']): P
   settings.push(
     kind === 'command'
       ? `reload_cmd = "reload ${name}"`
-      : `service = { name = "nginx", config = "${mainFileOf(name)}", pid_file = "/run/${name}.pid", unit = "" }`,
+      : `service = { name = "nginx", config = "${mainFileOf(name)}", pid_file = "/run/${name}.pid", unit = "", allow_restart = ${dice.chance(0.4)} }`,
   );
   if (kind === 'service' || !add(0.4, 'rollback_on_reload_failure = true'))
     add(0.6, `min_reload_interval = "${dice.pick(['0s', '0s', '5s'])}"`);

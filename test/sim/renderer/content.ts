@@ -8,10 +8,11 @@ import type { Template, TemplateEngine } from '../../../src/render/template/type
 export const SHARED_KEY = '/shared';
 export const ITEMS_KEY = '/sites';
 export const BROKEN_TEMPLATE = '{{';
+export const BUSY_PORT = 8080;
 
 /**
- * A value may end in a defect, which is named after the first step that notices it. `port` is a conflict that only
- * `prepare` finds, and `late` makes a service crash some time after it has loaded the file.
+ * A value may end in a defect, which is named after the first step that notices it. With `port`, a service would listen on
+ * a port that is in use, which no check notices. `late` makes a service crash some time after it has loaded the file.
  */
 export const DEFECTS = ['!check', '!verify', '!load', '!port', '!late'] as const;
 export type Defect = (typeof DEFECTS)[number];
@@ -32,6 +33,11 @@ export function parse(text: string | undefined): Rendered | undefined {
 
 export function hasDefect(text: string | undefined, ...defects: readonly Defect[]): boolean {
   return defects.some((defect) => text?.includes(defect));
+}
+
+/** The setting in a main file that a service reads only when it starts; '' if there is none. */
+export function startupSettingOf(text: string | undefined): string {
+  return /startup:\d+/.exec(text ?? '')?.[0] ?? '';
 }
 
 /** Whether files fit together: those with a `pair:N` have the same one, and each `needs:N` has its `has:N`. */

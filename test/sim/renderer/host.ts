@@ -1,10 +1,8 @@
-import { basename, dirname } from 'node:path';
 import { codeOf, messageOf } from '../../../src/lib/errors.js';
 import { withTimeout } from '../../../src/lib/io/clock.js';
 import { silentLog } from '../../../src/lib/io/log.js';
 import { QUIET_PERIOD_MS } from '../../../src/render/confdir/index.js';
 import { type OnceResult, type RenderDeps, Renderer, renderOnce } from '../../../src/render/engine/index.js';
-import type { Service } from '../../../src/render/service/service.js';
 import type { Resolver } from '../../../src/render/template/lookups.js';
 import { commandRunner } from './commands.js';
 import { TEMPLATES, toGeneration } from './confd.js';
@@ -13,7 +11,7 @@ import type { Dice } from './dice.js';
 import { MAX_RETRY_MS, SimulatedFiles } from './files.js';
 import { Process } from './process.js';
 import { sandboxOf } from './sandbox.js';
-import { SimulatedService } from './service.js';
+import { checked, servicesOf } from './services.js';
 import { SimulatedSlots } from './slots.js';
 import type { World } from './world.js';
 
@@ -94,7 +92,7 @@ export class Host {
     this.#interrupt = interrupt;
     const failures = diskFaults.count;
     const end = checks.answers.beginOneShot();
-    const deps = this.#wrapDeps(this.#deps(process, undefined));
+    const deps = this.#deps(process, undefined);
     const result = await process
       .call('one-shot', () =>
         renderOnce(toGeneration(confd).resources, keys.source(process.clock), deps, {
@@ -132,7 +130,7 @@ export class Host {
     const { trace, keys } = this.#world;
     const process = this.#spawn('daemon');
     const slots = new SimulatedSlots(this.#world, process);
-    const renderer = new Renderer(keys.source(process.clock), this.#wrapDeps(this.#deps(process, slots)), {
+    const renderer = new Renderer(keys.source(process.clock), this.#deps(process, slots), {
       templates: TEMPLATES,
       stateDirectory: STATE_DIRECTORY,
       intervalMs: this.intervalMs,
@@ -292,8 +290,7 @@ export class Host {
   #deps(process: Process, slots: SimulatedSlots | undefined): RenderDeps {
     const world = this.#world;
     const files = new SimulatedFiles(world, process);
-    const services = new Map<string, Service>();
-    return {
+    const deps = this.#wrapDeps({
       clock: process.rendererClock,
       random: world.fork(),
       log: silentLog,
@@ -302,12 +299,7 @@ export class Host {
       accounts: { user: async () => 0, group: async () => 0 },
       resolver: { resolve: () => Promise.reject(new Error('no template looks up names')) } as Resolver,
       run: commandRunner(world, process),
-      services: ({ config = '' }) => {
-        const name = basename(dirname(config));
-        const service = services.get(name) ?? new SimulatedService(world, process, world.program(name));
-        services.set(name, service);
-        return service;
-      },
+      services: servicesOf(world, process),
       slots,
       verifyInSandbox: sandboxOf(world, process),
       env: {},
@@ -317,6 +309,7 @@ export class Host {
           const copy = await copies.open(path, 'read');
           return (await copy.read(0, await copy.size())).toString();
         }),
-    };
+    });
+    return { ...deps, services: checked(deps.services, world, process) };
   }
 }

@@ -20,8 +20,10 @@ export class Nemesis {
     'bad values': () => this.#putDefect(),
     'deleted keys': () => this.#put({ [this.#anyFile().key]: undefined }),
     'dependent files': () => this.#putDependent(),
+    'startup settings': () => this.#putStartupSetting(),
     'lost sources': () => this.#loseSource(),
     'I/O errors': () => this.#failOperations(),
+    shortages: () => this.#failSystemCalls(),
     'full disks': () => this.#fillDirectory(),
     'hanging directories': () => this.#hangDirectory(),
     kills: () => this.#crash('kill'),
@@ -78,6 +80,7 @@ export class Nemesis {
     world.checks.rejections.onInput();
     world.otherAdmin.stop();
     world.isSandboxWrong = false;
+    world.shortageRate = 0;
     host.heal();
     world.diskFaults.heal();
     keys.setReachable(true);
@@ -150,6 +153,12 @@ export class Nemesis {
     }
   }
 
+  #putStartupSetting(): void {
+    const { services, keys } = this.#world;
+    if (services.length === 0) return;
+    this.#put({ [keyOf(`${this.#dice.pick(services).name}-main`)]: `startup:${keys.revision + 1}` });
+  }
+
   /** Runs a task some time later, unless all faults have ended by then. */
   #later(task: () => void): void {
     const timer = this.#world.clock.schedule(this.#dice.duration(10, 60_000), () => {
@@ -184,6 +193,13 @@ export class Nemesis {
     const rate = this.#dice.pick([0.02, 0.1, 0.5]);
     this.#during(`${rate} of all file operations fail`, (isOn) => {
       this.#world.diskFaults.errorRate = isOn ? rate : 0;
+    });
+  }
+
+  #failSystemCalls(): void {
+    const rate = this.#dice.pick([0.02, 0.1, 0.5]);
+    this.#during(`${rate} of the service layer's system calls fail`, (isOn) => {
+      this.#world.shortageRate = isOn ? rate : 0;
     });
   }
 
@@ -259,7 +275,7 @@ export class Nemesis {
   }
 
   #stopService(): void {
-    const services = this.#world.programs.filter(({ kind }) => kind === 'service');
+    const { services } = this.#world;
     if (services.length === 0) return;
     const service = this.#dice.pick(services);
     const how = this.#dice.pick(['stop', 'stop', 'crash'] as const);

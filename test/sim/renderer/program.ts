@@ -3,15 +3,13 @@ import { fitTogether, hasDefect } from './content.js';
 import type { ManagedFile, Text } from './managed-file.js';
 import type { World } from './world.js';
 
-const LATE_CRASH_MS = 2_000;
-
 /**
  * - `failing`: its checks and its verification fail, whatever the files are.
  * - `rejecting`: so do its reloads.
  * - `hanging`: its commands and reloads run into their timeouts.
  * - `unreachable`: it can't be notified.
  * - `blind`: nothing shows whether a service has loaded its files.
- * - `ignoring`: a running service accepts reloads, but keeps the files that it has.
+ * - `ignoring`: a running service with a `compare_cmd` accepts reloads, but keeps the files that it has.
  */
 export const PROGRAM_FAULTS = [
   'failing',
@@ -22,49 +20,33 @@ export const PROGRAM_FAULTS = [
   'ignoring',
 ] as const;
 
-/** Something that reads files: a service, or what a `reload_cmd` reloads. It outlives confetd. */
+/** The contents that a program has read. */
+export type Contents = ReadonlyMap<ManagedFile, Text>;
+
+/** Something that reads files, such as what a `reload_cmd` reloads. It outlives confetd. `service.ts` adds processes. */
 export class Program {
   readonly name: string;
   readonly kind: ProgramConfig['kind'];
-  /** Whether a service exits on files that it can't load, instead of keeping the old ones. */
-  readonly #isFragile: boolean;
-  /** Whether its verification notices files that don't fit together. If not, only its reload does. */
-  readonly #verifiesFit: boolean;
-  /** Whether a service can take some changes without a reload. */
-  readonly hasRuntimeUpdates: boolean;
-  /** Whether a reload of a service replaces its workers. If not, only a start shows in its generation. */
-  readonly #hasWorkers: boolean;
   /** Only a service is ever anything but running. */
   state: 'running' | 'stopped' | 'crashed' = 'running';
   stateSinceMs = Number.NEGATIVE_INFINITY;
   fault: (typeof PROGRAM_FAULTS)[number] | undefined;
-  readonly #world: World;
   /** When somebody else last had it load its files. */
   loadedByHandAtMs = Number.NEGATIVE_INFINITY;
-  /** How often it has accepted its files, and how often it has started. */
-  #loads = 0;
-  #starts = 0;
+  protected readonly world: World;
+  /** Whether its verification notices files that don't fit together. If not, only its reload does. */
+  readonly #verifiesFit: boolean;
 
   constructor(world: World, { name, kind }: ProgramConfig) {
-    const dice = world.fork();
-    this.#world = world;
+    this.world = world;
     this.name = name;
     this.kind = kind;
-    this.#isFragile = kind === 'service' && dice.chance(0.3);
-    this.#verifiesFit = dice.chance(0.6);
-    this.#hasWorkers = dice.chance(0.75);
-    this.hasRuntimeUpdates = this.#hasWorkers && dice.chance(0.4);
-  }
-
-  /** See `Health.generation`. Nothing shows that of a program with a `reload_cmd`. */
-  get generation(): string | undefined {
-    if (this.kind !== 'service' || this.state !== 'running') return undefined;
-    return String(this.#hasWorkers ? this.#loads : this.#starts);
+    this.#verifiesFit = world.fork().chance(0.6);
   }
 
   /** The files that it reads. One that is moving between programs counts only if confetd names it. */
   files(named: readonly string[] = []): readonly ManagedFile[] {
-    return this.#world.destinations.filter(({ dest, isMoving, treatment }) =>
+    return this.world.destinations.filter(({ dest, isMoving, treatment }) =>
       isMoving ? named.includes(dest) : treatment?.program.name === this.name,
     );
   }
@@ -76,34 +58,15 @@ export class Program {
     );
   }
 
-  /** Reads the files in place, and starts if it isn't running. Returns whether it has accepted them. */
-  load(files: readonly ManagedFile[], by: 'confetd' | 'hand' = 'confetd'): boolean {
-    const texts = files.map(({ text }) => text);
-    const isValid = fitTogether(texts) && !texts.some((text) => hasDefect(text, '!check', '!load'));
-    if (!isValid || this.fault === 'rejecting') {
-      this.#world.trace.add(this.name, `rejects ${texts.join(' | ')}`);
-      if (this.#isFragile || this.state !== 'running') this.#become('crashed');
-      return false;
-    }
-    this.#world.trace.add(this.name, `loads ${texts.join(' | ')}`);
-    const { generation } = this;
-    if (this.state !== 'running') this.#starts++;
-    this.#become('running');
-    const load = ++this.#loads;
-    if (files.some(({ text, loaded }) => text !== loaded)) this.#world.checks.rejections.onInput();
-    for (const file of files) file.load(file.text, by === 'hand' && generation === this.generation);
-    if (this.kind === 'service' && texts.some((text) => hasDefect(text, '!late'))) {
-      this.#world.clock.schedule(LATE_CRASH_MS, () => {
-        if (load === this.#loads) this.crash();
-      });
-    }
-    return true;
+  /** What its `reload_cmd` does. Returns whether it has accepted its files. */
+  reloadByCommand(named: readonly string[]): boolean {
+    return this.#reload(this.read(named), false);
   }
 
   /** Starts it without confetd: by hand, or when the host boots. */
   start(): void {
-    if (this.kind === 'service') this.#become('stopped');
-    this.#loadByHand();
+    this.beforeLoadByHand();
+    this.#reload(this.read(), true);
   }
 
   startByHand(): void {
@@ -116,30 +79,41 @@ export class Program {
 
   /** As a log rotation does. */
   reloadByHand(): void {
-    if (this.kind !== 'none' && this.state === 'running' && this.fault !== 'ignoring') this.#loadByHand();
+    this.restartByHand();
   }
 
-  stop(): void {
-    this.#become('stopped');
+  protected read(named: readonly string[] = []): Contents {
+    return new Map(this.files(named).map((file) => [file, file.text]));
   }
 
-  crash(): void {
-    if (this.state === 'running') this.#become('crashed');
+  protected isValid(texts: readonly Text[]): boolean {
+    return fitTogether(texts) && !texts.some((text) => hasDefect(text, '!check', '!load'));
   }
 
-  #loadByHand(): void {
-    const { trace, checks, clock } = this.#world;
+  protected accepts(contents: Contents): boolean {
+    const texts = [...contents.values()];
+    const isAccepted = this.isValid(texts) && this.fault !== 'rejecting';
+    this.world.trace.add(this.name, `${isAccepted ? 'loads' : 'rejects'} ${texts.join(' | ')}`);
+    return isAccepted;
+  }
+
+  /** `isHidden`: nothing shows confetd that this has happened. */
+  protected load(contents: Contents, isHidden: boolean): void {
+    if ([...contents].some(([{ loaded }, text]) => text !== loaded)) this.world.checks.rejections.onInput();
+    for (const [file, text] of contents) file.load(text, isHidden);
+  }
+
+  protected beforeLoadByHand(): void {
+    const { trace, checks, clock } = this.world;
     trace.add(this.name, 'gets a signal from somebody else');
     this.loadedByHandAtMs = clock.monotonicMs();
     checks.rates.onStimulus();
     checks.reloads.beforeLoadByHand(this);
-    this.load(this.files(), 'hand');
   }
 
-  #become(state: Program['state']): void {
-    if (state === this.state) return;
-    this.#world.trace.add(this.name, `is ${state}`);
-    this.state = state;
-    this.stateSinceMs = this.#world.clock.monotonicMs();
+  #reload(contents: Contents, isHidden: boolean): boolean {
+    const isAccepted = this.accepts(contents);
+    if (isAccepted) this.load(contents, isHidden);
+    return isAccepted;
   }
 }

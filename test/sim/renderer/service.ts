@@ -1,190 +1,242 @@
-import type { Preparation, Service } from '../../../src/render/service/service.js';
-import type {
-  FileChange,
-  Health,
-  RecheckRequest,
-  RestartRequired,
-  ServiceChange,
-  ServiceResult,
-} from '../../../src/render/service/types.js';
-import { hasDefect, parse } from './content.js';
+import { systemError } from '../../../src/lib/errors.js';
+import type { Timer } from '../../../src/lib/io/clock.js';
+import type { ServiceSpec } from '../../../src/render/service/types.js';
+import type { SimulatedProcess } from '../../unit/render/service/simulated-host.js';
+import { mainFileOf, type ProgramConfig } from './confd.js';
+import { hasDefect, startupSettingOf } from './content.js';
 import type { Dice } from './dice.js';
-import type { Process } from './process.js';
-import type { Program } from './program.js';
+import type { Text } from './managed-file.js';
+import { type Contents, Program } from './program.js';
 import type { World } from './world.js';
 
-const TIMEOUT_MS = 30_000;
+const WORKER = 'worker';
+/** With four old workers, reloads are delayed. */
+const WORKER_BYTES = 2 ** 26;
 
-type Outcome = Pick<ServiceResult, 'status' | 'reason' | 'notified' | 'restartRequired'>;
+/** A reload that somebody has asked for. `named` are the files that confetd does so for. */
+interface Request {
+  readonly by: 'confetd' | 'hand';
+  readonly named: readonly string[];
+}
 
-const IGNORED: RestartRequired = {
-  cause: 'comparison',
-  reason: 'it has kept the old file',
-  role: '',
-  process: '',
-  settings: '',
-  content: '',
-};
-
-/** What one process of confetd sees of a service, and does to it. It keeps the promises of `Service`, and no others. */
-export class SimulatedService implements Service {
-  readonly #world: World;
-  readonly #process: Process;
-  readonly #program: Program;
+/** A program with a main process, a PID file and a log, which is all that confetd's service layer sees of it. */
+export class SimulatedService extends Program {
+  /** How it differs from nginx, whose recipe conf.d names. */
+  readonly spec: Partial<ServiceSpec> & Pick<ServiceSpec, 'healthyForMs'>;
+  /** Whether it can take some changes without a reload. */
+  readonly hasRuntimeUpdates: boolean;
+  /** Whether it rejects all that fails its verification, and keeps running then. */
+  readonly isStrict: boolean;
+  /** Whether it exits on files that it can't load, instead of keeping the old ones. */
+  readonly #isFragile: boolean;
+  /** Whether a reload replaces its workers. If not, it reopens its socket, and only a start shows in its generation. */
+  readonly #hasWorkers: boolean;
+  /** How long it runs with a file that has the defect `!late`. */
+  readonly #crashDelayMs: number;
   readonly #dice: Dice;
+  readonly #pidFile: string;
+  readonly #logFile: string;
+  #main: SimulatedProcess | undefined;
+  #worker: SimulatedProcess | undefined;
+  /** The reload in progress. Signals that arrive meanwhile cause one more. */
+  #reload: { readonly timer: Timer; next?: Request } | undefined;
+  #crash: Timer | undefined;
+  #hasRejected = false;
 
-  constructor(world: World, process: Process, program: Program) {
-    this.#world = world;
-    this.#process = process;
-    this.#program = program;
-    this.#dice = world.fork();
+  constructor(world: World, config: ProgramConfig) {
+    super(world, config);
+    const { name } = config;
+    const dice = world.fork();
+    this.#dice = dice;
+    this.#isFragile = dice.chance(0.3);
+    this.isStrict = !this.#isFragile && dice.chance(0.5);
+    this.#hasWorkers = dice.chance(0.75);
+    this.hasRuntimeUpdates = this.#hasWorkers && dice.chance(0.5);
+    this.#crashDelayMs = dice.pick([100, 2_000]);
+    this.#pidFile = `/run/${name}.pid`;
+    this.#logFile = `/var/log/${name}.log`;
+    this.spec = {
+      logFile: this.#logFile,
+      startCmd: this.#commandLine,
+      proof: this.#hasWorkers ? { type: 'workers', title: `^${WORKER}$` } : { type: 'sockets' },
+      healthyForMs: dice.pick([0, 500]),
+      compareCmd: dice.chance(0.5) ? ['compare', '{{dest}}'] : undefined,
+      roles: {},
+    };
+    world.system.texts.set(this.#logFile, '[notice] installed\n');
+    world.system.daemons.set(this.#commandLine, () => this.#startByConfetd());
+    this.#spawn();
   }
 
-  health(): Promise<Health> {
-    return this.#process.call('health', async () => {
-      this.#world.checks.rates.onOperation();
-      await this.#process.delay();
-      const { state, fault, generation } = this.#program;
-      const status = state === 'running' && fault === 'unreachable' ? 'unknown' : state;
-      return {
-        status,
-        reason: `it is ${status}`,
-        generation: status === 'running' ? generation : undefined,
-      };
-    });
+  /** Whether `!late` takes effect within the recipe's `healthy_for`. */
+  get crashesWhileWatched(): boolean {
+    return this.#crashDelayMs < this.spec.healthyForMs;
   }
 
-  prepare(files: readonly FileChange[]): Promise<Preparation> {
-    return this.#process.call('prepare', async () => {
-      this.#world.checks.rates.onOperation();
-      await this.#process.delay();
-      const conflicting = files.filter(({ after }) => hasDefect(after?.toString(), '!port'));
-      return {
-        method: this.#canUpdate(files) ? 'runtime' : 'reload',
-        pressure: this.#dice.pick([undefined, 0, 0.5, 1.5]),
-        conflicts: new Map(conflicting.map(({ dest }) => [dest, 'the port is in use'])),
-      };
-    });
+  /** Whether it has rejected the last reload by confetd, and has kept running. */
+  get hasRejected(): boolean {
+    return this.#hasRejected;
   }
 
-  apply(change: ServiceChange, signal: AbortSignal): Promise<ServiceResult> {
-    const { trace, checks } = this.#world;
-    const { name } = this.#program;
-    return this.#process.call(`apply ${name}`, async () => {
-      checks.rates.onAttempt(`reload of ${name}`);
-      const end = checks.reloads.begin(this.#program);
-      trace.add(name, `apply (${change.purpose}) ${change.files.map(({ dest }) => dest).join(' ')}`);
-      await this.#process.delay(this.#dice.duration(1, 50), signal);
-      const type = change.purpose === 'change' && this.#canUpdate(change.files) ? 'update' : 'reload';
-      const first = await this.#process.effect(() => this.#notify(change, signal));
-      const outcome = await this.#observe(first, change, signal);
-      const {
-        status,
-        reason,
-        notified,
-        restartRequired = new Map(),
-      } = await this.#process.effect(() => outcome);
-      trace.add(name, `${status}: ${reason}`);
-      this.#world.count(`${status} activations`);
-      if (restartRequired.size > 0) this.#world.count('activations that are not in effect');
-      if (status !== 'active') checks.files.onFailure();
-      const isFinal = status !== 'rejected' && !signal.aborted;
-      for (const file of isFinal ? this.#filesOf(change) : []) {
-        file.isUnproven = status !== 'active';
-        file.isRestartRequired ||= restartRequired.has(file.dest);
-      }
-      end(status === 'active' && restartRequired.size === 0, type === 'update' || reason === 'updated');
-      if (status === 'rejected' && notified && change.purpose === 'change')
-        checks.reloads.onRejected(this.#program);
-      const step = { type, ok: status !== 'rejected', text: reason, durationMs: 1 } as const;
-      return {
-        status,
-        reason,
-        notified,
-        output: '',
-        steps: notified ? [step] : [],
-        ...(isFinal && { restartRequired }),
-      };
-    });
+  override start(): void {
+    this.stop();
+    this.beforeLoadByHand();
+    this.#start({ by: 'hand', named: [] });
   }
 
-  recheck({ files }: RecheckRequest): Promise<ReadonlyMap<string, RestartRequired>> {
-    return this.#process.call('recheck', async () => {
-      this.#world.checks.rates.onOperation();
-      await this.#process.delay();
-      return new Map(
-        files
-          .filter((file) => this.#isIgnored(file))
-          .map(({ dest, restartRequired }) => [dest, restartRequired]),
-      );
-    });
+  override reloadByHand(): void {
+    if (this.state === 'running') this.#beginReload({ by: 'hand', named: [] });
   }
 
-  /** Like `compare_cmd`. */
-  #isIgnored({ dest }: FileChange): boolean {
-    const { loaded, text } = this.#world.file(dest);
-    return loaded !== text;
+  stop(): void {
+    this.#exit('stopped');
+    this.world.system.texts.delete(this.#pidFile);
   }
 
-  #filesOf({ files }: ServiceChange) {
-    return this.#program.files(files.map(({ dest }) => dest));
+  /** Leaves the PID file behind. */
+  crash(): void {
+    if (this.state === 'running') this.#exit('crashed');
   }
 
-  /** Like HAProxy's servers, plain values can be changed in a running service, which can't tell whether it has `before`. */
-  #canUpdate(files: readonly FileChange[]): boolean {
-    const { hasRuntimeUpdates, state, fault } = this.#program;
-    const isPlain = (content: Buffer | undefined) => /^\d+$/.test(parse(content?.toString())?.own ?? '');
-    const isUpdate = ({ before, after, isBeforeAssumed }: FileChange): boolean =>
-      isPlain(before) && isPlain(after) && isBeforeAssumed !== true;
-    return (
-      hasRuntimeUpdates &&
-      state === 'running' &&
-      fault === undefined &&
-      files.length > 0 &&
-      files.every(isUpdate)
-    );
+  protected override isValid(texts: readonly Text[]): boolean {
+    const isRejected = (text: Text): boolean =>
+      hasDefect(text, '!port') || (this.isStrict && hasDefect(text, '!verify'));
+    return super.isValid(texts) && !texts.some(isRejected);
   }
 
-  #notify(change: ServiceChange, signal: AbortSignal): Outcome {
-    const program = this.#program;
-    const { state, fault } = program;
-    if (signal.aborted) return { status: 'unverified', reason: 'confetd stops', notified: false };
-    if (state === 'stopped') return { status: 'stopped', reason: 'it was stopped', notified: false };
-    if (fault === 'unreachable') return { status: 'rejected', reason: 'it is unreachable', notified: false };
-    this.#world.checks.reloads.onReload(
-      program,
-      change.files.map(({ dest }) => dest),
-    );
-    if (change.purpose === 'change' && this.#canUpdate(change.files)) {
-      for (const { dest, before, after } of change.files) {
-        const file = this.#world.file(dest);
-        // The model doesn't know what a service has read of a file that is moving.
-        const fits = file.isMoving || [before, after].some((content) => content?.toString() === file.loaded);
-        file.load(fits ? after?.toString() : `an update of ${file.loaded}`);
-      }
-      this.#world.checks.rejections.onInput();
-      return { status: 'active', reason: 'updated', notified: true };
+  get #commandLine(): string {
+    return `nginx -c ${mainFileOf(this.name)}`;
+  }
+
+  #onSignal(signal: NodeJS.Signals): void {
+    const { checks } = this.world;
+    if (this.fault === 'unreachable') throw systemError('EPERM', 'kill');
+    const named = checks.services.onAction(this, signal === 'SIGHUP' ? 'reload' : 'stop');
+    this.#hasRejected = false;
+    if (signal === 'SIGHUP') this.#beginReload({ by: 'confetd', named });
+    else this.stop();
+  }
+
+  #startByConfetd(): { readonly exitCode: number; readonly output: string } {
+    if (this.state === 'running') return { exitCode: 1, output: 'Address already in use\n' };
+    this.#start({ by: 'confetd', named: this.world.checks.services.onAction(this, 'start') });
+    return { exitCode: this.#main === undefined ? 1 : 0, output: '' };
+  }
+
+  #start({ by, named }: Request): void {
+    const contents = this.read(named);
+    this.#spawn();
+    if (this.accepts(contents)) this.#run(contents, by, false);
+    else this.#reject(contents, true);
+    this.world.checks.services.onStart(this);
+  }
+
+  /** The files are read at once, but take effect only at the end. */
+  #beginReload(request: Request): void {
+    const { clock } = this.world;
+    if (this.#reload !== undefined) {
+      this.#reload.next = this.#reload.next?.by === 'confetd' ? this.#reload.next : request;
+      return;
     }
-    if (fault === 'ignoring' && state === 'running') {
-      const ignored = change.files.filter((file) => this.#isIgnored(file));
-      const restartRequired = new Map(ignored.map(({ dest }) => [dest, IGNORED]));
-      return { status: 'active', reason: 'reloaded', notified: true, restartRequired };
-    }
-    const hasLoaded = !(fault === 'hanging' && this.#dice.chance(0.5)) && program.load(this.#filesOf(change));
-    if (fault === 'blind') return { status: 'unverified', reason: 'there is no proof', notified: true };
-    if (fault === 'hanging') return { status: 'rejected', reason: 'it hangs', notified: true };
-    return { status: hasLoaded ? 'active' : 'rejected', reason: 'reloaded', notified: true };
+    if (request.by === 'hand') this.beforeLoadByHand();
+    const contents = this.read(request.named);
+    const durationMs =
+      this.fault === 'hanging' ? this.#dice.duration(2_000, 50_000) : this.#dice.duration(1, 500);
+    const untilMs = clock.monotonicMs() + durationMs;
+    Object.assign(this.#main ?? {}, { busyUntilMs: untilMs, blocksSignalsUntilMs: untilMs });
+    const timer = clock.schedule(durationMs, () => {
+      const { next } = this.#reload ?? {};
+      this.#reload = undefined;
+      this.#endReload(contents, request);
+      if (next !== undefined && this.state === 'running') this.#beginReload(next);
+    });
+    this.#reload = { timer };
   }
 
-  /** Waits for the proof, and for the time that the service must stay healthy. */
-  async #observe(outcome: Outcome, change: ServiceChange, signal: AbortSignal): Promise<Outcome> {
-    if (!outcome.notified) return outcome;
-    const proofMs = this.#program.fault === 'hanging' ? TIMEOUT_MS : this.#dice.duration(1, 500);
-    const isMonitored = change.purpose === 'change' && outcome.status !== 'rejected';
-    await this.#process.delay(proofMs + (isMonitored ? (change.healthyForMs ?? 0) : 0), signal);
-    const { state } = this.#program;
-    if (signal.aborted) return { ...outcome, status: 'unverified', reason: 'confetd stops' };
-    if (state === 'running') return outcome;
-    return { ...outcome, status: state === 'stopped' ? 'stopped' : 'rejected', reason: `it is ${state}` };
+  #endReload(contents: Contents, { by, named }: Request): void {
+    if (by === 'hand') this.loadedByHandAtMs = this.world.clock.monotonicMs();
+    if (!this.accepts(contents)) {
+      this.#reject(contents, this.#isFragile);
+      this.#hasRejected ||= by === 'confetd' && !this.#isFragile;
+      return;
+    }
+    const isIgnoring = this.fault === 'ignoring' && this.spec.compareCmd !== undefined && by === 'confetd';
+    // conf.d may have given a file to another program meanwhile.
+    const own = isIgnoring ? [] : this.files(named);
+    const taken = [...contents].filter(
+      ([file, text]) => own.includes(file) && startupSettingOf(text) === startupSettingOf(file.loaded),
+    );
+    this.#replaceWorker();
+    this.#run(new Map(taken), by, by === 'hand' && !this.#hasWorkers);
+  }
+
+  #run(contents: Contents, by: Request['by'], isHidden: boolean): void {
+    const { clock, checks } = this.world;
+    const late = [...contents].filter(([, text]) => hasDefect(text, '!late'));
+    const causes = late.filter(([{ loaded }, text]) => text !== loaded).map(([file]) => file);
+    const onCrash = by === 'confetd' ? checks.services.onLoaded(this, causes) : undefined;
+    this.load(contents, isHidden);
+    this.#crash?.cancel();
+    if (late.length === 0) return;
+    this.#crash = clock.schedule(this.#crashDelayMs, () => {
+      this.crash();
+      onCrash?.();
+    });
+  }
+
+  #reject(contents: Contents, exits: boolean): void {
+    const { texts } = this.world.system;
+    const lacksPort = [...contents.values()].some((text) => hasDefect(text, '!port'));
+    const error = lacksPort ? 'Address already in use' : 'invalid';
+    texts.set(this.#logFile, `${texts.get(this.#logFile)}[emerg] ${error}\n`);
+    if (exits) this.crash();
+  }
+
+  #spawn(): void {
+    const { system } = this.world;
+    this.#main = system.start('nginx', {
+      title: this.#commandLine,
+      onSignal: (signal) => this.#onSignal(signal),
+    });
+    system.texts.set(this.#pidFile, String(this.#main.pid));
+    this.#replaceWorker();
+    this.#become('running');
+  }
+
+  #replaceWorker(): void {
+    const { system, clock } = this.world;
+    const [main, old] = [this.#main as SimulatedProcess, this.#worker];
+    if (!this.#hasWorkers) {
+      main.sockets.clear();
+      system.listen(main, 80);
+      return;
+    }
+    const { pid } = main;
+    this.#worker = system.start('nginx', {
+      parent: pid,
+      group: pid,
+      title: WORKER,
+      memoryBytes: WORKER_BYTES,
+    });
+    if (old === undefined) return;
+    old.title = `${WORKER} is shutting down`;
+    clock.schedule(this.#dice.duration(1, 10_000), () => system.kill(old.pid));
+  }
+
+  #exit(state: 'stopped' | 'crashed'): void {
+    if (this.#main !== undefined) this.world.system.kill(this.#main.pid);
+    this.#reload?.timer.cancel();
+    this.#crash?.cancel();
+    this.#main = undefined;
+    this.#worker = undefined;
+    this.#reload = undefined;
+    this.#become(state);
+  }
+
+  #become(state: Program['state']): void {
+    if (state === this.state) return;
+    this.world.trace.add(this.name, `is ${state}`);
+    this.state = state;
+    this.stateSinceMs = this.world.clock.monotonicMs();
   }
 }

@@ -1,5 +1,6 @@
 import { dirname } from 'node:path';
 import { assert } from '../../../src/lib/assert.js';
+import { SimulatedHost } from '../../unit/render/service/simulated-host.js';
 import { Violations } from '../check/violations.js';
 import { VirtualClock } from '../clock.js';
 import { Trace, type TraceOptions } from '../trace.js';
@@ -9,8 +10,9 @@ import { INVARIANTS, type Invariant } from './check/invariants.js';
 import { RateCheck } from './check/rate-check.js';
 import { RejectionCheck } from './check/rejection-check.js';
 import { ReloadCheck } from './check/reload-check.js';
+import { ServiceCheck } from './check/service-check.js';
 import { type Confd, destinationsOf, randomConfd, TEMPLATES, templateOf, toToml } from './confd.js';
-import { BROKEN_TEMPLATE, SHARED_KEY } from './content.js';
+import { BROKEN_TEMPLATE, BUSY_PORT, SHARED_KEY } from './content.js';
 import { Dice } from './dice.js';
 import { Disk, type Writer } from './disk.js';
 import { DiskFaults } from './files.js';
@@ -20,6 +22,7 @@ import { ManagedFile } from './managed-file.js';
 import { OtherAdmin } from './other-admin.js';
 import { Program } from './program.js';
 import { SANDBOXES } from './sandbox.js';
+import { SimulatedService } from './service.js';
 
 export interface WorldOptions extends TraceOptions {
   readonly wrapDeps?: DepsWrapper | undefined;
@@ -37,7 +40,10 @@ export class World {
   readonly disk: Disk;
   readonly diskFaults = new DiskFaults();
   readonly keys = new Keys(this);
+  /** The processes and sockets of the services, and their PID files and logs. */
+  readonly system = new SimulatedHost(this.clock);
   readonly programs: readonly Program[];
+  readonly services: readonly SimulatedService[];
   readonly destinations: readonly ManagedFile[];
   readonly host: Host;
   readonly otherAdmin: OtherAdmin;
@@ -45,6 +51,7 @@ export class World {
   readonly checks = {
     files: new FileCheck(this),
     reloads: new ReloadCheck(this),
+    services: new ServiceCheck(this),
     answers: new AnswerCheck(this),
     rejections: new RejectionCheck(this),
     rates: new RateCheck(this),
@@ -53,6 +60,8 @@ export class World {
   readonly templates = new Map<string, number | undefined>();
   areRolloutsPaused = false;
   isSandboxWrong = false;
+  /** The probability that a system call of the service layer fails with EMFILE. */
+  shortageRate = 0;
   #confd: Confd;
   #templateVersions = 0;
   readonly #dice: Dice;
@@ -74,7 +83,12 @@ export class World {
     const confd = randomConfd(this.fork());
     this.#confd = confd;
     this.#traceConfd(new Map());
-    this.programs = confd.programs.map((program) => new Program(this, program));
+    this.system.installed.add('nginx');
+    this.system.listen(this.system.start('other'), BUSY_PORT);
+    this.programs = confd.programs.map((program) =>
+      program.kind === 'service' ? new SimulatedService(this, program) : new Program(this, program),
+    );
+    this.services = this.programs.filter((program) => program instanceof SimulatedService);
     this.destinations = confd.files.flatMap(destinationsOf).map((one) => new ManagedFile(this, one, confd));
     this.disk.makeDirectory(TEMPLATES);
     for (const { name } of confd.files) this.writeTemplate(name, true);
@@ -129,6 +143,12 @@ export class World {
     const program = this.programs.find((one) => one.name === name);
     assert(program !== undefined, `${name} is not a program`);
     return program;
+  }
+
+  service(name: string): SimulatedService {
+    const service = this.program(name);
+    assert(service instanceof SimulatedService, `${name} is not a service`);
+    return service;
   }
 
   writeTemplate(name: string, isValid: boolean): void {

@@ -14,8 +14,9 @@ class FileHistory {
   readonly previous = new Set<Text>();
   /** When the last of them was replaced. */
   replacedAtMs = 0;
-  /** What confetd has written last. */
+  /** What confetd has written last, and what that has replaced. */
   own: Text;
+  replaced: Text;
   readonly foreign = new Set<Text>();
   readonly checked = new Set<Text>();
   readonly verified = new Set<Text>();
@@ -43,8 +44,8 @@ export class FileCheck {
     if (writer === 'hand' || (writer === 'fault' && text !== undefined && parse(text) === undefined)) {
       const isUndone = text !== undefined && text === history.own && !file.isItem;
       if (!isUndone) history.foreign.add(text);
-      // Whoever puts an earlier content back answers for it.
-      if (text !== history.own) history.writtenAtMs.delete(text);
+      // Whoever puts an earlier content back answers for it. So does one whose edit has left a rollback nothing to do.
+      if (text !== history.own || before === history.replaced) history.writtenAtMs.delete(text);
       file.editedAtMs = this.#world.clock.monotonicMs();
       // If confetd is about to replace the file, it may have read either.
       history.previous.add(before).add(text);
@@ -56,6 +57,7 @@ export class FileCheck {
     file.isForeign = history.foreign.has(text) || isTakenOver;
     if (writer !== 'confetd') return false;
     history.own = text;
+    history.replaced = before;
     this.#world.count('files written');
     file.writtenAtMs = this.#world.clock.monotonicMs();
     const hasFailed = this.#failedAtMs >= history.replacedAtMs - SWAP_MS;

@@ -12,6 +12,9 @@ export const INVARIANTS = [
   'a reload has a cause',
   'a group is reloaded in one revision',
   'a rollback is reloaded',
+  "a service's result is true",
+  'a change that crashes a service is rolled back',
+  'a restart is completed',
 
   'an up-to-date file matches the keys',
   'an up-to-date file is loaded',

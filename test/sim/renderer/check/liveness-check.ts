@@ -2,7 +2,7 @@ import { basename, dirname } from 'node:path';
 import { sleep } from '../../../../src/lib/io/clock.js';
 import type { ResourceStatus } from '../../../../src/proto/generated/render.js';
 import { type ReasonName, stateName } from '../../../../src/proto/render-status.js';
-import { keyOf, parse } from '../content.js';
+import { keyOf, parse, startupSettingOf } from '../content.js';
 import type { Dice } from '../dice.js';
 import { type Daemon, STATE_DIRECTORY } from '../host.js';
 import type { ManagedFile } from '../managed-file.js';
@@ -59,6 +59,13 @@ export class LivenessCheck {
     // Without a state directory, the file of a deleted item stays, and it may be one that its program rejects.
     for (const file of destinations)
       if (file.text !== undefined && keys.value(file.key) === undefined) otherAdmin.write(file, undefined);
+    // Only a restart changes a startup setting.
+    for (const file of destinations.filter(
+      ({ text, loaded }) => startupSettingOf(`${text} ${loaded}`) !== '',
+    )) {
+      otherAdmin.edit(file);
+      file.program?.start();
+    }
     for (const program of programs) program.startByHand();
     const { ok = false, files = [] } = (await host.runOnce()) ?? {};
     const errors = files.map(({ error }) => error).filter((error) => error !== '');
@@ -66,7 +73,7 @@ export class LivenessCheck {
   }
 
   async #recover(): Promise<void> {
-    const { host, programs } = this.#world;
+    const { host, services, checks, clock } = this.#world;
     const { process } = await this.#daemon();
     // A pause takes effect only when it has been saved.
     await process.drainRequests();
@@ -74,19 +81,44 @@ export class LivenessCheck {
     if (process.unreadable.has(STATE_DIRECTORY)) await host.restart(10_000);
     const { renderer } = await this.#daemon();
     await host.resume('');
-    for (const program of programs) if (program.state === 'stopped') program.startByHand();
+    for (const service of services)
+      if (service.state === 'stopped' && !checks.services.isRestarting(service)) service.start();
     const needsOperator = (file: ResourceStatus, all: readonly ResourceStatus[]): boolean =>
       NEED_OPERATOR.includes(codeOf(file)) ||
+      all.some((other) => this.#isBrokenEdit(other, file)) ||
       (OF_GROUP.includes(codeOf(file)) && all.some((other) => NEED_OPERATOR.includes(codeOf(other))));
-    const left = await this.#converge('all that can be applied is', RECOVERY_MS, needsOperator);
+    const left = await this.#converge(
+      'all that can be applied is',
+      RECOVERY_MS,
+      (file, all) => needsOperator(file, all) && !services.some((one) => checks.services.isRestarting(one)),
+    );
+    checks.services.onRecovered();
     if (left.length === 0) return;
     this.#world.count('recoveries with an operator');
     for (const { dest } of left.filter((file) => ['Modified', 'KeysMissing'].includes(codeOf(file))))
       await host.operate(`accept ${dest}`, () => renderer.accept(dest));
-    this.#world.checks.reloads.onRetry();
+    checks.reloads.onRetry();
     await host.operate('retry', async () => renderer.retry(''));
-    for (const program of programs) program.startByHand();
-    await this.#converge('an operator can get everything applied', RECOVERY_MS);
+    for (const service of services) service.startByHand();
+    const invariant = 'an operator can get everything applied';
+    const ignored = await this.#converge(
+      invariant,
+      RECOVERY_MS,
+      (file) => codeOf(file) === 'RestartRequired',
+    );
+    if (ignored.length === 0) return;
+    // The last change may still be on its way.
+    await sleep(clock, CHANGE_MS);
+    for (const program of new Set(ignored.map(({ dest }) => this.#world.file(dest).program)))
+      program?.restartByHand();
+    await this.#converge(invariant, RECOVERY_MS);
+  }
+
+  /** See "Limits" in life-of-a-file.md: an edit that fails the verification holds up the other files of its program. */
+  #isBrokenEdit(edited: ResourceStatus, other: ResourceStatus): boolean {
+    const { program, text } = this.#world.file(edited.dest);
+    const isRelated = program === this.#world.file(other.dest).program;
+    return codeOf(edited) === 'Modified' && isRelated && program?.verifies([text]) === false;
   }
 
   async #renewCertificate(service: string): Promise<void> {
@@ -121,7 +153,7 @@ export class LivenessCheck {
 
   /** One file can't be applied, and another one of the same program changes. Only a `[[group]]` relates files. */
   async #obstructOneFile(): Promise<void> {
-    const { keys, clock, host, programs, checks } = this.#world;
+    const { keys, clock, host, programs, services, checks } = this.#world;
     const dice = this.#dice;
     const pairs = programs
       .map((program) => program.files().filter(({ key }) => keys.value(key) !== undefined))
@@ -137,6 +169,9 @@ export class LivenessCheck {
       ...(stuck.treatment?.file.hasCheck === true ? ['!check'] : []),
       ...(stuck.treatment?.program.verifies === true ? ['!verify', '!verify'] : []),
       ...(stuck.program?.kind === 'service' ? ['!load'] : []),
+      ...(services.some((service) => service === stuck.program && service.crashesWhileWatched)
+        ? ['!late', '!late']
+        : []),
     ]);
     if (obstacle === 'pause') await host.pause(stuck.dest, 0);
     const value = `${keys.revision + 1}${obstacle === 'pause' ? '' : obstacle}`;
@@ -160,9 +195,8 @@ export class LivenessCheck {
 
   /** The first reload may cost one by confetd, if a file has been touched since the last. */
   async #rotateLogs(): Promise<void> {
-    const { programs, clock } = this.#world;
+    const { services, clock } = this.#world;
     const invariant = 'a reload by somebody else causes none';
-    const services = programs.filter(({ kind }) => kind === 'service');
     if (services.length === 0) return;
     for (const isFirst of [true, false]) {
       const before = this.#work();

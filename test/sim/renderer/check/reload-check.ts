@@ -74,12 +74,16 @@ export class ReloadCheck {
     this.#justEnded.set(file, { untilMs: clock.monotonicMs() + LOOK_MS, hide });
   }
 
-  /** The program is about to read its files. `named` are those that confetd says the reload is for, if it does. */
-  onReload(program: Program, named: readonly string[]): void {
+  /**
+   * The program is about to read its files. `named` are those that confetd says the reload is for, if it does.
+   * `isSequel`: it continues an action with the same cause, as a reload after an update that has failed.
+   */
+  onReload(program: Program, named: readonly string[], { needsCheck = true, isSequel = false } = {}): void {
     const world = this.#world;
     const files = program.files(named);
     world.count('reloads');
-    for (const file of files.filter(({ isMoving, treatment }) => !isMoving && treatment?.program.verifies)) {
+    const verified = files.filter(({ isMoving, treatment }) => !isMoving && treatment?.program.verifies);
+    for (const file of needsCheck ? verified : []) {
       const detail = `${program.name} gets ${file.dest}: ${file.text}`;
       world.check('only verified content is loaded', !world.checks.files.isUnverified(file), detail);
     }
@@ -92,7 +96,7 @@ export class ReloadCheck {
         world.check('only durable content is loaded', world.disk.isDurable(dest), dest);
     // Keys may come to match an edit by hand, and confetd can't know whether the program has loaded that edit.
     const hasMatchingEdit = files.some((file) => file.isForeign && file.revisionsOf(file.text).length > 0);
-    if (!this.#excused.has(program) && !this.#makingUp.has(program) && !hasMatchingEdit) {
+    if (!this.#excused.has(program) && !this.#makingUp.has(program) && !hasMatchingEdit && !isSequel) {
       const differs = files.some(
         ({ text, loaded, isRestartRequired }) => text !== loaded || isRestartRequired,
       );
@@ -167,7 +171,9 @@ export class ReloadCheck {
 
   /** Somebody else has the program load its files. That alone is no cause for a reload. */
   beforeLoadByHand(program: Program): void {
-    if (program.files().every((file) => file.text === file.loaded)) return;
+    // See "Limits" in life-of-a-file.md: it may have undone a runtime update.
+    const mayBeUpdating = this.#reloading.has(program) && program.kind === 'service';
+    if (!mayBeUpdating && program.files().every((file) => file.text === file.loaded)) return;
     this.excuse(program);
     this.#retried.add(program);
   }
@@ -191,6 +197,14 @@ export class ReloadCheck {
     this.#doubtful.add(file);
     this.excuse(program);
     this.#retried.add(program);
+  }
+
+  /** See "Limits" in life-of-a-file.md: an item that is found in place and fails its check can cost one reload. */
+  onCheckFailed(named: readonly string[]): void {
+    const { destinations, host } = this.#world;
+    const sinceMs = host.hasState ? 0 : (host.process?.startedAtMs ?? 0);
+    for (const file of destinations)
+      if (file.isItem && named.includes(file.dest) && file.writtenAtMs < sinceMs) this.#doubtful.add(file);
   }
 
   onPause(dest: string): void {

@@ -37,7 +37,7 @@ type LaunchStatus = Awaited<ReturnType<LaunchedCommand['poll']>>;
 
 /** A host whose processes, ports, files and commands are defined by the test. Time passes only in `clock`. */
 export class SimulatedHost implements Host {
-  readonly clock = new VirtualClock();
+  readonly clock: VirtualClock;
   readonly running = new Map<number, SimulatedProcess>();
   readonly listeners: Listener[] = [];
   /** Nothing listens on these ports, even if a process should. */
@@ -64,6 +64,10 @@ export class SimulatedHost implements Host {
   /** The sockets of processes in another PID namespace. */
   readonly hiddenListeners: Listener[] = [];
   #nextPid = 100;
+
+  constructor(clock = new VirtualClock()) {
+    this.clock = clock;
+  }
 
   start(program: string, more: Partial<SimulatedProcess> = {}): SimulatedProcess {
     const pid = more.pid ?? this.#nextPid++;

@@ -1,0 +1,176 @@
+import type { Service } from '../../../../src/render/service/service.js';
+import type { ServiceChange, ServiceResult } from '../../../../src/render/service/types.js';
+import type { ManagedFile } from '../managed-file.js';
+import type { Process } from '../process.js';
+import type { SimulatedService } from '../service.js';
+import type { World } from '../world.js';
+
+/** Longer than confetd needs to notice a crash and to restore the files. */
+const ROLLBACK_MS = 10_000;
+/** confetd looks at a service at intervals, so it may miss a crash at the very end of its watch. */
+const MARGIN_MS = 100;
+
+/** What confetd can do to a service. An `unchecked update` is one that the driver has allowed without a check. */
+type Action = 'reload' | 'stop' | 'start' | 'update' | 'unchecked update';
+
+/** A call of `Service.apply` that hasn't returned. */
+interface Application {
+  readonly change: ServiceChange;
+  readonly named: readonly string[];
+  readonly actions: Action[];
+}
+
+/** Compares what the service layer tells the engine with what it has done to a service. */
+export class ServiceCheck {
+  readonly #world: World;
+  readonly #applications = new Map<SimulatedService, Application>();
+  /** The services for which the driver has last said that a reload needs no check before it. */
+  readonly #safe = new Set<SimulatedService>();
+  /** The services that confetd has stopped for a restart, and that nobody has started since. */
+  readonly #restarting = new Set<SimulatedService>();
+
+  constructor(world: World) {
+    this.#world = world;
+  }
+
+  /** Returns a service that behaves like the given one, and is checked. */
+  watch(service: Service, program: SimulatedService, process: Process): Service {
+    const { rates } = this.#world.checks;
+    const call = <T>(name: string, task: () => Promise<T> | undefined): Promise<T> => {
+      rates.onOperation();
+      return process.call(`${name} ${program.name}`, () => task() as Promise<T>);
+    };
+    return {
+      health: () => call('health', () => service.health()),
+      checkContext: (...args) => call('checkContext', () => service.checkContext?.(...args)),
+      prepare: (...args) => call('prepare', () => service.prepare(...args)),
+      recheck: (...args) => call('recheck', () => service.recheck?.(...args)),
+      apply: (change, signal, ...rest) =>
+        call('apply', async () => {
+          const end = this.#begin(program, change, signal);
+          const result = await service.apply(change, signal, ...rest);
+          return process.effect(() => end(result));
+        }),
+    };
+  }
+
+  onAnalyzed(service: SimulatedService, isReloadSafe: boolean): void {
+    if (isReloadSafe) this.#safe.add(service);
+    else this.#safe.delete(service);
+  }
+
+  /** confetd is about to act on a service. Returns the files that it does so for. */
+  onAction(service: SimulatedService, action: Action): readonly string[] {
+    const { trace, checks, host, diskFaults, clock } = this.#world;
+    const application = this.#applications.get(service);
+    if (application === undefined) throw new Error(`a ${action} of ${service.name} without a change`);
+    const { named, actions } = application;
+    trace.add(service.name, `${action} by confetd`);
+    this.#world.count(`${action}s of services`);
+    checks.reloads.onReload(service, named, {
+      needsCheck: action !== 'unchecked update' && !(action === 'reload' && this.#safe.has(service)),
+      isSequel: actions.length > 0,
+    });
+    actions.push(action);
+    // Only a saved record tells the next process.
+    if (action === 'stop' && host.hasState && !diskFaults.mayStall(clock.monotonicMs()))
+      this.#restarting.add(service);
+    return named;
+  }
+
+  onStart(service: SimulatedService): void {
+    if (this.#restarting.delete(service)) this.#world.check('a restart is completed', true, '');
+  }
+
+  /** Whether it is up to confetd to start the service. */
+  isRestarting(service: SimulatedService): boolean {
+    return this.#restarting.has(service);
+  }
+
+  /** Called when confetd has had all the time to recover. */
+  onRecovered(): void {
+    for (const { name } of this.#restarting)
+      this.#world.check('a restart is completed', false, `confetd has left ${name} stopped`);
+  }
+
+  /** A service loads files for confetd, and `causes` will make it crash. The returned function is called when it does. */
+  onLoaded(service: SimulatedService, causes: readonly ManagedFile[]): (() => void) | undefined {
+    const { clock, host, diskFaults } = this.#world;
+    const { change, named = [] } = this.#applications.get(service) ?? {};
+    const { process } = host;
+    if (change?.purpose !== 'change' || change.isResumed === true || process === undefined) return undefined;
+    const loadedAtMs = clock.monotonicMs();
+    const watchedMs = service.spec.healthyForMs + (change.healthyForMs ?? 0);
+    const changed = causes.filter(
+      ({ dest, writtenAtMs, editedAtMs }) => named.includes(dest) && writtenAtMs > editedAtMs,
+    );
+    const isDisturbed = (file: ManagedFile): boolean =>
+      host.daemon?.process !== process ||
+      diskFaults.mayStall(loadedAtMs) ||
+      Math.max(service.loadedByHandAtMs, file.editedAtMs, file.movedAtMs) >= loadedAtMs;
+    const check = (): void => {
+      for (const file of changed.filter((one) => !isDisturbed(one)))
+        this.#world.check(
+          'a change that crashes a service is rolled back',
+          file.writtenAtMs > loadedAtMs,
+          file.dest,
+        );
+    };
+    return () => {
+      if (clock.monotonicMs() + MARGIN_MS < loadedAtMs + watchedMs)
+        process.clock.schedule(ROLLBACK_MS, check);
+    };
+  }
+
+  /** A system call of the service layer is about to fail. */
+  onShortage(): void {
+    const { checks } = this.#world;
+    checks.files.onFailure();
+    checks.rejections.onInput();
+  }
+
+  #begin(
+    service: SimulatedService,
+    change: ServiceChange,
+    signal: AbortSignal,
+  ): (result: ServiceResult) => ServiceResult {
+    const world = this.#world;
+    const { trace, checks, clock } = world;
+    const { name } = service;
+    const beganAtMs = clock.monotonicMs();
+    const named = change.files.map(({ dest }) => dest);
+    const actions: Action[] = [];
+    checks.rates.onAttempt(`reload of ${name}`);
+    const end = checks.reloads.begin(service);
+    trace.add(name, `apply (${change.purpose}) ${named.join(' ')}`);
+    this.#applications.set(service, { change, named, actions });
+    return (result) => {
+      const { status, reason, notified, restartRequired = new Map() } = result;
+      this.#applications.delete(service);
+      trace.add(name, `${status}: ${reason}`);
+      world.count(`${status} activations`);
+      if (restartRequired.size > 0) world.count('activations that are not in effect');
+      const hasActed = actions.length > 0;
+      const isTrue = {
+        active: hasActed,
+        // Otherwise the restored files need a reload.
+        rejected: notified || !hasActed || (actions.join() === 'reload' && service.hasRejected),
+        unverified: hasActed,
+        stopped: service.state === 'stopped' || service.stateSinceMs >= beganAtMs,
+      }[status];
+      const detail = `${name} is ${service.state} after [${actions.join(', ')}], but the result is ${status}`;
+      if (!signal.aborted) world.check("a service's result is true", isTrue, detail);
+      if (status !== 'active') checks.files.onFailure();
+      const isFinal = status !== 'rejected' && !signal.aborted;
+      for (const file of isFinal ? service.files(named) : []) {
+        file.isUnproven = status !== 'active';
+        file.isRestartRequired ||= restartRequired.has(file.dest);
+      }
+      const isUpdate = actions.every((action) => action.endsWith('update'));
+      end(status === 'active' && restartRequired.size === 0, isUpdate);
+      if (status === 'rejected' && notified && change.purpose === 'change')
+        checks.reloads.onRejected(service);
+      return result;
+    };
+  }
+}
