@@ -32,7 +32,7 @@ export interface Outdated {
   /** Reloads in a row that have begun but not ended, and the service or command that they were for. */
   readonly interruptions: number;
   readonly reloader: string;
-  /** confetd has stopped the service for a restart, and may have ended before it started it again. */
+  /** confetd has stopped the service for a restart, and may not have started it again. */
   readonly isRestarting: boolean;
   /** The last reload has succeeded, but the file was written to while it ran. */
   readonly wasDisturbed: boolean;

@@ -272,8 +272,12 @@ type Reloaded = Extract<RecordUpdate, { type: 'Reloaded' }>;
 
 /** The reload has ended, so it wasn't interrupted. If it has succeeded, the update `Loaded` follows. */
 function afterAttempt(loaded: Loaded | undefined, { reload, staysInPlace }: Reloaded): Loaded | undefined {
-  const ended = loaded?.is === 'Outdated' ? { ...loaded, interruptions: 0, isRestarting: false } : undefined;
   const failure = failureInPlace(reload);
+  // After a failure, a service that confetd has stopped may still be down.
+  const ended =
+    loaded?.is === 'Outdated'
+      ? { ...loaded, interruptions: 0, isRestarting: loaded.isRestarting && failure !== undefined }
+      : undefined;
   if (failure !== undefined && staysInPlace) return { ...(ended ?? OUTDATED), failure };
   return ended ?? loaded;
 }

@@ -105,3 +105,26 @@ it('a restart that had begun when confetd was killed is completed by the next st
   expect(told).toEqual([false, false, true, false]);
   expect(service.running).toEqual({ x: 'newer', y: 'newer' });
 });
+
+it('a restart that has failed after the stop is completed by the next start', async () => {
+  const files = new MemoryFiles(['/c/templates', '/out', '/state']);
+  const source = sourceOf({ '/a': 'old' });
+  const service = new SimulatedService();
+  const apply = service.apply.bind(service);
+  for (const name of ['x', 'y']) files.put(`/c/templates/${name}.hbs`, '$/a');
+  const rig = await rigOf(files, source, service).start(...RESOURCES);
+  service.apply = async ({ purpose, recordRestart }) => {
+    const notified = purpose === 'change';
+    if (notified) await recordRestart?.();
+    return { status: 'rejected', reason: 'too many open files', output: '', notified, steps: [] };
+  };
+  await rig.put({ '/a': 'new' });
+  await rig.renderer.shutdown();
+  const told: (boolean | undefined)[] = [];
+  service.apply = (change, signal) => {
+    told.push(change.isRestarting);
+    return apply(change, signal);
+  };
+  await (await rigOf(files.reboot('all'), source, service).start(...RESOURCES)).put({ '/a': 'newer' });
+  expect([told[0], told.at(-1)]).toEqual([true, false]);
+});
