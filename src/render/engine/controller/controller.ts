@@ -227,6 +227,12 @@ export class Controller {
     return this.#draining === undefined && this.#running.size === 0;
   }
 
+  /** Resolves once no service is watched in the background, and the rollbacks that follow have ended. */
+  async endOfWatches(): Promise<void> {
+    await Promise.all([...this.#serviceGroups].map(({ watched }) => watched.idle()));
+    await this.idle();
+  }
+
   /** Cancels all timers. `stopping` must be aborted, so that no further reconcile begins. */
   close(): void {
     this.#timers.close();
@@ -290,7 +296,7 @@ export class Controller {
   /** `isOneOfMany`: the group waits for its turn, so that small changes can overtake it. */
   #start(group: ReloadGroup, isOneOfMany = false): void {
     group.supersede();
-    if (this.#running.has(group) || this.#deps.stopping.aborted) return;
+    if (this.#running.has(group) || this.#isStopped(group)) return;
     if (group.hasWork && !isOneOfMany) this.#running.set(group, this.#run(group));
     else if (group.hasWork || group.queue.isScanning) {
       this.#waiting[group.hasWork ? 'dirty' : 'scan'].add(group);
@@ -299,6 +305,11 @@ export class Controller {
       this.#groups.delete(group.key);
       for (const groups of [this.#serviceGroups, this.#polled, this.#timers]) groups.delete(group);
     }
+  }
+
+  /** Once confetd is stopping, no reconcile begins but the rollback after a crash. */
+  #isStopped(group: ReloadGroup): boolean {
+    return this.#deps.stopping.aborted && !group.isRollbackDue;
   }
 
   /** Starts groups with a slice of files in each turn of the event loop, so that keys and requests are served in between. */
@@ -341,11 +352,11 @@ export class Controller {
   }
 
   async #reconcile(group: ReloadGroup): Promise<GroupReport | undefined> {
-    const { pendingItems, stopping } = this.#deps;
+    const { pendingItems } = this.#deps;
     // Keys can change at any await, so none may come between the last check and the start of the reconcile.
     for (let update = pendingItems?.(group); update !== undefined; update = pendingItems?.(group))
       await update;
-    if (!(group.hasWork || group.queue.isScanning) || stopping.aborted) return undefined;
+    if (!(group.hasWork || group.queue.isScanning) || this.#isStopped(group)) return undefined;
     // A stalled group only finishes its journal, so its files keep their retries.
     if (group.isIdle) for (const file of group.candidates) this.#timers.delete(file);
     this.#busy.add(group);

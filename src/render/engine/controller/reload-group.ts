@@ -6,7 +6,7 @@ import { type Batch, dueBatch, retryAtMs } from '../core/batch.js';
 import { afterObservation, isReloadDue } from '../core/loaded.js';
 import { type Reason, type ReloadLoop, reasonOf } from '../core/reasons.js';
 import { type RecordUpdate, updated } from '../core/record.js';
-import { failureOfChange, type Reload } from '../core/reload.js';
+import type { Reload } from '../core/reload.js';
 import type { Event, Group, Phase, Situation } from '../core/state.js';
 import { newGroup, resultWhileStalled, step, updatesOf } from '../core/step.js';
 import { destsOf, type Result } from '../core/types.js';
@@ -97,7 +97,12 @@ export class ReloadGroup {
 
   /** Whether a reconcile is due, apart from that of a scan. */
   get hasWork(): boolean {
-    return this.#wake !== 'no' || this.queue.hasDirty || (this.isIdle && this.watched.failure !== undefined);
+    return this.#wake !== 'no' || this.queue.hasDirty || this.isRollbackDue;
+  }
+
+  /** Whether the service has exited while it was watched, and the next reconcile restores the files. */
+  get isRollbackDue(): boolean {
+    return this.isIdle && this.watched.failure !== undefined;
   }
 
   /** The files that the next reconcile would evaluate. */
@@ -328,7 +333,7 @@ export class ReloadGroup {
       if (state.is === 'Idle' || state.is === 'Stalled') {
         await reconcile.end(state.results, retries);
         const results = this.#resultsOf(state, taken);
-        if (crash !== undefined) this.watched.clear();
+        if (crash !== undefined) this.#endWatched(results);
         else this.#watch(results, taken, reconcile.reloads);
         if (state.is === 'Idle') this.#transaction = new Transaction(this.key, undefined, this.#deps);
         const files = [...results].map(([file, result]) => reconcile.reportOf(file, result, taken.get(file)));
@@ -375,10 +380,16 @@ export class ReloadGroup {
         revision: taken.get(file)?.range?.from ?? entry.after.revision,
       };
     });
-    this.watched.add(
-      swapped,
-      reloads.find((reload) => reload.purpose === 'change' && failureOfChange(reload) === undefined),
-    );
+    this.watched.add(swapped, reloads);
+  }
+
+  /** Ends the watches after their changes have been rolled back. Callers keep waiting for the files that are tried again. */
+  #endWatched(results: ReadonlyMap<ManagedFile, Result>): void {
+    for (const [file, { type }] of results) {
+      const from = this.watched.revisionOf(file.dest);
+      if (type === 'deferred' && from !== undefined) file.markDirty({ range: { from, to: from } });
+    }
+    this.watched.clear();
   }
 
   /** A transaction with the swaps that were still being watched. It has no journal: the next process repeats them. */

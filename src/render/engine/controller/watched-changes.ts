@@ -1,5 +1,5 @@
 import type { Failure } from '../core/reasons.js';
-import type { Reload } from '../core/reload.js';
+import { failureOfChange, type Reload } from '../core/reload.js';
 import type { JournalEntry } from '../disk/journal.js';
 
 /** A file that a reconcile has swapped. */
@@ -22,6 +22,7 @@ interface WatchedChange {
  */
 export class WatchedChanges {
   #changes: WatchedChange[] = [];
+  readonly #watches = new Set<Promise<unknown>>();
   readonly #onEnded: (dests: readonly string[]) => void;
 
   /** `onEnded` is called whenever a watch has passed or failed. */
@@ -46,11 +47,20 @@ export class WatchedChanges {
       .reduce((first, { revision }) => Math.min(first, revision), Number.POSITIVE_INFINITY);
   }
 
-  /** Must be called at the end of each reconcile. `reload` is the one that has loaded its new files. */
-  add(files: readonly SwappedEntry[], reload: Reload | undefined): void {
-    const { watch, steps = [] } = reload?.result ?? {};
+  /** Resolves when the running watches have ended. */
+  async idle(): Promise<void> {
+    await Promise.all(this.#watches);
+  }
+
+  /** Must be called at the end of each reconcile. */
+  add(files: readonly SwappedEntry[], reloads: readonly Reload[]): void {
+    const succeeded = reloads.filter((one) => failureOfChange(one) === undefined);
+    const reload = succeeded.find(({ purpose }) => purpose === 'change');
+    const watch = reload?.result.watch;
+    if (watch !== undefined) this.#watches.add(watch);
+    void watch?.then(() => this.#watches.delete(watch));
     // The service was started with all files as they are now, and has been watched to the end.
-    if (steps.some(({ type }) => type === 'start')) this.clear();
+    if (succeeded.some(({ result }) => result.steps.some(({ type }) => type === 'start'))) this.clear();
     if (files.length === 0 || (watch === undefined && this.#changes.length === 0)) return;
     const change: WatchedChange = {
       files: new Map(files.map((file) => [file.entry.dest, file])),

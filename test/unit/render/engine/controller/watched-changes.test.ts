@@ -67,4 +67,51 @@ describe('a change that comes while the service is watched after a reload', () =
     await rig.put({ '/a': '4' });
     expect(rig.service.running).toEqual({ x: '4', y: '1' });
   });
+
+  it('is rolled back before a shutdown ends', async () => {
+    const { rig, endWatch } = await overlapping({ '/b': '2' });
+    const shutdown = rig.renderer.shutdown().then(() => both(rig));
+    await rig.advance(1);
+    await endWatch('it exited');
+    expect(await shutdown).toEqual(['1', '1']);
+  });
+
+  it('leaves the watched one in place if the service exits because of it, and starts again without it', async () => {
+    const rig = await started();
+    const watches: ((reason: string | undefined) => void)[] = [];
+    const apply = rig.service.apply.bind(rig.service);
+    Object.assign(rig.service, { watches, endsWhenBad: true });
+    rig.service.apply = async (change, signal) => {
+      if (rig.out('y') === '1' && change.purpose === 'change') rig.source.put({ '/b': 'bad' });
+      await Promise.resolve();
+      const result = await apply(change, signal);
+      if (change.purpose === 'change') return result;
+      watches.shift()?.('it exited');
+      return { ...result, steps: [{ type: 'start', ok: true, text: '', durationMs: 1 }] };
+    };
+    await rig.put({ '/a': '2' });
+    expect(rig.service.applied.slice(1)).toEqual(['change x=2 y=1', 'change x=2 y=bad', 'rollback x=2 y=1']);
+  });
+
+  it('fails its callers also if it is then tried together with a file that has failed earlier', async () => {
+    const rig = await started();
+    await rig.put({ '/b': 'bad' });
+    const watches: ((reason: string | undefined) => void)[] = [];
+    rig.service.watches = watches;
+    let second = 0;
+    rig.service.during = () => {
+      second ||= rig.source.put({ '/a': '3' });
+    };
+    await rig.put({ '/a': '2' });
+    const wait = rig.wait(second, 1000);
+    rig.service.refuses = ({ x }) => x !== '1';
+    const answers: unknown[] = [];
+    rig.service.during = async () => {
+      if (rig.out('y') === 'bad') answers.push(await Promise.race([wait, Promise.resolve('open')]));
+    };
+    watches.shift()?.('it exited');
+    for (const ms of [0, 0, 0, 500]) await rig.advance(ms);
+    expect(answers[0]).toBe('open');
+    expect((await wait).errors).not.toEqual([]);
+  });
 });
