@@ -214,4 +214,19 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     profile: 'renderer',
     bug: 'a service stayed stopped for the next process if its restart had failed after the stop',
   },
+  {
+    seed: 123,
+    profile: 'renderer',
+    bug: 'a shutdown did not wait for the watch in the background',
+  },
+  {
+    seed: 160,
+    profile: 'renderer',
+    bug: 'a watched change was rolled back although the service had started with it since',
+  },
+  {
+    seed: 239,
+    profile: 'renderer',
+    bug: 'a wait succeeded although a crash had rolled its change back',
+  },
 ];

@@ -18,6 +18,7 @@ export class Nemesis {
 
   readonly #faults: Readonly<Record<string, () => void>> = {
     'bad values': () => this.#putDefect(),
+    'late crashes': () => this.#putLateCrash(),
     'deleted keys': () => this.#put({ [this.#anyFile().key]: undefined }),
     'dependent files': () => this.#putDependent(),
     'startup settings': () => this.#putStartupSetting(),
@@ -151,6 +152,19 @@ export class Nemesis {
       this.#put(first);
       this.#later(() => this.#put(second));
     }
+  }
+
+  /** The next change comes while the service is watched. */
+  #putLateCrash(): void {
+    const { services, clock } = this.#world;
+    const files = services.flatMap((service) => service.files());
+    if (files.length === 0) return;
+    const { key, program } = this.#dice.pick(files);
+    this.#put({ [key]: this.#newValue('!late') });
+    const next = this.#dice.pick(program?.files() ?? files);
+    this.#timers.push(
+      clock.schedule(this.#dice.duration(10, 500), () => this.#put({ [next.key]: this.#newValue() })),
+    );
   }
 
   #putStartupSetting(): void {

@@ -70,7 +70,9 @@ export class FileCheck {
     history.foreign.delete(text);
     file.isForeign = isTakenOver;
     this.#checkRender(file, history);
-    if (before === file.loaded && !hasFailed && !history.foreign.has(before)) history.previous.clear();
+    const isFinal =
+      before === file.loaded && !hasFailed && !this.#world.checks.services.isWatched(file.program);
+    if (isFinal && !history.foreign.has(before)) history.previous.clear();
     history.previous.add(before);
     history.replacedAtMs = this.#world.clock.monotonicMs();
     return false;

@@ -97,9 +97,9 @@ export class ReloadCheck {
     // Keys may come to match an edit by hand, and confetd can't know whether the program has loaded that edit.
     const hasMatchingEdit = files.some((file) => file.isForeign && file.revisionsOf(file.text).length > 0);
     if (!this.#excused.has(program) && !this.#makingUp.has(program) && !hasMatchingEdit && !isSequel) {
-      const differs = files.some(
-        ({ text, loaded, isRestartRequired }) => text !== loaded || isRestartRequired,
-      );
+      const differs =
+        program.state !== 'running' ||
+        files.some(({ text, loaded, isRestartRequired }) => text !== loaded || isRestartRequired);
       const doubtful = files.filter(
         (file) => this.#doubtful.has(file) && (named.length === 0 || named.includes(file.dest)),
       );
