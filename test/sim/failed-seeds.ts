@@ -229,4 +229,9 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     profile: 'renderer',
     bug: 'a wait succeeded although a crash had rolled its change back',
   },
+  {
+    seed: 186,
+    profile: 'renderer',
+    bug: 'a change that waited for the reload interval was lost when a crash rolled back the one before',
+  },
 ];

@@ -390,6 +390,8 @@ export class ReloadGroup {
       if (type === 'deferred' && from !== undefined) file.markDirty({ range: { from, to: from } });
     }
     this.watched.clear();
+    // This reconcile has planned nothing, so its timer doesn't cover the files that were deferred before it.
+    this.wake();
   }
 
   /** A transaction with the swaps that were still being watched. It has no journal: the next process repeats them. */

@@ -114,4 +114,20 @@ describe('a change that comes while the service is watched after a reload', () =
     expect(answers[0]).toBe('open');
     expect((await wait).errors).not.toEqual([]);
   });
+
+  it('is still applied if it waits for the reload interval when the service exits', async () => {
+    const rig = await started({}, { minReloadIntervalMs: 1000 });
+    const watches: ((reason: string | undefined) => void)[] = [];
+    rig.service.watches = watches;
+    rig.service.during = () => {
+      if (rig.out('x') === '2') rig.source.put({ '/a': '3' });
+    };
+    await rig.advance(1000);
+    await rig.put({ '/a': '2' });
+    watches.shift()?.('it exited');
+    for (const ms of [0, 0]) await rig.advance(ms);
+    expect(rig.out('x')).toBe('1');
+    await rig.advance(1000);
+    expect(rig.out('x')).toBe('3');
+  });
 });
