@@ -83,7 +83,7 @@ export interface Processes {
   start(pid: number): Promise<ProcessStart | undefined>;
   /** The file to which a process writes its standard error, which is the log of some daemons. */
   errorFile(pid: number): Promise<string | undefined>;
-  /** Whether a process has a file open. */
+  /** Whether a process has a file open for writing. */
   hasOpen(pid: number, path: string): Promise<boolean>;
   /** The PIDs of a process in each of its PID namespaces, from confetd's to its own. */
   namespacePids(pid: number): Promise<readonly number[]>;

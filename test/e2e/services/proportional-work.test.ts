@@ -108,6 +108,29 @@ backend web
     expect(readFileSync(join(directory, 'haproxy.cfg'), 'utf8')).toContain('weight 4');
   });
 
+  test('is never left with a value in a map that only a start rejects', async () => {
+    const haproxy = await startManagedProxy(HAPROXY, {
+      sites: (port, directory) => `frontend front
+    bind 127.0.0.1:${port}
+    http-request return status 200 content-type text/plain lf-string %[str(key),map_str_ip(${directory}/ip.map)]`,
+      files: (directory, service) => ({
+        'ip.map': 'key 10.0.0.1\n',
+        ...resourceFiles(
+          directory,
+          'ip.map',
+          'key {{getv "/ip" "10.0.0.1"}}\n',
+          ['/ip'],
+          `service = ${service}`,
+        ),
+      }),
+    });
+    for (const ip of ['10.0.0.2', '10.0.0.3']) expect((await haproxy.put('/ip', ip)).code).toBe(0);
+    expect((await haproxy.status('ip.map')).service.reason).toContain('without a reload');
+    expect((await haproxy.put('/ip', '10.0.0.999')).code).toBe(1);
+    expect(readFileSync(join(haproxy.directory, 'ip.map'), 'utf8')).toBe('key 10.0.0.3\n');
+    expect(await haproxy.page()).toBe('10.0.0.3');
+  });
+
   test('gets the next change while it is still watched after a reload', async () => {
     const haproxy = await start({ 'services/haproxy.toml': 'healthy_for = "1h"' });
     for (const text of ['1', '2']) {

@@ -37,7 +37,8 @@ export function isPem(content: Buffer | undefined): content is Buffer {
 
 /** Takes about 0.3 ms for each certificate, and 1 ms for a key. */
 export function parsePem(content: Buffer): Pem {
-  const text = content.toString('latin1');
+  // OpenSSL skips a byte order mark.
+  const text = content.toString('latin1').replace(/^\xef\xbb\xbf/, '');
   const starts = [...text.matchAll(BEGIN)];
   const blocks = starts.map(({ index, 1: label = '' }, at) => ({
     isKey: label.endsWith('KEY'),

@@ -498,7 +498,8 @@ export class Reconcile {
       purpose: 'change',
       isResumed,
       preparation,
-      superseded: this.#group.superseded(),
+      // A slot is released with the result, so that has to be final.
+      superseded: this.#slot === undefined ? this.#group.superseded() : undefined,
     } as const;
     if (preparation?.defersCheck !== true) return this.#notify(request, due);
 
@@ -510,7 +511,9 @@ export class Reconcile {
     const activated = await this.#notify({ ...request, check }, due);
     const { event: verified } = deferred;
     const updates = [...(verified?.updates ?? []), ...(activated.updates ?? [])];
-    return hasPassed(verified)
+    // A file that nothing has examined must not stay until the next process starts.
+    const isUnexamined = verified === undefined && activated.reload.isInterrupted;
+    return hasPassed(verified) && !isUnexamined
       ? { ...activated, updates }
       : {
           type: 'Refused',

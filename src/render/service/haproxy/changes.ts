@@ -182,17 +182,28 @@ function* compareBackend(
     added,
     modified,
     removed,
-    needsCheck: added.some((server) => namesOtherCaFile(server, before)),
+    needsCheck: added.some((server) =>
+      UNCHECKED_KEYWORDS.some((keyword) => hasNewArgument(server, keyword, before)),
+    ),
   };
 }
 
-/** The runtime API takes a CA file from memory, although it may no longer be on disk. */
-function namesOtherCaFile({ options }: Server, before: ReadonlyMap<string, ServerLine>): boolean {
-  const [, file] = findOption(options, 'ca-file') ?? [];
+/**
+ * The keywords whose arguments the runtime API may accept although a start wouldn't. It takes a CA file from memory even
+ * if that is no longer on disk, and doesn't resolve the names in an expression.
+ */
+const UNCHECKED_KEYWORDS = ['ca-file', 'sni'];
+
+function hasNewArgument(
+  { options }: Server,
+  keyword: string,
+  before: ReadonlyMap<string, ServerLine>,
+): boolean {
+  const [, argument] = findOption(options, keyword) ?? [];
   return (
-    file !== undefined &&
+    argument !== undefined &&
     ![...before.values()].some(({ line, defaults }) =>
-      [line, ...defaults].some(({ words }) => argumentOf(words, 'ca-file') === file),
+      [line, ...defaults].some(({ words }) => argumentOf(words, keyword) === argument),
     )
   );
 }

@@ -6,7 +6,8 @@ import { type Document, looksLikeConfiguration, parseDocument, type Source } fro
 
 export const STAT_CONCURRENCY = 16;
 const MAX_FILES = 20_000;
-const MAX_FILE_BYTES = 64 << 20;
+/** For all unchanged files together. The command line that names them may be another account's. */
+const MAX_BYTES = 64 << 20;
 
 /** The roles of services/haproxy.toml whose files are never a configuration. */
 const DATA_ROLES: ReadonlySet<string | undefined> = new Set(['map', 'acl', 'certificate']);
@@ -85,13 +86,15 @@ export class ConfigurationReader {
       }
     };
 
+    let remainingBytes = MAX_BYTES;
     for (const { name, identity, change } of entries) {
       if (change !== undefined) {
         await addChanged(name, change, true);
         continue;
       }
       try {
-        const document = await this.#readFile(name, invocation, identity);
+        const document = await this.#readFile(name, invocation, identity, remainingBytes);
+        remainingBytes -= document.content.length;
         const file = { path: name, name, document, change };
         cache.set(name, { version: identity?.version, document });
         before.push(file);
@@ -162,10 +165,15 @@ export class ConfigurationReader {
     return entries;
   }
 
-  async #readFile(name: string, { root }: Invocation, identity: FileIdentity | undefined): Promise<Document> {
+  async #readFile(
+    name: string,
+    { root }: Invocation,
+    identity: FileIdentity | undefined,
+    maxBytes: number,
+  ): Promise<Document> {
     const cached = this.#cache.get(name);
     if (identity !== undefined && cached?.version === identity.version) return cached.document;
-    const file = await this.#host.files.read(`${root}${name}`, MAX_FILE_BYTES);
+    const file = await this.#host.files.read(`${root}${name}`, Math.max(0, maxBytes));
     if (file === undefined) throw new Error('there is no such file');
     return this.#parse(Buffer.from(file.text), cached?.document);
   }

@@ -109,22 +109,26 @@ function commonLines(a: Buffer, b: Buffer): { readonly start: number; readonly s
   return { start, suffix: newline < 0 ? 0 : a.length - newline - 1 };
 }
 
-/** Changes one entry. Resolves with false, having changed nothing, if the file has to be replaced instead. */
+/** Changes one entry. Resolves with false if the file has to be replaced instead. */
 export async function editPatterns(
   { kind, name }: Pick<Patterns, 'kind' | 'name'>,
   { verb, words, isLast }: PatternEdit,
   deps: PatternDeps,
 ): Promise<boolean> {
+  const [key = '', value] = words;
+  const lookUp = async (): Promise<readonly string[]> =>
+    (await deps.socket.send([['get', 'map', name, key]], deps.signal)).trim().split('\n');
   // `add` appends, but the first entry of a map that matches wins. If keys are matched exactly, only one can.
   if (verb === 'add' && kind === 'map') {
-    const response = await deps.socket.send([['get', 'map', name, words[0] ?? '']], deps.signal);
-    const lookups = response.trim().split('\n');
     const isSafe = (lookup: string): boolean =>
       lookup.endsWith(', found=no') && (isLast || lookup.startsWith('type=str, '));
-    if (!lookups.every(isSafe)) return false;
+    if (!(await lookUp()).every(isSafe)) return false;
   }
   await sendSilent([[verb, kind, name, ...words]], deps);
-  return true;
+  // `set` keeps the previous value without a word if the new one isn't valid, such as an IP address (HAProxy 2.6.12).
+  return (
+    verb !== 'set' || (await lookUp()).every((lookup) => lookup.includes(` key="${key}", value="${value}"`))
+  );
 }
 
 /** What a map or an ACL file is to contain. */

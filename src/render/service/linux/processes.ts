@@ -47,14 +47,14 @@ export const linuxProcesses: Processes = {
   errorFile(pid) {
     const link = `/proc/${pid}/fd/2`;
     const path = readLink(link);
-    // Require a descriptor that is open for writing. Otherwise a process could name a file that only root may read.
-    const isWritable = (lstatSync(link, { throwIfNoEntry: false })?.mode ?? 0) & 0o200;
-    // In a mount namespace of its own, a process can give its file the path of any other.
-    const isFile = path.startsWith('/') && !path.startsWith('/dev/') && isSameFile(link, path);
-    return Promise.resolve(isFile && isWritable ? path : undefined);
+    const isFile = path.startsWith('/') && !path.startsWith('/dev/');
+    return Promise.resolve(isFile && writesTo(link, path) ? path : undefined);
   },
 
-  hasOpen: async (pid, path) => (await listOpenFiles(pid)).includes(orElse(() => realpathSync(path), path)),
+  async hasOpen(pid, path) {
+    const real = orElse(() => realpathSync(path), path);
+    return (await listOpenFiles(pid)).some(({ link, target }) => target === real && writesTo(link, real));
+  },
 
   namespacePids(pid) {
     const [, pids] = /^NSpid:\s*(.*)$/m.exec(read(`/proc/${pid}/status`)) ?? [];
@@ -135,6 +135,15 @@ function listChildren(pid: number): readonly number[] | undefined {
   }
 }
 
+/**
+ * Whether a descriptor in /proc is open for writing to a file. One that isn't could name a file that only root may read.
+ * And in a mount namespace of its own, a process can give its file the path of any other.
+ */
+function writesTo(link: string, path: string): boolean {
+  const mode = lstatSync(link, { throwIfNoEntry: false })?.mode ?? 0;
+  return (mode & 0o200) !== 0 && isSameFile(link, path);
+}
+
 function isSameFile(path: string, otherPath: string): boolean {
   try {
     const [a, b] = [statSync(path, { bigint: true }), statSync(otherPath, { bigint: true })];
@@ -148,18 +157,23 @@ function isSameFile(path: string, otherPath: string): boolean {
 export async function socketInodes(pid: number): Promise<ReadonlySet<number>> {
   const files = await listOpenFiles(pid);
   return new Set(
-    files.flatMap((file) => {
-      const [, inode] = /^socket:\[(\d+)\]$/.exec(file) ?? [];
+    files.flatMap(({ target }) => {
+      const [, inode] = /^socket:\[(\d+)\]$/.exec(target) ?? [];
       return inode === undefined ? [] : [Number(inode)];
     }),
   );
 }
 
 /** Returns the targets of a process's file descriptors: paths, or names such as `socket:[123]`. */
-async function listOpenFiles(pid: number): Promise<readonly string[]> {
+async function listOpenFiles(
+  pid: number,
+): Promise<readonly { readonly link: string; readonly target: string }[]> {
   const directory = `/proc/${pid}/fd`;
   try {
-    return await mapInBatches(readdirSync(directory), (name) => readLink(`${directory}/${name}`));
+    return await mapInBatches(readdirSync(directory), (name) => {
+      const link = `${directory}/${name}`;
+      return { link, target: readLink(link) };
+    });
   } catch (error) {
     if (systemCode(error) === 'ENOENT') return [];
     throw error;

@@ -36,6 +36,18 @@ describe("a recipe's check that the service defers", () => {
     expect(rig.status('x')).toMatchObject({ state: 'failed', lastError: expect.stringContaining('verify') });
   });
 
+  it('has the files restored if confetd stops before it has run', async () => {
+    const rig = await deferring('never', FRAGMENT);
+    let stopped: Promise<void> | undefined;
+    rig.service.during = () => {
+      stopped ??= rig.renderer.shutdown(0);
+      rig.clock.advance(0);
+    };
+    await rig.put({ '/a': '2' });
+    await stopped;
+    expect(rig.out('x')).toBe('1');
+  });
+
   it("doesn't include the commands of a resource, even one with the same text", async () => {
     const rig = await deferring('never', { ...FRAGMENT, checkCmd: 'lint', ownCommands: ['lint', 'parse'] });
     await rig.put({ '/a': '2' });

@@ -161,12 +161,13 @@ test.each([
   ]);
 });
 
-test('an added server needs the check if no other one has its CA file', () => {
-  const before = file(`${a} ssl ca-file /a.pem`);
-  expect(changesBetween(before, `${before} ${b} ssl ca-file /a.pem\n`)).toMatchObject([
-    { needsCheck: false },
-  ]);
-  expect(changesBetween(before, `${before} ${b} ssl ca-file /b.pem\n`)).toMatchObject([{ needsCheck: true }]);
+test.each([
+  ['ca-file /a.pem', 'ca-file /b.pem'],
+  ['sni str(a)', 'sni str(b)'],
+])('an added server needs the check unless another one has its %s', (known, other) => {
+  const before = file(`${a} ssl ${known}`);
+  expect(changesBetween(before, `${before} ${b} ssl ${known}\n`)).toMatchObject([{ needsCheck: false }]);
+  expect(changesBetween(before, `${before} ${b} ssl ${other}\n`)).toMatchObject([{ needsCheck: true }]);
 });
 
 test.each([

@@ -89,6 +89,7 @@ describe('maps', () => {
       ['a b\n', 'a b\nb 2', 'add map /a.map b 2\n'],
       ['a 1\n', '# a\nb 1\na 1\n', 'add map /a.map b 1\n'],
     ])('from %j to %j is sent by itself', async (before, after, command) => {
+      responses.unshift([/^get map \S+ a\n/, 'type=str, found=yes, key="a", value="1 x;", type="str"\n\n']);
       expect(await edit(before, after)).toMatchObject({ ok: true });
       expect(changes()).toEqual([command]);
     });
@@ -119,6 +120,12 @@ describe('maps', () => {
       expect(changes()[0]).toBe('prepare map /a.map\n');
     });
 
+    test('whose value HAProxy silently ignores replaces the map, which has it say why', async () => {
+      responses.unshift([/^get/, 'type=str, found=yes, key="a", value="1", type="ip"\n\n']);
+      await edit('a 1\n', 'a 2\n');
+      expect(changes().slice(0, 2)).toEqual(['set map /a.map a 2\n', 'prepare map /a.map\n']);
+    });
+
     test('whose command is cut off takes a reload', async () => {
       responses.unshift([/^set/, '']);
       expect(await edit('a 1\n', 'a 2\n')).toMatchObject({
@@ -132,6 +139,7 @@ describe('maps', () => {
     responses.unshift(
       [/^show version/, '3.0.11\n'],
       [/^show map\n/, `${listing('/a.map')}${listing('/b.map')}`],
+      [/^get/, 'type=str, found=yes, key="k", value="2", type="str"\n\n'],
     );
     const [a, b] = [replaced('/a.map', 'map', 'k 1\n', 'k 2\n'), replaced('/b.map', 'map', 'k 1\n', 'k 2\n')];
     expect((await update(a, b)).text).toContain('/a.map and /b.map have changed together');

@@ -173,7 +173,9 @@ test('a process has a file open, also if it is named by a link', async () => {
   symlinkSync(path, link);
   expect(await host.processes.hasOpen(process.pid, link)).toBe(true);
   closeSync(file);
+  const forReading = openSync(path, 'r');
   expect(await host.processes.hasOpen(process.pid, link)).toBe(false);
+  closeSync(forReading);
   expect(await host.processes.hasOpen(process.pid, join(directory, 'missing'))).toBe(false);
 });
 
