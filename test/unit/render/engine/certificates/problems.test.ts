@@ -33,6 +33,7 @@ describe('problemsOf', () => {
       [leaf.key, 'subject=x\n', leaf.crt.replaceAll('\n', '\r\n')],
     ],
     ['a certificate that is repeated', [leaf.crt, leaf.crt, middle.crt]],
+    ['a byte order mark', ['\ufeff', leaf.crt, middle.crt, leaf.key]],
     ['an encrypted key', [leaf.crt, encryptedKey(other)]],
     ['several pairs', [leaf.crt, other.key, other.crt, leaf.key]],
     ['a bundle with an expired root', [oldRoot.crt, root.crt, middle.crt]],
