@@ -1,4 +1,3 @@
-import { isDeepStrictEqual } from 'node:util';
 import type { FileAddress } from '../addresses.js';
 import type { StartInspector } from '../check/inspector.js';
 import type { Analysis, AnalyzedChange, Driver, StartupSettings } from '../driver.js';
@@ -85,7 +84,7 @@ async function keepsDirectives(
     if (before === undefined || after === undefined) return false;
     if (!included.has(dest)) continue;
     const old = await snapshot.parse(before).catch(() => undefined);
-    if (!hasAllChanges || !isDeepStrictEqual(old, await snapshot.parse(after))) return false;
+    if (!hasAllChanges || JSON.stringify(old) !== JSON.stringify(await snapshot.parse(after))) return false;
   }
   return true;
 }

@@ -10,6 +10,8 @@ import { type FileCache, Snapshot } from './files.js';
 import { type Directive, parseFile } from './syntax.js';
 
 const MASTER_TITLE = 'nginx: master process ';
+/** The main file that is compiled into the packages of distributions. */
+const PACKAGED_CONFIG = '/etc/nginx/nginx.conf';
 const MAX_COMMAND_LINE = 16 * 1024;
 /** Values of `error_log` that aren't regular files. */
 const NO_FILE = /^(?:stderr$|syslog:|memory:|\/dev\/|\/proc\/)/;
@@ -47,16 +49,16 @@ export class Instance {
 
   /** See `Driver.locate`. */
   async locate(spec: ServiceSpec, lastMain: ProcessInfo | undefined): Promise<ServiceSpec> {
-    const { givenSettings = [] } = spec;
-    const [hasPidFile, hasLogFile] = [givenSettings.includes('pid_file'), givenSettings.includes('log_file')];
+    const [hasPidFile, hasLogFile] = [isGiven(spec, 'pid_file'), isGiven(spec, 'log_file')];
     if (spec.config === undefined || (hasPidFile && hasLogFile)) return spec;
     const master =
       (await this.#ifAlive(this.#master)) ?? (await this.#ifAlive(lastMain)) ?? (await this.#search(spec));
     const { directives, invocation } = await this.#readTopLevel(spec, master);
-    const pidFile = hasPidFile
-      ? spec.pidFile
-      : await this.#choosePidFile(spec, pidFileOf(directives, invocation) ?? spec.pidFile, master);
-    const logFile = hasLogFile
+    const stated = await this.#statedPidFile(spec, pidFileOf(directives, invocation), master);
+    const pidFile = hasPidFile ? spec.pidFile : await this.#choosePidFile(spec, stated, master);
+    // A process is also recognized by its log, which a separate instance may share with the system's nginx.
+    const keepsLog = hasLogFile || (master === undefined && spec.id !== spec.name);
+    const logFile = keepsLog
       ? spec.logFile
       : await this.#chooseLog(logOf(directives, invocation, spec), master);
     return { ...spec, pidFile, logFile };
@@ -109,9 +111,8 @@ export class Instance {
   async #search(spec: ServiceSpec): Promise<ProcessInfo | undefined> {
     const { processes } = this.#host;
     const { directives, invocation } = await this.#readTopLevel(spec, undefined);
-    const isGiven = spec.givenSettings?.includes('pid_file') === true;
     const pid = await this.#readPid(
-      (isGiven ? undefined : pidFileOf(directives, invocation)) ?? spec.pidFile,
+      await this.#statedPidFile(spec, pidFileOf(directives, invocation), undefined),
     );
     const named = pid === undefined ? undefined : await processes.find(pid);
     const isNamed = named !== undefined && runsProgram(spec, named);
@@ -132,6 +133,24 @@ export class Instance {
     if (!title.startsWith(MASTER_TITLE) || (await processes.namespacePids(pid)).length > 1) return false;
     const { file, prefix } = parseOptions(title, await processes.workingDirectory(pid));
     return file === undefined ? prefix === undefined && spec.id === spec.name : file === spec.config;
+  }
+
+  /** A copy of another instance's main file states that instance's PID file, which then doesn't count. */
+  async #statedPidFile(
+    spec: ServiceSpec,
+    stated: string | undefined,
+    master: ProcessInfo | undefined,
+  ): Promise<string | undefined> {
+    const { processes, files } = this.#host;
+    if (stated === undefined || stated === spec.pidFile || isGiven(spec, 'pid_file')) return spec.pidFile;
+    const pid = await this.#readPid(stated);
+    const title = pid === undefined || pid === master?.pid ? '' : await processes.commandLine(pid);
+    if (pid === undefined || !title.startsWith(MASTER_TITLE)) return stated;
+    const { file = PACKAGED_CONFIG } = parseOptions(title, await processes.workingDirectory(pid));
+    const other = file.startsWith('/') ? await files.status(file) : undefined;
+    return other === undefined || other.id === (await files.status(spec.config ?? ''))?.id
+      ? stated
+      : spec.pidFile;
   }
 
   async #choosePidFile(
@@ -173,6 +192,10 @@ export class Instance {
     const found = known && (await this.#host.processes.find(known.pid));
     return found?.started === known?.started ? found : undefined;
   }
+}
+
+function isGiven({ givenSettings = [] }: ServiceSpec, setting: string): boolean {
+  return givenSettings.includes(setting);
 }
 
 /** `directives` are those outside of all blocks. Undefined if the path depends on what was compiled in. */

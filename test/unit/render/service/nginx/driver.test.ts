@@ -78,6 +78,21 @@ describe('the paths', () => {
     expect(await locate()).toMatchObject({ pidFile: '/c', logFile: '/d' });
   });
 
+  test('of the system’s nginx don’t count in a copy of its main file', async () => {
+    const copy = {
+      ...SPEC,
+      id: 'copy',
+      config: '/srv/nginx.conf',
+      pidFile: '/srv/nginx.pid',
+      logFile: '/srv/log',
+    };
+    host.texts.set('/srv/nginx.conf', `pid /run/nginx.pid; error_log ${LOG};`);
+    host.texts.set('/run/nginx.pid', `${startMaster().pid}\n`);
+    expect(await locate(copy)).toEqual(copy);
+    host.texts.set('/run/nginx.pid', `${startMaster('-c /srv/nginx.conf').pid}\n`);
+    expect(await locate(copy)).toMatchObject({ pidFile: '/run/nginx.pid', logFile: LOG });
+  });
+
   test('are those of the running process until it has loaded a new file', async () => {
     const { pid } = startMaster();
     host.texts.set('/run/nginx.pid', `${pid}\n`);
