@@ -1,11 +1,12 @@
 // What nginx and HAProxy have to say about files that they accept: their warnings, and that they don't include a file.
-import { chmodSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { chmodSync, mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { Child } from '../../support/child.js';
 import { claimPort, Daemon, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
 import { peer, peers } from '../../support/peers.js';
 import { mainFile } from '../how-to/nginx-host.js';
+import { HAPROXY, resourceFiles } from './proxies.js';
 
 const CONFLICT = 'nginx warns: conflicting server name "shop.test"';
 
@@ -29,7 +30,7 @@ async function startDaemon(directory: string) {
 }
 
 /** A running nginx that includes `enabled/*`, and a resource for each of the files `a` and `b`, which are in `place`. */
-async function nginxHost(place: 'enabled' | 'available', settings = '') {
+async function nginxHost(place: 'enabled' | 'sites-available', settings = '') {
   const directory = scratch();
   // A file that others can't read is sensitive.
   chmodSync(directory, 0o755);
@@ -44,7 +45,7 @@ service = { name = "nginx", config = "${directory}/nginx.conf" }
 min_reload_interval = "0s"
 ${settings}
 `;
-  mkdirSync(join(directory, 'available'));
+  mkdirSync(join(directory, 'sites-available'));
   writeFiles(directory, {
     'nginx.conf': mainFile(directory, 'include enabled/*;'),
     // This warning is older than confetd.
@@ -132,6 +133,40 @@ describe.skipIf(!peers('nginx'))('a warning of nginx', () => {
   });
 });
 
+test.skipIf(!peers('nginx'))(
+  "a file that nginx doesn't include is reported for as long as that is so",
+  async () => {
+    const { directory, site, reload } = await nginxHost('sites-available');
+    const { confetctl, put, status, log, restart } = await startDaemon(directory);
+    const statusOfA = async () => /available\/a (.*?)up to date/.exec(await status())?.[1];
+    const notIncluded = expect.stringMatching(/^(?!.*loaded by).*nginx doesn't include this file/s);
+
+    expect(await put('/a', '} not valid')).toMatchObject({ code: 0, stderr: notIncluded });
+    const onNewPort = `server { listen 127.0.0.1:${await claimPort()}; }`;
+    expect(await put('/a', onNewPort, '--strict')).toMatchObject({ code: 1, stderr: notIncluded });
+    expect(readFileSync(join(directory, 'sites-available/a'), 'utf8')).toBe(onNewPort);
+    expect(await statusOfA()).toEqual(notIncluded);
+    expect(log()).not.toContain('uses the files');
+    expect((await confetctl('render', 'why', `${directory}/sites-available/a`)).stdout).not.toContain(
+      'uses the file',
+    );
+
+    await restart();
+    expect(await statusOfA()).toEqual(notIncluded);
+
+    const link = join(directory, 'enabled/other-name');
+    symlinkSync('../sites-available/a', link);
+    expect(await statusOfA(), 'nginx has not read the link yet').toEqual(notIncluded);
+    reload();
+    await expect.poll(statusOfA).toMatch(/^(?!.*include).*loaded by nginx/);
+    expect(await put('/a', site('a.test'), '--strict')).toMatchObject({ code: 0, stderr: '' });
+
+    rmSync(link);
+    reload();
+    await expect.poll(statusOfA).toEqual(notIncluded);
+  },
+);
+
 test.skipIf(!peers('haproxy'))(
   'a warning of HAProxy stays the same although its line and its file move',
   async () => {
@@ -163,3 +198,27 @@ backend web
     expect(await status()).not.toContain('warns');
   },
 );
+
+test.skipIf(!peers('haproxy'))("a file that isn't on HAProxy's command line is reported", async () => {
+  const directory = scratch();
+  const port = await claimPort();
+  writeFiles(directory, {
+    [HAPROXY.file]: HAPROXY.config(`frontend f\n  bind 127.0.0.1:${port}\n  http-request return status 200`),
+    ...resourceFiles(
+      directory,
+      'more.cfg',
+      '{{getv "/more" ""}}',
+      ['/more'],
+      `service = ${HAPROXY.service(directory)}`,
+    ),
+  });
+  const master = HAPROXY.start(directory);
+  onTestFinished(async () => void (await master.end('SIGTERM')));
+  await expect.poll(async () => (await fetch(`http://127.0.0.1:${port}/`)).status).toBe(200);
+  const { put, status } = await startDaemon(directory);
+  expect(await put('/more', 'backend more', '--strict')).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining("haproxy doesn't include this file"),
+  });
+  expect(await status()).not.toContain('loaded by');
+});

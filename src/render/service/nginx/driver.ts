@@ -24,6 +24,8 @@ const NO_ANALYSIS: Analysis = {
   localAddresses: [],
   startupSettings: () => SAME,
 };
+/** Debian's directories for files that are meant to be included. */
+const SITE_OR_SNIPPET = /\/(?:sites-available|snippets)\/[^/]+$/;
 
 type Versions = Readonly<Record<'before' | 'after', Configuration>>;
 
@@ -122,8 +124,9 @@ async function findUnused(
   for (const { dest, role = 'fragment', after } of files) {
     if (after === undefined || included.has(dest) || (role !== 'fragment' && role !== 'main')) continue;
     const file = await snapshot.parse(after).catch(() => undefined);
-    if (file !== undefined && (file.directives.length > 0 || (file.isComplete && dest.endsWith('.conf'))))
-      unused.add(dest);
+    const isConfiguration =
+      file !== undefined && (file.directives.length > 0 || (file.isComplete && dest.endsWith('.conf')));
+    if (isConfiguration || SITE_OR_SNIPPET.test(dest)) unused.add(dest);
   }
   return unused;
 }

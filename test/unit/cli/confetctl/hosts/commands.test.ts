@@ -307,6 +307,18 @@ test.each<[string, Partial<HostReport>, number, number]>([
   ['another value is skipped', { skipped: ['/web/ab'] }, 0, 0],
   ['its service is stopped', { caveats: [{ caveat: 'unconfirmed', subtrees: ['/web'] }] }, 0, 1],
   ['an unrelated service is stopped', { caveats: [{ caveat: 'unconfirmed', subtrees: ['/db'] }] }, 0, 0],
+  [
+    'its service has a new warning',
+    { caveats: [{ caveat: 'warned', subtrees: ['/web'], since: REVISION }] },
+    0,
+    1,
+  ],
+  [
+    'its service has an old warning',
+    { caveats: [{ caveat: 'warned', subtrees: ['/web'], since: OLD }] },
+    0,
+    0,
+  ],
   ['no file reads the key', { subtrees: ['/db'] }, 0, 1],
 ])('put --wait --fleet, if %s', async (_name, report, byDefault, ifStrict) => {
   const put = async (...flags: string[]) =>
