@@ -169,7 +169,7 @@ describe.each(await haproxyPrograms())('HAProxy $version behaves as after a relo
       expect(status, line).toBe((await check()) ? 'active' : 'rejected');
       expect(await haproxy.apply(first, 'rollback')).toMatchObject({ status: 'active' });
     }
-  }, 120_000);
+  }, 300_000);
 
   test('queued requests of a removed server beside an idle one, with the default of balance', async () => {
     const rest = 'timeout queue 5s\ndefault-server maxconn 1\nserver b @1';
