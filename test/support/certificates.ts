@@ -15,7 +15,7 @@ export interface Issued {
 }
 
 interface IssueOptions
-  extends Partial<Pick<CertificateOptions, 'validFromMs' | 'validToMs' | 'hosts' | 'ca'>> {
+  extends Partial<Pick<CertificateOptions, 'validFromMs' | 'validToMs' | 'hosts' | 'ca' | 'serial'>> {
   /** By default, it is self-signed, and has a new key. */
   readonly by?: Issued;
   readonly privateKey?: KeyObject;

@@ -119,10 +119,11 @@ export function assemble(deps: RenderDeps, settings: AssemblySettings) {
     { files, mirror, knownItems: () => knownItems(records, journals) },
     settings.reserved,
   );
+  const pemParser = new PemParser(clock);
   const fileDeps = {
     ...deps,
     sensitivity,
-    pemParser: new PemParser(clock),
+    pemParser,
     history,
     stopping,
     distrustsEmptyStore: mode === 'daemon' || (mode === 'preview' && hasStateDirectory),
@@ -138,7 +139,7 @@ export function assemble(deps: RenderDeps, settings: AssemblySettings) {
   return {
     ...{ files, accounts, clock, random, log, slots, verifyInSandbox, mode, options, stopping },
     ...{ sensitivity, reporter, locks, directory, records, journals, pauses, backups, writer },
-    ...{ checker, activator, evaluator, definitions, expansion, createFile },
+    ...{ checker, activator, evaluator, definitions, expansion, createFile, services, pemParser },
   };
 }
 

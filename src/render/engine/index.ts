@@ -16,6 +16,8 @@
  * There are three entry points: `renderer.ts` for a daemon, `onetime.ts` for a single run, `dry-run.ts` for a preview.
  */
 
+export { checkPairs, mayHavePairs } from './certificates/pairs.js';
+export { PemParser } from './certificates/pem.js';
 export { checkFailure, type SwappedFile, verifyCommands } from './commands/checker.js';
 export { firstPosition } from './commands/diagnostics.js';
 export { lastLines, missingProgram } from './commands/output.js';

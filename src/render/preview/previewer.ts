@@ -6,6 +6,7 @@ import { reservedDirectories } from '../confdir/index.js';
 import type { Activity, Expanded, PreviewFile, Reason, RenderDeps } from '../engine/index.js';
 import { DryRun, Templates } from '../engine/index.js';
 import { type CheckRequest, checkFiles, type Verdict } from './checks.js';
+import { checkKeyPairs } from './key-pairs.js';
 import { problemAt } from './locate-error.js';
 import { readOnly } from './read-only-files.js';
 import { hostSandbox } from './sandbox/sandbox.js';
@@ -70,14 +71,15 @@ export class Previewer {
     return new RevisionPreview(run, await run.expand(declared));
   }
 
-  /** See {@link checkFiles}. */
-  check(request: CheckRequest): Promise<ReadonlyMap<string, Verdict>> {
+  /** See {@link checkFiles} and {@link checkKeyPairs}. */
+  async check(request: CheckRequest): Promise<ReadonlyMap<string, Verdict>> {
     const {
       emulatesRoot = false,
       sandbox = hostSandbox(this.#deps, { emulatesRoot }),
       signal,
     } = this.#options;
-    return checkFiles({ ...this.#deps, sandbox }, request, signal);
+    const verdicts = await checkFiles({ ...this.#deps, sandbox }, request, signal);
+    return new Map([...verdicts, ...(await checkKeyPairs(this.#deps, request))]);
   }
 }
 

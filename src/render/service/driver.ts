@@ -2,7 +2,7 @@ import type { FileAddress } from './addresses.js';
 import type { ProcessInfo } from './host.js';
 import type { ProofStrategy } from './proof/strategy.js';
 import type { StepResult } from './steps.js';
-import type { FileChange, ServiceSpec, ServiceWarning } from './types.js';
+import type { FileChange, KeyPair, ServiceSpec, ServiceWarning } from './types.js';
 
 /**
  * What confetd knows about one kind of service: how to read its configuration, and how to verify a reload. `nginx/` and
@@ -23,6 +23,8 @@ export interface Driver {
    * and starts no program of the service. What it can't read or doesn't understand is left out, for the service to judge.
    */
   analyze(change: AnalyzedChange, signal: AbortSignal): Promise<Analysis>;
+  /** See `Service.keyPairs`. `main` is also undefined if the process hasn't been seen yet. */
+  keyPairs?(change: Omit<AnalyzedChange, 'mayUpdate'>, signal: AbortSignal): Promise<readonly KeyPair[]>;
   /** `spec` has the reload and the proof of one role. */
   proofStrategy(spec: ServiceSpec): ProofStrategy;
   /**

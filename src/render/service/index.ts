@@ -39,6 +39,7 @@ export type {
   CheckContext,
   FileChange,
   Health,
+  KeyPair,
   Loading,
   Probe,
   Proof,

@@ -6,6 +6,8 @@ import type {
   CheckContext,
   FileChange,
   Health,
+  KeyPair,
+  NewContent,
   RecheckRequest,
   RestartRequired,
   ServiceChange,
@@ -24,6 +26,8 @@ export interface Service {
    * account or an environment file is missing. A service that has no recipe lacks it.
    */
   checkContext?(user: string): Promise<CheckContext>;
+  /** Those that the configuration would have with these files, and that include one of them. Starts no program. */
+  keyPairs?(files: readonly NewContent[]): Promise<readonly KeyPair[]>;
   /** Called before the files are swapped, possibly more than once. Doesn't change the service. */
   prepare(files: readonly FileChange[]): Promise<Preparation>;
   /**

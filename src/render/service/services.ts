@@ -30,6 +30,8 @@ import type {
   CheckContext,
   FileChange,
   Health,
+  KeyPair,
+  NewContent,
   RecheckRequest,
   RestartRequired,
   ServiceChange,
@@ -122,6 +124,19 @@ class ManagedService implements Service {
     const main = lookup?.state === 'running' ? lookup.main : undefined;
     const account = user === WORKER_USER ? await this.#driver.workerUser?.(spec) : user;
     return this.#inspector.context(this.#observer.withUnit(spec), account ?? UNIT_USER, main);
+  }
+
+  async keyPairs(contents: readonly NewContent[]): Promise<readonly KeyPair[]> {
+    const files = contents.map((content) => ({ ...content, before: undefined }));
+    const pairs = await this.#inspect(async (signal) => {
+      const spec = await this.#locate();
+      // Looking the process up could run systemctl.
+      const { lastMain } = this.#state;
+      const isAlive =
+        lastMain && (await this.#host.processes.find(lastMain.pid))?.started === lastMain.started;
+      return this.#driver.keyPairs?.({ spec, files, main: isAlive ? lastMain : undefined }, signal);
+    });
+    return pairs ?? [];
   }
 
   prepare(files: readonly FileChange[]): Promise<Preparation> {

@@ -178,6 +178,19 @@ export interface FileChange {
   readonly restartRequired?: RestartRequired | undefined;
 }
 
+export type NewContent = Pick<FileChange, 'dest' | 'after'>;
+
+/** The files of a certificate and its key. Each is a destination of the change, or else an absolute path. */
+export interface KeyPair {
+  /** Undefined if it isn't known, or isn't a file. */
+  readonly certificate: string | undefined;
+  readonly key: string | undefined;
+  /** They are read for each handshake, and not by the service's own check. */
+  readonly isReadLate?: boolean;
+  /** The account that reads them then, if it is known. */
+  readonly reader?: { readonly name: string; readonly uid: number; readonly groups: readonly number[] };
+}
+
 /** A file is in place, but the service doesn't run with all of it until it is restarted. The caller keeps this on disk. */
 export interface RestartRequired {
   /** What has shown it: `restartFor` or `compareCmd`. */

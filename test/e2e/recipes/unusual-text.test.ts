@@ -7,12 +7,12 @@ import { describe, expect, test } from 'vitest';
 import { substituteDest, substitutePrevious } from '../../../src/lib/subprocess/index.js';
 import { type FilledRecipe, fillRecipe } from '../../../src/render/confdir/recipes/fill.js';
 import { shippedRecipes } from '../../../src/render/confdir/recipes/recipes.js';
-import { claimPort, scratch, writeFiles } from '../../support/daemon.js';
+import { scratch, writeFiles } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
 import { issueKeyPair } from '../services/tls.js';
 
 const PAIR = await issueKeyPair();
-/** nginx accepts it, because it is of another type than the certificate. */
+/** It is of another type than the certificate. */
 const WRONG_KEY = generateKeyPairSync('rsa', { modulusLength: 2048 })
   .privateKey.export({ type: 'pkcs8', format: 'pem' })
   .toString();
@@ -30,55 +30,41 @@ function run(command: string | readonly string[]) {
   return { status, output: stdout + stderr };
 }
 
-const SERVERS = {
-  nginx: (directory: string, port: number, comment: string, path: string) => `# ${comment}
-pid ${directory}/pid; error_log stderr; events {}
-http {
-  access_log off;
-  ${['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((name) => `${name}_temp_path ${directory};`).join('')}
-  server { listen 127.0.0.1:${port} ssl; add_header A "${comment}"; ssl_certificate "${path}.crt";
-    ssl_certificate_key
-      "${path}.key"; }
-}
-`,
-  apache2: (directory: string, _port: number, comment: string, path: string) => `# ${comment}
+const apacheFile = (directory: string, comment: string, path: string) => `# ${comment}
 ServerName test
 ErrorLog ${directory}/error.log
 LoadModule mpm_event_module /usr/lib/apache2/modules/mod_mpm_event.so
 LoadModule ssl_module /usr/lib/apache2/modules/mod_ssl.so
 SSLCertificateFile "${path}.crt"
 SSLCertificateKeyFile "${path}.key"
-`,
-};
+`;
 
-for (const name of ['nginx', 'apache2'] as const) {
-  describe.skipIf(peer(name) === undefined)(`${name} gets only the certificate’s own key`, () => {
-    test.each([
-      ['a backslash in the configuration', String.raw`issued by CORP\certsrv`, 'site'],
-      ['Latin-1 in the configuration', 'caf\xe9 ; listen', 'site'],
-      ['a number sign in a string', 'a # b', 'site'],
-      ['a backslash in its path', '', String.raw`CORP\certsrv`],
-      ['a space in its path', '', 'my site'],
-      ['an apostrophe in its path', '', "o'neil"],
-      ['a glob in its path', '', '*.example'],
-    ])('with %s', async (_, comment, file) => {
-      const directory = scratch();
-      const [config, path] = [join(directory, 'main.conf'), join(directory, file)];
-      writeFileSync(config, SERVERS[name](directory, await claimPort(), comment, path), 'latin1');
-      const { verifyCmd = '' } =
-        recipeFor(name, config).roles.find((role) => role.name === 'certificate') ?? {};
-      const verify = (key: string) => {
-        writeFiles(directory, { [`${file}.crt`]: PAIR.crt, [`${file}.key`]: key, 'a.example.key': PAIR.key });
-        return run(substituteDest(verifyCmd, `${path}.key`));
-      };
-      expect(verify(WRONG_KEY)).toEqual({
-        status: 1,
-        output: expect.stringContaining("don't belong together"),
-      });
-      expect(verify(PAIR.key)).toMatchObject({ status: 0 });
+describe.skipIf(peer('apache2') === undefined)('apache2 gets only the certificate’s own key', () => {
+  test.each([
+    ['a backslash in the configuration', String.raw`issued by CORP\certsrv`, 'site'],
+    ['Latin-1 in the configuration', 'caf\xe9 ; listen', 'site'],
+    ['a number sign in a string', 'a # b', 'site'],
+    ['a backslash in its path', '', String.raw`CORP\certsrv`],
+    ['a space in its path', '', 'my site'],
+    ['an apostrophe in its path', '', "o'neil"],
+    ['a glob in its path', '', '*.example'],
+  ])('with %s', (_, comment, file) => {
+    const directory = scratch();
+    const [config, path] = [join(directory, 'main.conf'), join(directory, file)];
+    writeFileSync(config, apacheFile(directory, comment, path), 'latin1');
+    const { verifyCmd = '' } =
+      recipeFor('apache2', config).roles.find((role) => role.name === 'certificate') ?? {};
+    const verify = (key: string) => {
+      writeFiles(directory, { [`${file}.crt`]: PAIR.crt, [`${file}.key`]: key, 'a.example.key': PAIR.key });
+      return run(substituteDest(verifyCmd, `${path}.key`));
+    };
+    expect(verify(WRONG_KEY)).toEqual({
+      status: 1,
+      output: expect.stringContaining("don't belong together"),
     });
+    expect(verify(PAIR.key)).toMatchObject({ status: 0 });
   });
-}
+});
 
 test('Squid’s recipe notices that a user with a name in Latin-1 was removed', () => {
   const directory = scratch();

@@ -1,9 +1,11 @@
-import { readFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { KVService, TxnRequest } from '../../../src/proto/generated/etcd_rpc.js';
+import { issue, rsaKey } from '../../support/certificates.js';
+import { Child } from '../../support/child.js';
 import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
-import { peer } from '../../support/peers.js';
+import { newestNginx, peer } from '../../support/peers.js';
 import { channelTo, unary } from '../../support/unary.js';
 import { Load } from './load.js';
 import { HAPROXY, keyPairFiles, NGINX, type ProxyKind, resourceFiles } from './proxies.js';
@@ -13,13 +15,18 @@ interface FileStatus {
   readonly dest: string;
   readonly state: string;
   readonly failures: number;
+  readonly swaps: number;
 }
 
 /**
  * Starts a proxy with one TLS site, and a daemon that manages its main file, its certificate and its key as separate
  * resources without a `[[group]]`. Each directory below /sites adds a site with a certificate of its own.
  */
-async function startSite(proxy: ProxyKind, certificateService = proxy.service) {
+async function startSite(
+  proxy: ProxyKind,
+  certificateService = proxy.service,
+  env: Record<string, string> = {},
+) {
   const directory = scratch();
   const port = await claimPort();
   const first = await issueKeyPair();
@@ -53,7 +60,7 @@ service = ${service}
   const master = proxy.start(directory);
   onTestFinished(async () => void (await master.end('SIGTERM')));
   await eventually(() => servedSerial(port), { what: () => master.output });
-  const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
+  const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory], env });
   const client = channelTo(daemon.endpoint);
   onTestFinished(async () => {
     client.close();
@@ -70,7 +77,9 @@ service = ${service}
     );
   };
   const files = async (): Promise<Record<string, FileStatus>> => {
-    const { resources } = JSON.parse((await daemon.confetctl('render', 'status', '-w', 'json')).stdout);
+    const { stdout, stderr } = await daemon.confetctl('render', 'status', '-w', 'json');
+    expect(stdout, stderr).not.toBe('');
+    const { resources } = JSON.parse(stdout);
     return Object.fromEntries(resources.map((file: FileStatus) => [basename(file.dest), file]));
   };
   const until = (attempt: () => Promise<void>) =>
@@ -107,6 +116,31 @@ for (const proxy of [NGINX, HAPROXY]) {
       await untilServed(renewed.serial);
       await untilUpToDate();
       expect((await load.stop()).failures).toEqual([]);
+    });
+
+    test('a key of another type, or an expired pair, is refused before the swap, also by --check', async () => {
+      const { port, first, daemon, load, put, files, untilUpToDate, untilServed } = await startSite(proxy);
+      await load.stop();
+      const before = await files();
+      const checked = await daemon.confetctl('put', '--check', '--', '/tls/key', rsaKey());
+      expect(checked).toMatchObject({ code: 1 });
+      expect(checked.stdout + checked.stderr).toMatch(/don't\s+belong\s+together/);
+      expect(await daemon.confetctl('put', '--wait', '--', '/tls/key', rsaKey())).toMatchObject({
+        code: 1,
+        stderr: expect.stringMatching(/don't\s+belong\s+together/),
+      });
+      const { crt, key } = await issue('site', { validToMs: Date.UTC(2021, 0, 1), serial: '7777' });
+      await put({ '/tls/crt': crt, '/tls/key': key });
+      expect(await daemon.confetctl('render', 'wait')).toMatchObject({ code: 1 });
+      expect(await files()).toMatchObject({
+        [FILES.crt]: { state: 'blocked', swaps: before[FILES.crt]?.swaps },
+        [FILES.key]: { state: 'failed', swaps: before[FILES.key]?.swaps },
+      });
+      expect(await servedSerial(port)).toBe(first.serial);
+
+      await daemon.confetctl('render', 'accept', FILES.crt);
+      await untilServed(0x7777);
+      await untilUpToDate();
     });
 
     test('a new site with its certificate and key in one transaction passes at the first try', async () => {
@@ -180,5 +214,104 @@ test.skipIf(peer('haproxy') === undefined)(
     expect(stdout).toContain('certificates without a reload: 1 replaced');
     expect(`${stdout}${daemon.process.output}`).not.toContain(key.split('\n')[1]);
     expect((await load.stop()).failures).toEqual([]);
+  },
+);
+
+describe.skipIf(peer('nginx') === undefined)('certificates of nginx', () => {
+  test('ten renewals cost one nginx -t, and no other program', async () => {
+    const bin = scratch();
+    for (const name of ['nginx', 'openssl', 'awk', 'grep', 'sed']) {
+      writeFiles(bin, {
+        [name]: `#!/bin/sh\necho ${name} "$@" >>${bin}/calls\nPATH=\${PATH#*:} exec ${name} "$@"\n`,
+      });
+      chmodSync(join(bin, name), 0o755);
+    }
+    const PATH = `${bin}:${process.env.PATH}:/usr/sbin`;
+    const { daemon, load, put, untilServed } = await startSite(NGINX, NGINX.service, { PATH });
+    await load.stop();
+    const ports: number[] = [];
+    while (ports.length < 10) ports.push(await claimPort());
+    for (const serial of [1_000, 1_001]) {
+      const values: Record<string, string> = {};
+      for (const port of ports) {
+        const { crt, key } = await issueKeyPair(serial);
+        Object.assign(values, { [`/sites/${port}/crt`]: crt, [`/sites/${port}/key`]: key });
+      }
+      writeFileSync(join(bin, 'calls'), '');
+      await put(values);
+      expect(await daemon.confetctl('render', 'wait')).toMatchObject({ code: 0 });
+      for (const port of ports) await untilServed(serial, port);
+    }
+    expect(readFileSync(join(bin, 'calls'), 'utf8')).toMatch(/^nginx .*-t .*\n$/);
+  });
+
+  test.skipIf(process.getuid?.() !== 0)(
+    'a path with a variable needs a key that the workers can read',
+    async () => {
+      const late = (directory: string) => `server { listen unix:${directory}/late.sock ssl;
+      ssl_certificate late/$ssl_server_name; ssl_certificate_key late/$ssl_server_name.key; }`;
+      const { directory, load, put, files, untilState, untilUpToDate } = await startSite(NGINX);
+      await load.stop();
+      await put({ '/web/more': late(directory) });
+      await untilUpToDate();
+      const { crt, key } = await issue('a.test');
+      const resource = (name: string, settings: string) =>
+        `[[template]]\nsrc = "${name}.late.tmpl"\nkeys = ["/late"]\nservice = ${NGINX.service(directory)}\n${settings}\n`;
+      const declare = (settings: string) =>
+        writeFiles(directory, {
+          'late/.keep': '',
+          'templates/crt.late.tmpl': crt,
+          'templates/key.late.tmpl': key,
+          'conf.d/late.toml':
+            resource('crt', `dest = "${directory}/late/a.test"`) +
+            resource('key', `dest = "${directory}/late/a.test.key"\nmode = "0600"\n${settings}`),
+        });
+      declare('');
+      await untilState('a.test.key', 'failed');
+      expect(await files()).toMatchObject({
+        'a.test': { reason: { message: expect.stringContaining('no private key') } },
+        'a.test.key': { reason: { message: expect.stringContaining('account nobody') } },
+      });
+      declare('owner = "nobody"');
+      await untilState('a.test', 'up_to_date');
+      await untilState('a.test.key', 'up_to_date');
+    },
+  );
+});
+
+test.skipIf(newestNginx() === undefined)(
+  'nginx from 1.27.4 on presents each version of a file that is overwritten within a second',
+  async () => {
+    const nginx = newestNginx() ?? '';
+    const directory = scratch();
+    const port = await claimPort();
+    const site = `server { listen 127.0.0.1:${port} ssl; ssl_certificate site.pem; ssl_certificate_key site.pem; }`;
+    const pem = (serial: number) => issueKeyPair(serial).then(({ crt, key }) => crt + key);
+    writeFiles(directory, {
+      // This build's default group doesn't exist on Debian.
+      'nginx.conf': `user root;\n${NGINX.config(site)}`,
+      'site.pem': await pem(1),
+      'run/.keep': '',
+      'var/log/nginx/.keep': '',
+      ...resourceFiles(
+        directory,
+        'site.pem',
+        '{{getv "/pem"}}',
+        ['/pem'],
+        `in_place = true\nmin_reload_interval = "0s"\nservice = ${NGINX.service(directory)}`,
+      ),
+    });
+    const master = new Child(nginx, ['-p', directory, '-c', `${directory}/nginx.conf`, '-g', 'daemon off;']);
+    onTestFinished(async () => void (await master.end('SIGTERM')));
+    await eventually(() => servedSerial(port), { what: () => master.output });
+    const env = { PATH: `${dirname(nginx)}:${process.env.PATH}` };
+    const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory], env });
+    onTestFinished(async () => void (await daemon.stop()));
+    for (let serial = 2; serial < 10; serial++) {
+      expect(await daemon.confetctl('put', '--wait', '--', '/pem', await pem(serial))).toMatchObject({
+        code: 0,
+      });
+      await eventually(async () => expect(await servedSerial(port)).toBe(serial));
+    }
   },
 );

@@ -1,10 +1,10 @@
-import { generateKeyPairSync } from 'node:crypto';
 import { once } from 'node:events';
 import { statSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { claimPort, writeFiles } from '../../support/daemon.js';
+import { issue } from '../../support/certificates.js';
+import { claimPort, eventually, writeFiles } from '../../support/daemon.js';
 import { CAN_ISOLATE } from '../../support/isolated-host.js';
 import { peer } from '../../support/peers.js';
 import { startManagedProxy } from './managed-proxy.js';
@@ -108,37 +108,35 @@ describe.skipIf(peer('nginx') === undefined)('a fragment that nginx -t rejects',
 });
 
 test.skipIf(peer('nginx') === undefined)(
-  'nginx is reloaded again if somebody has reloaded it while a rejected key was in place',
+  'nginx is reloaded again if somebody has reloaded it while a rejected certificate was in place',
   async () => {
-    const [port, pair] = await Promise.all([claimPort(), issueKeyPair()]);
+    const [port, pair] = await Promise.all([claimPort(), issue('site', { serial: '01' })]);
     const nginx = await startManagedProxy(NGINX, {
       sites: (plain, directory) => site(plain, 'main') + NGINX.tlsSite(port, `${directory}/site.crt`),
       files: (directory, service) => ({
         'site.crt': pair.crt,
         'site.crt.key': pair.key,
-        // The verification is when the key is known to be in place, so it stands for the other tool too.
-        'verify.sh': `grep -q 'BEGIN RSA' site.crt.key || exit 0
+        // The verification is when the certificate is known to be in place, so it stands for the other tool too.
+        'verify.sh': `grep -q rejected site.crt || exit 0
 master=$(cat run/nginx.pid) && worker=$(cat /proc/$master/task/$master/children) && kill -HUP $master || exit 1
 while kill -0 $worker; do sleep 0.05; done
 exit 1`,
         ...resourceFiles(
           directory,
-          'site.crt.key',
-          '{{getv "/key"}}',
-          ['/key'],
+          'site.crt',
+          '{{getv "/crt"}}',
+          ['/crt'],
           `service = ${service}\nverify_cmd = "cd ${directory} && sh verify.sh"`,
         ),
       }),
     });
-    expect((await nginx.put('/key', pair.key)).code).toBe(0);
+    expect((await nginx.put('/crt', pair.crt)).code).toBe(0);
     const worker = await nginx.worker();
-    const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
-    expect(
-      (await nginx.put('/key', privateKey.export({ type: 'pkcs1', format: 'pem' }).toString())).code,
-    ).toBe(1);
+    const { crt } = await issue('site', { privateKey: pair.privateKey, serial: '02' });
+    expect((await nginx.put('/crt', `${crt}rejected`)).code).toBe(1);
     expect(await nginx.worker()).not.toBe(worker);
-    expect((await nginx.put('/key', pair.key)).code).toBe(0);
-    expect(await servedSerial(port)).toBe(pair.serial);
+    expect((await nginx.put('/crt', pair.crt)).code).toBe(0);
+    await eventually(async () => expect(await servedSerial(port)).toBe(1));
   },
   120_000,
 );

@@ -66,7 +66,6 @@ export class TrialRun {
     if (this.faults.length > 0) return { version: '', trials };
     for (const trial of this.#data.trials) {
       if (trial.suites?.includes(this.#suite) === false) continue;
-      if (trial.requires && (await this.#booted.run(`command -v ${trial.requires}`)).code !== 0) continue;
       const outcome = expectedOutcome(trial, this.#suite);
       await this.#step(`${trial.kind}: ${trial.name}`, () => this.#try(trial, outcome));
       trials.push({ kind: trial.kind, name: trial.name, outcome });

@@ -58,8 +58,6 @@ export interface Trial {
   readonly before?: Script;
   /** Runs last, and fails the trial if it fails. */
   readonly after?: Script;
-  /** A program that CI's small tree lacks. The trial is left out there. */
-  readonly requires?: string;
   /** By default, both releases. */
   readonly suites?: readonly Suite[];
 }

@@ -18,6 +18,7 @@ import { type ManagedFile, reloaderOf } from '../file/managed-file.js';
 import { describeReason } from '../status/messages.js';
 import type { GroupReport } from '../status/reports.js';
 import { type EvaluateDeps, evaluateAll } from './evaluate-all.js';
+import { type KeyPairDeps, KeyPairs } from './key-pairs.js';
 import { groupKeyOf, Members, unitOf } from './members.js';
 import { Reconcile, type ReconcileDeps } from './reconcile.js';
 import { ServiceFindings } from './service-findings.js';
@@ -27,6 +28,7 @@ import { type Candidates, SLICE, WorkQueue } from './work-queue.js';
 
 export type ReloadGroupDeps = Omit<ReconcileDeps, 'records'> &
   TransactionDeps &
+  KeyPairDeps &
   EvaluateDeps & {
     readonly records: Records;
     readonly random: Random;
@@ -52,6 +54,7 @@ export class ReloadGroup {
   readonly findings: ServiceFindings;
   readonly #deps: ReloadGroupDeps;
   readonly #mutex = new Mutex();
+  readonly #pairs: KeyPairs;
   #group: Group;
   #transaction: Transaction;
   #wake: 'no' | 'yes' | 'accepted';
@@ -75,6 +78,7 @@ export class ReloadGroup {
     const journal = deps.journals.take(key);
     this.key = key;
     this.#deps = deps;
+    this.#pairs = new KeyPairs(this.members, deps);
     this.#group = newGroup(journal !== undefined);
     this.#transaction = new Transaction(key, journal, deps);
     this.#wake = journal === undefined ? 'no' : 'yes';
@@ -186,7 +190,7 @@ export class ReloadGroup {
     if (file.deferral !== undefined && file.isSuperseded) return state.wakeAtMs;
     const isDue = this.dueReloadOf(file) !== undefined && !file.isReloadExhausted;
     const atMs = Math.min(
-      retryAtMs(retries, unitOf(file.resource)),
+      retryAtMs(retries, file.sharedUnit ?? unitOf(file.resource)),
       isDue && Number.isFinite(reload.retryAtMs) ? reload.retryAtMs : Number.POSITIVE_INFINITY,
     );
     return Number.isFinite(atMs) ? atMs : undefined;
@@ -205,7 +209,7 @@ export class ReloadGroup {
       for (const other of grouped ?? [])
         if (other.reason?.code === 'GroupBlocked' && dests.has(other.reason.by)) this.queue.add(other);
     for (const file of files)
-      for (const index of [this.members, this.queue, this.#stalled]) index.delete(file);
+      for (const index of [this.members, this.queue, this.#stalled, this.#pairs]) index.delete(file);
   }
 
   /** Makes a reconcile due. */
@@ -484,6 +488,7 @@ export class ReloadGroup {
     const dests = due?.units.flatMap((unit) => failed.get(unit)?.dests ?? []) ?? [];
     const retried = new Set(dests.flatMap((dest) => this.members.get(dest) ?? []));
     const files = new Set([...queued.files, ...retried]);
+    for (const file of this.#pairs.companionsOf(files)) files.add(file);
     for (const grouped of new Set([...files].map((file) => this.members.groupedWith(file))))
       for (const file of grouped ?? []) if (file.isDirty || file.reason !== undefined) files.add(file);
     return { files, scanned: new Set([...queued.scanned].filter((file) => !retried.has(file))) };
@@ -510,12 +515,16 @@ export class ReloadGroup {
     if (stopping.aborted) return { type: 'Cancelled' };
     // The source may have caught up meanwhile.
     if (currentKeys() !== snapshot) for (const file of taken.keys()) if (file.awaitsRevision) queue.add(file);
-    const findings = evaluated.findings.filter(({ dest, type }) => {
+    const found = evaluated.findings.filter(({ dest, type }) => {
       const file = members.get(dest);
       const waits = file !== undefined && scanned.has(file) && (type === 'change' || type === 'unchecked');
       if (waits) queue.onDiffers(file);
       return !waits;
     });
+    const checking = this.#deps.options.syncOnly
+      ? undefined
+      : this.#pairs.check(found, evaluated.replacements);
+    const findings = checking === undefined ? found : await checking;
 
     // An earlier generation is safe for a file that hasn't been touched, and saves asking the service.
     const observed = [...evaluated.observed].filter(({ resource }) => reloaderOf(resource) !== undefined);
@@ -549,7 +558,10 @@ export class ReloadGroup {
       const file = this.members.get(result.dest);
       if (file !== undefined) results.set(file, result);
     }
-    for (const [file, { type }] of results) if (type === 'deferred') queue.defer(file);
+    for (const [file, result] of results) {
+      if (result.type === 'deferred') queue.defer(file);
+      this.#pairs.onResult(file, result);
+    }
     if (state.is === 'Idle') {
       for (const file of this.#stalled) queue.add(file);
       this.#stalled.clear();

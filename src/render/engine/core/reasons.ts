@@ -95,6 +95,15 @@ export interface KeyProblem {
   readonly kind: 'mismatch' | 'notFirst';
 }
 
+/** Why a service couldn't use a certificate or key. `other` is the file with the other half, if it may be named. */
+export type PairProblem = (
+  | KeyProblem
+  /** There is no file with the key. */
+  | { readonly kind: 'missing' }
+  /** The account that reads the file for each handshake isn't allowed to. */
+  | { readonly kind: 'unreadable'; readonly user: string }
+) & { readonly other?: string | undefined };
+
 /** Entries of `keys` in which the file finds no key since its definition was edited, or that have no key yet. */
 export interface EntryWarning {
   readonly code: 'KeysUnused' | 'KeysAbsent';
@@ -147,8 +156,8 @@ export type FailureReason =
   | { readonly code: 'ReloadInterrupted'; readonly isRepeated: boolean }
   /** The file would harm the service in a way that its check doesn't detect, such as with a port that is in use. */
   | { readonly code: 'ServiceConflict'; readonly service: string; readonly detail: string }
-  /** The file has a certificate and a key that don't work together. `digest` identifies its content. */
-  | (KeyProblem & { readonly code: 'KeyUnusable'; readonly digest: string })
+  /** If both halves are in this file, `digest` identifies its content. */
+  | (PairProblem & { readonly code: 'KeyUnusable'; readonly digest?: string })
   /** The service couldn't be notified, so nothing is known about the new file. */
   | (ServiceFailure<'ServiceUnreachable'> & { readonly rolledBack: boolean })
   /** The service has rejected the new file. `cause` is set if it doesn't run with the previous one either. */

@@ -56,6 +56,8 @@ export class ManagedFile {
   readonly certificates: CertificateGuard;
   readonly drift = new DriftTracker();
   readonly history = new FileHistory();
+  /** The unit of another file, if that is the other half of its key pair, and they last changed together. */
+  sharedUnit: string | undefined;
   #definition: Definition;
   #dirty: Dirty | undefined;
   /** What the running reconcile has taken from `#dirty`, and whether it has found something to do. */
@@ -280,6 +282,7 @@ export class ManagedFile {
     this.#taken = { dirty: { ...dirty, trigger }, differs: false };
     this.#dirty = undefined;
     this.#dependsOn = 'subtrees';
+    this.sharedUnit = undefined;
     return this.#taken.dirty;
   }
 

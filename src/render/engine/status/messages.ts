@@ -2,6 +2,7 @@ import { describeExit, type Exit } from '../../../lib/subprocess/index.js';
 import type {
   CertificateProblem,
   KeyProblem,
+  PairProblem,
   Reason,
   RestartRequiredReason,
   Warning,
@@ -93,7 +94,7 @@ export function describeReason(reason: Reason | Warning, dest: string): string {
         ? 'confetd has stopped twice during this reload: does the command restart confetd? It runs again when the file or the command changes'
         : 'the reload was interrupted because confetd is stopping: it is repeated at the next start';
     case 'KeyUnusable':
-      return `${certificateText(reason)}: ${dest} is left as it is`;
+      return pairText(reason, dest);
     case 'ServiceConflict':
       return `${reason.service} can't use the new file: ${reason.detail}`;
     case 'ServiceUnreachable':
@@ -175,6 +176,14 @@ function sourceText(
     case 'lostRevision':
       return `the store or the state directory was restored or has lost data since the file was made; check the keys, then ${accept}`;
   }
+}
+
+function pairText(problem: PairProblem, dest: string): string {
+  if (problem.kind === 'unreadable')
+    return `the workers read this file for each handshake, and their account ${problem.user} couldn't: set its owner, group or mode`;
+  const other = problem.other === undefined ? '' : ` (the other half is ${problem.other})`;
+  const what = problem.kind === 'missing' ? 'the certificate has no private key' : certificateText(problem);
+  return `${what}${other}: ${dest} is left as it is until they make a pair`;
 }
 
 function certificateText(problem: CertificateProblem | KeyProblem): string {

@@ -162,7 +162,7 @@ export class Waits {
     for (const file of files) {
       const result = file.finished?.result;
       if (result?.type !== 'failedInBatch' || file.matchedRevision >= revision || !isAffected(file)) continue;
-      units.add(unitOf(file.resource));
+      units.add(file.sharedUnit ?? unitOf(file.resource));
       largest = Math.max(largest, result.batchSize);
     }
     return largest > units.size;

@@ -128,7 +128,7 @@ interface Account {
 }
 
 /** `account` is `USER`, or `USER:GROUP` for another group than the user's own. */
-async function namedAccount(account: string, host: Host): Promise<Account | undefined> {
+export async function namedAccount(account: string, host: Host): Promise<Account | undefined> {
   if (host.accounts.ownUid !== 0) return undefined;
   const [name = '', group] = account.split(':');
   const user = await host.accounts.user(name);

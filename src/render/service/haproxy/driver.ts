@@ -10,6 +10,7 @@ import { parseCommandLine } from './command-line.js';
 import { type Configuration, ConfigurationReader, type Invocation, joinPath } from './configuration.js';
 import { Connector } from './connection.js';
 import { DrainingServers } from './draining-servers.js';
+import { findKeyPairs, isHalf } from './key-pairs.js';
 import { findListeners, findPidFile, listenersHaveVariables, type NetworkListener } from './listeners.js';
 import { UpdatePlanner } from './planner.js';
 import { findSocketConflicts } from './socket-conflict.js';
@@ -134,6 +135,12 @@ export function haproxyDriver(socket: string, host: Host, inspector: StartInspec
       return pidFile !== undefined && (await files.identify(pidFile)) !== undefined
         ? { ...spec, pidFile }
         : spec;
+    },
+
+    async keyPairs({ spec, files: changed, main }) {
+      if (!changed.some(isHalf)) return [];
+      const others = changed.filter((file) => !isHalf(file));
+      return findKeyPairs(await reader.read(await findInvocation(spec, main), others), changed, files);
     },
 
     proofStrategy(spec) {

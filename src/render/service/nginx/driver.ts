@@ -1,12 +1,14 @@
 import type { FileAddress } from '../addresses.js';
+import { namedAccount } from '../check/context.js';
 import type { StartInspector } from '../check/inspector.js';
 import type { Analysis, AnalyzedChange, Driver, StartupSettings } from '../driver.js';
 import type { Host, ProcessInfo } from '../host.js';
 import { createProofStrategy } from '../proof/select.js';
-import type { FileChange, ServiceSpec } from '../types.js';
+import type { FileChange, KeyPair, ServiceSpec } from '../types.js';
 import { type Configuration, readConfiguration } from './configuration.js';
 import { FileCache, Snapshot } from './files.js';
 import { Instance, type Invocation, pidFileOf } from './instance.js';
+import { findKeyPairs } from './key-pairs.js';
 import { findListens, socketKey, socketsOf } from './listeners.js';
 import { nginxStrategy } from './proof.js';
 import {
@@ -64,7 +66,25 @@ export function nginxDriver(host: Host, inspector: StartInspector): Driver {
     };
   }
 
+  /** Undefined unless confetd is root, and the workers aren't. */
+  async function findWorkers(spec: ServiceSpec): Promise<KeyPair['reader']> {
+    const name = await instance.workerUser(spec);
+    const account = name === undefined ? undefined : await namedAccount(name, host);
+    if (account === undefined) return undefined;
+    const { uid, gid, groups } = account.credentials;
+    return { name: account.user.name, uid, groups: [gid, ...groups] };
+  }
+
   return {
+    async keyPairs({ spec, files, main }, signal) {
+      const { config } = await instance.invocation(spec, main);
+      const snapshot = new Snapshot(host, cache, signal);
+      const contents = new Map(files.map(({ dest, after }) => [dest, after]));
+      for (const dest of contents.keys()) await snapshot.addDestination(dest);
+      const configuration = await readConfiguration(config, snapshot, contents);
+      const workers = () => findWorkers(spec).catch(() => undefined);
+      return findKeyPairs(configuration, [...contents.keys()], snapshot, workers);
+    },
     locate: (spec, main) => instance.locate(spec, main).catch(() => spec),
     workerUser: (spec) => instance.workerUser(spec),
     analyze: (change, signal) => analyze(change, signal).catch(() => NO_ANALYSIS),

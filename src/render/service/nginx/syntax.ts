@@ -18,7 +18,7 @@ export interface ParsedFile {
 
 /** The directives that confetd uses. The others are dropped, so that a large configuration takes little memory. */
 const KEPT =
-  /^(?:include|pid|error_log|user|http|stream|mail|upstream|listen|server_name|ssl_certificate(?:_key)?|limit_(?:req|conn)_zone|\w+_cache_path)$/;
+  /^(?:include|pid|error_log|user|http|stream|mail|upstream|listen|server_name|\w*ssl_\w*certificate(?:_key)?|limit_(?:req|conn)_zone|\w+_cache_path)$/;
 /** Such a block contains a program. */
 const FOREIGN_BLOCK = /_by_(\w+)_block$/;
 const MAX_DEPTH = 100;

@@ -95,14 +95,13 @@ export default (): Trials => ({
       kind: 'bad',
       name: "a certificate whose key doesn't match",
       change: { crt: third.crt },
-      says: /key values mismatch/,
+      says: /belong/,
     },
     {
       kind: 'bad',
       name: 'a key of another type than the certificate',
       change: { key: RSA_KEY },
       says: /belong/,
-      requires: 'openssl',
     },
     {
       kind: 'role',

@@ -3,7 +3,6 @@ import { linkSync, mkdirSync, symlinkSync, truncateSync } from 'node:fs';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { NodeClock } from '../../../../../src/lib/node/clock.js';
 import { hostFiles } from '../../../../../src/render/service/linux/files.js';
-import { findCertificatePaths } from '../../../../../src/render/service/nginx/certificate-paths.js';
 import type { Configuration } from '../../../../../src/render/service/nginx/configuration.js';
 import { FileCache } from '../../../../../src/render/service/nginx/files.js';
 import { findListens, socketKey } from '../../../../../src/render/service/nginx/listeners.js';
@@ -114,23 +113,4 @@ test('only files that have changed are read again', async () => {
   writeFiles(root, { 'b.site': site(22) });
   expect(ports(await readNginx(main, {}, host, cache))).toEqual([1, 22]);
   expect(read.mock.calls.map(([path]) => path)).toEqual([`${root}/b.site`]);
-});
-
-test('a server inherits certificates and keys, and pairs them in order', async () => {
-  writeFiles(root, {
-    'nginx.conf': `http {
-      server { }
-      server { ssl_certificate /a.crt; ssl_certificate /b.crt; include keys; }
-      server { ssl_certificate $ssl_server_name.crt; }
-      ssl_certificate all.crt; ssl_certificate_key all.key;
-    }`,
-    keys: 'ssl_certificate_key /a.key; ssl_certificate_key engine:a:b;',
-  });
-  const pairs = findCertificatePaths(await readNginx(main));
-  expect(pairs.map(({ certificate, key }) => [certificate, key])).toEqual([
-    [`${root}/all.crt`, `${root}/all.key`],
-    ['/a.crt', '/a.key'],
-    ['/b.crt', undefined],
-    [undefined, `${root}/all.key`],
-  ]);
 });

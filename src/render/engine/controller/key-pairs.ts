@@ -1,0 +1,111 @@
+/** The part of Planning that keeps certificates and their keys together. */
+import { checkPairs, mayHavePairs } from '../certificates/pairs.js';
+import type { PemParser } from '../certificates/pem.js';
+import type { Reason } from '../core/reasons.js';
+import type { Finding, Result } from '../core/types.js';
+import type { RenderDeps } from '../deps.js';
+import type { ManagedFile } from '../file/managed-file.js';
+import type { Replacement } from '../file/replacement.js';
+import type { Sensitivity } from '../sensitive/sensitivity.js';
+import type { Members } from './members.js';
+
+export interface KeyPairDeps extends Pick<RenderDeps, 'clock' | 'files' | 'services'> {
+  readonly pemParser: PemParser;
+  readonly sensitivity: Sensitivity;
+}
+
+/** The certificates and keys of one reload group. */
+export class KeyPairs {
+  readonly #members: Pick<Members, 'get'>;
+  readonly #deps: KeyPairDeps;
+  /** The files in PEM format that are behind their keys, and so may be what another one lacks. */
+  readonly #behind = new Set<ManagedFile>();
+
+  constructor(members: Pick<Members, 'get'>, deps: KeyPairDeps) {
+    this.#members = members;
+    this.#deps = deps;
+  }
+
+  onResult(file: ManagedFile, result: Result): void {
+    if (result.type === 'deferred') return;
+    const isBehind = 'reason' in result && result.reason.code !== 'Paused';
+    if (isBehind && file.certificates.hasSeenPem && file.resource.service?.driver !== undefined)
+      this.#behind.add(file);
+    else this.#behind.delete(file);
+  }
+
+  delete(file: ManagedFile): void {
+    this.#behind.delete(file);
+  }
+
+  /** The files to evaluate together with these. Any change may complete a pair, since the configuration defines them. */
+  companionsOf(candidates: ReadonlySet<ManagedFile>): readonly ManagedFile[] {
+    if (candidates.size === 0 || this.#behind.size === 0) return [];
+    const mayBeHalf = [...candidates].some(
+      ({ certificates, record }) => certificates.hasSeenPem || record.value.applied === undefined,
+    );
+    return [...this.#behind].filter(({ reason }) => mayBeHalf || reason?.code === 'KeyUnusable');
+  }
+
+  /**
+   * Returns undefined if the changes have no certificate or key. Otherwise it fails those that would leave a pair
+   * unusable, and makes one unit of the halves that change together, so that no retry separates them.
+   */
+  check(
+    findings: readonly Finding[],
+    replacements: ReadonlyMap<string, Replacement>,
+  ): Promise<readonly Finding[]> | undefined {
+    const blocked = new Set(findings.flatMap((finding) => ('reason' in finding ? finding.unit : [])));
+    const changed = findings
+      .flatMap(
+        ({ type, dest, unit }) => (type === 'change' && !blocked.has(unit) && replacements.get(dest)) || [],
+      )
+      .map(({ resource, desired, observed }) => ({
+        resource,
+        content: desired.content,
+        attributes: observed.wanted,
+      }));
+    return mayHavePairs(changed) ? this.#check(findings, changed) : undefined;
+  }
+
+  async #check(
+    findings: readonly Finding[],
+    changed: Parameters<typeof checkPairs>[0],
+  ): Promise<readonly Finding[]> {
+    const { pemParser, sensitivity } = this.#deps;
+    const parse = (path: string, content: Buffer) =>
+      (this.#members.get(path)?.certificates ?? pemParser).parse(content);
+    const { problems, together } = await checkPairs(changed, { ...this.#deps, parse });
+    const unitOf = mergeUnits(findings, together);
+    return findings.map((finding): Finding => {
+      const { dest } = finding;
+      const [file, problem, unit] = [this.#members.get(dest), problems.get(dest), unitOf(finding.unit)];
+      if (file !== undefined) file.sharedUnit = unit === finding.unit ? undefined : unit;
+      if (file === undefined || problem === undefined) return { ...finding, unit };
+      // Any other path is a quotation of the service's configuration.
+      const isQuoted = problem.other !== undefined && this.#members.get(problem.other) === undefined;
+      const other = isQuoted ? sensitivity.outputRedactor([file.resource])(problem.other) : problem.other;
+      const reason: Reason = { code: 'KeyUnusable', ...problem, other };
+      return { dest, unit, type: 'failed', reason };
+    });
+  }
+}
+
+/** Returns the new name of each unit, once those of each of these pairs of destinations are one. */
+function mergeUnits(
+  findings: readonly Finding[],
+  together: readonly (readonly [string, string])[],
+): (unit: string) => string {
+  const byDest = new Map(findings.map(({ dest, unit }) => [dest, unit]));
+  const merged = new Map<string, string>();
+  const nameOf = (unit: string): string => {
+    let name = unit;
+    for (let next = merged.get(name); next !== undefined; next = merged.get(name)) name = next;
+    return name;
+  };
+  for (const pair of together) {
+    const [first = '', second = ''] = pair.map((dest) => nameOf(byDest.get(dest) ?? dest)).sort();
+    if (first !== second) merged.set(second, first);
+  }
+  return nameOf;
+}

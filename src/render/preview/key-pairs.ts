@@ -1,0 +1,40 @@
+import { checkPairs, describeReason, mayHavePairs, PemParser, type RenderDeps } from '../engine/index.js';
+import { type CheckRequest, type ProposedFile, type Verdict, withOwners } from './checks.js';
+
+/** Returns a failure for each certificate or key that the daemon would refuse because of its other half. */
+export async function checkKeyPairs(
+  deps: Pick<RenderDeps, 'accounts' | 'clock' | 'files' | 'services'>,
+  { files, isChecked }: Pick<CheckRequest, 'files' | 'isChecked'>,
+): Promise<ReadonlyMap<string, Verdict>> {
+  const byService = new Map<string | undefined, ProposedFile[]>();
+  for (const file of files) {
+    const others = byService.get(file.resource.service?.id) ?? [];
+    byService.set(file.resource.service?.id, others);
+    others.push(file);
+  }
+  const parser = new PemParser(deps.clock);
+  const verdicts = new Map<string, Verdict>();
+  for (const ofService of byService.values()) {
+    const checked = ofService.filter(isChecked);
+    if (!mayHavePairs(checked)) continue;
+    const owned = await withOwners(ofService, deps.accounts);
+    const versions = ofService.map(({ resource, content }, index) => {
+      // What a resource leaves open is taken from the file in place, which may be on another host.
+      const { mode, uid, gid } = owned[index] ?? {};
+      const isKnown = mode !== undefined && uid !== undefined && gid !== undefined;
+      return { resource, content, attributes: isKnown ? { mode, uid, gid } : undefined };
+    });
+    const { problems } = await checkPairs(versions, {
+      ...deps,
+      parse: (_path, content) => parser.parse(content),
+    });
+    for (const { dest } of checked.map(({ resource }) => resource)) {
+      const problem = problems.get(dest);
+      if (problem === undefined) continue;
+      // The caller may not be allowed to know the other file.
+      const detail = describeReason({ code: 'KeyUnusable', ...problem, other: undefined }, dest);
+      verdicts.set(dest, { result: 'failed', detail, missingProgram: false });
+    }
+  }
+  return verdicts;
+}
