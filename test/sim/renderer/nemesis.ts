@@ -87,6 +87,7 @@ export class Nemesis {
     keys.setReachable(true);
     world.areRolloutsPaused = false;
     for (const program of world.programs) program.fault = undefined;
+    for (const service of world.services) service.onStop = undefined;
     const broken = [...world.templates].filter(([, version]) => version === undefined);
     for (const [name] of broken) world.writeTemplate(name, true);
     // A template that couldn't be read is only read again with conf.d.
@@ -167,10 +168,13 @@ export class Nemesis {
     );
   }
 
+  /** confetd may be killed in the middle of the restart. */
   #putStartupSetting(): void {
-    const { services, keys } = this.#world;
+    const { services, keys, host } = this.#world;
     if (services.length === 0) return;
-    this.#put({ [keyOf(`${this.#dice.pick(services).name}-main`)]: `startup:${keys.revision + 1}` });
+    const service = this.#dice.pick(services);
+    if (this.#dice.chance(0.3)) service.onStop = () => host.crashAfter(0, 'kill');
+    this.#put({ [keyOf(`${service.name}-main`)]: `startup:${keys.revision + 1}` });
   }
 
   /** Runs a task some time later, unless all faults have ended by then. */

@@ -27,6 +27,8 @@ export class SimulatedService extends Program {
   readonly hasRuntimeUpdates: boolean;
   /** Whether it rejects all that fails its verification, and keeps running then. */
   readonly isStrict: boolean;
+  /** Called once, when confetd next stops it. */
+  onStop: (() => void) | undefined;
   /** Whether it exits on files that it can't load, instead of keeping the old ones. */
   readonly #isFragile: boolean;
   /** Whether a reload replaces its workers. If not, it reopens its socket, and only a start shows in its generation. */
@@ -114,7 +116,13 @@ export class SimulatedService extends Program {
     const named = checks.services.onAction(this, signal === 'SIGHUP' ? 'reload' : 'stop');
     this.#hasRejected = false;
     if (signal === 'SIGHUP') this.#beginReload({ by: 'confetd', named });
-    else this.stop();
+    else this.#stopByConfetd();
+  }
+
+  #stopByConfetd(): void {
+    this.stop();
+    this.onStop?.();
+    this.onStop = undefined;
   }
 
   #startByConfetd(): { readonly exitCode: number; readonly output: string } {
