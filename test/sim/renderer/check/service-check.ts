@@ -179,11 +179,13 @@ export class ServiceCheck {
       world.count(`${status} activations`);
       if (restartRequired.size > 0) world.count('activations that are not in effect');
       const hasActed = actions.length > 0;
+      // Somebody else may have started it with the new files just before confetd would have.
+      const hasRead = hasActed || service.stateSinceMs >= beganAtMs;
       const isTrue = {
-        active: hasActed,
+        active: hasRead,
         // Otherwise the restored files need a reload.
         rejected: notified || !hasActed || (actions.join() === 'reload' && service.hasRejected),
-        unverified: hasActed,
+        unverified: hasRead,
         stopped: service.state === 'stopped' || service.stateSinceMs >= beganAtMs,
       }[status];
       const detail = `${name} is ${service.state} after [${actions.join(', ')}], but the result is ${status}`;
