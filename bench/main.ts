@@ -8,7 +8,8 @@ import { footprint, shortRunsAgainstNode } from './footprint/footprint.js';
 import { writePage } from './page/page.js';
 import type { PartName } from './page/sections.js';
 import { type MainRow, quick } from './quick.js';
-import { badChanges, longRequests, mapsAndCertificates, reloads } from './reloads/reloads.js';
+import { latency } from './reloads/latency/latency.js';
+import { badChanges, longRequests } from './reloads/reloads.js';
 import { describeMachine, save } from './results.js';
 import { Bench, type Options } from './runner.js';
 import { kv } from './scenarios/kv.js';
@@ -29,9 +30,8 @@ type Scenario = (bench: Bench) => Promise<void>;
 
 const PARTS: Readonly<Record<PartName, Scenario>> = {
   'bad-changes': badChanges,
-  reloads,
+  reloads: latency,
   'long-requests': longRequests,
-  maps: mapsAndCertificates,
   kv,
   'large-reads': largeReads,
   footprint,
@@ -73,6 +73,7 @@ BENCH_LONG_ROUNDS=1   repetitions of measurements that take minutes; some are th
 BENCH_KINDS=confetd,etcd
 BENCH_ONLY=REGEXP     only the measurements whose names match, such as '^puts, 100 '
 BENCH_NODE_FLAGS=…    for the npm package's confetd, such as '--cpu-prof --cpu-prof-dir=/tmp/profiles'
+CONFD=PATH            confd 0.16.0, if it isn't in ~/.cache/confetd-peers/confd-0.16
 TEST_EXECUTABLE=PATH  runs this executable instead of the npm package; footprint runs both, and by default builds one
 `;
 

@@ -29,11 +29,20 @@ export function countAll(): Uint8Array {
   }).finish();
 }
 
-export function putAll(pairs: readonly (readonly [string, Buffer | string])[]): Uint8Array {
+/** Keys with their new values; undefined deletes a key. */
+export type Writes = readonly (readonly [string, Buffer | string | undefined])[];
+
+export function putAll(writes: Writes): Uint8Array {
   return rpc.TxnRequest.encode({
     compare: [],
-    success: pairs.map(([key, value]) => ({
-      request: { $case: 'requestPut', value: putRequest(key, value) },
+    success: writes.map(([key, value]) => ({
+      request:
+        value === undefined
+          ? {
+              $case: 'requestDeleteRange',
+              value: { key: Buffer.from(key), rangeEnd: NOTHING, prevKv: false },
+            }
+          : { $case: 'requestPut', value: putRequest(key, value) },
     })),
     failure: [],
   }).finish();

@@ -134,6 +134,10 @@ export class Server {
     }
   }
 
+  get running(): boolean {
+    return !this.#hasExited;
+  }
+
   get #hasExited(): boolean {
     const child = this.#process;
     return child === undefined || child.exitCode !== null || child.signalCode !== null;

@@ -15,20 +15,18 @@ export const SECTIONS = {
 confetd uses its recipes for \`haproxy\` and \`nginx\`. confd checks the new file with \`haproxy -c\` or \`nginx -t\` and then reloads the service, as in its documentation. consul-template doesn’t check files; it only runs the reload command. The reload commands are those of Debian’s systemd units. The keys are in confetd’s own store, in etcd for confd, and in Consul for consul-template.`,
   },
   reloads: {
-    title: 'Changes of servers',
-    about: `The same programs and settings. Every 600 ms, one of the service’s four servers gets the address of another one; confetd [reloads HAProxy 2.6 for that](reference/services.md#haproxy-without-a-reload). Meanwhile, clients send 500 requests a second, each over a new connection, and every two seconds a request that takes 20 s. The replaced servers continue to run, so a request can fail only because of the proxy. The last two columns are the time from the change of the key until a request reaches the new server, or one that has replaced it in the meantime. Requests and times are those of all rounds together; the other columns are medians of the rounds.
+    title: 'From a put to the clients',
+    about: `The time from the start of a put until a client of HAProxy or nginx gets the change. Both programs have the same templates, and a service of their own. confetd uses its recipes, without systemd, and its own store. confd uses etcd, and runs one \`haproxy -c\` or \`nginx -t\` and then sends the signal. They take turns. The times are medians, and the ratio is confetd’s time divided by confd’s in the same round, so less is better. Reloads and failed requests are sums of all rounds, first with confetd and then with confd.
 
-consul-template runs once without and once with its \`wait\` setting, which is 2 to 10 s in the example in its documentation.`,
+The large HAProxy has 500 backends of ten servers, 300 certificates and a map of 10,000 lines. The small one has 100 backends of two servers; its changes don’t wait for each other. No server has a health check. A server is drained with \`weight 0\`, and replaced by one with another name; one that moves keeps its name, and confetd [reloads HAProxy 2.6 for that](reference/services.md#haproxy-without-a-reload). The sites of nginx are in one included file, and each has an upstream and a certificate. confd would check and reload for each certificate, so it changes only one.
+
+Afterwards confetd gets a bad change of the same file. “Not affected” means that it logged the reason, that no request failed, and that the service then started again with the files on the disk.`,
   },
   'long-requests': {
     title: 'Changes of servers during long requests',
-    about:
-      'The same changes with nginx, but five times a second a client sends a request that takes 10 minutes, like a WebSocket or a large download. Those outlast the measurement, so no old worker process can exit, and each reload adds one. Their memory is the proportional set size, which counts shared pages once.',
-  },
-  maps: {
-    title: 'Changes of a map and a certificate',
-    about:
-      'HAProxy looks up each request in a map of 10,000 lines, which is made from as many keys. Every 600 ms one of them changes, and every 3 s the certificate is renewed with a new key. Meanwhile, clients send 500 requests a second, each over a new connection, and 20 more over TLS. confd checks the configuration and reloads HAProxy, as Debian’s unit does. The times are from the change of the key until a response has the new value, or a handshake the new certificate. Requests and times are those of all rounds together.',
+    about: `Every 600 ms, one of the four servers of an nginx gets the address of another one. The programs have the same settings as for the bad changes. Clients send 500 requests a second, each over a new connection, and five times a second a request that takes 10 minutes, like a WebSocket or a large download. Those outlast the measurement, so no old worker process can exit, and each reload adds one. Their memory is the proportional set size, which counts shared pages once.
+
+The last two columns are the time from the change of the key until a request reaches the new server, or one that has replaced it in the meantime. Requests and times are those of all rounds together; the other columns are medians of the rounds.`,
   },
   kv: {
     title: 'Puts, ranges and transactions',

@@ -3,7 +3,7 @@ import { percentiles } from '../closed-loop.js';
 import { format, median } from '../report.js';
 import type { BadChangeResult } from './bad-changes.js';
 import type { ReloadResult } from './changes.js';
-import type { DataFilesResult } from './data-files.js';
+import type { RoundResult } from './latency/subject.js';
 
 const NOT_MEASURED = 'not measured';
 
@@ -23,14 +23,28 @@ export function reloadCells(rounds: readonly ReloadResult[]): readonly string[] 
   ];
 }
 
-/** Combines the rounds as {@link reloadCells} does. */
-export function dataFileCells(rounds: readonly DataFilesResult[]): readonly string[] {
-  if (rounds.length === 0) return [NOT_MEASURED];
-  const times = (['mapMs', 'certificateMs'] as const).flatMap((file) => {
-    const latencies = rounds.flatMap((round) => round[file]);
-    return [percentiles(latencies).p50Ms, Math.max(...latencies)].map(milliseconds);
-  });
-  return [failuresCell(rounds), format(median(rounds.map(({ reloads }) => reloads))), ...times];
+/**
+ * The times are medians of all changes, and the ratio is the median of the rounds' ratios. Reloads and failed requests
+ * are sums.
+ */
+export function latencyCells(
+  confetd: readonly RoundResult[],
+  confd: readonly RoundResult[],
+  target: number,
+): readonly string[] {
+  const both = [confetd, confd];
+  const sums = (count: (round: RoundResult) => number): string =>
+    both.map((rounds) => rounds.reduce((sum, round) => sum + count(round), 0)).join(' and ');
+  const ratio = median(
+    confetd.map(({ latenciesMs }, at) => median(latenciesMs) / median(confd[at]?.latenciesMs ?? [])),
+  );
+  return [
+    ...both.map((rounds) => milliseconds(median(rounds.flatMap(({ latenciesMs }) => latenciesMs)))),
+    ratio.toFixed(3),
+    `≤ ${target}: ${ratio <= target ? 'reached' : 'missed'}`,
+    sums(({ reloads }) => reloads),
+    sums(({ failures }) => failures.length),
+  ];
 }
 
 /** A sum, because a median would hide the failures of a single round. */

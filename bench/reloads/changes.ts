@@ -8,6 +8,8 @@ import { SLOW_PATH, Upstreams, upstreamNumber } from './upstreams.js';
 /** Servers of the service at any time. Each change replaces the one that has been there longest. */
 const SERVERS = 4;
 const WARM_UP_CHANGES = 2;
+/** Requests that outlast the measurement keep old workers alive. This is frequent enough that every worker gets one. */
+const SLOW_EVERY_MS = 200;
 const POLL_MS = 20;
 const MEMORY_POLL_MS = 2_000;
 /** A program that reloads without limit must not exhaust the machine's memory. */
@@ -19,8 +21,6 @@ export interface Pace {
   readonly changes: number;
   readonly everyMs: number;
   readonly requestsPerSecond: number;
-  /** Additional requests, which keep old workers alive. */
-  readonly slow: { readonly everyMs: number; readonly lastsMs: number };
 }
 
 export interface ReloadResult {
@@ -35,15 +35,10 @@ export interface ReloadResult {
   readonly latenciesMs: readonly number[];
 }
 
-/** Replaces servers one by one under load. Calls `onLoadEnd` before it waits for the last slow requests. */
-export async function changeServers(
-  program: Program,
-  kind: ServiceKind,
-  pace: Pace,
-  onLoadEnd: () => void,
-): Promise<ReloadResult> {
+/** Replaces servers one by one under load. */
+export async function changeServers(program: Program, kind: ServiceKind, pace: Pace): Promise<ReloadResult> {
   const last = SERVERS + WARM_UP_CHANGES + pace.changes;
-  const upstreams = await Upstreams.start(last, pace.slow.lastsMs);
+  const upstreams = await Upstreams.start(last);
   const key = (number: number): string => `/web/s${number % SERVERS}`;
   const keys = new Map(
     Array.from({ length: SERVERS }, (_, at) => [key(at + 1), upstreams.address(at + 1)] as const),
@@ -104,12 +99,7 @@ export async function changeServers(
       workers = Math.max(workers, now.length);
     }, POLL_MS);
     const load = new Load(port, pace.requestsPerSecond, { onResponse });
-    const { everyMs, lastsMs } = pace.slow;
-    const outlastsRun = lastsMs > pace.changes * pace.everyMs + LAST_CHANGE_TIMEOUT_MS;
-    const slow = setInterval(
-      () => (outlastsRun ? load.sendEndless(SLOW_PATH) : load.send(SLOW_PATH, 2 * lastsMs)),
-      everyMs,
-    );
+    const slow = setInterval(() => load.sendEndless(SLOW_PATH), SLOW_EVERY_MS);
     let workerBytes = 0;
     const measureMemory = (): void => {
       workerBytes = Math.max(workerBytes, process.childrenBytes());
@@ -133,9 +123,7 @@ export async function changeServers(
       clearInterval(watch);
       clearInterval(watchMemory);
     }
-    const stopped = load.stop();
-    onLoadEnd();
-    const { requests, failures } = await stopped;
+    const { requests, failures } = await load.stop();
     return {
       requests,
       failures,

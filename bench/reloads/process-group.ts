@@ -1,11 +1,13 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { trackChild } from '../cleanup.js';
-import { withTimeout } from '../timeout.js';
+import { sleep, withTimeout } from '../timeout.js';
 
 const STOP_TIMEOUT_MS = 10_000;
 const MAX_OUTPUT = 1 << 20;
+/** Processes are idle when they use at most `ticks` of 10 ms within `forMs`. */
+const IDLE = { ticks: 1, forMs: 300, timeoutMs: 120_000 };
 
 /** A program with all processes that it starts. They are stopped together. */
 export class ProcessGroup {
@@ -40,14 +42,7 @@ export class ProcessGroup {
 
   /** PIDs of the child processes of the main process. */
   children(): readonly number[] {
-    const { pid } = this.#child;
-    try {
-      const text = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8');
-      return text.split(' ').filter(Boolean).map(Number);
-    } catch {
-      // The process has exited.
-      return [];
-    }
+    return childrenOf(this.#child.pid);
   }
 
   /** The proportional set size of the child processes, in which a shared page counts once. */
@@ -73,6 +68,45 @@ export class ProcessGroup {
     } catch {
       // The group has no processes left.
     }
+  }
+}
+
+/** Waits until these processes and their descendants no longer use the processor. */
+export async function untilIdle(pids: readonly (number | undefined)[]): Promise<void> {
+  const ticks = (): number => pids.reduce((sum: number, pid) => sum + processorTicks(pid), 0);
+  for (const deadline = performance.now() + IDLE.timeoutMs; performance.now() < deadline; ) {
+    const before = ticks();
+    await sleep(IDLE.forMs);
+    if (Math.abs(ticks() - before) <= IDLE.ticks) return;
+  }
+  throw new Error(`the programs are still busy after ${IDLE.timeoutMs} ms`);
+}
+
+function childrenOf(pid: number | undefined): readonly number[] {
+  try {
+    return readdirSync(`/proc/${pid}/task`).flatMap((thread) =>
+      readFileSync(`/proc/${pid}/task/${thread}/children`, 'utf8').split(' ').filter(Boolean).map(Number),
+    );
+  } catch {
+    // The process has exited.
+    return [];
+  }
+}
+
+/** The processor time of a process and of all its descendants, including those that have exited. */
+function processorTicks(pid: number | undefined): number {
+  try {
+    const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
+    // After the name, which may contain spaces: utime, stime, cutime and cstime are the 12th to 15th field.
+    const own = stat
+      .slice(stat.lastIndexOf(')') + 2)
+      .split(' ')
+      .slice(11, 15)
+      .map(Number);
+    return [...own, ...childrenOf(pid).map(processorTicks)].reduce((sum, ticks) => sum + ticks);
+  } catch {
+    // The process has exited.
+    return 0;
   }
 }
 

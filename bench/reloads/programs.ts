@@ -1,26 +1,26 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { benchPeer } from '../../test/support/peers.js';
+import { benchPeer, confd as confdPath } from '../../test/support/peers.js';
 import { LoadClient } from '../grpc-load.js';
-import { PATHS, put } from '../messages.js';
+import { PATHS, put, putAll, type Writes } from '../messages.js';
 import { programVersion, Server } from '../servers.js';
 import { Consul } from './consul.js';
 import { ProcessGroup } from './process-group.js';
 import type { Service, Syntax } from './services.js';
 
 /** A program that renders the file of a service from keys, and reloads the service. */
-export interface Program {
+export interface Program<Running = RunningProgram> {
   /** Includes the version, except for confetd. */
   readonly name: string;
   /**
    * Starts the program with a store of its own, which contains these keys. It renders the main file of the service, or
-   * else `dataFiles`, which only confetd and confd support here.
+   * else `files`, which only confetd and confd support here.
    */
   start(
     service: Service,
     keys: ReadonlyMap<string, string>,
-    dataFiles?: readonly RenderedFile[],
-  ): Promise<RunningProgram>;
+    files?: readonly RenderedFile[],
+  ): Promise<Running>;
 }
 
 /** A file in the directory of a service, with its Go template. */
@@ -35,6 +35,13 @@ export interface RunningProgram {
   readonly output: string;
   readonly running: boolean;
   remove(): Promise<void>;
+}
+
+/** A program whose store has etcd's API. */
+export interface RunningOnEtcd extends RunningProgram {
+  readonly pid: number | undefined;
+  /** Writes the keys in one transaction. */
+  commit(writes: Writes): Promise<void>;
 }
 
 const GO_TEMPLATE: Syntax = {
@@ -52,62 +59,39 @@ const CONSUL_TEMPLATE: Syntax = {
 /** The settings that confetd and confd have in common. */
 async function writeConfdir(
   { directory, kind, port }: Service,
-  settings: readonly string[],
+  settings: (file: string) => readonly string[],
   files: readonly RenderedFile[] = [
     { name: kind.file, template: kind.text(port, GO_TEMPLATE), keys: ['/web', '/more'] },
   ],
 ): Promise<void> {
   for (const name of ['conf.d', 'templates']) await mkdir(join(directory, name));
   for (const { name, template, keys } of files) {
-    await writeFile(join(directory, `templates/${name}.tmpl`), template);
+    const resource = name.replaceAll('/', '-');
+    await writeFile(join(directory, `templates/${resource}.tmpl`), template);
     const lines = [
       '[template]',
-      `src = "${name}.tmpl"`,
+      `src = "${resource}.tmpl"`,
       `dest = "${directory}/${name}"`,
       `keys = ${JSON.stringify(keys)}`,
+      ...settings(name),
     ];
-    await writeFile(join(directory, `conf.d/${name}.toml`), `${[...lines, ...settings].join('\n')}\n`);
+    await writeFile(join(directory, `conf.d/${resource}.toml`), `${lines.join('\n')}\n`);
   }
 }
 
-async function fill(endpoint: string, keys: ReadonlyMap<string, string>): Promise<LoadClient> {
+async function fill(endpoint: string, keys: ReadonlyMap<string, string>): Promise<void> {
   const client = await LoadClient.connect(endpoint);
-  await client.loadAll(keys);
-  return client;
+  // A request has to fit into one window of HTTP/2, even if all values are certificates.
+  await client.loadAll(keys, 50).finally(() => client.close());
 }
 
-const confetd: Program = {
-  name: 'confetd',
-  async start(service, keys, dataFiles) {
-    const { directory, kind, path } = service;
-    const name = kind.name.toLowerCase();
-    const files = `config = "${path}", pid_file = "${directory}/${name}.pid", unit = ""`;
-    const more = name === 'nginx' ? `, log_file = "${directory}/error.log", options = "-p ${directory}"` : '';
-    await writeConfdir(service, [`service = { name = "${name}", ${files}${more} }`], dataFiles);
-    const server = await Server.start('confetd', [`--confdir=${directory}`]);
-    const client = await fill(server.endpoint, keys);
-    return {
-      put: async (key, value) => void (await client.call(PATHS.put, put(key, value))),
-      get output() {
-        return server.output;
-      },
-      running: true,
-      async remove() {
-        client.close();
-        await server.remove();
-      },
-    };
-  },
-};
-
-/** A renderer whose store is another process. */
-function withExternalStore(
-  renderer: ProcessGroup,
-  putKey: RunningProgram['put'],
-  removeStore: () => Promise<void>,
-): RunningProgram {
+/** `renderer` is the store itself, or another process. */
+async function onEtcd(store: Server, renderer: Server | ProcessGroup): Promise<RunningOnEtcd> {
+  const client = await LoadClient.connect(store.endpoint);
   return {
-    put: putKey,
+    pid: renderer.pid,
+    put: async (key, value) => void (await client.call(PATHS.put, put(key, value))),
+    commit: async (writes) => void (await client.call(PATHS.txn, putAll(writes))),
     get output() {
       return renderer.output;
     },
@@ -115,39 +99,60 @@ function withExternalStore(
       return renderer.running;
     },
     async remove() {
+      client.close();
       await renderer.stop();
-      await removeStore();
+      await store.remove();
     },
   };
 }
 
-/** confd, with the commands of its quick start guide: a check of the new file, then a reload of the service. */
-const confd = (name: string, run: (node: string) => [string, string[]]): Program => ({
+const confetd: Program<RunningOnEtcd> = {
+  name: 'confetd',
+  async start(service, keys, files) {
+    const { directory, kind, path } = service;
+    const name = kind.name.toLowerCase();
+    const paths = `config = "${path}", pid_file = "${directory}/${name}.pid", unit = ""`;
+    const more = name === 'nginx' ? `, log_file = "${directory}/error.log", options = "-p ${directory}"` : '';
+    await writeConfdir(service, () => [`service = { name = "${name}", ${paths}${more} }`], files);
+    // Like confd, it begins to render when the store has all keys.
+    let flag = '--no-render';
+    const server = await Server.prepare('confetd', () => [flag]);
+    await server.run();
+    await fill(server.endpoint, keys);
+    await server.stop();
+    flag = `--confdir=${directory}`;
+    await server.run();
+    return onEtcd(server, server);
+  },
+};
+
+/**
+ * confd, with the commands of its quick start guide: a check of the new file, then a reload of the service. With `files`
+ * it runs only what is necessary, one check and the signal.
+ */
+const confd = (name: string, run: (node: string) => [string, string[]]): Program<RunningOnEtcd> => ({
   name,
-  async start(service, keys, dataFiles) {
+  async start(service, keys, files) {
     const { directory, kind } = service;
     const inDirectory = (command: string): string => JSON.stringify(`cd ${directory} && ${command}`);
-    const check = `check_cmd = ${inDirectory(kind.check.replace('FILE', '{{.src}}'))}`;
-    const reload = `reload_cmd = ${inDirectory(kind.reload)}`;
-    // A data file can't be checked alone. The reload command checks the whole configuration.
-    await writeConfdir(service, dataFiles === undefined ? [check, reload] : [reload], dataFiles);
+    const settings = (file: string): readonly string[] =>
+      file === kind.file
+        ? [
+            `check_cmd = ${inDirectory(kind.check.replace('FILE', '{{.src}}'))}`,
+            `reload_cmd = ${inDirectory(files === undefined ? kind.reload : kind.signal)}`,
+          ]
+        : // Another file can't be checked alone, so the whole configuration is checked when it is in place.
+          [`reload_cmd = ${inDirectory(`${kind.check.replace('FILE', kind.file)} && ${kind.signal}`)}`];
+    await writeConfdir(service, settings, files);
     const server = await Server.start('etcd');
-    const client = await fill(server.endpoint, keys);
+    await fill(server.endpoint, keys);
     const [command, args] = run(`http://${server.endpoint}`);
-    const renderer = new ProcessGroup(command, [...args, '--confdir', directory], directory);
-    return withExternalStore(
-      renderer,
-      async (key, value) => void (await client.call(PATHS.put, put(key, value))),
-      async () => {
-        client.close();
-        await server.remove();
-      },
-    );
+    return onEtcd(server, new ProcessGroup(command, [...args, '--confdir', directory], directory));
   },
 });
 
 /** consul-template, which has no check command. */
-const consulTemplate = (name: string, command: string, wait: string): Program => ({
+const consulTemplate = (name: string, command: string): Program => ({
   name,
   async start(service, keys) {
     const { directory, kind, port, path } = service;
@@ -163,32 +168,33 @@ template {
   source = "${directory}/service.ctmpl"
   destination = "${path}"
   command = ${JSON.stringify(kind.reload)}
-  ${wait}
 }
 `,
     );
     const renderer = new ProcessGroup(command, ['-config', 'consul-template.hcl'], directory);
-    return withExternalStore(
-      renderer,
-      (key, value) => consul.put(key, value),
-      () => consul.remove(),
-    );
+    return {
+      put: (key, value) => consul.put(key, value),
+      get output() {
+        return renderer.output;
+      },
+      get running() {
+        return renderer.running;
+      },
+      async remove() {
+        await renderer.stop();
+        await consul.remove();
+      },
+    };
   },
 });
 
-/** The directory in ~/.cache/confetd-peers, the program, and a hint on how to install it. */
-const INSTALLED = {
-  confd: ['confd-0.16', 'confd', 'its release 0.16.0 belongs there'],
-  consulTemplate: ['consul', 'consul-template', 'test/support/peers/consul.sh builds it'],
-} as const;
-
 /** confetd and confd's last release. */
-export function confetdAndConfd(): readonly Program[] {
-  const { path, version } = installed(INSTALLED.confd);
-  return [
-    confetd,
-    confd(`confd ${version}`, (node) => [path, ['-watch', '-backend', 'etcdv3', '-node', node]]),
-  ];
+export function confetdAndConfd(): readonly [Program<RunningOnEtcd>, Program<RunningOnEtcd>] {
+  const path = confdPath();
+  if (path === undefined)
+    throw new Error("confd 0.16.0 isn't in ~/.cache/confetd-peers/confd-0.16, and CONFD doesn't name it");
+  const run = (node: string): [string, string[]] => [path, ['-watch', '-backend', 'etcdv3', '-node', node]];
+  return [confetd, confd(`confd ${programVersion(path)}`, run)];
 }
 
 /**
@@ -196,11 +202,13 @@ export function confetdAndConfd(): readonly Program[] {
  * a table without them.
  */
 export function programs(): readonly Program[] {
-  const template = installed(INSTALLED.consulTemplate);
+  const path = benchPeer('consul', 'consul-template');
+  if (path === undefined)
+    throw new Error("consul-template isn't installed: test/support/peers/consul.sh builds it");
   return [
     ...confetdAndConfd(),
     ...confdFork(),
-    consulTemplate(`consul-template ${template.version}`, template.path, ''),
+    consulTemplate(`consul-template ${programVersion(path)}`, path),
   ];
 }
 
@@ -214,17 +222,4 @@ function confdFork(): readonly Program[] {
   return [
     confd(`confd ${programVersion(path)} (fork)`, (node) => [path, ['etcd', '--watch', '--node', node]]),
   ];
-}
-
-/** consul-template with debouncing, using the values of the example in its documentation. */
-export function debouncedConsulTemplate(): Program {
-  const { path, version } = installed(INSTALLED.consulTemplate);
-  const wait = 'wait {\n    min = "2s"\n    max = "10s"\n  }';
-  return consulTemplate(`consul-template ${version} with \`wait\``, path, wait);
-}
-
-function installed([directory, program, hint]: readonly [string, string, string]) {
-  const path = benchPeer(directory, program);
-  if (path === undefined) throw new Error(`${program} isn't in ~/.cache/confetd-peers/${directory}: ${hint}`);
-  return { path, version: programVersion(path) };
 }

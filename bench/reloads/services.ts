@@ -1,8 +1,8 @@
-import { writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { mkdir, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import { peer } from '../../test/support/peers.js';
 import { makeDirectory, removeDirectory } from '../cleanup.js';
-import { freePort } from '../servers.js';
+import { freePort, programVersion } from '../servers.js';
 import { ProcessGroup } from './process-group.js';
 
 /** How a template language writes the parts of a file that depend on keys. */
@@ -23,6 +23,8 @@ export interface ServiceKind {
   readonly check: string;
   /** The command that `systemctl reload` runs with Debian's unit. */
   readonly reload: string;
+  /** Reloads the service without a check. */
+  readonly signal: string;
   text(port: number, syntax: Syntax): string;
   /** Lines for `more` that the service can't run with. */
   badChanges(takenPort: number): Readonly<Record<string, string>>;
@@ -35,6 +37,7 @@ export const haproxy: ServiceKind = {
   args: ['-W', '-S', 'unix@master.sock', '-p', 'haproxy.pid', '-f', 'haproxy.cfg'],
   check: 'haproxy -c -f FILE',
   reload: 'haproxy -c -q -f haproxy.cfg && kill -USR2 $(cat haproxy.pid)',
+  signal: 'kill -USR2 $(cat haproxy.pid)',
   text: (port, { servers, more }) => `global
     maxconn 2000
 defaults
@@ -63,6 +66,7 @@ export const nginx: ServiceKind = {
   args: ['-p', '.', '-c', 'nginx.conf', '-g', 'daemon off;'],
   check: 'nginx -p . -t -c FILE',
   reload: 'nginx -p . -c nginx.conf -s reload',
+  signal: 'kill -HUP $(cat nginx.pid)',
   text: (port, { servers, more }) => `worker_processes 1;
 pid nginx.pid;
 error_log error.log;
@@ -89,6 +93,10 @@ ${more}
 
 export const SERVICES = [haproxy, nginx] as const;
 
+export function nameAndVersion({ name, program }: ServiceKind): string {
+  return `${name} ${programVersion(program, '-v')}`;
+}
+
 /** A running service in a directory of its own. */
 export class Service {
   readonly kind: ServiceKind;
@@ -103,13 +111,8 @@ export class Service {
     this.#process = this.#run();
   }
 
-  /** Starts the service with a file that contains these servers, by name, and with other files that it refers to. */
-  static async start(
-    kind: ServiceKind,
-    servers: Readonly<Record<string, string>>,
-    files: Readonly<Record<string, string>> = {},
-  ): Promise<Service> {
-    const directory = await makeDirectory(kind.program.replace(/.*\//, ''));
+  /** Starts the service with a file that contains these servers, by name. */
+  static async start(kind: ServiceKind, servers: Readonly<Record<string, string>>): Promise<Service> {
     const port = await freePort();
     const syntax: Syntax = {
       servers: (line) =>
@@ -118,8 +121,20 @@ export class Service {
           .join('\n'),
       more: '',
     };
-    await writeFile(join(directory, kind.file), kind.text(port, syntax));
-    for (const [name, text] of Object.entries(files)) await writeFile(join(directory, name), text);
+    return Service.startWithFiles(kind, port, new Map([[kind.file, kind.text(port, syntax)]]));
+  }
+
+  /** Starts the service with these files, by relative path. They make it listen on `port`. */
+  static async startWithFiles(
+    kind: ServiceKind,
+    port: number,
+    files: ReadonlyMap<string, string>,
+  ): Promise<Service> {
+    const directory = await makeDirectory(kind.program.replace(/.*\//, ''));
+    for (const [name, text] of files) {
+      await mkdir(dirname(join(directory, name)), { recursive: true });
+      await writeFile(join(directory, name), text);
+    }
     return new Service(kind, directory, port);
   }
 

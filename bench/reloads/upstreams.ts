@@ -5,7 +5,7 @@ import { makeDirectory, removeDirectory } from '../cleanup.js';
 import { freePort } from '../servers.js';
 import { ProcessGroup } from './process-group.js';
 
-/** The path of a request that is answered only after a long time, like a download or a long poll. */
+/** The path of a request that is answered only after 10 minutes, like a download or a long poll. */
 export const SLOW_PATH = '/slow';
 
 /** Web servers on loopback addresses of their own, which respond with their number. One HAProxy serves them all. */
@@ -20,8 +20,8 @@ export class Upstreams {
     this.#process = new ProcessGroup(peer('haproxy') ?? 'haproxy', ['-f', 'upstreams.cfg'], directory);
   }
 
-  /** Starts `count` servers, at most 250, which answer a slow request after `slowMs`. */
-  static async start(count: number, slowMs = 20_000): Promise<Upstreams> {
+  /** Starts `count` servers, at most 250. */
+  static async start(count: number): Promise<Upstreams> {
     const directory = await makeDirectory('upstreams');
     const port = await freePort();
     const addresses = Array.from({ length: count }, (_, at) => `127.0.1.${at + 1}:${port}`);
@@ -29,8 +29,8 @@ export class Upstreams {
       join(directory, 'upstreams.cfg'),
       `defaults
     mode http
-    timeout client ${slowMs + 10_000}ms
-    timeout tarpit ${slowMs}ms
+    timeout client 11m
+    timeout tarpit 10m
 frontend f
     bind ${addresses.join(',')}
     http-request tarpit deny_status 200 if { path ${SLOW_PATH} }

@@ -17,6 +17,8 @@ export interface LoadOptions {
   /** Receives each successful response, with its headers. */
   readonly onResponse?: (response: string) => void;
   readonly onFailure?: (failure: string) => void;
+  /** The `Host` header of the requests. */
+  readonly host?: string;
   /** Opens a connection; by default with plain TCP. */
   readonly connect?: (port: number) => Socket;
 }
@@ -83,7 +85,7 @@ export class Load {
   /** Uses a raw socket, because Node's HTTP client would need most of a core for 500 requests per second. */
   #request(path: string): Socket {
     const socket = this.#options.connect?.(this.#port) ?? connect(this.#port, '127.0.0.1');
-    socket.write(`GET ${path} HTTP/1.1\r\nhost: a\r\nconnection: close\r\n\r\n`);
+    socket.write(`GET ${path} HTTP/1.1\r\nhost: ${this.#options.host ?? 'a'}\r\nconnection: close\r\n\r\n`);
     return socket;
   }
 
@@ -95,7 +97,7 @@ export class Load {
 }
 
 /** Resolves with all that the server has sent, or with the message of an error. */
-function responseOf(socket: Socket): Promise<string> {
+export function responseOf(socket: Socket): Promise<string> {
   return new Promise((resolve) => {
     let response = '';
     socket.setEncoding('latin1').on('data', (text) => {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Samples } from '../../../bench/footprint/samples.js';
 import { footprintTable } from '../../../bench/footprint/table.js';
-import { badChangeCell, reloadCells } from '../../../bench/reloads/cells.js';
+import { badChangeCell, latencyCells, reloadCells } from '../../../bench/reloads/cells.js';
 import { Report } from '../../../bench/report.js';
 
 const harmless = { failedSeconds: 0, restarts: true, reported: true, exited: false };
@@ -35,6 +35,19 @@ test('a failed request or a slow change of one round is not hidden by the others
     '10 ms',
     '900 ms',
   ]);
+});
+
+test('the time to the clients is compared with that of confd in the same round', () => {
+  const round = (ms: number, reloads = 0) => ({ latenciesMs: [ms / 2, ms, 9 * ms], reloads, failures: [] });
+  const confetd = [round(10), round(60), { ...round(30), failures: ['HTTP/1.1 503'] }];
+  const confd = [round(100, 1), round(300, 2), round(50, 3)];
+  expect(latencyCells(confetd, confd, 0.2).slice(2)).toEqual([
+    '0.200',
+    '≤ 0.2: reached',
+    '0 and 6',
+    '1 and 0',
+  ]);
+  expect(latencyCells(confetd, confd, 0.19)).toContain('≤ 0.19: missed');
 });
 
 test('a figure that is zero in most rounds has no ratio', () => {

@@ -9,10 +9,13 @@ const NOT_MEASURED = '–';
 /** A row of a table. Its first cell is the name. */
 type Row = (column: string) => string;
 
+function textOf(section: string): string {
+  return benchmarks.split(`\n## ${section}\n`)[1]?.split('\n## ')[0] ?? '';
+}
+
 /** The rows of a section's first table whose name begins with `name`. Columns are found by their beginning too. */
 function rows(section: string, name = ''): readonly [Row, ...Row[]] {
-  const text = benchmarks.split(`\n## ${section}\n`)[1] ?? '';
-  const [header = [], , ...body] = (/(^\|.*\n)+/m.exec(text)?.[0] ?? '')
+  const [header = [], , ...body] = (/(^\|.*\n)+/m.exec(textOf(section))?.[0] ?? '')
     .replaceAll('**', '')
     .trim()
     .split('\n')
@@ -34,19 +37,46 @@ function measured(section: string, name: string, confdColumn: string): readonly 
   return [...figures.map((figure) => `${figure} ${row('unit')}`), NOT_MEASURED];
 }
 
-function figures(): readonly (readonly string[])[] {
+function untilClients(name: string): readonly string[] {
+  const section = 'From a put to the clients';
+  if (textOf(section).includes('Not measured yet.')) return [NOT_MEASURED, NOT_MEASURED, NOT_MEASURED];
+  const [row] = rows(section, name);
+  return [row('confetd'), row('confd 0.16'), NOT_MEASURED];
+}
+
+function badChanges(): readonly string[] {
   const bad = rows('Bad changes');
-  const reloads = (program: string): string => rows('Changes of a map and a certificate', program)[0]('reloads');
+  return ['confetd', 'confd 0.16', 'consul-template'].map(
+    (program) => `${bad.filter((row) => row(program).includes('can’t start again')).length} / ${bad.length}`,
+  );
+}
+
+function manyKeys(): readonly (readonly string[])[] {
   return [
-    ['confetd', 'confd 0.16', 'consul-template'].map(
-      (program) => `${bad.filter((row) => row(program).includes('can’t start again')).length} / ${bad.length}`,
-    ),
     measured('Rendering', 'one key changes in a file of 10,000 keys', 'confd 0.16'),
     measured('Rendering', 'one-shot of 50,000 keys, .tmpl, from etcd', 'confd 0.16'),
-    [reloads('confetd'), reloads('confd 0.16'), NOT_MEASURED],
+  ];
+}
+
+function footprint(): readonly (readonly string[])[] {
+  return [
     measured('Footprint', 'one-shot that replaces a file', 'compared with'),
     measured('Footprint', 'idle render-only host: resident memory', 'compared with'),
   ];
+}
+
+function figures(): readonly (readonly string[])[] {
+  const changes = [
+    'HAProxy, 5,000 servers: one is added',
+    'HAProxy, 5,000 servers: a line of a map of 10,000',
+    'HAProxy, 5,000 servers: one of 300 certificates',
+    'HAProxy, 200 servers: all are replaced, 15 a second',
+    'HAProxy, 200 servers: one moves every 400 ms',
+    'nginx, one site: one upstream',
+    'nginx, 300 sites: one upstream',
+    'nginx, 300 sites: ten certificates, and one with confd',
+  ];
+  return [badChanges(), ...changes.map(untilClients), ...manyKeys(), ...footprint()];
 }
 
 test.each(['README.md', 'README.zh-CN.md'])('%s has the figures of the benchmarks', async (path) => {
@@ -60,10 +90,9 @@ test.each(['README.md', 'README.zh-CN.md'])('%s has the figures of the benchmark
 });
 
 test('the text around the table names the right winners', () => {
-  const isBetter = figures().map(([confetd = '', confd = '']) => {
+  const isBetter = [badChanges(), ...manyKeys(), ...footprint()].map(([confetd = '', confd = '']) => {
     const number = (cell: string): number => Number.parseFloat(cell.replaceAll(',', ''));
     return number(confetd) < number(confd);
   });
-  expect(isBetter).toEqual([true, true, true, true, false, false]);
-  expect(benchmarks).toContain('40 changes of 10,000 lines and 8 renewals a round');
+  expect(isBetter).toEqual([true, true, true, false, false]);
 });

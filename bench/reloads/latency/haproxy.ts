@@ -1,0 +1,207 @@
+import { haproxy } from '../services.js';
+import type { Upstreams } from '../upstreams.js';
+import { certificateFiles, certificateKeys, renewal, wrongKey } from './certificates.js';
+import {
+  type BadChange,
+  type Change,
+  type LatencyRow,
+  numbers,
+  type Scenario,
+  type ScenarioFile,
+  siteName,
+} from './scenario.js';
+
+const LARGE = { backends: 500, serversEach: 10, certificates: 300, mapLines: 10_000 };
+const SMALL = { backends: 100, serversEach: 2 };
+/** The other servers have 1. So a server with this weight gets most requests, and a client soon sees its change. */
+const HIGH_WEIGHT = 100;
+
+const serverKey = (backend: number, name: string): string => `/servers/${siteName(backend)}/${name}`;
+const mapKey = (line: number): string => `/hosts/${siteName(line)}`;
+
+/** A request goes to the backend that has the name of its host. */
+function mainFile(backends: number, moreOfFrontend: (tlsPort: number) => string = () => ''): ScenarioFile {
+  return {
+    name: haproxy.file,
+    keys: ['/servers'],
+    text: (syntax, ports) => `global
+    maxconn 2000
+    default-path config
+defaults
+    mode http
+    balance roundrobin
+    timeout connect 5s
+    timeout client 30s
+    timeout server 30s
+frontend f
+    bind 127.0.0.1:${ports.plain}
+${moreOfFrontend(ports.tls)}
+    use_backend %[req.hdr(host)]
+${numbers(backends)
+  .map(siteName)
+  .map((site) => `backend ${site}\n${syntax.each(`/servers/${site}`, serverLine)}`)
+  .join('')}`,
+  };
+}
+
+function serverLine(name: string, value: string): string {
+  return `    server ${name} ${value}\n`;
+}
+
+const badServer: BadChange = {
+  name: 'a server with an invalid weight',
+  file: haproxy.file,
+  key: serverKey(0, 'bad'),
+  value: () => '127.0.0.1:1 weight 999',
+};
+
+const badMapLine: BadChange = {
+  name: 'a value that is no number',
+  file: 'hosts.map',
+  key: mapKey(0),
+  value: () => 'many',
+};
+
+/** Drains or removes the first server of a backend. */
+function withoutFirstServer(backend: number, value: string | undefined): Change {
+  return {
+    writes: [[serverKey(backend, 's0'), value]],
+    served: (client) => client.untilNoUpstream(siteName(backend), 1, 3 * LARGE.serversEach),
+  };
+}
+
+/** Each change of a server has a backend of its own, so none has to be undone. */
+const large: Scenario = {
+  kind: haproxy,
+  host: siteName(0),
+  files: [
+    mainFile(
+      LARGE.backends,
+      (tlsPort) => `    bind 127.0.0.1:${tlsPort} ssl crt certs/
+    http-request return status 200 content-type text/plain lf-string "value %[req.hdr(host),map_str_int(hosts.map)]" if { path /map }`,
+    ),
+    {
+      name: 'hosts.map',
+      keys: ['/hosts'],
+      text: (syntax) => syntax.each('/hosts', (host, value) => `${host} ${value}\n`),
+    },
+    ...certificateFiles(LARGE.certificates),
+  ],
+  async initialKeys(upstreams) {
+    const servers = numbers(LARGE.backends).flatMap((backend) =>
+      numbers(LARGE.serversEach).map((at) => {
+        const value = `${upstreams.address(at + 1)} weight ${at === 0 ? HIGH_WEIGHT : 1}`;
+        return [serverKey(backend, `s${at}`), value] as const;
+      }),
+    );
+    const hosts = numbers(LARGE.mapLines).map((line) => [mapKey(line), '0'] as const);
+    return new Map([...servers, ...hosts, ...(await certificateKeys(LARGE.certificates))]);
+  },
+  rows: [
+    {
+      name: 'HAProxy, 5,000 servers: one is added',
+      target: 0.08,
+      bad: badServer,
+      change(step, upstreams) {
+        const [backend, upstream] = [3 * step, LARGE.serversEach + 1];
+        return {
+          writes: [[serverKey(backend, 'new'), `${upstreams.address(upstream)} weight ${HIGH_WEIGHT}`]],
+          served: (client) => client.untilUpstream(siteName(backend), upstream),
+        };
+      },
+    },
+    {
+      name: 'HAProxy, 5,000 servers: one is drained',
+      target: 0.08,
+      bad: badServer,
+      change: (step, upstreams) => withoutFirstServer(3 * step + 1, `${upstreams.address(1)} weight 0`),
+    },
+    {
+      name: 'HAProxy, 5,000 servers: one is removed',
+      target: 0.08,
+      bad: badServer,
+      change: (step) => withoutFirstServer(3 * step + 2, undefined),
+    },
+    {
+      name: 'HAProxy, 5,000 servers: a line of a map of 10,000',
+      target: 0.05,
+      bad: badMapLine,
+      change(step) {
+        const [line, value] = [LARGE.mapLines / 2, String(step + 1)];
+        return {
+          writes: [[mapKey(line), value]],
+          served: (client) =>
+            client.untilResponse(siteName(line), '/map', (response) => response.endsWith(`value ${value}`)),
+        };
+      },
+    },
+    {
+      name: 'HAProxy, 5,000 servers: one of 300 certificates',
+      target: 0.15,
+      bad: wrongKey(LARGE.certificates - 1),
+      change: (step) => renewal(1, step),
+    },
+  ],
+};
+
+/** A server of the small configuration. The changes go through all backends, and then begin with their next servers. */
+function smallServer(step: number, upstreams: Upstreams) {
+  const { backends, serversEach } = SMALL;
+  const backend = step % backends;
+  const at = Math.floor(step / backends) % serversEach;
+  // The initial servers have generation 0.
+  const generation = Math.floor(step / (backends * serversEach)) + 1;
+  const upstream = 1 + at + serversEach * (generation % 2);
+  return {
+    key: (ofGeneration: number) => serverKey(backend, `s${at}-${ofGeneration}`),
+    generation,
+    address: upstreams.address(upstream),
+    served: ((client) => client.untilUpstream(siteName(backend), upstream)) satisfies Change['served'],
+  };
+}
+
+/** Its backends have two servers each: among more, a client would need many requests to find the new one. */
+function small(row: Omit<LatencyRow, 'bad'>): Scenario {
+  return {
+    kind: haproxy,
+    host: siteName(0),
+    files: [mainFile(SMALL.backends)],
+    initialKeys: async (upstreams) =>
+      new Map(
+        numbers(SMALL.backends).flatMap((backend) =>
+          numbers(SMALL.serversEach).map((at) => [serverKey(backend, `s${at}-0`), upstreams.address(at + 1)]),
+        ),
+      ),
+    rows: [{ ...row, bad: badServer }],
+  };
+}
+
+export const HAPROXY_SCENARIOS: readonly Scenario[] = [
+  large,
+  small({
+    name: 'HAProxy, 200 servers: all are replaced, 15 a second',
+    target: 0.2,
+    roundsFactor: 0.4,
+    series: { changes: 200, everyMs: 1000 / 15 },
+    change(step, upstreams) {
+      const { key, generation, address, served } = smallServer(step, upstreams);
+      return {
+        writes: [
+          [key(generation - 1), undefined],
+          [key(generation), address],
+        ],
+        served,
+      };
+    },
+  }),
+  small({
+    name: 'HAProxy, 200 servers: one moves every 400 ms',
+    target: 1,
+    roundsFactor: 0.4,
+    series: { changes: 16, everyMs: 400 },
+    change(step, upstreams) {
+      const { key, address, served } = smallServer(step, upstreams);
+      return { writes: [[key(0), address]], served };
+    },
+  }),
+];

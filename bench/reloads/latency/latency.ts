@@ -1,0 +1,99 @@
+import { messageOf } from '../../../src/lib/errors.js';
+import type { Bench } from '../../runner.js';
+import { latencyCells } from '../cells.js';
+import { confetdAndConfd } from '../programs.js';
+import { nameAndVersion, SERVICES } from '../services.js';
+import { Upstreams } from '../upstreams.js';
+import { HAPROXY_SCENARIOS } from './haproxy.js';
+import { NGINX_SCENARIOS } from './nginx.js';
+import { type BadChange, type LatencyRow, type Scenario, UPSTREAMS } from './scenario.js';
+import { type RoundResult, Subject } from './subject.js';
+
+interface RowResult {
+  readonly row: LatencyRow;
+  readonly confetd: readonly RoundResult[];
+  readonly confd: readonly RoundResult[];
+}
+
+/** Measures the time from a put until the clients of HAProxy or nginx get the change, with confetd and confd. */
+export async function latency(bench: Bench): Promise<void> {
+  const [, { name: confd }] = confetdAndConfd();
+  const rows: string[][] = [];
+  const rounds: Record<string, readonly RoundResult[]> = {};
+  for (const scenario of [...HAPROXY_SCENARIOS, ...NGINX_SCENARIOS]) {
+    const wanted = scenario.rows.filter((row) => bench.wants(row));
+    if (wanted.length === 0) continue;
+    await bench.attempt(wanted.map(({ name }) => name).join('; '), 'all', () =>
+      withSubjects(scenario, async (ours, theirs) => {
+        const results: RowResult[] = [];
+        for (const row of wanted) results.push(await compare(bench, row, ours, theirs));
+        const outcomes = await tryBadChanges(bench, wanted, ours);
+        for (const result of results) {
+          const { name, target, bad } = result.row;
+          rows.push([name, ...latencyCells(result.confetd, result.confd, target), outcomes.get(bad) ?? '']);
+          rounds[`${name}, confetd`] = result.confetd;
+          rounds[`${name}, ${confd}`] = result.confd;
+        }
+      }),
+    );
+  }
+  const services = SERVICES.map(nameAndVersion).join(' and ');
+  const header = [services, 'confetd', confd, 'ratio', 'target', 'reloads', 'failed requests', 'bad change'];
+  if (rows.length > 0) bench.report.addTable({ header, rows, rounds });
+}
+
+async function withSubjects(
+  scenario: Scenario,
+  run: (confetd: Subject, confd: Subject) => Promise<void>,
+): Promise<void> {
+  const [confetd, confd] = confetdAndConfd();
+  const upstreams = await Upstreams.start(UPSTREAMS);
+  let ours: Subject | undefined;
+  let theirs: Subject | undefined;
+  try {
+    const setting = { scenario, upstreams, keys: await scenario.initialKeys(upstreams) };
+    ours = await Subject.start(confetd, setting);
+    theirs = await Subject.start(confd, setting);
+    await Promise.all([ours.untilIdle(), theirs.untilIdle()]);
+    await run(ours, theirs);
+  } finally {
+    await ours?.remove();
+    await theirs?.remove();
+    await upstreams.remove();
+  }
+}
+
+/** Alternates between the programs, after a change that isn't counted. */
+async function compare(bench: Bench, row: LatencyRow, ours: Subject, theirs: Subject): Promise<RowResult> {
+  const began = performance.now();
+  await Promise.all([ours.measure(row, 1), theirs.measure(row, 1)]);
+  const confetd: RoundResult[] = [];
+  const confd: RoundResult[] = [];
+  const turns = [
+    async () => confetd.push(await ours.measure(row)),
+    async () => confd.push(await theirs.measure(row)),
+  ];
+  for (let round = 0; round < bench.rounds * (row.roundsFactor ?? 1); round++)
+    for (const turn of turns.reverse()) await turn();
+  process.stderr.write(`${row.name}: ${((performance.now() - began) / 1000).toFixed(1)} s\n`);
+  return { row, confetd, confd };
+}
+
+/** Returns the cell for each bad change of these rows. One that does harm fails the benchmark. */
+async function tryBadChanges(
+  bench: Bench,
+  rows: readonly LatencyRow[],
+  subject: Subject,
+): Promise<ReadonlyMap<BadChange, string>> {
+  const cells = new Map<BadChange, string>();
+  for (const bad of new Set(rows.map((row) => row.bad))) {
+    try {
+      await subject.survive(bad);
+      cells.set(bad, `${bad.name}: not affected`);
+    } catch (error) {
+      bench.report.failed(`${bad.file}, ${bad.name}`, 'confetd', messageOf(error));
+      cells.set(bad, `**${bad.name}: ${messageOf(error).replace(/:?\n.*/s, '')}**`);
+    }
+  }
+  return cells;
+}
