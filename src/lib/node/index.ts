@@ -7,6 +7,7 @@
  */
 
 export { blockingDisk } from './blocking-disk.js';
+export { BurstCache } from './burst-cache.js';
 export { lockByte, unlockByte } from './byte-lock.js';
 export { withChildStartLock } from './child-start.js';
 export { NodeClock } from './clock.js';

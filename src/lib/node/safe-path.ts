@@ -13,6 +13,7 @@ import {
 import { basename, dirname, join } from 'node:path';
 import { ConfetdError, systemCode, systemError } from '../errors.js';
 import { printableLine } from '../text/printable.js';
+import { BurstCache } from './burst-cache.js';
 import {
   type Directory,
   describeWriter,
@@ -34,6 +35,8 @@ const MAX_OPEN = 128;
 const O_PATH = 0o10000000;
 const DESCRIPTORS = '/proc/self/fd';
 const hasDescriptorPaths = process.platform === 'linux' && existsSync(DESCRIPTORS);
+/** See {@link WalkOptions.isShared}. By path. */
+const sharedDirectories = new BurstCache<Directory>();
 
 /** The directory entry that a path resolves to. It is valid only during the call of {@link withEntry}. */
 export interface Entry {
@@ -61,6 +64,11 @@ export interface WalkOptions {
   readonly follow: boolean;
   /** The directory that counts as `/`, such as the root directory of a process in a container. */
   readonly root?: string;
+  /**
+   * Directories that no other account can replace are examined once for all calls with this option that are made
+   * together: see {@link BurstCache}. For calls that change nothing.
+   */
+  readonly isShared?: boolean;
   /** Creates missing directories with this mode, and reports the parent of each. */
   readonly create?: { readonly mode: number; readonly onCreate: (parent: string) => void };
 }
@@ -190,13 +198,15 @@ function openEntry(entry: Entry, flags: number): OpenFile {
 /** Resolves a path one component at a time. Adds the directories that it opens to `opened`, with their paths. */
 function walk(fullPath: string, options: WalkOptions, opened: Map<number, string>): Entry {
   const { follow, create, root: top = '' } = options;
-  const root: Directory = {
+  const shared = options.isShared === true && top === '' ? sharedDirectories : undefined;
+  const root: Directory = shared?.get('/') ?? {
     path: '/',
     handle: top,
     stats: lstatSync(`${top}/`),
     parent: undefined,
     writers: [],
   };
+  shared?.set('/', root);
   // A link is queued after the components of its target, so that it is checked when the target has been reached.
   const steps: (string | Link)[] = namesIn(
     fullPath.startsWith('/') ? fullPath : `${process.cwd()}/${fullPath}`,
@@ -210,6 +220,11 @@ function walk(fullPath: string, options: WalkOptions, opened: Map<number, string
       const path = directory === root ? `/${step}` : `${directory.path}/${step}`;
       const handle = `${directory.handle}/${step}`;
       const isLast = !steps.some(isName);
+      const known = isLast ? undefined : shared?.get(path);
+      if (known !== undefined) {
+        directory = known;
+        continue;
+      }
       const stats = lstatSync(handle, { throwIfNoEntry: false });
       // An account that owns a directory could create the missing file itself.
       if (stats === undefined) checkLinks(steps.filter(isLink), directory.path, directory.stats);
@@ -224,8 +239,11 @@ function walk(fullPath: string, options: WalkOptions, opened: Map<number, string
         const links = steps.filter(isLink);
         if (stats !== undefined) checkLinks(links, path, stats);
         return { path, handle, directory, stats, links };
-      } else if (stats !== undefined) directory = enter(directory, { path, handle, stats }, opened);
-      else if (create !== undefined) {
+      } else if (stats !== undefined) {
+        directory = enter(directory, { path, handle, stats }, opened);
+        // An open directory is closed at the end of this call.
+        if (directory.writers.length === 0 && directory.handle === path) shared?.set(path, directory);
+      } else if (create !== undefined) {
         makeDirectory(handle, create.mode);
         create.onCreate(directory.path);
         directory = enter(directory, { path, handle, stats: lstatSync(handle) }, opened);

@@ -43,6 +43,8 @@ import { type Attributes, type CheckCopy, type FileNow, MAX_FILE_BYTES, type Ren
 const MAX_PID = 2 ** 22;
 /** Maximum number of files and directories that are kept open while they are synced. */
 export const MAX_OPEN_FILES = 64;
+/** Thousands of files of one directory are resolved and read together at a start. */
+const READ_ONLY = { follow: true, isShared: true };
 
 /** A modification time that is further ahead wasn't set by `makeLater`, and the new one differs from it anyway. */
 const MAX_AHEAD_MS = 86_400_000;
@@ -78,11 +80,11 @@ export class NodeRenderFiles implements RenderFiles {
   }
 
   async resolve(path: string): Promise<string> {
-    return withEntry(path, { follow: true }, (entry) => entry.path);
+    return withEntry(path, READ_ONLY, (entry) => entry.path);
   }
 
   async read(path: string): Promise<FileNow | undefined> {
-    const opened = ifThere(() => openFile(path, constants.O_RDONLY));
+    const opened = ifThere(() => openFile(path, constants.O_RDONLY, READ_ONLY));
     if (opened === undefined) return undefined;
     const { file, stats, mayBePlanted } = opened;
     try {

@@ -128,6 +128,8 @@ const RecordSchema = v.object({
   ),
 });
 
+export const SAVED_FIELDS = Object.keys(RecordSchema.entries) as readonly (keyof FileRecord)[];
+
 export function parseRecord(json: Readonly<Record<string, unknown>>): FileRecord {
   return v.parse(RecordSchema, json);
 }

@@ -4,7 +4,7 @@ import type { Clock, Log } from '../../../lib/io/index.js';
 import { isRecord, parseJson } from '../../../lib/text/index.js';
 import { OUTDATED } from '../core/loaded.js';
 import type { FileRecord } from '../core/record.js';
-import { EMPTY_RECORD, parseRecord } from './record.js';
+import { EMPTY_RECORD, parseRecord, SAVED_FIELDS } from './record.js';
 import { nameOf, type StateDirectory } from './state-directory.js';
 
 const FORMAT = 3;
@@ -41,16 +41,20 @@ export class StoredRecord {
 
   /** Whether {@link save} would write anything. */
   get isUnsaved(): boolean {
-    return (
-      this.#saved !== undefined &&
-      this.#saved !== this.#value &&
-      !isDeepStrictEqual(durable(this.#saved), durable(this.#value))
-    );
+    const [saved, value] = [this.#saved, this.#value];
+    if (saved === undefined || saved === value) return false;
+    // Field by field, because most are the same object: a scan asks this for each file.
+    return SAVED_FIELDS.some((field) => {
+      const [before, after] = [durable(saved, field), durable(value, field)];
+      return before !== after && !isDeepStrictEqual(before, after);
+    });
   }
 
   /** Changes the value in memory. */
   set(value: FileRecord): void {
     this.#value = value;
+    // An equal value takes the place of the saved one, so that the next comparison finds the same objects.
+    if (this.#saved !== undefined && !this.isUnsaved) this.#saved = value;
   }
 
   /**
@@ -116,12 +120,12 @@ export class StoredRecord {
 }
 
 /**
- * The part of a record that is worth a write. An older generation costs at most a reload, and what is known about a file
+ * The part of a field that is worth a write. An older generation costs at most a reload, and what is known about a file
  * that confetd has never applied is found again.
  */
-function durable(record: FileRecord): FileRecord {
+function durable(record: FileRecord, field: keyof FileRecord): unknown {
   const { applied, loaded } = record;
-  return loaded?.is === 'Known' ? { ...record, loaded: applied && { ...loaded, generation: '' } } : record;
+  return field === 'loaded' && loaded?.is === 'Known' ? applied && loaded.stat : record[field];
 }
 
 /** The records of all destinations. */
@@ -148,15 +152,26 @@ export class Records {
   async ofItems(): Promise<readonly StoredRecord[]> {
     const { directory, clock } = this.#deps;
     const found: StoredRecord[] = [];
-    for (const [index, name] of (await directory.list(EXTENSION)).entries()) {
-      if (index % SLICE === SLICE - 1) await clock.yield();
-      const json = parseJson((await this.#readOrWarn(name)) ?? '');
-      // No file is removed on the basis of a damaged record.
-      if (!isRecord(json) || json.version !== FORMAT || !isRecord(json.item) || typeof json.dest !== 'string')
-        continue;
-      const record = this.of(json.dest);
-      record.restore(json);
-      found.push(record);
+    const names = await directory.list(EXTENSION);
+    for (let start = 0; start < names.length; start += SLICE) {
+      if (start > 0) await clock.yield();
+      // Files that are read together share the checks of their directory.
+      const texts = await Promise.all(
+        names.slice(start, start + SLICE).map((name) => this.#readOrWarn(name)),
+      );
+      for (const json of texts.map((text) => parseJson(text ?? ''))) {
+        // No file is removed on the basis of a damaged record.
+        if (
+          !isRecord(json) ||
+          json.version !== FORMAT ||
+          !isRecord(json.item) ||
+          typeof json.dest !== 'string'
+        )
+          continue;
+        const record = this.of(json.dest);
+        record.restore(json);
+        found.push(record);
+      }
     }
     return found;
   }

@@ -1,13 +1,15 @@
 import { lstatSync, readlinkSync, realpathSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { isWithin, systemCode } from '../../../lib/index.js';
-import { isolate, type PathOperation } from '../../../lib/node/index.js';
+import { BurstCache, isolate, type PathOperation } from '../../../lib/node/index.js';
 
 /** Permission bits of accounts that are neither the owner nor in the group. */
 export const OTHERS_READ = 0o004;
 const OTHERS_ENTER = 0o001;
 /** As many as Linux follows. */
 const MAX_LINKS = 40;
+/** The answers for directories. The items of a `for_each` are assessed together, and mostly share one. */
+const directories = new BurstCache<boolean>();
 
 export const WORLD_READABLE: PathOperation<[string, string], boolean> = {
   name: 'isWorldReadable',
@@ -25,16 +27,24 @@ export function isWorldReadable(dest: string, workspace: string): Promise<boolea
 
 function isOpenToAll(dest: string, workspace: string): boolean {
   try {
-    const path = nearestExisting(dest);
-    const stats = statSync(path);
-    if (!stats.isDirectory() && (stats.mode & OTHERS_READ) === 0) return false;
-    const shared = nearestExisting(workspace);
-    for (let at = stats.isDirectory() ? path : dirname(path); !isWithin(at, shared); at = dirname(at))
-      if ((statSync(at).mode & OTHERS_ENTER) === 0) return false;
-    return true;
+    const stats = lstatSync(dest, { throwIfNoEntry: false });
+    if (stats !== undefined && !stats.isFile()) return isResolvedOpenToAll(dest, workspace);
+    if (stats !== undefined && (stats.mode & OTHERS_READ) === 0) return false;
+    const key = `${dirname(dest)}\0${workspace}`;
+    return directories.get(key) ?? directories.set(key, isResolvedOpenToAll(dirname(dest), workspace));
   } catch {
     return false;
   }
+}
+
+function isResolvedOpenToAll(dest: string, workspace: string): boolean {
+  const path = nearestExisting(dest);
+  const stats = statSync(path);
+  if (!stats.isDirectory() && (stats.mode & OTHERS_READ) === 0) return false;
+  const shared = nearestExisting(workspace);
+  for (let at = stats.isDirectory() ? path : dirname(path); !isWithin(at, shared); at = dirname(at))
+    if ((statSync(at).mode & OTHERS_ENTER) === 0) return false;
+  return true;
 }
 
 /** The real path of a file, or else of the nearest directory above it that exists. */

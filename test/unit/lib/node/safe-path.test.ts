@@ -46,3 +46,25 @@ test.skipIf(process.platform !== 'linux')(
     expect(() => resolve(`shared/${'a/../'.repeat(200)}x`)).toThrow('too many directories');
   },
 );
+
+const directoryOf = (path: string) =>
+  withEntry(`${top}/${path}`, { follow: true, isShared: true }, (entry) => entry.directory);
+
+test('calls that are made together examine a safe directory once, and later calls examine it again', async () => {
+  chmodSync(join(top, 'shared'), 0o755);
+  symlinkSync('../target', join(top, 'shared/link'));
+  expect(directoryOf('shared/a')).toBe(directoryOf('shared/b'));
+  expect(directoryOf('shared/link').path).toBe(top);
+  await Promise.resolve();
+  chmodSync(join(top, 'shared'), 0o777);
+  expect(() => directoryOf('shared/link')).toThrow("isn't followed");
+});
+
+test('a directory that another account can replace is examined by each call', () => {
+  chmodSync(join(top, 'shared'), 0o777);
+  mkdirSync(join(top, 'shared/a'));
+  directoryOf('shared/a/x');
+  rmSync(join(top, 'shared/a'), { recursive: true });
+  symlinkSync('..', join(top, 'shared/a'));
+  expect(() => directoryOf('shared/a/x')).toThrow("isn't followed");
+});

@@ -29,5 +29,10 @@ test('every directory on the real path counts, except the workspace and those ab
   ];
   for (const name of readable) expect(await isReadable(name), name).toBe(true);
   for (const name of others) expect(await isReadable(name), name).toBe(false);
+  // Calls that are made together share what they find out about directories.
+  const names = [...readable, ...others];
+  expect(await Promise.all(names.map(isReadable))).toEqual(names.map((name) => readable.includes(name)));
   expect(await isWorldReadable(`${top}/open/file`, scratch())).toBe(false);
+  chmodSync(`${top}/open`, 0o700);
+  expect(await isReadable('open/file')).toBe(false);
 });
