@@ -128,6 +128,8 @@ export interface Sockets {
   listeners(pid?: number): Promise<readonly Listener[]>;
   /** Whether no socket can be bound to an IP address. False if that can't be tried in the network of the process. */
   lacksAddress(address: string, pid?: number): Promise<boolean>;
+  /** Whether a listener on `::` leaves its port free for IPv4. False if that can't be tried in the network of the process. */
+  isIpv6Only(listener: Listener, pid?: number): Promise<boolean>;
   /** Inodes of the sockets that a process has open. Rejects with EACCES if that is another user's process. */
   openedBy(pid: number): Promise<ReadonlySet<number>>;
   /**

@@ -1,3 +1,4 @@
+import { isIPv4 } from 'node:net';
 import { type Address, addedAddresses, conflicts } from './addresses.js';
 import type { Analysis } from './driver.js';
 import type { Host, Listener, ProcessInfo } from './host.js';
@@ -38,6 +39,9 @@ export async function findPortConflicts(
           : address.protocol === other.protocol),
     );
     if (listener === undefined) continue;
+    // Only a driver knows that an address without a host is of IPv4 alone.
+    const isIpv4 = address.host === undefined ? address.protocol !== undefined : isIPv4(address.host);
+    if (isIpv4 && listener.address === '::' && (await host.sockets.isIpv6Only(listener, main?.pid))) continue;
     if (!owners.has(listener)) owners.set(listener, await findOwner(listener, host));
     const owner = owners.get(listener);
     if (lookup.state === 'stopped' && mayBeOwnListener(spec, owner, lookup.unit !== undefined)) continue;

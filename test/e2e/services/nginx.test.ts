@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { NodeClock } from '../../../src/lib/node/clock.js';
 import { linuxHost } from '../../../src/render/service/linux/host.js';
 import type { Service, Services } from '../../../src/render/service/service.js';
@@ -154,6 +154,19 @@ http {
     other.close();
     expect((await service.prepare(files)).conflicts.get(file)).toBeUndefined();
   });
+
+  test.each([true, false])(
+    'a port of IPv6 with ipv6Only = %s is in use only without it',
+    async (ipv6Only) => {
+      const port = await claimPort();
+      const other = createServer().listen({ host: '::', port, ipv6Only });
+      onTestFinished(() => void other.close());
+      await new Promise((resolve) => other.once('listening', resolve));
+      const after = Buffer.from(configuration('second', `listen ${port};`));
+      const { conflicts } = await service.prepare([{ dest: file, before: readFileSync(file), after }]);
+      expect(conflicts.has(file)).toBe(!ipv6Only);
+    },
+  );
 
   test('a missing include is rejected', async () => {
     const [result, restored] = await change(configuration('second', 'include missing.conf;'));

@@ -2,7 +2,7 @@ import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { readlinkSync, statSync } from 'node:fs';
 import { open } from 'node:fs/promises';
-import { connect, isIPv6, type Socket } from 'node:net';
+import { connect, createServer, isIPv6, type Socket } from 'node:net';
 import { endianness } from 'node:os';
 import { systemCode, systemError } from '../../../lib/index.js';
 import { describeUser, withSocket } from '../../../lib/node/index.js';
@@ -10,6 +10,7 @@ import type { Listener, Sockets } from '../host.js';
 import { isShortage } from '../host-errors.js';
 import { socketInodes } from './processes.js';
 
+const UNUSED_LOOPBACK = '127.255.255.254';
 const MAX_RESPONSE_BYTES = 16 << 20;
 const CHUNK_BYTES = 64 * 1024;
 /** States in /proc/net: a TCP socket that listens, and a UDP socket without a peer. */
@@ -31,6 +32,21 @@ export const linuxSockets: Sockets = {
     } finally {
       socket.close();
     }
+  },
+
+  // /proc doesn't show IPV6_V6ONLY, so this binds the port on a loopback address to which nobody connects.
+  async isIpv6Only({ protocol, port }, pid) {
+    if (pid !== undefined && !sharesNetwork(pid)) return false;
+    const socket =
+      protocol === 'tcp'
+        ? createServer().listen({ host: UNUSED_LOOPBACK, port, exclusive: true })
+        : createSocket('udp4').bind({ address: UNUSED_LOOPBACK, port, exclusive: true });
+    const isFree = await once(socket, 'listening').then(
+      () => true,
+      () => false,
+    );
+    socket.close();
+    return isFree;
   },
 
   request: (path, text, signal, owner) =>

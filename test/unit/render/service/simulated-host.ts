@@ -196,6 +196,7 @@ export class SimulatedHost implements Host {
         ...this.hiddenListeners,
       ]);
     },
+    isIpv6Only: () => Promise.resolve(false),
     lacksAddress: (address) => Promise.resolve(this.foreignAddresses.has(address)),
     openedBy: (pid) => Promise.resolve(this.running.get(pid)?.sockets ?? new Set()),
     owner: (path) => Promise.resolve(this.owners.get(path) ?? 0),
