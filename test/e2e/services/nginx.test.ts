@@ -163,7 +163,9 @@ http {
       onTestFinished(() => void other.close());
       await new Promise((resolve) => other.once('listening', resolve));
       const after = Buffer.from(configuration('second', `listen ${port};`));
-      const { conflicts } = await service.prepare([{ dest: file, before: readFileSync(file), after }]);
+      const { conflicts } = await services({ ...spec, driver: 'nginx', config: file }).prepare([
+        { dest: file, before: readFileSync(file), after },
+      ]);
       expect(conflicts.has(file)).toBe(!ipv6Only);
     },
   );

@@ -9,6 +9,11 @@ const DEFAULT_INTERVAL_MS = 1_000;
 const PRESSURE = { baseMs: 1_000, maxMs: 10_000, pollMs: 1_000 };
 /** Reloads are delayed from the last of this many in a row that were each caused only by the one before. */
 const LOOP_THRESHOLD = 5;
+/**
+ * This many more are allowed if each gives way to the next while its service is still being watched. The watch lasts so
+ * long that any steady stream of changes falls into it.
+ */
+const MAX_OVERLAPS = 50;
 const LOOP_BACKOFF = { initialMs: 2_000, maxMs: 60_000 };
 
 /** Detects a reload that triggers itself, by changing keys that its files depend on. */
@@ -18,6 +23,8 @@ export interface LoopDetector {
   readonly endedAtMs: number | undefined;
   /** Consecutive reloads that were caused only by the one before. One that has other causes too halves the count. */
   readonly count: number;
+  /** Those that haven't been counted: see `MAX_OVERLAPS`. */
+  readonly overlaps: number;
   readonly warning: ReloadLoop | undefined;
 }
 
@@ -25,6 +32,7 @@ export const NO_LOOP: LoopDetector = {
   beganAtMs: Number.NEGATIVE_INFINITY,
   endedAtMs: Number.NEGATIVE_INFINITY,
   count: 0,
+  overlaps: 0,
   warning: undefined,
 };
 
@@ -83,11 +91,15 @@ export function countReload(
   loop: LoopDetector,
   changes: readonly FileDiff[],
   beganAtMs: number,
+  isOverlapped = false,
 ): LoopDetector {
   const isRelated = changes.some(({ cause }) => isDuring(loop, cause?.firstAtMs));
   if (!isRelated) return { ...NO_LOOP, beganAtMs, endedAtMs: undefined };
-  const count = isSelfTriggered(loop, changes) ? loop.count + 1 : Math.floor(loop.count / 2);
-  return { ...loop, beganAtMs, endedAtMs: undefined, count };
+  const next = { ...loop, beganAtMs, endedAtMs: undefined };
+  if (!isSelfTriggered(loop, changes)) return { ...next, count: Math.floor(loop.count / 2), overlaps: 0 };
+  return isOverlapped && loop.overlaps < MAX_OVERLAPS
+    ? { ...next, overlaps: loop.overlaps + 1 }
+    : { ...next, count: loop.count + 1 };
 }
 
 /** Must be called before anybody learns of the reload, so that their responses don't count as caused by it. */

@@ -389,7 +389,9 @@ function onReloaded(group: Group, work: Work, reload: Reload, at: Moment): Group
 }
 
 function afterReload(group: Group, changes: readonly FileDiff[], reload: Reload, at: Moment): Group {
-  const loop = reload.isRuntimeUpdate ? group.loop : countReload(group.loop, changes, reload.beganAtMs);
+  const loop = reload.isRuntimeUpdate
+    ? group.loop
+    : countReload(group.loop, changes, reload.beganAtMs, reload.result.watch !== undefined);
   const failure = failureOfChange(reload);
   return { ...group, loop, reload: failure === undefined ? NO_BACKOFF : backOff(group, failure.cause, at) };
 }

@@ -57,6 +57,20 @@ describe('a change that comes while the service is watched after a reload', () =
     expect(rig.out('x')).toBe('1');
   });
 
+  it('counts as a loop only after many in a row', async () => {
+    const rig = await started();
+    rig.service.watches = [];
+    rig.service.pressure = 0;
+    let value = 2;
+    rig.service.during = () => {
+      rig.clock.advance(1);
+      rig.source.put({ '/a': String(++value) }, rig.clock.monotonicMs());
+    };
+    await rig.put({ '/a': '2' });
+    expect(value).toBeGreaterThan(50);
+    expect(value).toBeLessThan(60);
+  });
+
   it("doesn't bring the content back that has made the service exit", async () => {
     const { rig, endWatch } = await overlapping({ '/a': '3' });
     await endWatch('it exited');
