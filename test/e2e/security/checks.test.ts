@@ -237,12 +237,15 @@ describe.skipIf(!CAN_ISOLATE || peer('nginx') === undefined)('checks of proposed
     const passed = { check: { result: 'PASSED' } };
     expect(await (await check(pair)).json()).toMatchObject({ host: 'web1', files: [passed, passed] });
     const mismatch = await (await check({ ...pair, key: keyPair().key })).text();
-    expect(mismatch).toMatch(/"FAILED".*redacted/);
-    expect(mismatch).not.toMatch(/PRIVATE KEY|mismatch/);
+    expect(mismatch).toMatch(/"FAILED".*don't belong together/);
+    // Only nginx finds this, and its output may quote the file.
+    const garbage = await (await check({ ...pair, key: 'not a key' })).text();
+    expect(garbage).toMatch(/"FAILED".*redacted/);
+    expect(mismatch + garbage).not.toMatch(/PRIVATE KEY|mismatch|cannot load/);
     expect((await check(pair, { origin: 'http://evil.example' })).status).toBe(403);
     expect(readdirSync(join(cwd, 'n'))).toEqual(['nginx.conf']);
     expect(daemon.process.output.match(/.*checking proposed keys.*/g)).toEqual(
-      Array(2).fill(expect.stringMatching(/user.*127\.0\.0\.1.*\/tls\/key/)),
+      Array(3).fill(expect.stringMatching(/user.*127\.0\.0\.1.*\/tls\/key/)),
     );
     expect(daemon.process.output).not.toContain('PRIVATE KEY');
   });
