@@ -234,4 +234,9 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     profile: 'renderer',
     bug: 'a change that waited for the reload interval was lost when a crash rolled back the one before',
   },
+  {
+    seed: 417,
+    profile: 'renderer',
+    bug: 'a wait succeeded if its keys changed again while a crash rolled its change back',
+  },
 ];

@@ -63,7 +63,10 @@ export function simulatedDriver(
       const canUpdate = service.hasRuntimeUpdates && isRunning && mayUpdate && files.length > 0;
       const isReloadSafe =
         service.isStrict && isRunning && files.every(({ dest }) => dest !== mainFileOf(service.name));
-      world.checks.services.onAnalyzed(service, isReloadSafe);
+      world.checks.services.onAnalyzed(
+        files.map(({ dest }) => dest),
+        isReloadSafe,
+      );
       return {
         addresses: { before: addressesIn(files, 'before'), after: addressesIn(files, 'after') },
         localAddresses: [],

@@ -337,7 +337,7 @@ export class ReloadGroup {
       if (state.is === 'Idle' || state.is === 'Stalled') {
         await reconcile.end(state.results, retries);
         const results = this.#resultsOf(state, taken);
-        if (crash !== undefined) this.#endWatched(results);
+        if (crash !== undefined) this.#endWatched();
         else this.#watch(results, taken, reconcile.reloads);
         if (state.is === 'Idle') this.#transaction = new Transaction(this.key, undefined, this.#deps);
         const files = [...results].map(([file, result]) => reconcile.reportOf(file, result, taken.get(file)));
@@ -387,12 +387,8 @@ export class ReloadGroup {
     this.watched.add(swapped, reloads);
   }
 
-  /** Ends the watches after their changes have been rolled back. Callers keep waiting for the files that are tried again. */
-  #endWatched(results: ReadonlyMap<ManagedFile, Result>): void {
-    for (const [file, { type }] of results) {
-      const from = this.watched.revisionOf(file.dest);
-      if (type === 'deferred' && from !== undefined) file.markDirty({ range: { from, to: from } });
-    }
+  /** Ends the watches after their changes have been rolled back. */
+  #endWatched(): void {
     this.watched.clear();
     // This reconcile has planned nothing, so its timer doesn't cover the files that were deferred before it.
     this.wake();

@@ -305,10 +305,11 @@ export class ManagedFile {
     this.#dependsOn = this.#hasStaleLookups ? 'subtrees' : 'lookups';
   }
 
-  /** The changes from this revision on are rolled back, although they had been applied. */
+  /** Begins a reconcile that rolls back the changes from this revision on, although they had been applied. */
   onReverted(revision: number): void {
     this.#matchedRevision = Math.min(this.#matchedRevision, revision - 1);
     this.#written = undefined;
+    this.#taken = { dirty: { range: { from: revision, to: revision }, revisions: 'unknown' }, differs: true };
   }
 
   /** Ends a reconcile. If it has deferred the file, what it had taken is left to the next one. */

@@ -25,8 +25,8 @@ interface Application {
 export class ServiceCheck {
   readonly #world: World;
   readonly #applications = new Map<SimulatedService, Application>();
-  /** The services for which the driver has last said that a reload needs no check before it. */
-  readonly #safe = new Set<SimulatedService>();
+  /** The sets of files for which the driver has last said that a reload needs no check before it. */
+  readonly #safe = new Set<string>();
   /** The services that confetd has stopped for a restart, and that nobody has started since. */
   readonly #restarting = new Set<SimulatedService>();
 
@@ -68,9 +68,9 @@ export class ServiceCheck {
     );
   }
 
-  onAnalyzed(service: SimulatedService, isReloadSafe: boolean): void {
-    if (isReloadSafe) this.#safe.add(service);
-    else this.#safe.delete(service);
+  /** Other files are analyzed in between, to find out whether the service includes them. */
+  onAnalyzed(dests: readonly string[], isReloadSafe: boolean): void {
+    this.#safe[isReloadSafe ? 'add' : 'delete'](dests.toSorted().join());
   }
 
   /** confetd is about to act on a service. Returns the files that it does so for. */
@@ -82,7 +82,8 @@ export class ServiceCheck {
     trace.add(service.name, `${action} by confetd`);
     this.#world.count(`${action}s of services`);
     checks.reloads.onReload(service, named, {
-      needsCheck: action !== 'unchecked update' && !(action === 'reload' && this.#safe.has(service)),
+      needsCheck:
+        action !== 'unchecked update' && !(action === 'reload' && this.#safe.has(named.toSorted().join())),
       isSequel: actions.length > 0,
     });
     actions.push(action);

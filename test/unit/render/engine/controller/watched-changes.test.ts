@@ -57,6 +57,17 @@ describe('a change that comes while the service is watched after a reload', () =
     expect(rig.out('x')).toBe('1');
   });
 
+  it('fails those who wait for the watched one, even if its keys change again during the rollback', async () => {
+    const { rig, first, endWatch } = await overlapping({ '/a': '3' });
+    const wait = rig.wait(first, 1000);
+    rig.service.during = () => {
+      rig.service.during = () => {};
+      rig.source.put({ '/a': 'bad' });
+    };
+    await endWatch('it exited');
+    expect((await wait).errors).not.toEqual([]);
+  });
+
   it('counts as a loop only after many in a row', async () => {
     const rig = await started();
     rig.service.watches = [];
