@@ -32,7 +32,9 @@ describe('a change that comes while the service is watched after a reload', () =
     );
     await rig.advance(1);
     expect([answered, processed(rig)]).toEqual([[], first - 1]);
+    expect(rig.status('x').state).toBe('pending');
     await endWatch();
+    expect(rig.status('x').state).toBe('up_to_date');
     for (const wait of waits) expect(await wait).toMatchObject({ errors: [], timedOut: false });
     expect(processed(rig)).toBe(second);
   });
