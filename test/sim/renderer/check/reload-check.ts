@@ -1,5 +1,5 @@
 import { LOOK_MS } from '../files.js';
-import type { ManagedFile } from '../managed-file.js';
+import type { ManagedFile, Text } from '../managed-file.js';
 import type { Program } from '../program.js';
 import type { World } from '../world.js';
 
@@ -13,8 +13,8 @@ export class ReloadCheck {
   readonly #makingUp = new Set<Program>();
   /** Programs whose next reload may have been planned before an operator's retry, which then gets another one. */
   readonly #retried = new Set<Program>();
-  /** When somebody else last wrote to each file. */
-  readonly #touched = new Map<ManagedFile, number>();
+  /** When somebody else last wrote to each file, and what. */
+  readonly #touched = new Map<ManagedFile, { readonly atMs: number; readonly text: Text }>();
   /** Files that were touched, rolled back or unreadable. See "Limits" in life-of-a-file.md: each can cost one reload. */
   readonly #doubtful = new Set<ManagedFile>();
   /** Files that were written to during their last reload, which is therefore repeated. */
@@ -51,14 +51,16 @@ export class ReloadCheck {
       this.#reloading.delete(program);
       this.#makingUp.delete(program);
       this.#endedAtMs.set(program, this.#world.clock.monotonicMs());
-      if (!ok) this.#excused.add(program);
+      // See "Limits" in life-of-a-file.md: the update may have gone to processes that have been replaced since.
+      const hasLostBase = isUpdate && Math.max(program.loadedByHandAtMs, program.stateSinceMs) >= beganAtMs;
+      if (!ok || hasLostBase) this.#excused.add(program);
       if (this.#reunited.delete(program.name) && ok) this.#disturbed.delete(program.name);
     };
   }
 
   /** See "Limits" in life-of-a-file.md for the edits during a reload that confetd doesn't see. */
   #afterReload(file: ManagedFile, beganAtMs: number, hasLoaded: boolean): void {
-    const touchedAtMs = this.#touched.get(file) ?? Number.NEGATIVE_INFINITY;
+    const touchedAtMs = this.#touched.get(file)?.atMs ?? Number.NEGATIVE_INFINITY;
     const isDisturbed = touchedAtMs >= beganAtMs - LOOK_MS;
     const isAccepted = file.program?.kind === 'command' || this.#repeating.has(file);
     const { clock, checks } = this.#world;
@@ -142,6 +144,9 @@ export class ReloadCheck {
     if (nowMs <= untilMs) hide?.();
     if (isRollback) this.#doubtful.add(file);
     if (name === undefined) return;
+    const edit = this.#touched.get(file);
+    // See "Limits" in life-of-a-file.md: the reload after a rollback loads an edit that was in place before the swap.
+    if (isRollback && edit !== undefined && edit.text === file.text) this.disturbGroup(name);
     if (isDrift) this.excuse(this.#world.program(name));
     // What looks like a rollback may be the next attempt with the current keys.
     else if (isRollback && file.revisionsOf(file.text, this.#world.keys.revision).length > 0)
@@ -163,9 +168,9 @@ export class ReloadCheck {
   }
 
   /** Somebody else is about to write to a file. */
-  onTouched(file: ManagedFile): void {
+  onTouched(file: ManagedFile, text: Text): void {
     file.editedAtMs = this.#world.clock.monotonicMs();
-    this.#touched.set(file, file.editedAtMs);
+    this.#touched.set(file, { atMs: file.editedAtMs, text });
     this.#doubtful.add(file);
   }
 
@@ -238,7 +243,7 @@ export class ReloadCheck {
     for (const program of this.#world.programs) this.excuse(program);
   }
 
-  /** Files have joined a `[[group]]`, which may not get to a common revision at once. */
+  /** Files have joined a `[[group]]`, or an edit has returned to it, so it may not get to a common revision at once. */
   disturbGroup(name: string): void {
     this.#disturbed.add(name);
     this.#reunited.delete(name);
