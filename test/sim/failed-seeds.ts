@@ -205,6 +205,16 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     bug: 'a shutdown did not wait until the end of an expired pause was saved',
   },
   {
+    seed: 1350,
+    profile: 'renderer',
+    bug: 'files that failed clearly only together reset their backoff with each round',
+  },
+  {
+    seed: 407,
+    profile: 'renderer',
+    bug: 'a wait failed for an item that had been deleted earlier, while its group was busy',
+  },
+  {
     seed: 5004,
     profile: 'renderer',
     bug: 'a power loss brought back the copy of a removed item, which was then restored and never removed again',

@@ -30,6 +30,8 @@ export interface Retries {
   readonly queue: readonly Batch[];
   /** Retries in a row that have failed. */
   readonly failures: number;
+  /** Those of them that have had a clear result. When an outage ends, only they still count. */
+  readonly clearFailures: number;
   /** Until then, nothing is retried merely because another file has changed. */
   readonly restsUntilMs: number;
 }
@@ -58,6 +60,7 @@ export const NO_RETRIES: Retries = {
   isCombinedDue: false,
   queue: [],
   failures: 0,
+  clearFailures: 0,
   restsUntilMs: Number.NEGATIVE_INFINITY,
 };
 
@@ -110,7 +113,8 @@ export function afterFailure(known: Retries, attempt: BatchAttempt, failure: Fai
   const mayNeedOthers = [...failed].some(
     ([unit, { isUndecided }]) => !tried.has(unit) && (cause !== 'unknown' || isUndecided),
   );
-  const failures = batch === undefined || endsOutage ? 0 : known.failures + 1;
+  const failures = batch === undefined ? 0 : endsOutage ? known.clearFailures : known.failures + 1;
+  const clearFailures = batch === undefined ? 0 : known.clearFailures + (isClear ? 1 : 0);
 
   const jitter = { float: () => at.random };
   const restMs = cause === 'command' ? 0 : REST_FACTOR * attempt.durationMs;
@@ -127,6 +131,7 @@ export function afterFailure(known: Retries, attempt: BatchAttempt, failure: Fai
     ...known,
     failed,
     failures,
+    clearFailures,
     isCombinedDue: batch === undefined && mayNeedOthers,
     restsUntilMs: Math.max(
       known.restsUntilMs,
@@ -157,7 +162,8 @@ export function afterFailure(known: Retries, attempt: BatchAttempt, failure: Fai
 
 export function afterSuccess(known: Retries, attempt: BatchAttempt, at: Moment): Retries {
   if (known.failed.size === 0) return known;
-  const retries = attempt.batch === undefined ? known : { ...known, isCombinedDue: false, failures: 0 };
+  const retries =
+    attempt.batch === undefined ? known : { ...known, isCombinedDue: false, failures: 0, clearFailures: 0 };
   const remaining = forget(retries, [...unitsOf(attempt.changes).keys()], at);
   // The failed units may have lacked what has just been applied.
   return reconsider(afterOutage(remaining, at.nowMs), at);

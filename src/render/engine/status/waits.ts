@@ -188,7 +188,7 @@ export class Waits {
     return this.#commits.find(({ range }) => range.from <= revision && revision <= range.to);
   }
 
-  #changeOf({ revision, since = revision, keys = [] }: WaitRequest): ChangedNames {
+  #changeOf({ revision, since = revision, keys = [] }: Omit<WaitRequest, 'timeoutMs'>): ChangedNames {
     const names = keys.length > 0 ? new Set(keys.map(cleanKey)) : this.#namesOf(since, revision);
     return { names, hasKeyIn: names === undefined ? () => true : subtreeTest(names) };
   }
@@ -248,9 +248,17 @@ export class Waits {
       if (names === undefined || appliedLookups === undefined) return true;
       return [...names].some((name) => appliedLookups.isAffectedBy(name));
     };
+    // A file whose group is busy doesn't yet show that its item was deleted before the change.
+    let sinceThen: ChangedNames | undefined;
+    const isLeftOver = (file: ManagedFile): boolean => {
+      const next = this.#controller.nextDefinitionOf(file)?.resource;
+      if (next?.item === undefined || !next.absent) return false;
+      sinceThen ??= this.#changeOf({ since, revision: this.#knownRevision() });
+      return !sinceThen.hasKeyIn(next.prefix + next.item.key);
+    };
     return {
       change,
-      files: [...files, ...removed].filter(isAffected),
+      files: [...files, ...removed].filter((file) => isAffected(file) && !isLeftOver(file)),
       isAffected: (file) => isStillAffected(file) || isAffected(file),
     };
   }

@@ -280,6 +280,30 @@ it('a wait includes a new item that a load of conf.d finds before the update of 
   expect((await rig.wait(revision, 1)).errors).toEqual([expect.stringContaining('/out/b.conf')]);
 });
 
+it('a wait ignores an item that was deleted before its revision, even if its group was busy then', async () => {
+  const rig = new Rig({ source: sourceOf({ '/main': '1', '/sites/a': '1', '/sites/b': '1' }) });
+  const declared = [
+    resource('main', { groupName: 'g', reloadCmd: 'reload', checkCmd: 'check' }),
+    sites({ groupName: 'g' }),
+  ];
+  rig.template('main', '$/main').template('site', '#NAME $/shared').source.put({ '/shared': '1' });
+  await rig.start(...declared);
+  await rig.renderer.shutdown();
+  rig.source.put({ '/main': '2', '/shared': '2' });
+  const next = new Rig({ source: rig.source, files: rig.files });
+  next.onRun = () => 1;
+  await next.start(...declared);
+  const { opened, open } = gate();
+  next.onRun = () => opened.then(() => 1);
+  next.source.put({ '/main': '3' });
+  await runTasks(next);
+  next.source.put({ '/sites/a': null });
+  const waited = next.wait(next.source.put({ '/sites/b': null }), 1_000);
+  await runTasks(next);
+  open();
+  expect((await waited).problems).toMatchObject([{ dest: '/out/b.conf' }]);
+});
+
 it('a service is reloaded if a failed verification replaces an edit that it has loaded', async () => {
   const declared = ['a', 'b'].map((name) => resource(name, { service: SPEC, verifyCmd: 'verify' }));
   const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1' }) })

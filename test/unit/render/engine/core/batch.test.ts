@@ -31,11 +31,14 @@ class Search {
   durationMs = 0;
   #nowMs = NOW;
   readonly #accepts: (files: ReadonlySet<string>) => boolean;
-  readonly #failure: Failure;
+  readonly #failureOf: (dests: readonly string[]) => Failure;
 
-  constructor(accepts: (files: ReadonlySet<string>) => boolean, failure = CONTENT) {
+  constructor(
+    accepts: (files: ReadonlySet<string>) => boolean,
+    failure: Failure | ((dests: readonly string[]) => Failure) = CONTENT,
+  ) {
     this.#accepts = accepts;
-    this.#failure = failure;
+    this.#failureOf = typeof failure === 'function' ? failure : () => failure;
   }
 
   change(...dests: readonly string[]): this {
@@ -72,7 +75,7 @@ class Search {
     const now = at(this.#nowMs);
     this.retries = isAccepted
       ? afterSuccess(this.retries, attempt, now)
-      : afterFailure(this.retries, attempt, this.isDown ? UNKNOWN : this.#failure, now);
+      : afterFailure(this.retries, attempt, this.isDown ? UNKNOWN : this.#failureOf(dests), now);
   }
 }
 
@@ -182,6 +185,18 @@ it("a failed check of a staged file doesn't end the backoff of an outage", () =>
   const during = { ...afterFailure(NO_RETRIES, attempt('a'), UNKNOWN, at()), failures: 5 };
   const retried = attempt('main', { units: ['main'], dueAtMs: NOW, needsSandbox: false });
   expect(afterFailure(during, retried, { reason: CHECK_FAILED, cause: 'command' }, at()).failures).toBe(6);
+});
+
+it.each([
+  ['a verify command', CONTENT],
+  ['the service', REJECTION],
+])('files that %s fails together back off, although neither has a clear result alone', (_who, together) => {
+  const alone: Record<string, Failure> = { main: { reason: CHECK_FAILED, cause: 'command' }, site: UNKNOWN };
+  const search = new Search(
+    () => false,
+    (dests) => alone[dests.join()] ?? together,
+  );
+  expect(search.change('main', 'site').run(HOUR).tried.length).toBeLessThan(120);
 });
 
 it('the good files are applied within one backoff and one bisection after an outage', () => {
