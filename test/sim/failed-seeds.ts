@@ -249,4 +249,14 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     profile: 'renderer',
     bug: 'a wait succeeded if its keys changed again while a crash rolled its change back',
   },
+  {
+    seed: 1749,
+    profile: 'renderer',
+    bug: 'a runtime update relied on a repeated reload that had met an edit',
+  },
+  {
+    seed: 1838,
+    profile: 'renderer',
+    bug: 'a restart after a runtime update loaded files without their check',
+  },
 ];

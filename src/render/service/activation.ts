@@ -89,6 +89,9 @@ export class Activation {
     if (isRunning(result)) await this.#compare();
     else if (change.purpose === 'rollback') result = await this.#explainFailedProbe(result);
     if (isRunning(result) && (await this.#shouldRestart())) {
+      // A runtime update may have needed no check.
+      const failure = await this.#attempt(all).check();
+      if (failure !== undefined) return merged(result, failure);
       state.wasRestarted = true;
       result = merged(result, await this.#attempt(this.#restart()).run(RESTART));
       if (isRunning(result)) await this.#compare();

@@ -113,8 +113,10 @@ export function afterReload(
 ): Loaded {
   if (after === undefined || after.sha256 !== sha256) return UNKNOWN;
   const isRepetition = loaded?.is === 'Outdated' && loaded.wasDisturbed;
-  const isUndisturbed = before?.sha256 === sha256 && (before.stat === after.stat || mayTouch || isRepetition);
-  return isUndisturbed ? { is: 'Known', stat: after.stat, generation } : { ...OUTDATED, wasDisturbed: true };
+  const isAccepted = before?.sha256 === sha256 && (before.stat === after.stat || mayTouch || isRepetition);
+  if (!isAccepted) return { ...OUTDATED, wasDisturbed: true };
+  // After an unexpected write, the old `stat` keeps a runtime update from relying on what has been loaded.
+  return { is: 'Known', stat: mayTouch ? after.stat : before.stat, generation };
 }
 
 /** Whether a due reload has been given up. `reloader` is the service or command that conf.d names now. */

@@ -34,6 +34,12 @@ export function describeStatus(file: ResourceStatus): string {
   ].join(', ');
 }
 
+/** A due reload that waits for nothing has begun, although confetd saves a record before it runs anything. */
+function isReloading(file: ResourceStatus): boolean {
+  const isWaiting = Boolean(file.status?.retryAt) || ['Paused', 'ReloadInterrupted'].includes(codeOf(file));
+  return file.reloadDue && (file.running !== undefined || !isWaiting);
+}
+
 /** Compares what the renderer says with what is the case. */
 export class AnswerCheck {
   readonly #world: World;
@@ -73,7 +79,7 @@ export class AnswerCheck {
     const isChanging = (program: string): boolean =>
       all.resources.some(
         (other) =>
-          (codeOf(other) === 'Applying' || (other.reloadDue && other.running !== undefined)) &&
+          (codeOf(other) === 'Applying' || isReloading(other)) &&
           this.#world.file(other.dest).treatment?.program.name === program,
       );
     const { dest, text, loaded, program } = file;

@@ -169,6 +169,17 @@ it('no runtime update follows if the service has loaded an edit during the check
   expect(rig.service.reloads).toBe(reloads + 1);
 });
 
+it('no runtime update follows a repeated reload during which the file was written', async () => {
+  const rig = await started();
+  rig.service.during = () => rig.files.put('/out/x', rig.out('x') ?? '');
+  await rig.put({ '/a': '2' });
+  await rig.advance(60_000);
+  rig.service.during = () => {};
+  expect(await stateOf(rig, 'x')).toBe('up_to_date');
+  await rig.put({ '/a': '3' });
+  expect(rig.service.prepared).toMatchObject([{ isBeforeAssumed: true }]);
+});
+
 it('a file that its service has ignored is reloaded once it has a reload_cmd instead', async () => {
   const rig = await started();
   rig.service.status = 'needs a restart';

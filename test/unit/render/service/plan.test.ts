@@ -4,7 +4,7 @@ import { recipeDriver } from '../../../../src/render/service/recipe-driver.js';
 import { createServices } from '../../../../src/render/service/services.js';
 import type { ServiceChange } from '../../../../src/render/service/types.js';
 import { CONFIG } from './fake-web-server.js';
-import { apply, filesWith, host, newHost, spec, steps, web } from './service-fixture.js';
+import { apply, filesWith, host, newHost, setSpec, spec, steps, web } from './service-fixture.js';
 
 beforeEach(newHost);
 
@@ -68,6 +68,14 @@ describe('the plan of a change', () => {
 
   test("doesn't reload files that fail that check, but has their rollback reloaded", async () => {
     const { result } = await change('second', { update: update(false) }, false);
+    expect([result.status, result.notified, web.loaded]).toEqual(['rejected', true, 'first']);
+  });
+
+  test("doesn't restart with files that fail that check, after an update that hasn't taken effect", async () => {
+    setSpec({ ...spec, compareCmd: ['compare'] });
+    host.commands.set('compare', () => ({ ok: false, exit: { type: 'exited', code: 1 }, output: 'differs' }));
+    const files = filesWith('').map((file) => ({ ...file, allowsRestart: true }));
+    const { result } = await change('second', { update: update(true) }, false, { files });
     expect([result.status, result.notified, web.loaded]).toEqual(['rejected', true, 'first']);
   });
 

@@ -41,7 +41,7 @@ it.each<[string, Loaded, DiskState | undefined, DiskState | undefined, boolean, 
   ['an edit', OUTDATED, untouched, edited, false, UNKNOWN],
   ['the end of an edit', OUTDATED, edited, touched, true, DISTURBED],
   ['a write', OUTDATED, untouched, touched, false, DISTURBED],
-  ['a write for the second time', DISTURBED, untouched, touched, false, KNOWN_NOW],
+  ['a write for the second time', DISTURBED, untouched, touched, false, { ...KNOWN_NOW, stat: untouched.stat }],
   ['a write that a reload_cmd may have done', OUTDATED, untouched, touched, true, KNOWN_NOW],
   ['a file that becomes unreadable', OUTDATED, untouched, undefined, false, UNKNOWN],
 ])('after a reload that meets %s', (_what, loaded, before, after, mayTouch, expected) => {
