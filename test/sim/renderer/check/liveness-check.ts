@@ -67,6 +67,8 @@ export class LivenessCheck {
       file.program?.start();
     }
     for (const program of programs) program.startByHand();
+    // An old file that crashes its service later must not do so during the reload.
+    await sleep(clock, CHANGE_MS);
     const { ok = false, files = [] } = (await host.runOnce()) ?? {};
     const errors = files.map(({ error }) => error).filter((error) => error !== '');
     this.#world.check('a one-shot succeeds without faults', ok, errors.join('; '));
