@@ -225,6 +225,11 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     bug: 'a service stayed stopped for the next process if its restart had failed after the stop',
   },
   {
+    seed: 4201,
+    profile: 'renderer',
+    bug: 'a service stayed stopped if a lookup of its process failed just after the stop of a restart',
+  },
+  {
     seed: 123,
     profile: 'renderer',
     bug: 'a shutdown did not wait for the watch in the background',

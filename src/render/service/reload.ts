@@ -155,7 +155,15 @@ async function stop(main: ProcessInfo, spec: ServiceSpec, host: Host): Promise<R
     await terminateProcesses([main], spec.reloadTimeoutMs, host);
     return signalled(main, 'SIGTERM');
   } catch (error) {
-    return notSignalled(main, 'SIGTERM', spec, error);
+    if (systemCode(error) === 'EPERM') return notSignalled(main, 'SIGTERM', spec, error);
+    // It has got the signal, so it mustn't pass for a service that somebody else has stopped.
+    const { text } = signalled(main, 'SIGTERM');
+    return {
+      ok: false,
+      text: `${text}: can't see whether it exits: ${messageOf(error)}`,
+      output: '',
+      notified: true,
+    };
   }
 }
 

@@ -23,6 +23,8 @@ export async function terminateProcesses(
     return processes.filter(({ started }, index) => current[index]?.started === started);
   };
   for (const target of processes) signal(target, 'SIGTERM');
-  await pollUntil(async () => (await survivors()).length === 0, timeoutMs, host.clock);
+  // A lookup that fails, as for lack of descriptors, is repeated.
+  const haveExited = async (): Promise<boolean> => (await survivors().catch(() => processes)).length === 0;
+  if (await pollUntil(haveExited, timeoutMs, host.clock)) return;
   for (const target of await survivors()) signal(target, 'SIGKILL');
 }

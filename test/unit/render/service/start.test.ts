@@ -1,4 +1,5 @@
-import { beforeEach, describe, expect, test } from 'vitest';
+import { beforeEach, describe, expect, test, vi } from 'vitest';
+import { systemError } from '../../../../src/lib/errors.js';
 import { CONFIG, webSpec } from './fake-web-server.js';
 import {
   apply,
@@ -220,6 +221,34 @@ test('a service that confetd has stopped for a restart is started by the next co
   expect(await apply('third')).toMatchObject({ status: 'stopped' });
   expect(await apply('third', { isRestarting: true })).toMatchObject({ status: 'active' });
   expect(web.loaded).toBe('third');
+});
+
+describe('a service whose process can’t be looked up after confetd has stopped it for a restart', () => {
+  /** Lets that many lookups fail after the first signal. */
+  function failLookups(count: number): void {
+    setSpec({ ...webSpec, reload: 'restart', reloadTimeoutMs: 10 });
+    const real = { ...host.processes };
+    let left = 0;
+    vi.spyOn(host.processes, 'signal').mockImplementationOnce((...args) => {
+      left = count;
+      real.signal(...args);
+    });
+    vi.spyOn(host.processes, 'find').mockImplementation((pid) =>
+      left-- > 0 ? Promise.reject(systemError('EMFILE', 'open')) : real.find(pid),
+    );
+  }
+
+  test('is started all the same', async () => {
+    failLookups(1);
+    expect(await apply('second')).toMatchObject({ status: 'active' });
+    expect(web.loaded).toBe('second');
+  });
+
+  test('is started by the rollback if that lasts until the timeout', async () => {
+    failLookups(3);
+    expect(await apply('second')).toMatchObject({ status: 'rejected', notified: true });
+    expect(await apply('first', { purpose: 'rollback' })).toMatchObject({ status: 'active' });
+  });
 });
 
 test('a service that was restarted for a change is restarted for the rollback', async () => {
