@@ -192,7 +192,20 @@ export class LivenessCheck {
     const { timedOut, problems } = await waited;
     this.#world.check(invariant, !timedOut && problems.length === 0, `the wait for ${other.dest} has failed`);
     if (obstacle === 'pause') await host.resume(stuck.dest);
-    await this.#change('a change is applied', { [stuck.key]: String(keys.revision + 1) });
+    await this.#correct(stuck);
+  }
+
+  /** See "Limits" in life-of-a-file.md: if a retry of the old content crashes the service just then, a backoff follows. */
+  async #correct({ key, program }: ManagedFile): Promise<void> {
+    const { keys, checks, clock, onError } = this.#world;
+    const daemon = await this.#daemon();
+    const mayCrash = keys.value(key)?.endsWith('!late') === true;
+    const beganAtMs = clock.monotonicMs();
+    checks.rates.onStimulus();
+    checks.answers.wait(daemon, keys.put({ [key]: String(keys.revision + 1) })).catch(onError);
+    await sleep(clock, POLL_MS);
+    const hasCrashed = mayCrash && program !== undefined && program.stateSinceMs >= beganAtMs;
+    await this.#converge('a change is applied', hasCrashed ? RECOVERY_MS : CHANGE_MS - POLL_MS);
   }
 
   /** The first reload may cost one by confetd, if a file has been touched since the last. */
