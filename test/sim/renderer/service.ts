@@ -136,6 +136,9 @@ export class SimulatedService extends Program {
     this.#spawn();
     if (this.accepts(contents)) this.#run(contents, by, false);
     else this.#reject(contents, true);
+    // The main file never leaves its service, so a start takes its startup setting even while conf.d changes.
+    const main = this.world.file(mainFileOf(this.name));
+    if (this.state === 'running' && main.isRestartRequired) main.load(main.text);
     this.world.checks.services.onStart(this);
   }
 

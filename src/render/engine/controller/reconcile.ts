@@ -14,6 +14,7 @@ import {
 import { type Checker, isDeferrable, type SwappedFile, type VerifyFailure } from '../commands/checker.js';
 import { atomicSets } from '../core/atomic-sets.js';
 import type { Retries } from '../core/batch.js';
+import { isEdited } from '../core/loaded.js';
 import { type Failure, type Reason, ReasonError } from '../core/reasons.js';
 import type { RecordUpdate } from '../core/record.js';
 import { failureOfChange, type Reload } from '../core/reload.js';
@@ -23,7 +24,7 @@ import type { RenderDeps } from '../deps.js';
 import type { KeySnapshot } from '../desired/snapshot.js';
 import { type ObserveDeps, readDestination } from '../disk/observe.js';
 import type { ReadonlyRecord } from '../disk/records.js';
-import { refreshAll } from '../file/destination.js';
+import { refreshAll, scan } from '../file/destination.js';
 import type { Dirty } from '../file/dirty.js';
 import { type ManagedFile, reloaderOf } from '../file/managed-file.js';
 import type { Replacement } from '../file/replacement.js';
@@ -189,6 +190,27 @@ export class Reconcile {
       this.#slot.rollout,
       slotFailure(own, warning?.code === 'Unverified' ? warning : undefined),
     );
+  }
+
+  /** The files that `on_drift` allows to repair, and whose edits fail their checks. Never rejects. */
+  async findBrokenEdits(): Promise<readonly ManagedFile[]> {
+    const { checker, pauses } = this.#deps;
+    // A file that is dirty gets its repair anyway, and one with a reason has had its attempt.
+    const files = (await this.#editedFiles()).filter(
+      ({ dest, resource, isDirty, reason }) =>
+        resource.onDrift === 'repair' && !isDirty && (reason ?? pauses.reason(dest)) === undefined,
+    );
+    const { failures } = await checker.checkInPlace(await this.#inPlace(destsOf(files)));
+    return files.filter(({ dest }) => failures.has(dest));
+  }
+
+  /** Looks at all files that can be verified, and returns those that somebody else has changed. */
+  async #editedFiles(): Promise<readonly ManagedFile[]> {
+    const files = [...this.#members].filter(
+      ({ resource }) => !resource.absent && (resource.service ?? resource.verifyCmd) !== undefined,
+    );
+    await scan(files, this.#deps);
+    return files.filter(({ record, destination: { disk } }) => disk !== undefined && isEdited(record.value, disk));
   }
 
   reportOf(file: ManagedFile, result: Result, dirty: Dirty | undefined): FileReport {
@@ -549,19 +571,21 @@ export class Reconcile {
   }
 
   /** A reload reads other files too, and a service that is restarted for it doesn't survive a broken one. */
-  async #checkBeforeReload(dests: readonly string[]): Promise<Event | undefined> {
+  async #checkBeforeReload(examined: readonly string[], due: readonly string[]): Promise<Event | undefined> {
     const { checker, stopping } = this.#deps;
-    const { updates, failures } = await checker.checkInPlace(await this.#inPlace(dests));
+    const { updates, failures } = await checker.checkInPlace(await this.#inPlace(examined));
     const [failure] = failures.values();
     if (failure === undefined) return undefined;
-    const failed = dests.map((dest): RecordUpdate => ({ dest, type: 'CheckFailed', failure }));
+    const failed = due.map((dest): RecordUpdate => ({ dest, type: 'CheckFailed', failure }));
     return { type: 'Checked', failures, updates: stopping.aborted ? [] : [...updates, ...failed] };
   }
 
   async #reload(isRollback: boolean): Promise<Event> {
     const due = this.#group.dueReloads();
     const isRestored = isRollback || due.every(({ outdated }) => outdated?.rolledBack);
-    const refusal = isRestored ? undefined : await this.#checkBeforeReload(destsOf(due));
+    // Restored files have passed before, but the reload reads the edits of other files too.
+    const examined = isRestored ? await this.#editedFiles() : due;
+    const refusal = await this.#checkBeforeReload(destsOf(examined), destsOf(due));
     if (refusal !== undefined) return refusal;
     const reloader = this.#reloader([]);
     const files = await Promise.all(due.map((file) => this.#activated(file, reloader, undefined)));

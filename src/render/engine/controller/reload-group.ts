@@ -335,8 +335,9 @@ export class ReloadGroup {
       const { state, retries } = this.#group;
       this.#write(updatesOf(before, event, state));
       if (state.is === 'Idle' || state.is === 'Stalled') {
+        const edits = this.#mayBeHeldUp(state) ? await reconcile.findBrokenEdits() : [];
         await reconcile.end(state.results, retries);
-        const results = this.#resultsOf(state, taken);
+        const results = this.#resultsOf({ ...state, results: this.#repair(edits, state.results) }, taken);
         if (crash !== undefined) this.#endWatched();
         else this.#watch(results, taken, reconcile.reloads);
         if (state.is === 'Idle') this.#transaction = new Transaction(this.key, undefined, this.#deps);
@@ -360,6 +361,30 @@ export class ReloadGroup {
         return { type: 'Error', reason: reasonOf(error) };
       });
     }
+  }
+
+  /** Whether a reconcile has ended with a failure that an edit of another file may have caused. */
+  #mayBeHeldUp({ is, results }: Extract<Phase, { is: 'Idle' | 'Stalled' }>): boolean {
+    const { mode, options, stopping } = this.#deps;
+    if (is !== 'Idle' || mode !== 'daemon' || options.syncOnly || stopping.aborted) return false;
+    return (
+      results.some(hasFailedCheck) ||
+      [...this.members.unloaded].some(({ outdated }) => outdated?.failure?.code === 'CheckFailed')
+    );
+  }
+
+  /** Has the next reconcile repair these edits. Returns the results, in which the files that they have held up wait for it. */
+  #repair(edits: readonly ManagedFile[], results: readonly Result[]): readonly Result[] {
+    if (edits.length === 0) return results;
+    for (const file of edits) {
+      file.markDirty({ trigger: 'resync' });
+      this.queue.add(file);
+    }
+    return results.map((result) => {
+      if (!hasFailedCheck(result)) return result;
+      this.members.get(result.dest)?.markDirty({ request: 'retry' });
+      return { dest: result.dest, type: 'deferred', reason: APPLYING };
+    });
   }
 
   #newSupersededSignal(): AbortSignal | undefined {
@@ -574,6 +599,10 @@ export class ReloadGroup {
     }
     return results;
   }
+}
+
+function hasFailedCheck(result: Result): boolean {
+  return 'reason' in result && (result.reason.code === 'CheckFailed' || result.reason.code === 'VerifyFailed');
 }
 
 function isTouched({ record: { value }, destination: { disk } }: ManagedFile): boolean {

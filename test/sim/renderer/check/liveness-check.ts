@@ -116,9 +116,10 @@ export class LivenessCheck {
     await this.#converge(invariant, RECOVERY_MS);
   }
 
-  /** See "Limits" in life-of-a-file.md: an edit that fails the verification holds up the other files of its program. */
+  /** See "Limits" in life-of-a-file.md: with `on_drift = "report"`, a broken edit holds up the other files of its program. */
   #isBrokenEdit(edited: ResourceStatus, other: ResourceStatus): boolean {
-    const { program, text } = this.#world.file(edited.dest);
+    const { program, text, treatment } = this.#world.file(edited.dest);
+    if (treatment?.file.settings.includes('on_drift = "report"') !== true) return false;
     const isRelated = program === this.#world.file(other.dest).program;
     return codeOf(edited) === 'Modified' && isRelated && program?.verifies([text]) === false;
   }

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import type { Resource } from '../../../../src/render/confdir/types.js';
 import { renderOnce } from '../../../../src/render/engine/onetime.js';
 import { Rig, resource, sourceOf } from './rig.js';
-import { pair, started, WEB } from './service-pair.js';
+import { both, pair, started, WEB } from './service-pair.js';
 
 const POLL_MS = 5_000;
 
@@ -178,6 +179,54 @@ it('no runtime update follows a repeated reload during which the file was writte
   expect(await stateOf(rig, 'x')).toBe('up_to_date');
   await rig.put({ '/a': '3' });
   expect(rig.service.prepared).toMatchObject([{ isBeforeAssumed: true }]);
+});
+
+describe('an edit that fails the verification', () => {
+  async function withBrokenEdit(more: Partial<Resource> = {}): Promise<Rig> {
+    const rig = await started({}, { verifyCmd: 'verify', ...more });
+    rig.onRun = () => (rig.out('y') === 'broken' ? 1 : 0);
+    return rig;
+  }
+
+  it('is repaired when it holds up another file, whose wait succeeds', async () => {
+    const rig = await withBrokenEdit();
+    rig.files.put('/out/y', 'broken');
+    const { errors } = await rig.wait(rig.source.put({ '/a': '2' }), 1_000);
+    expect([errors, rig.service.running]).toEqual([[], { x: '2', y: '1' }]);
+  });
+
+  it('stays with on_drift = report', async () => {
+    const rig = await withBrokenEdit({ onDrift: 'report' });
+    rig.files.put('/out/y', 'broken');
+    await rig.put({ '/a': '2' });
+    expect([both(rig), rig.status('x').state]).toEqual([['1', 'broken'], 'failed']);
+  });
+
+  it.each([
+    ['repair', { x: '1', y: '1' }],
+    ['report', undefined],
+  ] as const)("isn't loaded by the reload after a rollback, with on_drift = %s", async (onDrift, running) => {
+    const rig = await withBrokenEdit({ onDrift });
+    rig.service.endsWhenBad = true;
+    rig.service.during = () => {
+      rig.service.during = () => {};
+      rig.files.put('/out/y', 'broken');
+    };
+    await rig.put({ '/a': 'bad' });
+    await rig.advance(60_000);
+    expect(rig.service.applied.filter((one) => one.includes('broken'))).toEqual([]);
+    expect(rig.service.running).toEqual(running);
+    rig.files.put('/out/y', '1');
+    await rig.advance(120_000);
+    expect(rig.service.running).toEqual({ x: '1', y: '1' });
+  });
+});
+
+it("an edit that passes the verification isn't repaired because another file fails", async () => {
+  const rig = await started({}, { verifyCmd: 'verify' });
+  rig.files.put('/out/y', 'by hand');
+  await rig.put({ '/a': 'bad' });
+  expect([both(rig), rig.service.running]).toEqual([['1', 'by hand'], { x: '1', y: 'by hand' }]);
 });
 
 it('a file that its service has ignored is reloaded once it has a reload_cmd instead', async () => {
