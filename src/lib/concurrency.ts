@@ -19,6 +19,25 @@ export class Mutex {
 }
 
 /**
+ * Returns a function that runs the task for a key, one run at a time. Callers that arrive during a run share the next
+ * one, so none gets a result from before its call, and at most one run waits.
+ */
+export function coalesced<Key extends object>(
+  task: (key: Key) => Promise<void>,
+): (key: Key) => Promise<void> {
+  const runs = new WeakMap<Key, { readonly mutex: Mutex; next?: Promise<void> | undefined }>();
+  return (key) => {
+    const run = runs.get(key) ?? { mutex: new Mutex() };
+    runs.set(key, run);
+    run.next ??= run.mutex.run(() => {
+      run.next = undefined;
+      return task(key);
+    });
+    return run.next;
+  };
+}
+
+/**
  * Runs a task for each item, at most `concurrency` at a time, and returns the results in the order of the items. Rejects
  * with the first failure, after which no further task starts.
  */

@@ -24,7 +24,7 @@ export {
   utf8ToByteString,
   writeByteString,
 } from './bytes.js';
-export { Mutex, mapConcurrently } from './concurrency.js';
+export { coalesced, Mutex, mapConcurrently } from './concurrency.js';
 export { crc32c } from './crc32c.js';
 export { formatDuration, formatSeconds, parseDuration } from './duration.js';
 export {

@@ -264,4 +264,14 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     profile: 'renderer',
     bug: 'a restart after a runtime update loaded files without their check',
   },
+  {
+    seed: 5790,
+    profile: 'renderer',
+    bug: 'no reload followed the rollback of a new file that somebody had loaded',
+  },
+  {
+    seed: 5939,
+    profile: 'renderer',
+    bug: "a mount that hung for one service kept another's health from being checked",
+  },
 ];

@@ -1,4 +1,4 @@
-import { ConfetdError, mapConcurrently, messageOf } from '../../lib/index.js';
+import { ConfetdError, coalesced, mapConcurrently, messageOf } from '../../lib/index.js';
 import { withTimeout } from '../../lib/io/index.js';
 import type {
   RenderStatusResponse,
@@ -97,7 +97,19 @@ export class Renderer {
   #snapshot: KeySnapshot | undefined;
   /** The generation whose keys the feed follows. */
   #followed: Generation | undefined;
-  #healthCheck: Promise<unknown> | undefined;
+  readonly #checkService = coalesced(async (group: ReloadGroup) => {
+    if (this.#stopping.signal.aborted) return;
+    if (await group.checkHealth()) this.#parts.reporter.onHealthChanged(group);
+  });
+  /** It reads files, so it is kept apart from {@link #checkService}, which a mount that hangs must not delay. */
+  readonly #recheckFiles = coalesced(async (group: ReloadGroup) => {
+    if (this.#stopping.signal.aborted) return;
+    await group.findings.recheckInclusion();
+    for (const file of await group.recheckRestartRequired()) {
+      this.#parts.reporter.onInEffect(file);
+      this.#forgetIfPruned(file);
+    }
+  });
   #poll: Promise<unknown> | undefined;
 
   constructor(source: Source, deps: RenderDeps, settings: RendererSettings) {
@@ -217,23 +229,14 @@ export class Renderer {
     return scan([...this.#controller.files], this.#deps);
   }
 
-  /** Asks all services whether they run, so that later responses are true now. Concurrent callers share one check. */
+  /** Asks all services whether they run, so that later responses are true now. */
   async checkHealth(): Promise<void> {
-    const { reporter, options } = this.#parts;
-    if (options.syncOnly) return;
-    this.#healthCheck ??= Promise.all(
-      [...this.#controller.serviceGroups].map(async (group) => {
-        if (await group.checkHealth()) reporter.onHealthChanged(group);
-        await group.findings.recheckInclusion();
-        for (const file of await group.recheckRestartRequired()) {
-          reporter.onInEffect(file);
-          this.#forgetIfPruned(file);
-        }
-      }),
-    ).finally(() => {
-      this.#healthCheck = undefined;
+    if (this.#parts.options.syncOnly) return;
+    const checks = [...this.#controller.serviceGroups].map(async (group) => {
+      await this.#checkService(group);
+      await this.#recheckFiles(group);
     });
-    await withTimeout(this.#deps.clock, HEALTH_TIMEOUT_MS, this.#healthCheck);
+    await withTimeout(this.#deps.clock, HEALTH_TIMEOUT_MS, Promise.all(checks));
   }
 
   status(): RenderStatusResponse {

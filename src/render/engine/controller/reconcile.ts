@@ -210,7 +210,9 @@ export class Reconcile {
       ({ resource }) => !resource.absent && (resource.service ?? resource.verifyCmd) !== undefined,
     );
     await scan(files, this.#deps);
-    return files.filter(({ record, destination: { disk } }) => disk !== undefined && isEdited(record.value, disk));
+    return files.filter(
+      ({ record, destination: { disk } }) => disk !== undefined && isEdited(record.value, disk),
+    );
   }
 
   reportOf(file: ManagedFile, result: Result, dirty: Dirty | undefined): FileReport {
@@ -565,8 +567,12 @@ export class Reconcile {
     for (const {
       dest,
       destination: { disk },
-    } of files)
-      if (disk !== undefined) updates.push({ dest, type: 'Observed', disk, generation, isRestored: true });
+    } of files) {
+      if (disk === undefined) continue;
+      // All missing files have the same `stat`, which wouldn't show that there has been one meanwhile.
+      const stat = disk.sha256 === '' && this.#swappedAtMs.has(dest) ? 'removed' : disk.stat;
+      updates.push({ dest, type: 'Observed', disk: { ...disk, stat }, generation, isRestored: true });
+    }
     return { type: 'RolledBack', updates };
   }
 

@@ -602,7 +602,9 @@ export class ReloadGroup {
 }
 
 function hasFailedCheck(result: Result): boolean {
-  return 'reason' in result && (result.reason.code === 'CheckFailed' || result.reason.code === 'VerifyFailed');
+  return (
+    'reason' in result && (result.reason.code === 'CheckFailed' || result.reason.code === 'VerifyFailed')
+  );
 }
 
 function isTouched({ record: { value }, destination: { disk } }: ManagedFile): boolean {

@@ -229,6 +229,38 @@ it("an edit that passes the verification isn't repaired because another file fai
   expect([both(rig), rig.service.running]).toEqual([['1', 'by hand'], { x: '1', y: 'by hand' }]);
 });
 
+it('a service that somebody reloads with a new file is reloaded when the rollback has removed it', async () => {
+  const rig = await started({}, { verifyCmd: 'verify' });
+  rig.onRun = () => {
+    if (rig.out('z') === undefined) return 0;
+    rig.service.restart();
+    return 1;
+  };
+  rig.template('z', '$/a');
+  await rig.configure(...pair({ verifyCmd: 'verify' }), resource('z', { ...WEB, verifyCmd: 'verify' }));
+  await rig.advance(POLL_MS);
+  expect(rig.service.running).toEqual({ x: '1', y: '1' });
+});
+
+it("a request for the status doesn't take the answer that the service gave before it", async () => {
+  const rig = await started();
+  const health = rig.service.health.bind(rig.service);
+  let resolve = (): void => {};
+  const promise = new Promise<void>((open) => {
+    resolve = open;
+  });
+  rig.service.health = () => health().then((answer) => promise.then(() => answer));
+  const earlier = rig.renderer.checkHealth();
+  await rig.clock.yield();
+  rig.files.put('/out/x', 'by hand');
+  rig.service.restart();
+  rig.files.put('/out/x', '1');
+  const state = stateOf(rig, 'x');
+  resolve();
+  await earlier;
+  expect(await state).toBe('pending');
+});
+
 it('a file that its service has ignored is reloaded once it has a reload_cmd instead', async () => {
   const rig = await started();
   rig.service.status = 'needs a restart';
