@@ -145,7 +145,7 @@ export class ReloadCheck {
     if (isRollback) this.#doubtful.add(file);
     if (name === undefined) return;
     const edit = this.#touched.get(file);
-    // See "Limits" in life-of-a-file.md: the reload after a rollback loads an edit that was in place before the swap.
+    // A rollback puts back what was in place before the swap, even if that was an edit.
     if (isRollback && edit !== undefined && edit.text === file.text) this.disturbGroup(name);
     if (isDrift) this.excuse(this.#world.program(name));
     // What looks like a rollback may be the next attempt with the current keys.
@@ -210,6 +210,10 @@ export class ReloadCheck {
     const sinceMs = host.hasState ? 0 : (host.process?.startedAtMs ?? 0);
     for (const file of destinations)
       if (file.isItem && named.includes(file.dest) && file.writtenAtMs < sinceMs) this.#doubtful.add(file);
+    // Also in "Limits": an edit that fails its check holds up the reload after a rollback.
+    for (const { dest, isForeign, program } of destinations)
+      if (isForeign && named.includes(dest) && program && this.#rejections.get(program.name) === 'restored')
+        this.#rejections.delete(program.name);
   }
 
   onPause(dest: string): void {
