@@ -274,4 +274,5 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     profile: 'renderer',
     bug: "a mount that hung for one service kept another's health from being checked",
   },
+  { seed: 8395, profile: 'renderer', bug: 'the check of a removed file held up the reload after a rollback' },
 ];

@@ -200,7 +200,7 @@ export class Reconcile {
       ({ dest, resource, isDirty, reason }) =>
         resource.onDrift === 'repair' && !isDirty && (reason ?? pauses.reason(dest)) === undefined,
     );
-    const { failures } = await checker.checkInPlace(await this.#inPlace(destsOf(files)));
+    const { failures } = await checker.checkInPlace(await this.#asEdited(files));
     return files.filter(({ dest }) => failures.has(dest));
   }
 
@@ -577,9 +577,12 @@ export class Reconcile {
   }
 
   /** A reload reads other files too, and a service that is restarted for it doesn't survive a broken one. */
-  async #checkBeforeReload(examined: readonly string[], due: readonly string[]): Promise<Event | undefined> {
+  async #checkBeforeReload(
+    examined: readonly SwappedFile[],
+    due: readonly string[],
+  ): Promise<Event | undefined> {
     const { checker, stopping } = this.#deps;
-    const { updates, failures } = await checker.checkInPlace(await this.#inPlace(examined));
+    const { updates, failures } = await checker.checkInPlace(examined);
     const [failure] = failures.values();
     if (failure === undefined) return undefined;
     const failed = due.map((dest): RecordUpdate => ({ dest, type: 'CheckFailed', failure }));
@@ -590,8 +593,8 @@ export class Reconcile {
     const due = this.#group.dueReloads();
     const isRestored = isRollback || due.every(({ outdated }) => outdated?.rolledBack);
     // Restored files have passed before, but the reload reads the edits of other files too.
-    const examined = isRestored ? await this.#editedFiles() : due;
-    const refusal = await this.#checkBeforeReload(destsOf(examined), destsOf(due));
+    const examined = isRestored ? this.#asEdited(await this.#editedFiles()) : this.#inPlace(destsOf(due));
+    const refusal = await this.#checkBeforeReload(await examined, destsOf(due));
     if (refusal !== undefined) return refusal;
     const reloader = this.#reloader([]);
     const files = await Promise.all(due.map((file) => this.#activated(file, reloader, undefined)));
@@ -716,6 +719,16 @@ export class Reconcile {
         isChecked: this.#checked.has(file.dest),
       })),
     );
+  }
+
+  /** No earlier check has seen these edits. Of a file that was removed, only the verification can say anything. */
+  async #asEdited(files: readonly ManagedFile[]): Promise<readonly SwappedFile[]> {
+    return (await this.#inPlace(destsOf(files))).map(({ file, resource = file.resource, revision }) => ({
+      file,
+      resource: file.destination.disk?.sha256 === '' ? { ...resource, checkCmd: undefined } : resource,
+      revision,
+      isChecked: false,
+    }));
   }
 
   /** The resource of a file that is in place, with its role. A rollback has the role of the change. */

@@ -210,10 +210,13 @@ export class ReloadCheck {
     const sinceMs = host.hasState ? 0 : (host.process?.startedAtMs ?? 0);
     for (const file of destinations)
       if (file.isItem && named.includes(file.dest) && file.writtenAtMs < sinceMs) this.#doubtful.add(file);
-    // Also in "Limits": an edit that fails its check holds up the reload after a rollback.
-    for (const { dest, isForeign, program } of destinations)
-      if (isForeign && named.includes(dest) && program && this.#rejections.get(program.name) === 'restored')
-        this.#rejections.delete(program.name);
+    // See "Limits" too: an edit that fails its check holds up the reload after a rollback.
+    for (const { dest, program, isForeign } of destinations) {
+      if (!isForeign || program === undefined || !named.includes(dest)) continue;
+      if (this.#rejections.get(program.name) !== 'restored') continue;
+      const texts = program.files().map(({ text }) => text);
+      if (program.fault !== undefined || !program.verifies(texts)) this.#rejections.delete(program.name);
+    }
   }
 
   onPause(dest: string): void {

@@ -261,6 +261,18 @@ it("a request for the status doesn't take the answer that the service gave befor
   expect(await state).toBe('pending');
 });
 
+it("the check_cmd of a file that somebody has removed doesn't hold up the reload after a rollback", async () => {
+  const rig = await started({}, { checkCmd: 'check', onDrift: 'report' });
+  rig.service.endsWhenBad = true;
+  rig.service.during = async () => {
+    rig.service.during = () => {};
+    await rig.files.remove('/out/y');
+    rig.onRun = () => 1;
+  };
+  await rig.put({ '/a': 'bad' });
+  expect(rig.service.running).toEqual({ x: '1' });
+});
+
 it('a file that its service has ignored is reloaded once it has a reload_cmd instead', async () => {
   const rig = await started();
   rig.service.status = 'needs a restart';
