@@ -225,6 +225,11 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     bug: 'a service stayed stopped for the next process if its restart had failed after the stop',
   },
   {
+    seed: 2450,
+    profile: 'renderer',
+    bug: 'a repair waited for the reload after its rollback, which the restored edit held up',
+  },
+  {
     seed: 4201,
     profile: 'renderer',
     bug: 'a service stayed stopped if a lookup of its process failed just after the stop of a restart',

@@ -81,12 +81,15 @@ export async function evaluateAll(
       throw new Error(`the evaluation of ${dest} is incomplete`);
     if (differences.length > 0) {
       const replacement = replacementOf(file, dirty, desired, observed, evaluation.isDrift);
-      // If reloads end confetd, offering a change again at each start would never end. The rollback has to finish first.
-      const { rolledBack, interruptions = 0 } = file.outdated ?? {};
-      if (rolledBack === replacement.change.digest && interruptions > 0)
-        return file.isReloadExhausted
-          ? { ...common, type: 'skipped', reason: { code: 'ReloadInterrupted', isRepeated: true } }
-          : { ...common, type: 'deferred', reason: { code: 'RateLimited' } };
+      // If reloads end confetd, offering a change again at each start would never end. The rollback has to finish first,
+      // unless the restored files fail their check, so that only a change can lead to a reload.
+      const { rolledBack, interruptions = 0, failure } = file.outdated ?? {};
+      if (rolledBack === replacement.change.digest && interruptions > 0) {
+        if (file.isReloadExhausted)
+          return { ...common, type: 'skipped', reason: { code: 'ReloadInterrupted', isRepeated: true } };
+        if (failure?.code !== 'CheckFailed')
+          return { ...common, type: 'deferred', reason: { code: 'RateLimited' } };
+      }
       all.replacements.set(dest, replacement);
       return replacement.change;
     }

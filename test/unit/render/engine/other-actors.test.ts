@@ -81,7 +81,7 @@ it('a reload_cmd that touches its files runs once for each change', async () => 
     for (const name of ['x', 'y']) rig.files.put(`/out/${name}`, rig.out(name) ?? '');
     return 0;
   };
-  await rig.start(...['x', 'y'].map((name) => resource(name, { reloadCmd: 'touch' })));
+  await rig.start(...pair({ verifyCmd: 'verify' }));
   await rig.advance(1);
   await rig.put({ '/a': '2' });
   await rig.renderer.resync();
@@ -193,6 +193,26 @@ describe('an edit that fails the verification', () => {
     rig.files.put('/out/y', 'broken');
     const { errors } = await rig.wait(rig.source.put({ '/a': '2' }), 1_000);
     expect([errors, rig.service.running]).toEqual([[], { x: '2', y: '1' }]);
+  });
+
+  it('is replaced in the end, although the recovery of its interrupted repair has restored it', async () => {
+    const restarted = ({ files }: Rig) =>
+      new Rig({ files: files.reboot('all'), source: sourceOf({ '/a': '1', '/b': '2' }, 2) });
+    const first = await withBrokenEdit();
+    first.files.put('/out/y', 'broken');
+    const interrupted = restarted(first);
+    await new Promise<void>((isVerifying) => {
+      interrupted.onRun = () => new Promise(() => isVerifying());
+      void interrupted.start(...pair({ verifyCmd: 'verify' })).then(() => interrupted.source.confirm());
+    });
+
+    const rig = restarted(interrupted);
+    let runs = 0;
+    rig.onRun = () => (++runs === 1 || rig.out('y') === 'broken' ? 1 : 0);
+    await rig.start(...pair({ verifyCmd: 'verify' }));
+    rig.source.confirm();
+    for (let minutes = 0; minutes < 3; minutes++) await rig.advance(60_000);
+    expect([rig.status('y').state, rig.service.running]).toEqual(['up_to_date', { x: '1', y: '2' }]);
   });
 
   it('stays with on_drift = report', async () => {
