@@ -16,6 +16,8 @@ export { Registrations } from './daemon/registrations.js';
 export { FleetReports } from './daemon/reports.js';
 export { FleetSlots, fleetHostName } from './daemon/rollout-slots.js';
 export { FleetStore, type LocalMember } from './daemon/store.js';
+export { type Host, type HostList, listHosts, type Presence } from './hosts/list.js';
+export type { HostSummary } from './hosts/summary.js';
 export {
   type FleetHost,
   type FleetProblem,
@@ -29,6 +31,8 @@ export {
 } from './hosts.js';
 export { ALIVE_PREFIX, FILES_PREFIX, HOSTS_PREFIX } from './keys.js';
 export { NewestChanges } from './newest-change.js';
+export { clientApi, type Entry, type FleetApi, type KeyChange, toEntry, withPrefix } from './records/api.js';
+export { IgnoredRecord } from './records/parse.js';
 export type { HealthCheck } from './registration/health.js';
 export { probeCheckFactory } from './registration/probe-check.js';
 export { currentProcess, type ProcessIdentity, ProcessLeases } from './registration/process-leases.js';

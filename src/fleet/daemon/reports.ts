@@ -4,6 +4,8 @@ import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
 import type { RenderStatusResponse } from '../../proto/generated/render.js';
 import type { RenderEvent } from '../../render/index.js';
 import { ALIVE_PREFIX } from '../keys.js';
+import { withPrefix } from '../records/api.js';
+import { type FollowDeps, follow } from '../records/follow.js';
 import { FleetReporter } from '../reporter.js';
 import type { FleetStore, LocalMember } from './store.js';
 
@@ -60,7 +62,7 @@ export class FleetReports {
     const { store, name, member, render, log } = this.#options;
     const deps = await store.open();
     if (deps === undefined || this.#isClosed) return;
-    if (member !== undefined) this.#awaitOthers(member);
+    if (member !== undefined) this.#awaitOthers(member, deps);
     this.#reporter = new FleetReporter(name, {
       ...deps,
       status: () => render.status(),
@@ -71,13 +73,14 @@ export class FleetReports {
   }
 
   /** Has the reporter check again when a member may have been added, or another host has begun to report. */
-  #awaitOthers(member: LocalMember): void {
+  #awaitOthers(member: LocalMember, deps: FollowDeps): void {
     const changed = (): void => this.#reporter?.changed();
-    const watch = member.watch(ALIVE_PREFIX, changed);
+    const stop = new AbortController();
+    void follow(withPrefix(ALIVE_PREFIX), { update: changed }, deps, stop.signal);
     const unsubscribe = member.onClusterChange(changed);
     this.#stopAwaitingOthers = () => {
       this.#stopAwaitingOthers = undefined;
-      watch.close();
+      stop.abort();
       unsubscribe();
     };
   }

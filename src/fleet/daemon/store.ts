@@ -1,29 +1,27 @@
-import type { Client, WatchHandle } from '../../client/index.js';
+import type { Client } from '../../client/index.js';
 import type { Backoff } from '../../lib/index.js';
-import { backoffMs, ConfetdError, messageOf, prefixEnd, toBytes, utf8ToByteString } from '../../lib/index.js';
-import type { Log, Timer } from '../../lib/io/index.js';
+import { backoffMs, ConfetdError, messageOf } from '../../lib/index.js';
+import type { Log } from '../../lib/io/index.js';
 import { type Clock, sleep } from '../../lib/io/index.js';
 import { NodeRandom } from '../../lib/node/index.js';
-import { bytesOf, byteText } from '../../lib/text/index.js';
-import { Event_EventType } from '../../proto/generated/etcd_kv.js';
 import type { SourceSpec } from '../../render/backends/index.js';
 import { openClusterClient } from '../../render/backends/index.js';
+import { clientApi, type FleetApi } from '../records/api.js';
 import { currentProcess, ProcessLeases } from '../registration/process-leases.js';
-import type { KeysAndLeases } from '../registration/store.js';
-import { remoteKeys } from '../registration/store.js';
 import type { SlotDeps } from '../rollout/slot-coordinator.js';
-import type { SlotStore } from '../rollout/slot-store.js';
 import { slotStore } from '../rollout/slot-store.js';
 
 /** Short enough that a lease can be renewed through another endpoint before it expires. */
 const REQUEST_TIMEOUT_MS = 2_000;
 const OPEN_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 30_000 };
 
-/** The calls of etcd's API that registrations, reports and rollouts use. */
-export type FleetKeys = KeysAndLeases & Pick<SlotStore, 'watch'>;
+/** What the parts of the fleet run on. */
+export interface FleetDeps extends SlotDeps {
+  readonly api: FleetApi;
+}
 
 /** The member in this process. */
-export interface LocalMember extends FleetKeys {
+export interface LocalMember extends FleetApi {
   /** The number of members in its cluster, as far as this member knows. */
   clusterSize(): Promise<number>;
   /** Calls the listener when that number may have changed. Returns a function that unsubscribes. */
@@ -44,7 +42,7 @@ export class FleetStore {
   readonly #options: FleetStoreOptions;
   readonly #random = new NodeRandom();
   readonly #abort = new AbortController();
-  #opening: Promise<SlotDeps | undefined> | undefined;
+  #opening: Promise<FleetDeps | undefined> | undefined;
   #client: Promise<Client> | undefined;
 
   constructor(options: FleetStoreOptions) {
@@ -61,7 +59,7 @@ export class FleetStore {
    * Opens the store, and retries with backoff if that fails, for example because a certificate can't be read yet. Resolves
    * with undefined if the backend is unsupported, or if `close` is called first.
    */
-  open(): Promise<SlotDeps | undefined> {
+  open(): Promise<FleetDeps | undefined> {
     this.#opening ??= this.#open();
     return this.#opening;
   }
@@ -88,16 +86,16 @@ export class FleetStore {
     (await this.#client?.catch(() => undefined))?.close();
   }
 
-  async #open(): Promise<SlotDeps | undefined> {
+  async #open(): Promise<FleetDeps | undefined> {
     const { member, source, clock, log } = this.#options;
     const { signal } = this.#abort;
-    if (member !== undefined) return slotDeps(member, clock);
+    if (member !== undefined) return fleetDeps(member, clock);
     if (source.type !== 'etcdv3') return undefined;
     let lastMessage = '';
     for (let failures = 0; !signal.aborted; failures++) {
       try {
         const client = (await this.client()).withTimeout(REQUEST_TIMEOUT_MS);
-        return slotDeps(clientKeys(client, clock), clock);
+        return fleetDeps(clientApi(client), clock);
       } catch (error) {
         const message = messageOf(error);
         if (message !== lastMessage)
@@ -110,47 +108,8 @@ export class FleetStore {
   }
 }
 
-/** Delay before a watch that the server has rejected is retried. */
-const WATCH_RETRY_MS = 30_000;
-
-/** A remote cluster as the fleet's store. */
-export function clientKeys(client: Client, clock: Clock): FleetKeys {
-  return {
-    ...remoteKeys(client),
-    watch(prefix, onPut) {
-      const range = { key: bytesOf(prefix), rangeEnd: toBytes(prefixEnd(utf8ToByteString(prefix))) };
-      let handle: WatchHandle | undefined;
-      let timer: Timer | undefined;
-      const watch = () => {
-        handle = client.watch(
-          { ...range, startRevision: 0 },
-          {
-            events({ events }) {
-              for (const { type, kv } of events)
-                if (type === Event_EventType.PUT && kv !== undefined)
-                  onPut(byteText(kv.key), byteText(kv.value));
-              return undefined;
-            },
-            ended: () => {
-              timer = clock.schedule(WATCH_RETRY_MS, watch);
-            },
-          },
-        );
-      };
-      watch();
-      return {
-        close: () => {
-          timer?.cancel();
-          handle?.close();
-        },
-      };
-    },
-  };
-}
-
-/** The dependencies of the slot coordinator. Registrations and reports use a subset of them. */
-function slotDeps(keys: FleetKeys, clock: Clock): SlotDeps {
+function fleetDeps(api: FleetApi, clock: Clock): FleetDeps {
   const random = new NodeRandom();
   const leases = new ProcessLeases(currentProcess(), random.uint32());
-  return { store: slotStore(keys), leases, clock, random };
+  return { api, store: slotStore(api, clock, random), leases, clock, random };
 }

@@ -1,7 +1,10 @@
 import { toBytes } from '../../lib/index.js';
+import type { Clock, Random } from '../../lib/io/index.js';
 import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
+import { type FleetApi, withPrefix } from '../records/api.js';
+import { type FollowListener, follow } from '../records/follow.js';
 import type { RegistrationStore } from '../registration/store.js';
-import { type KeysAndLeases, registrationStore } from '../registration/store.js';
+import { registrationStore } from '../registration/store.js';
 import { readSubtreeRanges } from '../subtree-ranges.js';
 
 /** The store operations that rollouts need. */
@@ -21,10 +24,17 @@ export interface ObservedKeys {
   readonly keyCount: number;
 }
 
-export function slotStore(api: Pick<SlotStore, 'watch'> & KeysAndLeases): SlotStore {
+export function slotStore(api: FleetApi, clock: Clock, random: Random): SlotStore {
   return {
     ...registrationStore(api),
-    watch: (prefix, onChange) => api.watch(prefix, onChange),
+    watch(prefix, onChange) {
+      const stop = new AbortController();
+      const update: FollowListener['update'] = (_entries, changes = []) => {
+        for (const { key, entry } of changes) if (entry !== undefined) onChange(key, entry.value);
+      };
+      void follow(withPrefix(prefix), { update }, { api, clock, random }, stop.signal);
+      return { close: () => stop.abort() };
+    },
     async hasSameKeys(subtrees, { observedRevision, keyCount }, revision) {
       const later = Math.max(observedRevision, revision);
       const minModRevision = Math.min(observedRevision, revision) + 1;

@@ -1,10 +1,10 @@
-import type { LocalMember } from '../../fleet/index.js';
-import { byteStringToUtf8, prefixEnd, utf8ToByteString } from '../../lib/index.js';
+import type { KeyChange, LocalMember } from '../../fleet/index.js';
+import { byteStringToUtf8, etcdMessage, toByteString } from '../../lib/index.js';
 import { byteText } from '../../lib/text/index.js';
 import { MemberListRequest } from '../../proto/generated/etcd_rpc.js';
 import { INTERNAL_PRINCIPAL } from '../../store/auth/index.js';
 import type { MemberService } from '../../store/index.js';
-import type { Watcher } from '../../store/mvcc/index.js';
+import type { StoreEvent } from '../../store/mvcc/index.js';
 
 /**
  * Lets host reports, registrations and rollouts use this process's member as their store. The requests are internal, so
@@ -20,21 +20,35 @@ export function memberKeys(member: MemberService): LocalMember {
     leaseGrant: (request) => member.leaseGrant(request, INTERNAL_PRINCIPAL),
     leaseRevoke: (request) => member.leaseRevoke(request, INTERNAL_PRINCIPAL),
     leaseKeepAlive: (id) => member.leaseKeepAlive(id),
-    watch(prefix, onPut) {
-      const key = utf8ToByteString(prefix);
-      const spec = { key, end: prefixEnd(key), startRevision: 0, noPut: false, noDelete: true };
-      let watcher: Watcher | undefined;
-      const watch = () => {
-        watcher = member.watch(spec, {
+    watch({ key, rangeEnd }, { revision }, listener) {
+      const range = { key: toByteString(key), end: toByteString(rangeEnd) };
+      let isClosed = false;
+      // The store calls its watchers while it applies an entry, so they must not call it back at once.
+      const later = (task: () => void): void => queueMicrotask(() => isClosed || task());
+      const watcher = member.watch(
+        { ...range, startRevision: revision + 1, noPut: false, noDelete: false },
+        {
           deliver: ({ events }) => {
-            for (const { kv } of events) onPut(byteStringToUtf8(kv.key), byteText(kv.value));
+            const changes = events.map(toKeyChange);
+            later(() => listener.changes(changes));
             return true;
           },
-          compacted: () => queueMicrotask(watch),
-        });
+          compacted: () => later(() => listener.ended(etcdMessage('compacted'))),
+        },
+      );
+      return {
+        close: () => {
+          isClosed = true;
+          watcher.cancel();
+        },
       };
-      watch();
-      return { close: () => watcher?.cancel() };
     },
   };
+}
+
+export function toKeyChange({ type, kv }: StoreEvent): KeyChange {
+  const { lease, createRevision, modRevision } = kv;
+  const key = byteStringToUtf8(kv.key);
+  const entry = { key, value: byteText(kv.value), lease, createRevision, modRevision };
+  return { key, entry: type === 'put' ? entry : undefined };
 }

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Client } from '../../../src/client/client.js';
-import { clientKeys } from '../../../src/fleet/daemon/store.js';
 import { parseHosts } from '../../../src/fleet/hosts.js';
+import { clientApi } from '../../../src/fleet/records/api.js';
 import { ProcessLeases } from '../../../src/fleet/registration/process-leases.js';
 import type { RegistrationStore } from '../../../src/fleet/registration/store.js';
 import { registrationStore, remoteKeys } from '../../../src/fleet/registration/store.js';
@@ -142,7 +142,7 @@ test(`when one of ${HOSTS} hosts rejects a change, at most ${PARALLEL} others ap
   const rigs = await Promise.all(
     names.map(async (name, at) => {
       const slots = new SlotCoordinator(() => name, {
-        store: slotStore(clientKeys(client, clock)),
+        store: slotStore(clientApi(client), clock, new Prng(at)),
         clock,
         random: new Prng(at),
         leases: createLeases(at),

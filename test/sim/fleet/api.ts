@@ -1,8 +1,9 @@
+import type { FleetApi } from '../../../src/fleet/records/api.js';
 import type { KeysAndLeases } from '../../../src/fleet/registration/store.js';
-import type { SlotStore } from '../../../src/fleet/rollout/slot-store.js';
-import { byteStringToUtf8, prefixEnd, utf8ToByteString } from '../../../src/lib/bytes.js';
+import { toByteString } from '../../../src/lib/bytes.js';
 import { ConfetdError } from '../../../src/lib/errors.js';
 import type { Prng } from '../../../src/lib/prng.js';
+import { toKeyChange } from '../../../src/main/adapters/member-keys.js';
 import type { Member } from '../../../src/store/member/member.js';
 import { type Reply, RpcClient } from '../clients/rpc-client.js';
 import type { Machine } from '../machine.js';
@@ -14,7 +15,7 @@ const TIMEOUT_MS = 2_000;
 const MAX_DELAY_MS = 5;
 
 /** The cluster's API as one process of a host outside of the cluster sees it. */
-export class ClusterApi implements KeysAndLeases, Pick<SlotStore, 'watch'> {
+export class ClusterApi implements FleetApi {
   readonly #world: World;
   readonly #process: ProcessClock;
   readonly #prng: Prng;
@@ -38,19 +39,14 @@ export class ClusterApi implements KeysAndLeases, Pick<SlotStore, 'watch'> {
     this.#call((member) => member.leaseRevoke(request));
   leaseKeepAlive: KeysAndLeases['leaseKeepAlive'] = (id) => this.#call((member) => member.leaseKeepAlive(id));
 
-  watch: SlotStore['watch'] = (prefix, changed) => {
-    const key = utf8ToByteString(prefix);
-    return this.follow({
-      range: { key, end: prefixEnd(key) },
-      from: 0,
+  watch: FleetApi['watch'] = ({ key, rangeEnd }, { revision }, listener) =>
+    this.follow({
+      range: { key: toByteString(key), end: toByteString(rangeEnd) },
+      from: revision + 1,
       maxLagMs: MAX_DELAY_MS,
-      deliver: ({ events }) => {
-        for (const { type, kv } of events)
-          if (type === 'put') changed(byteStringToUtf8(kv.key), kv.value.toString());
-      },
-      compacted: () => {},
+      deliver: ({ events }) => listener.changes(events.map(toKeyChange)),
+      compacted: () => listener.ended('compacted'),
     });
-  };
 
   follow(options: MemberWatchOptions): MemberWatch {
     const ports = { world: this.#world, process: this.#process, prng: this.#prng };

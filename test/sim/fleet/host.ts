@@ -108,7 +108,7 @@ export class RenderingHost {
       { pid: this.#incarnations, host: number, isRunning: () => false },
       this.#prng.uint32(),
     );
-    const ports = { store: slotStore(api), leases, clock: process, random: this.#prng };
+    const ports = { store: slotStore(api, process, this.#prng), leases, clock: process, random: this.#prng };
     const slots = new SlotCoordinator(() => this.#options.name, ports);
     const observedSlots: RolloutSlots = {
       onAvailable: (listener) => slots.onAvailable(listener),

@@ -20,7 +20,7 @@ test.each(['host', 'member'])(
       memberList: async () => MemberListResponse.fromPartial({ members: Array(members).fill({}) }),
       watch: (_spec: unknown, sink: { deliver(batch: object): void }) => {
         notify.host = () =>
-          sink.deliver({ events: [{ kv: { key: '/_confetd/alive/b', value: Buffer.of() } }] });
+          sink.deliver({ events: [{ type: 'put', kv: { key: '/_confetd/alive/b', value: Buffer.of() } }] });
         return { cancel: () => {} };
       },
       onHealthChange: (listener: () => void) => {
@@ -30,7 +30,7 @@ test.each(['host', 'member'])(
       range: async (_request: unknown, principal?: Principal) => {
         if (principal !== INTERNAL_PRINCIPAL) throw new Error('etcdserver: user name is empty');
         reads++;
-        return RangeResponse.fromPartial({ count: hosts });
+        return RangeResponse.fromPartial({ header: {}, count: hosts });
       },
       leaseGrant: async () => {
         isPresent = true;
@@ -49,7 +49,7 @@ test.each(['host', 'member'])(
     });
     reports.onEvent({ type: 'processed', revision: 5 });
     await clock.advance(600_000);
-    expect({ isPresent, reads }).toEqual({ isPresent: false, reads: 1 });
+    expect({ isPresent, reads }).toEqual({ isPresent: false, reads: 2 });
     if (other === 'host') hosts++;
     else members++;
     notify[other as keyof typeof notify]();

@@ -1,6 +1,7 @@
 import { beforeAll, describe, expect, test } from 'vitest';
-import type { KeysAndLeases } from '../../../../src/fleet/registration/store.js';
+import type { FleetApi } from '../../../../src/fleet/records/api.js';
 import { type ObservedKeys, slotStore } from '../../../../src/fleet/rollout/slot-store.js';
+import { Prng } from '../../../../src/lib/prng.js';
 import { DeleteRangeRequest } from '../../../../src/proto/generated/etcd_rpc.js';
 import { bytes, put, started } from '../../store/member/single-member.js';
 
@@ -24,8 +25,8 @@ beforeAll(async () => {
         ? member.deleteRange(DeleteRangeRequest.fromPartial({ key: bytes(change) }))
         : member.put(change),
     );
-  const api = { range: (request) => clock.until(member.range(request)) } as KeysAndLeases;
-  const store = slotStore({ ...api, watch: () => ({ close: () => undefined }) });
+  const api = { range: (request) => clock.until(member.range(request)) } as FleetApi;
+  const store = slotStore(api, clock, new Prng(1));
   sameKeys = (known, revision) => store.hasSameKeys(['/web'], known, revision);
 });
 

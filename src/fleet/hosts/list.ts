@@ -1,0 +1,53 @@
+import { ALIVE_PREFIX, HOSTS_PREFIX } from '../keys.js';
+import type { Entry } from '../records/api.js';
+import { IgnoredRecord, NO_LEASE_REASON, parseRecord } from '../records/parse.js';
+import { type HostSummary, HostSummarySchema } from './summary.js';
+
+/**
+ * - `running`: its confetd reaches the store.
+ * - `stopped`: its confetd has shut down cleanly.
+ * - `offline`: it has crashed or is cut off. Its services may still run, with old files.
+ */
+export type Presence = 'running' | 'stopped' | 'offline';
+
+export interface Host {
+  readonly name: string;
+  readonly presence: Presence;
+  /** Undefined before its first report, or if that is ignored. */
+  readonly summary: HostSummary | undefined;
+}
+
+export interface HostList {
+  /** Sorted by name, with numbers in numeric order. */
+  readonly hosts: readonly Host[];
+  readonly ignored: readonly IgnoredRecord[];
+}
+
+type HostEntry = Pick<Entry, 'key' | 'value' | 'lease' | 'modRevision'>;
+
+/** Lists the hosts, given the keys of `alive/` and `hosts/`. Other keys are skipped. */
+export function listHosts(entries: Iterable<HostEntry>): HostList {
+  const ignored: IgnoredRecord[] = [];
+  const alive = new Set<string>();
+  const summaries = new Map<string, HostSummary | undefined>();
+  for (const entry of entries) {
+    const { key, lease } = entry;
+    const isAliveKey = key.startsWith(ALIVE_PREFIX);
+    if (!isAliveKey && !key.startsWith(HOSTS_PREFIX)) continue;
+    if (lease === 0n) ignored.push(new IgnoredRecord(key, NO_LEASE_REASON));
+    else if (isAliveKey) alive.add(key.slice(ALIVE_PREFIX.length));
+    else {
+      // The lease shows that the host exists, even if this version can't read what it says.
+      const summary = parseRecord(HostSummarySchema, entry);
+      if (summary instanceof IgnoredRecord) ignored.push(summary);
+      summaries.set(key.slice(HOSTS_PREFIX.length), summary instanceof IgnoredRecord ? undefined : summary);
+    }
+  }
+  const { compare } = new Intl.Collator('en', { numeric: true });
+  const hosts = [...new Set([...alive, ...summaries.keys()])].sort(compare).map((name): Host => {
+    const summary = summaries.get(name);
+    const presence = alive.has(name) ? 'running' : summary?.stopped === true ? 'stopped' : 'offline';
+    return { name, presence, summary };
+  });
+  return { hosts, ignored };
+}

@@ -1,0 +1,86 @@
+import type { Client } from '../../client/index.js';
+import { type ByteString, prefixEnd, toBytes, utf8ToByteString } from '../../lib/index.js';
+import { byteText } from '../../lib/text/index.js';
+import { Event_EventType, type KeyValue } from '../../proto/generated/etcd_kv.js';
+import type { ResponseHeader } from '../../proto/generated/etcd_rpc.js';
+import { type KeysAndLeases, remoteKeys } from '../registration/store.js';
+
+/** The calls of etcd's API that hosts cooperate through. A client and this process's own member both implement them. */
+export interface FleetApi extends KeysAndLeases {
+  /** Delivers the changes that follow the read whose response has the header `after`. */
+  watch(range: ByteRange, after: ResponseHeader, listener: ChangeListener): { close(): void };
+}
+
+/** A range as in etcd's requests. An empty `rangeEnd` selects only the key. */
+export interface ByteRange {
+  readonly key: Buffer;
+  readonly rangeEnd: Buffer;
+}
+
+export interface ChangeListener {
+  /** Whole revisions, in order. */
+  changes(changes: readonly KeyChange[]): void;
+  /** The last call: the connection broke, the history was compacted or replaced, or the store rejected the watch. */
+  ended(reason: string): void;
+}
+
+/** A key of the store, decoded. */
+export interface Entry {
+  readonly key: string;
+  readonly value: string;
+  /** 0 if the key has no lease. */
+  readonly lease: bigint;
+  readonly createRevision: number;
+  readonly modRevision: number;
+}
+
+export interface KeyChange {
+  readonly key: string;
+  /** Undefined if the key was deleted. */
+  readonly entry: Entry | undefined;
+}
+
+export function toEntry({ key, value, lease, createRevision, modRevision }: KeyValue): Entry {
+  return { key: byteText(key), value: byteText(value), lease, createRevision, modRevision };
+}
+
+/** The keys that begin with a text. */
+export function withPrefix(prefix: string): ByteRange {
+  const key: ByteString = utf8ToByteString(prefix);
+  return { key: toBytes(key), rangeEnd: toBytes(prefixEnd(key)) };
+}
+
+export function singleKey(key: string): ByteRange {
+  return { key: Buffer.from(key), rangeEnd: Buffer.alloc(0) };
+}
+
+/** A remote cluster as the fleet's store. */
+export function clientApi(client: Client): FleetApi {
+  return {
+    ...remoteKeys(client),
+    watch(range, { clusterId, revision, raftTerm }, listener) {
+      const handle = client.watch(
+        { ...range, startRevision: revision + 1, clusterId, seen: { revision, raftTerm } },
+        {
+          events({ events }) {
+            listener.changes(
+              events.flatMap(({ type, kv }) => {
+                if (kv === undefined) return [];
+                const entry = toEntry(kv);
+                return { key: entry.key, entry: type === Event_EventType.PUT ? entry : undefined };
+              }),
+            );
+            return undefined;
+          },
+          // The watch isn't resumed, because a restored etcd may have reached the same revision with other keys.
+          lost(reason) {
+            handle.close();
+            listener.ended(reason);
+          },
+          ended: ({ reason }) => listener.ended(reason),
+        },
+      );
+      return handle;
+    },
+  };
+}

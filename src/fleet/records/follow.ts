@@ -1,0 +1,74 @@
+import { type Backoff, backoffMs, ConfetdError } from '../../lib/index.js';
+import { type Clock, type Random, sleep, unlessAborted } from '../../lib/io/index.js';
+import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
+import { type ByteRange, type Entry, type FleetApi, type KeyChange, toEntry } from './api.js';
+
+export interface FollowDeps {
+  readonly api: Pick<FleetApi, 'range' | 'watch'>;
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+export interface FollowListener {
+  /**
+   * `entries` are all keys of the range, and are only valid during the call. `changes` is undefined after they were
+   * read in full, which is the case at first and after each interruption.
+   */
+  update(entries: ReadonlyMap<string, Entry>, changes: readonly KeyChange[] | undefined): void;
+  /** A read has failed, or the watch has ended. The range is read again after a backoff. */
+  interrupted?(error: unknown): void;
+}
+
+const BACKOFF: Backoff = { initialMs: 100, maxMs: 5_000 };
+/** A watch that has lasted this long resets the backoff. */
+const STABLE_MS = 5_000;
+
+/** Keeps a copy of a range of keys current by list and watch, until the signal aborts. Never rejects. */
+export async function follow(
+  range: ByteRange,
+  listener: FollowListener,
+  deps: FollowDeps,
+  signal: AbortSignal,
+): Promise<void> {
+  const { clock, random } = deps;
+  for (let failures = 0; !signal.aborted; failures++) {
+    const startMs = clock.monotonicMs();
+    try {
+      await listAndWatch(range, listener, deps.api, signal);
+    } catch (error) {
+      if (!signal.aborted) listener.interrupted?.(error);
+    }
+    if (clock.monotonicMs() - startMs > STABLE_MS) failures = 0;
+    await sleep(clock, backoffMs(failures, BACKOFF, random), signal);
+  }
+}
+
+/** Resolves when the signal aborts, and rejects when the read fails or the watch ends. */
+async function listAndWatch(
+  range: ByteRange,
+  listener: FollowListener,
+  api: FollowDeps['api'],
+  signal: AbortSignal,
+): Promise<void> {
+  const response = await unlessAborted(api.range(RangeRequest.fromPartial(range)), signal);
+  if (response === undefined || signal.aborted) return;
+  const { header, kvs } = response;
+  if (header === undefined) throw new ConfetdError('unknown', 'the server sent no header');
+  const entries = new Map(kvs.map(toEntry).map((entry) => [entry.key, entry]));
+  listener.update(entries, undefined);
+  if (signal.aborted) return;
+  let watch: { close(): void } | undefined;
+  const ended = new Promise<never>((_resolve, reject) => {
+    watch = api.watch(range, header, {
+      changes(changes) {
+        if (signal.aborted) return;
+        for (const { key, entry } of changes)
+          if (entry === undefined) entries.delete(key);
+          else entries.set(key, entry);
+        listener.update(entries, changes);
+      },
+      ended: (reason) => reject(new ConfetdError('unavailable', reason)),
+    });
+  });
+  await unlessAborted(ended, signal).finally(() => watch?.close());
+}

@@ -1,0 +1,39 @@
+import * as v from 'valibot';
+import { parseJson } from '../../lib/text/index.js';
+import type { Entry } from './api.js';
+
+/** A key below `/_confetd/` that makes no sense, and why, such as `it has no lease`. */
+export class IgnoredRecord {
+  readonly key: string;
+  readonly reason: string;
+
+  constructor(key: string, reason: string) {
+    this.key = key;
+    this.reason = reason;
+  }
+
+  /** The warning for an operator. The key may contain control characters. */
+  get message(): string {
+    return `${this.key} is ignored: ${this.reason}`;
+  }
+}
+
+export const NO_LEASE_REASON = 'it has no lease, so it was copied from another store or written by hand';
+
+export const RevisionSchema = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+
+/**
+ * Parses the JSON of a record that another process has written. Unknown fields are ignored, since a newer version may add
+ * some. A `revision` must be below the record's own, or it is of another history.
+ */
+export function parseRecord<Schema extends v.GenericSchema<unknown, object>>(
+  schema: Schema,
+  { key, value, modRevision }: Pick<Entry, 'key' | 'value' | 'modRevision'>,
+): v.InferOutput<Schema> | IgnoredRecord {
+  const parsed = v.safeParse(schema, parseJson(value), { abortEarly: true });
+  if (!parsed.success) return new IgnoredRecord(key, 'it is malformed, or of a newer version of confetd');
+  const { output } = parsed;
+  if ('revision' in output && typeof output.revision === 'number' && output.revision >= modRevision)
+    return new IgnoredRecord(key, `it names revision ${output.revision}, but was written at ${modRevision}`);
+  return output;
+}

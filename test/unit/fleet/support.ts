@@ -1,0 +1,69 @@
+import type { FleetApi } from '../../../src/fleet/records/api.js';
+import { ConfetdError } from '../../../src/lib/errors.js';
+import { Prng } from '../../../src/lib/prng.js';
+import { memberKeys } from '../../../src/main/adapters/member-keys.js';
+import { started } from '../store/member/single-member.js';
+
+/** One process's connection to the store, which counts its traffic and can be cut. */
+export class Connection {
+  readonly api: FleetApi;
+  requests = 0;
+  /** The number of changed keys that its watches have delivered. */
+  events = 0;
+  #isCut = false;
+  readonly #endWatches = new Set<() => void>();
+
+  constructor(store: FleetApi) {
+    const counted =
+      <Request, Response>(call: (request: Request) => Promise<Response>) =>
+      async (request: Request): Promise<Response> => {
+        this.requests++;
+        if (this.#isCut) throw new ConfetdError('unavailable', 'the connection is cut');
+        return await call(request);
+      };
+    this.api = {
+      range: counted((request) => store.range(request)),
+      txn: counted((request) => store.txn(request)),
+      leaseGrant: counted((request) => store.leaseGrant(request)),
+      leaseRevoke: counted((request) => store.leaseRevoke(request)),
+      leaseKeepAlive: counted((id) => store.leaseKeepAlive(id)),
+      watch: (range, after, listener) => {
+        this.requests++;
+        const watch = store.watch(range, after, {
+          changes: (changes) => {
+            this.events += changes.length;
+            listener.changes(changes);
+          },
+          ended: (reason) => listener.ended(reason),
+        });
+        const close = (): void => {
+          this.#endWatches.delete(end);
+          watch.close();
+        };
+        const end = (): void => {
+          close();
+          listener.ended('the connection is cut');
+        };
+        this.#endWatches.add(end);
+        if (this.#isCut) queueMicrotask(end);
+        return { close };
+      },
+    };
+  }
+
+  cut(): void {
+    this.#isCut = true;
+    for (const end of [...this.#endWatches]) end();
+  }
+
+  restore(): void {
+    this.#isCut = false;
+  }
+}
+
+/** A real member in virtual time, as the store of a fleet. */
+export async function fleetStore() {
+  const { clock, member } = await started();
+  const api = memberKeys(member);
+  return { clock, member, api, random: new Prng(1), connect: () => new Connection(api) };
+}
