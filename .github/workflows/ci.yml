@@ -48,7 +48,7 @@ jobs:
         uses: actions/setup-go@v5
         with:
           go-version-file: test/support/peers/go.mod
-          cache-dependency-path: test/support/peers/go.sum
+          cache-dependency-path: test/support/peers/**/go.sum
       - if: contains(fromJSON('["run", "parts/packaging", "parts/trials"]'), matrix.script)
         uses: mamba-org/setup-micromamba@v2
         with:

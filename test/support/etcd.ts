@@ -10,6 +10,7 @@ import { peer } from './peers.js';
 export interface RealEtcd {
   /** `127.0.0.1:PORT` */
   readonly endpoint: string;
+  readonly peerPort: number;
   readonly dataDir: string;
   /** Whether it has exited by itself, or does so within `timeoutMs`. */
   exitsWithin(timeoutMs: number): Promise<boolean>;
@@ -75,6 +76,7 @@ export async function startEtcdProgram(program: string, ...extra: readonly strin
   await start('first');
   return {
     endpoint,
+    peerPort,
     dataDir,
     async exitsWithin(timeoutMs) {
       if (child === undefined) return false;

@@ -58,9 +58,9 @@ const reported = new Set<PeerName>();
  * Where `npm run peers` puts etcd, etcdctl and etcdutl; preferred to the installed ones, which are often years old.
  * Relative to the repository's root, where npm runs both vitest and the benchmark.
  */
-function builtDirectory(): string {
+function builtDirectory(module = 'go.mod'): string {
   const [, version = 'none'] =
-    /etcd\/server\/v3 v(\S+)/.exec(readFileSync('test/support/peers/go.mod', 'utf8')) ?? [];
+    /etcd\/server\/v3 v(\S+)/.exec(readFileSync(`test/support/peers/${module}`, 'utf8')) ?? [];
   return join(peersDirectory(), version);
 }
 
@@ -132,6 +132,14 @@ export function etcdWithV2(): string | undefined {
   const version = path && execFileSync(path, ['--version'], { encoding: 'utf8' });
   if (version !== undefined && /Version: 3\.[2-5]\./.test(version)) return path;
   return missing('there is no etcd older than 3.6 (apt-get install etcd-server)');
+}
+
+/** A program of etcd 3.7, from `npm run peers`; undefined, with a printed reason, without it. */
+export function newestEtcd(name: 'etcd' | 'etcdctl' | 'etcdutl'): string | undefined {
+  return (
+    findIn([builtDirectory('etcd-3.7/go.mod')], name) ??
+    missing(`${name} 3.7 is not installed (npm run peers)`)
+  );
 }
 
 /** Consul or Vault, from test/support/peers/hashicorp.sh or installed; undefined, with a printed reason, where there is none. */
