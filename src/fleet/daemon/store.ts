@@ -6,6 +6,7 @@ import { type Clock, sleep } from '../../lib/io/index.js';
 import { NodeRandom } from '../../lib/node/index.js';
 import type { SourceSpec } from '../../render/backends/index.js';
 import { openClusterClient } from '../../render/backends/index.js';
+import { Session } from '../queue/session.js';
 import { clientApi, type FleetApi } from '../records/api.js';
 import { currentProcess, ProcessLeases } from '../registration/process-leases.js';
 import type { SlotDeps } from '../rollout/slot-coordinator.js';
@@ -18,6 +19,7 @@ const OPEN_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 30_000 };
 /** What the parts of the fleet run on. */
 export interface FleetDeps extends SlotDeps {
   readonly api: FleetApi;
+  readonly session: Session;
 }
 
 /** The member in this process. */
@@ -82,7 +84,7 @@ export class FleetStore {
 
   async close(): Promise<void> {
     this.#abort.abort();
-    await this.#opening;
+    await (await this.#opening)?.session.close();
     (await this.#client?.catch(() => undefined))?.close();
   }
 
@@ -111,5 +113,6 @@ export class FleetStore {
 function fleetDeps(api: FleetApi, clock: Clock): FleetDeps {
   const random = new NodeRandom();
   const leases = new ProcessLeases(currentProcess(), random.uint32());
-  return { api, store: slotStore(api, clock, random), leases, clock, random };
+  const deps = { api, leases, clock, random };
+  return { ...deps, store: slotStore(api, clock, random), session: new Session(deps) };
 }

@@ -1,0 +1,47 @@
+import {
+  type Compare,
+  Compare_CompareResult,
+  Compare_CompareTarget,
+  DeleteRangeRequest,
+  PutRequest,
+  RangeRequest,
+  type RequestOp,
+} from '../../proto/generated/etcd_rpc.js';
+import type { ByteRange } from '../records/api.js';
+
+/** Holds if no key of the range has been put after `revision`. With 0, it holds if the range is empty. */
+export function notPutAfter({ key, rangeEnd }: ByteRange, revision: number): Compare {
+  const targetUnion = { $case: 'modRevision', value: revision + 1 } as const;
+  return {
+    key,
+    rangeEnd,
+    result: Compare_CompareResult.Less,
+    target: Compare_CompareTarget.Mod,
+    targetUnion,
+  };
+}
+
+/** Holds if the key has this lease. A missing key has the lease 0. */
+export function hasLease({ key, rangeEnd }: ByteRange, lease: bigint): Compare {
+  const targetUnion = { $case: 'lease', value: lease } as const;
+  return {
+    key,
+    rangeEnd,
+    result: Compare_CompareResult.Equal,
+    target: Compare_CompareTarget.Lease,
+    targetUnion,
+  };
+}
+
+export function putOp(key: Buffer, value: string, lease: bigint): RequestOp {
+  const request = PutRequest.fromPartial({ key, value: Buffer.from(value), lease });
+  return { request: { $case: 'requestPut', value: request } };
+}
+
+export function deleteOp(range: ByteRange): RequestOp {
+  return { request: { $case: 'requestDeleteRange', value: DeleteRangeRequest.fromPartial(range) } };
+}
+
+export function rangeOp(request: Partial<RangeRequest>): RequestOp {
+  return { request: { $case: 'requestRange', value: RangeRequest.fromPartial(request) } };
+}

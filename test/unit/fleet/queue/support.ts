@@ -1,0 +1,13 @@
+import type { QueueDeps } from '../../../../src/fleet/queue/queue.js';
+import { Session } from '../../../../src/fleet/queue/session.js';
+import type { FleetApi } from '../../../../src/fleet/records/api.js';
+import { ProcessLeases } from '../../../../src/fleet/registration/process-leases.js';
+import type { Clock } from '../../../../src/lib/io/index.js';
+import { Prng } from '../../../../src/lib/prng.js';
+
+/** What a process needs to wait in queues. Each process must have another `id`. */
+export function queueDeps(api: FleetApi, clock: Clock, id: number): QueueDeps {
+  const leases = new ProcessLeases({ pid: 1, host: id + 1, isRunning: () => true }, 0);
+  const deps = { api, clock, leases, random: new Prng(id + 1) };
+  return { ...deps, session: new Session(deps) };
+}
