@@ -1,7 +1,11 @@
 import { RESERVED_DIRECTORY } from '../lib/index.js';
 
-/** `hosts/NAME` holds the last report of a host. It has no lease, so it outlives the host. */
+/** `hosts/NAME` holds the summary of a host. It has the lease of `--report-ttl`, so it outlives the host's confetd. */
 export const HOSTS_PREFIX = `${RESERVED_DIRECTORY}hosts/`;
+/** `details/NAME` explains its problems and warnings, and has the same lease. */
+export const DETAILS_PREFIX = `${RESERVED_DIRECTORY}details/`;
+/** `resources/NAME` says what its conf.d declares, and has the same lease. */
+export const RESOURCES_PREFIX = `${RESERVED_DIRECTORY}resources/`;
 /** `files/NAME` lists the files of a host. Separate from the report, because it is longer and rarely changes. */
 export const FILES_PREFIX = `${RESERVED_DIRECTORY}files/`;
 /** `alive/NAME` has a lease, and exists as long as the host's confetd runs and can reach the store. */
@@ -10,6 +14,11 @@ export const ALIVE_PREFIX = `${RESERVED_DIRECTORY}alive/`;
 export const HOOK_POSITIONS_PREFIX = `${RESERVED_DIRECTORY}hooks/positions/`;
 /** `hooks/locks/ID` has a lease, and names the host that is running that hook. */
 export const HOOK_LOCKS_PREFIX = `${RESERVED_DIRECTORY}hooks/locks/`;
+
+/** The keys of all records of a host. */
+export function hostKeys(name: string): readonly string[] {
+  return [ALIVE_PREFIX, HOSTS_PREFIX, DETAILS_PREFIX, RESOURCES_PREFIX].map((prefix) => prefix + name);
+}
 
 /** Appended to the error if the store denies access to these keys. */
 export const PERMISSION_HINT = `this host's user needs the permission readwrite ${RESERVED_DIRECTORY} --prefix`;

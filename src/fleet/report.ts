@@ -12,9 +12,9 @@ import { CAVEATS, caveatOf, isProblem, reasonName, reasonNames, STATES, stateNam
 /** The part of a host's status that is reported. */
 export interface ReportedStatus
   extends Pick<RenderStatusResponse, 'configErrors' | 'sourceError' | 'sensitiveSubtrees'>,
-    Partial<
-      Pick<RenderStatusResponse, 'configErrorSubtrees' | 'itemSubtrees' | 'skippedKeys' | 'changedRevision'>
-    > {
+    Partial<Pick<RenderStatusResponse, 'skippedKeys' | 'changedRevision'>> {
+  readonly configErrorSubtrees?: readonly string[];
+  readonly itemSubtrees?: string[];
   readonly resources: readonly ReportedFile[];
   readonly hooks?: readonly ReportedHookStatus[];
 }

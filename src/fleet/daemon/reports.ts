@@ -1,17 +1,13 @@
-import { prefixEnd, toBytes } from '../../lib/index.js';
-import type { Log } from '../../lib/io/index.js';
+import { type Log, unlessAborted } from '../../lib/io/index.js';
 import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
 import type { RenderStatusResponse } from '../../proto/generated/render.js';
-import type { RenderEvent } from '../../render/index.js';
-import { ALIVE_PREFIX } from '../keys.js';
+import { HostReporter, type HostReporterOptions } from '../hosts/reporter.js';
+import { ALIVE_PREFIX, HOSTS_PREFIX } from '../keys.js';
 import { withPrefix } from '../records/api.js';
 import { type FollowDeps, follow } from '../records/follow.js';
-import { FleetReporter } from '../reporter.js';
 import type { FleetStore, LocalMember } from './store.js';
 
-export interface FleetReportsOptions {
-  /** See {@link fleetHostName}. */
-  readonly name: string;
+export interface FleetReportsOptions extends HostReporterOptions {
   readonly store: FleetStore;
   readonly member: LocalMember | undefined;
   readonly render: { status(): Promise<RenderStatusResponse> };
@@ -19,16 +15,14 @@ export interface FleetReportsOptions {
 }
 
 /**
- * Publishes the state of this host's files for `confetctl fleet`. The store is opened at the renderer's first event.
+ * Publishes the state of this host's files for `confetctl fleet`. The store is opened at the renderer's first event. A
+ * single member writes nothing until there is another host.
  */
 export class FleetReports {
   readonly #options: FleetReportsOptions;
+  readonly #closed = new AbortController();
   #hasOpened = false;
-  #reporter: FleetReporter | undefined;
-  #revision = 0;
-  #isClosed = false;
-  /** Set while this host is the only one. */
-  #stopAwaitingOthers: (() => void) | undefined;
+  #reporter: HostReporter | undefined;
 
   constructor(options: FleetReportsOptions) {
     this.#options = options;
@@ -39,70 +33,69 @@ export class FleetReports {
     return this.#reporter?.name ?? this.#options.name;
   }
 
-  /** See {@link FleetReporter.reportedAs}. */
+  /** See {@link HostReporter.reportedAs}. */
   get reportedAs(): string {
     return this.#reporter?.reportedAs ?? '';
   }
 
-  onEvent(event: RenderEvent): void {
-    if (event.type === 'processed' || event.type === 'ready') this.#revision = event.revision;
+  /** For the renderer's status. */
+  get warnings(): readonly string[] {
+    const warning = this.#reporter?.warning;
+    return warning === undefined ? [] : [warning];
+  }
+
+  /** Called for each event of the renderer, and when its thread has exited. */
+  changed(): void {
     if (!this.#hasOpened) void this.#open();
-    if (event.type === 'pending') this.#reporter?.expectChange();
-    else this.#reporter?.changed(this.#revision);
+    this.#reporter?.changed();
   }
 
   async close(): Promise<void> {
-    this.#isClosed = true;
-    this.#stopAwaitingOthers?.();
+    this.#closed.abort();
     await this.#reporter?.close();
   }
 
   async #open(): Promise<void> {
     this.#hasOpened = true;
-    const { store, name, member, render, log } = this.#options;
+    const { store, member, render, log } = this.#options;
+    const { signal } = this.#closed;
     const deps = await store.open();
-    if (deps === undefined || this.#isClosed) return;
-    if (member !== undefined) this.#awaitOthers(member, deps);
-    this.#reporter = new FleetReporter(name, {
-      ...deps,
-      status: () => render.status(),
-      isAlone: () => this.#isStillAlone(),
-      log,
-    });
-    this.#reporter.changed(this.#revision);
-  }
-
-  /** Has the reporter check again when a member may have been added, or another host has begun to report. */
-  #awaitOthers(member: LocalMember, deps: FollowDeps): void {
-    const changed = (): void => this.#reporter?.changed();
-    const stop = new AbortController();
-    void follow(withPrefix(ALIVE_PREFIX), { update: changed }, deps, stop.signal);
-    const unsubscribe = member.onClusterChange(changed);
-    this.#stopAwaitingOthers = () => {
-      this.#stopAwaitingOthers = undefined;
-      stop.abort();
-      unsubscribe();
-    };
-  }
-
-  /** A host that has begun to report continues, even if the others leave. */
-  async #isStillAlone(): Promise<boolean> {
-    const { member } = this.#options;
-    if (member === undefined || this.#stopAwaitingOthers === undefined) return false;
-    if (await isAlone(member)) return true;
-    this.#stopAwaitingOthers?.();
-    return false;
+    if (deps === undefined) return;
+    if (member !== undefined) await awaitOtherHosts(member, deps, signal);
+    if (signal.aborted) return;
+    this.#reporter = new HostReporter(this.#options, { ...deps, status: () => render.status(), log });
   }
 }
 
-/** Whether this is the only member of its cluster, and no other host reports to it. */
-async function isAlone(member: LocalMember): Promise<boolean> {
-  if ((await member.clusterSize()) > 1) return false;
-  const request = {
-    key: toBytes(ALIVE_PREFIX),
-    rangeEnd: toBytes(prefixEnd(ALIVE_PREFIX)),
-    serializable: true,
+/** Resolves when the cluster has another member, when it lists a host, or when the signal aborts. */
+async function awaitOtherHosts(member: LocalMember, deps: FollowDeps, signal: AbortSignal): Promise<void> {
+  const found = new AbortController();
+  const hasFound = new Promise((resolve) => found.signal.addEventListener('abort', resolve));
+  // A member that is shutting down rejects these calls.
+  const endIfAbove = (limit: number, count: Promise<number>): void =>
+    void count.then(
+      (value) => value > limit && found.abort(),
+      () => undefined,
+    );
+  const unsubscribe = member.onClusterChange(() => endIfAbove(1, member.clusterSize()));
+  endIfAbove(1, member.clusterSize());
+  // A member that has reported before must not stay in the list as stopped.
+  const summaries = RangeRequest.fromPartial({
+    ...withPrefix(HOSTS_PREFIX),
     countOnly: true,
-  };
-  return (await member.range(RangeRequest.fromPartial(request))).count === 0;
+    serializable: true,
+  });
+  endIfAbove(
+    0,
+    member.range(summaries).then(({ count }) => count),
+  );
+  void follow(
+    withPrefix(ALIVE_PREFIX),
+    { update: ({ size }) => size > 0 && found.abort() },
+    deps,
+    found.signal,
+  );
+  await unlessAborted(hasFound, signal);
+  found.abort();
+  unsubscribe();
 }

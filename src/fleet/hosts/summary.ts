@@ -2,14 +2,14 @@ import * as v from 'valibot';
 import { STATES } from '../../proto/index.js';
 import { RevisionSchema } from '../records/parse.js';
 
-const CountSchema = v.optional(v.pipe(v.number(), v.safeInteger(), v.minValue(0)), 0);
+export const CountSchema = v.optional(v.pipe(v.number(), v.safeInteger(), v.minValue(0)), 0);
 
 export const HostSummarySchema = v.object({
   /** The most severe state of its files and hooks. An error of its configuration or its source is a failure. */
   state: v.picklist(STATES),
-  /** Every change up to this revision that affects the host has been applied, or is explained in its details. */
+  /** Every change up to this revision has been applied to its files, or is explained in its details; 0 if unknown. */
   revision: RevisionSchema,
-  /** The numbers of its files and hooks, of those that aren't up to date, and of its warnings. 0 isn't written. */
+  /** The numbers of its files and hooks, of the files that aren't up to date, and of its warnings. 0 isn't written. */
   files: CountSchema,
   hooks: CountSchema,
   problems: CountSchema,
@@ -18,6 +18,9 @@ export const HostSummarySchema = v.object({
   version: v.string(),
   /** Of the conf.d and the templates that it has loaded; '' until it has. */
   digest: v.string(),
+  /** Hashes of its other records; '' if it has none. Whoever has read one needn't read it from another host. */
+  details: v.optional(v.string(), ''),
+  resources: v.optional(v.string(), ''),
   /** Its confetd has shut down cleanly. */
   stopped: v.optional(v.boolean(), false),
 });

@@ -231,6 +231,6 @@ export class Registration {
 }
 
 /** Whether the request got no response, as opposed to an error such as "permission denied". */
-function isUnreachable(error: unknown): boolean {
+export function isUnreachable(error: unknown): boolean {
   return ['unavailable', 'deadline_exceeded', 'cancelled'].includes(codeOf(error) ?? '');
 }

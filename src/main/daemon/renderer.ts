@@ -1,3 +1,4 @@
+import { packageVersion } from '../../cli/index.js';
 import {
   FleetHooks,
   FleetReports,
@@ -61,17 +62,20 @@ export function createRenderer(server: DaemonServer, context: DaemonContext): Re
     log,
     logLevel: context.rendererLogLevel,
     diffs: isInteractive,
-    warnings: () => [...server.conflicts(), ...server.exposure.warnings()],
+    warnings: () => [...server.conflicts(), ...server.exposure.warnings(), ...(reports?.warnings ?? [])],
     registrations,
     reportedAs: () => reports?.reportedAs ?? '',
     slots,
     hooks,
-    onExit: () => unit.changed(),
+    onExit: () => {
+      reports?.changed();
+      unit.changed();
+    },
     onEvent: (event) => {
       show?.(event);
       warnIfOpen(event);
       command?.onEvent(event);
-      reports?.onEvent(event);
+      reports?.changed();
       unit.changed();
       if (event.type !== 'ready') return;
       if (event.lacksKeys && backendNames(flags) === 'env') lifecycle.fail(missingVariablesError());
@@ -112,7 +116,17 @@ function createFleetComponents(
     new FleetHooks({ name: () => reports?.name ?? name, store, clock }),
   );
   const reports = flags.report
-    ? lifecycle.add(new FleetReports({ name, store, member, render, log }))
+    ? lifecycle.add(
+        new FleetReports({
+          name,
+          version: packageVersion(),
+          ttlMs: flags['report-ttl'],
+          store,
+          member,
+          render,
+          log,
+        }),
+      )
     : undefined;
   return { store, registrations, slots, hooks, reports };
 }

@@ -94,6 +94,11 @@ export function readConfig(argv: readonly string[], env: NodeJS.ProcessEnv): Con
       `--no-render and --backend ${backendNames(flags)} leave nothing to do: remove one of them`,
     );
   }
+  if (flags['report-ttl'] < 1_000)
+    throw new ConfetdError(
+      'usage',
+      '--report-ttl must be at least 1s; to write no reports, use --report=false',
+    );
   if (flags['election-timeout'] < 5 * flags['heartbeat-interval']) {
     throw new ConfetdError(
       'usage',

@@ -107,6 +107,7 @@ export const DAEMON_FLAGS = {
   report: flag.boolean('report this host’s render status to the cluster, for `confetctl fleet`', {
     default: true,
   }),
+  'report-ttl': flag.seconds('how long a host that has stopped or vanished stays in the fleet', 3_600),
   'state-dir': flag.string('directory for the renderer’s state; default DATA-DIR/render for a member'),
   'shutdown-timeout': flag.seconds('how long a shutdown waits for a running reload command', 10),
   'log-level': flag.string('debug, info, warn or error; panic and fatal mean error', { default: 'info' }),

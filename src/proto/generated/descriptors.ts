@@ -758,9 +758,13 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"hooks","number":20,"type":"message","typeName":"confetdpb.HookStatus","repeated":true},
     {"name":"hidden_hooks","jsonName":"hiddenHooks","number":21,"type":"int32"},
     {"name":"skipped_keys","jsonName":"skippedKeys","number":22,"type":"string","repeated":true},
-    {"name":"config_error_subtrees","jsonName":"configErrorSubtrees","number":23,"type":"string","repeated":true},
     {"name":"changed_revision","jsonName":"changedRevision","number":24,"type":"int64"},
-    {"name":"item_subtrees","jsonName":"itemSubtrees","number":25,"type":"string","repeated":true},
+    {"name":"declared","number":25,"type":"message","typeName":"confetdpb.DeclaredResource","repeated":true},
+  ],
+  "confetdpb.DeclaredResource": [
+    {"name":"dest","number":1,"type":"string"},
+    {"name":"subtrees","number":2,"type":"string","repeated":true},
+    {"name":"for_each","jsonName":"forEach","number":3,"type":"bool"},
   ],
   "confetdpb.HookStatus": [
     {"name":"name","number":1,"type":"string"},

@@ -544,12 +544,18 @@ export interface RenderStatusResponse {
   hiddenHooks: number;
   /** The most recently written keys that a template or a for_each skips. A directory ends with a slash. */
   skippedKeys: string[];
-  /** The keys that the files with `config_errors` may read; '' is every key. */
-  configErrorSubtrees: string[];
   /** The newest revision that has changed a key which a template may read, and that the states of the files reflect. */
   changedRevision: number;
-  /** Where each for_each finds its items, so that a new key there may get a file; '' is every key. */
-  itemSubtrees: string[];
+  /** The resources of conf.d. One with a for_each is listed once, however many items it has. */
+  declared: DeclaredResource[];
+}
+
+export interface DeclaredResource {
+  /** With a for_each, it has the placeholders {{name}} or {{item}}. */
+  dest: string;
+  /** What its files may see, and where a for_each finds its items; '' is every key. */
+  subtrees: string[];
+  forEach: boolean;
 }
 
 export interface HookStatus {
@@ -3538,9 +3544,8 @@ function createBaseRenderStatusResponse(): RenderStatusResponse {
     hooks: [],
     hiddenHooks: 0,
     skippedKeys: [],
-    configErrorSubtrees: [],
     changedRevision: 0,
-    itemSubtrees: [],
+    declared: [],
   };
 }
 
@@ -3606,14 +3611,11 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
     for (const v of message.skippedKeys) {
       writer.uint32(178).string(v!);
     }
-    for (const v of message.configErrorSubtrees) {
-      writer.uint32(186).string(v!);
-    }
     if (message.changedRevision !== 0) {
       writer.uint32(192).int64(message.changedRevision);
     }
-    for (const v of message.itemSubtrees) {
-      writer.uint32(202).string(v!);
+    for (const v of message.declared) {
+      DeclaredResource.encode(v!, writer.uint32(202).fork()).join();
     }
     return writer;
   },
@@ -3751,12 +3753,6 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
             message.skippedKeys.push(reader.string());
             continue;
           }
-          case 23: {
-            if (tag !== 186) throw wrongWireType(tag);
-
-            message.configErrorSubtrees.push(reader.string());
-            continue;
-          }
           case 24: {
             if (tag !== 192) throw wrongWireType(tag);
 
@@ -3766,7 +3762,7 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
           case 25: {
             if (tag !== 202) throw wrongWireType(tag);
 
-            message.itemSubtrees.push(reader.string());
+            message.declared.push(DeclaredResource.decode(reader, reader.uint32()));
             continue;
           }
         }
@@ -3804,9 +3800,79 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
     message.hooks = object.hooks?.map((e) => HookStatus.fromPartial(e)) || [];
     message.hiddenHooks = object.hiddenHooks ?? 0;
     message.skippedKeys = object.skippedKeys?.map((e) => e) || [];
-    message.configErrorSubtrees = object.configErrorSubtrees?.map((e) => e) || [];
     message.changedRevision = object.changedRevision ?? 0;
-    message.itemSubtrees = object.itemSubtrees?.map((e) => e) || [];
+    message.declared = object.declared?.map((e) => DeclaredResource.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseDeclaredResource(): DeclaredResource {
+  return { dest: "", subtrees: [], forEach: false };
+}
+
+export const DeclaredResource: MessageFns<DeclaredResource> = {
+  encode(message: DeclaredResource, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.dest !== "") {
+      writer.uint32(10).string(message.dest);
+    }
+    for (const v of message.subtrees) {
+      writer.uint32(18).string(v!);
+    }
+    if (message.forEach !== false) {
+      writer.uint32(24).bool(message.forEach);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DeclaredResource {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = reader.depth;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    reader.depth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDeclaredResource();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) throw wrongWireType(tag);
+
+            message.dest = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) throw wrongWireType(tag);
+
+            message.subtrees.push(reader.string());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) throw wrongWireType(tag);
+
+            message.forEach = reader.bool();
+            continue;
+          }
+        }
+        reader.skip(tag);
+      }
+      reader.endAt(end);
+      return message;
+    } finally {
+      reader.depth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<DeclaredResource>, I>>(base?: I): DeclaredResource {
+    return DeclaredResource.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<DeclaredResource>, I>>(object: I): DeclaredResource {
+    const message = createBaseDeclaredResource();
+    message.dest = object.dest ?? "";
+    message.subtrees = object.subtrees?.map((e) => e) || [];
+    message.forEach = object.forEach ?? false;
     return message;
   },
 };

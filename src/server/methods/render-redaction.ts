@@ -125,6 +125,7 @@ export class Redactor {
       ...status,
       resources,
       hidden: status.resources.length - resources.length,
+      declared: status.declared.filter((resource) => this.#shows(resource)),
       hooks,
       hiddenHooks: status.hooks.length - hooks.length,
       registrations: status.registrations.filter(({ key }) => this.#shows({ subtrees: [key] })),
@@ -138,8 +139,6 @@ export class Redactor {
       ...visible,
       sourceError,
       configErrors: [],
-      configErrorSubtrees: [],
-      itemSubtrees: [],
       warnings: [],
     };
   }

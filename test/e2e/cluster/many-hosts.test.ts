@@ -1,11 +1,9 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Client } from '../../../src/client/client.js';
-import { parseHosts } from '../../../src/fleet/hosts.js';
-import { clientApi } from '../../../src/fleet/records/api.js';
+import { listHosts } from '../../../src/fleet/hosts/list.js';
+import { HostReporter } from '../../../src/fleet/hosts/reporter.js';
+import { clientApi, type FleetApi, toEntry } from '../../../src/fleet/records/api.js';
 import { ProcessLeases } from '../../../src/fleet/registration/process-leases.js';
-import type { RegistrationStore } from '../../../src/fleet/registration/store.js';
-import { registrationStore, remoteKeys } from '../../../src/fleet/registration/store.js';
-import { FleetReporter } from '../../../src/fleet/reporter.js';
 import { SlotCoordinator } from '../../../src/fleet/rollout/slot-coordinator.js';
 import { slotStore } from '../../../src/fleet/rollout/slot-store.js';
 import { silentLog } from '../../../src/lib/io/log.js';
@@ -30,12 +28,10 @@ const createLeases = (host: number) => new ProcessLeases({ pid: 1, host, isRunni
 
 let daemon: Daemon;
 let client: Client;
-let store: RegistrationStore;
 
 beforeAll(async () => {
   daemon = await Daemon.start({ args: ['--no-render'] });
   client = new Client({ endpoints: [daemon.endpoint], clock: new NodeClock(), random: new Prng(1) });
-  store = registrationStore(remoteKeys(client));
 });
 
 afterAll(async () => {
@@ -51,15 +47,17 @@ test(`${HOSTS} hosts with ${FILES} files each: status reports add less than 5 % 
     inFlight++;
     return response.finally(() => inFlight--);
   };
-  const counted: RegistrationStore = {
-    read: (key) => request(store.read(key)),
+  const api = clientApi(client);
+  const counted: FleetApi = {
+    ...api,
+    range: (range) => request(api.range(range)),
     // The hosts renew in virtual time, which is much slower than the store's.
-    grant: (lease) => request(store.grant(lease, 3_600)),
-    renew: (lease) => request(store.renew(lease)),
-    revoke: (lease) => request(store.revoke(lease)),
-    put: (key, value, lease, modRevision) => {
-      writes++;
-      return request(store.put(key, value, lease, modRevision));
+    leaseGrant: ({ ID }) => request(api.leaseGrant({ ID, TTL: 3_600 })),
+    leaseKeepAlive: (lease) => request(api.leaseKeepAlive(lease)),
+    leaseRevoke: (lease) => request(api.leaseRevoke(lease)),
+    txn: (txn) => {
+      if (txn.success.length > 0) writes++;
+      return request(api.txn(txn));
     },
   };
   /** Advances the virtual clock, but not while a request is in flight. */
@@ -70,31 +68,27 @@ test(`${HOSTS} hosts with ${FILES} files each: status reports add less than 5 % 
     }
   };
 
-  const hosts = new Map<string, { readonly rig: Rig; readonly reporter: FleetReporter }>();
+  const hosts = new Map<string, { readonly rig: Rig; readonly reporter: HostReporter }>();
   for (const [at, name] of names.entries()) {
     const source = sourceOf(Object.fromEntries(files.map((file) => [`/${name}/${file}`, 'old'])));
-    const reporter: FleetReporter = new FleetReporter(name, {
-      store: counted,
-      status: async () => rig.renderer.status(),
-      isAlone: async () => false,
-      leases: createLeases(at),
-      clock,
-      random: new Prng(at),
-      log: silentLog,
-    });
-    const rig: Rig = new Rig({
-      source,
-      onEvent: (event) => {
-        if (event.type === 'processed' || event.type === 'ready') reporter.changed(event.revision);
-        else if (event.type === 'pending') reporter.expectChange();
-      },
-    });
+    const rig = new Rig({ source, onEvent: () => hosts.get(name)?.reporter.changed() });
     for (const file of files) rig.template(file, `$/${name}/${file}`);
     await rig.start(...files.map((file) => resource(file, { subtrees: [`/${name}`] })));
+    const reporter = new HostReporter(
+      { name, version: '1', ttlMs: 3_600_000 },
+      {
+        api: counted,
+        status: async () => rig.renderer.status(),
+        leases: createLeases(at),
+        clock,
+        random: new Prng(at),
+        log: silentLog,
+      },
+    );
     hosts.set(name, { rig, reporter });
   }
   await advanceClock(8_000);
-  expect(writes).toBeGreaterThanOrEqual(3 * HOSTS);
+  expect(writes).toBeGreaterThanOrEqual(2 * HOSTS);
   writes = 0;
 
   // Each host receives only its own keys, as it would from a watch.
@@ -122,15 +116,13 @@ test(`${HOSTS} hosts with ${FILES} files each: status reports add less than 5 % 
     key: Buffer.from('/_confetd/'),
     rangeEnd: Buffer.from('/_confetd0'),
   });
-  const reported = parseHosts(new Map(kvs.map(({ key, value }) => [key.toString(), value.toString()])));
-  expect(reported.map(({ name }) => name)).toEqual(names);
-  for (const { name, isAlive, report } of reported)
-    expect({ isAlive, ...report }).toMatchObject({
-      isAlive: true,
-      total: FILES,
-      problemCount: 0,
-      revision: hosts.get(name)?.rig.source.revision,
-    });
+  expect(listHosts(kvs.map(toEntry)).hosts).toMatchObject(
+    names.map((name) => ({
+      name,
+      presence: 'running',
+      summary: { state: 'up_to_date', files: FILES, revision: hosts.get(name)?.rig.source.revision },
+    })),
+  );
   const closed = Promise.all([...hosts.values()].map(({ reporter }) => reporter.close()));
   await advanceClock(2_000);
   await closed;

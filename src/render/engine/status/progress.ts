@@ -4,7 +4,7 @@ import type {
   RenderWaitResponse,
   ResourceStatus,
 } from '../../../proto/generated/render.js';
-import { type Mirror, outermostSubtrees } from '../../backends/index.js';
+import type { Mirror } from '../../backends/index.js';
 import { type ConfigError, concerns } from '../config/config-errors.js';
 import { skippedItem } from '../config/items.js';
 import type { Loader } from '../config/loader.js';
@@ -29,7 +29,7 @@ export interface ProgressDeps {
   readonly feed: Pick<KeyFeed, 'loaded' | 'state'>;
   readonly loader: Pick<
     Loader,
-    'errors' | 'warnings' | 'parents' | 'pendingRevision' | 'isEmpty' | 'isCurrent'
+    'generation' | 'errors' | 'warnings' | 'parents' | 'pendingRevision' | 'isEmpty' | 'isCurrent'
   >;
   readonly controller: WaitedFiles & { readonly oldestPendingRevision: number };
   readonly sensitivity: Pick<Sensitivity, 'isSensitive'>;
@@ -92,8 +92,11 @@ export class Progress {
       resources: [...controller.files].map((file) => this.statusOf(file, errors)),
       ...feed.state.fields,
       configErrors: errors.map(({ message }) => message),
-      configErrorSubtrees: [...outermostSubtrees(errors.flatMap(({ subtrees }) => subtrees))],
-      itemSubtrees: [...outermostSubtrees(loader.parents.flatMap(({ forEach }) => forEach?.root ?? []))],
+      declared: (loader.generation?.resources ?? []).map(({ dest, subtrees, forEach }) => ({
+        dest,
+        subtrees: [...subtrees],
+        forEach: forEach !== undefined,
+      })),
       skippedKeys: this.#skippedKeys(),
       changedRevision: Math.max(0, Math.min(this.#changedRevision, this.#expandedRevision())),
       filesKnown: this.#areFilesKnown,

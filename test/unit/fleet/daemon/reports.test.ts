@@ -2,59 +2,64 @@ import { expect, test } from 'vitest';
 import { FleetReports } from '../../../../src/fleet/daemon/reports.js';
 import { FleetStore } from '../../../../src/fleet/daemon/store.js';
 import { silentLog } from '../../../../src/lib/io/log.js';
-import { memberKeys } from '../../../../src/main/adapters/member-keys.js';
-import { MemberListResponse, RangeResponse } from '../../../../src/proto/generated/etcd_rpc.js';
 import { RenderStatusResponse } from '../../../../src/proto/generated/render.js';
-import { INTERNAL_PRINCIPAL, type Principal } from '../../../../src/store/auth/types.js';
-import type { MemberService } from '../../../../src/store/member/member-service.js';
-import { VirtualClock } from '../../../sim/clock.js';
+import { put, textAt } from '../../store/member/single-member.js';
+import { fleetStore } from '../support.js';
 
-test.each(['host', 'member'])(
-  'a single member reports once another %s appears, without polling, also if authentication is enabled',
-  async (other) => {
-    const clock = new VirtualClock();
-    let isPresent = false;
-    let [hosts, members, reads] = [0, 1, 0];
-    const notify = { host: () => {}, member: () => {} };
-    const member = memberKeys({
-      memberList: async () => MemberListResponse.fromPartial({ members: Array(members).fill({}) }),
-      watch: (_spec: unknown, sink: { deliver(batch: object): void }) => {
-        notify.host = () =>
-          sink.deliver({ events: [{ type: 'put', kv: { key: '/_confetd/alive/b', value: Buffer.of() } }] });
-        return { cancel: () => {} };
-      },
-      onHealthChange: (listener: () => void) => {
-        notify.member = listener;
-        return () => {};
-      },
-      range: async (_request: unknown, principal?: Principal) => {
-        if (principal !== INTERNAL_PRINCIPAL) throw new Error('etcdserver: user name is empty');
-        reads++;
-        return RangeResponse.fromPartial({ header: {}, count: hosts });
-      },
-      leaseGrant: async () => {
-        isPresent = true;
-        return {};
-      },
-      leaseKeepAlive: async () => 15,
-      leaseRevoke: async () => ({}),
-      txn: async () => ({ succeeded: true }),
-    } as unknown as MemberService);
+async function singleMember() {
+  const { clock, member, connect } = await fleetStore();
+  const connection = connect();
+  const cluster = { size: 1, notify: (): void => undefined };
+  const local = {
+    ...connection.api,
+    clusterSize: async () => cluster.size,
+    onClusterChange(listener: () => void) {
+      cluster.notify = listener;
+      return () => undefined;
+    },
+  };
+  const start = (): FleetReports => {
     const reports = new FleetReports({
       name: 'm1',
-      store: new FleetStore({ member, source: { type: 'embedded' }, clock, log: silentLog }),
-      member,
-      render: { status: async () => RenderStatusResponse.fromPartial({}) },
+      version: '1.0.0',
+      ttlMs: 3_600_000,
+      store: new FleetStore({ member: local, source: { type: 'embedded' }, clock, log: silentLog }),
+      member: local,
+      render: { status: async () => RenderStatusResponse.fromPartial({ filesKnown: true }) },
       log: silentLog,
     });
-    reports.onEvent({ type: 'processed', revision: 5 });
-    await clock.advance(600_000);
-    expect({ isPresent, reads }).toEqual({ isPresent: false, reads: 2 });
-    if (other === 'host') hosts++;
-    else members++;
-    notify[other as keyof typeof notify]();
+    reports.changed();
+    return reports;
+  };
+  return { clock, member, connection, cluster, start };
+}
+
+test.each(['host', 'member'])(
+  'a single member reports once another %s appears, without polling',
+  async (other) => {
+    const { clock, member, connection, cluster, start } = await singleMember();
+    const reports = start();
+    await clock.advance(60_000);
+    expect([reports.reportedAs, connection.requests]).toEqual(['', 3]);
+    if (other === 'host') await clock.until(member.put(put('/_confetd/alive/b', '1')));
+    else {
+      cluster.size++;
+      cluster.notify();
+    }
     await clock.advance(1_000);
-    expect(isPresent).toBe(true);
+    expect(reports.reportedAs).toBe('m1');
+    expect(await textAt(clock, member, '/_confetd/hosts/m1')).toContain('up_to_date');
     await clock.until(reports.close());
   },
 );
+
+test('a single member that is listed as stopped reports again when it is started', async () => {
+  const { clock, cluster, start } = await singleMember();
+  for (const size of [2, 1]) {
+    cluster.size = size;
+    const reports = start();
+    await clock.advance(1_000);
+    expect(reports.reportedAs).toBe('m1');
+    await clock.until(reports.close());
+  }
+});

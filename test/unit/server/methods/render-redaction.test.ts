@@ -61,16 +61,17 @@ describe('for a user who may read only /web', () => {
     ]);
   });
 
-  test('the status names only those skipped keys that the user may read', () => {
+  test('the status names only those skipped keys and resources that the user may read', () => {
     const status = RenderStatusResponse.fromPartial({
       skippedKeys: ['/web/a', '/db/a'],
-      configErrorSubtrees: ['/db'],
-      itemSubtrees: ['/db'],
+      declared: [
+        { dest: '/etc/db', subtrees: ['/db'] },
+        { dest: '/etc/web', subtrees: ['/web'] },
+      ],
     });
     expect(redactor.status(status)).toMatchObject({
       skippedKeys: ['/web/a'],
-      configErrorSubtrees: [],
-      itemSubtrees: [],
+      declared: [{ dest: '/etc/web' }],
     });
   });
 });

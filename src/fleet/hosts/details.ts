@@ -1,0 +1,184 @@
+import * as v from 'valibot';
+import { withoutVolatile } from '../../lib/text/index.js';
+import { caveatOf, reasonName, reasonNames, STATES, type State, stateName } from '../../proto/index.js';
+import { RevisionSchema } from '../records/parse.js';
+import { limitJsonLength, listOf, StringsSchema, truncateMiddle, widenSubtrees } from './bounds.js';
+import type { FileStatus, ReasonFields, ReportedStatus } from './status.js';
+import { CountSchema } from './summary.js';
+
+const ChangeSummarySchema = v.object({
+  key: v.string(),
+  revision: RevisionSchema,
+  deleted: v.boolean(),
+  /** Absent if it isn't known. */
+  author: v.optional(
+    v.object({ user: v.string(), certificate: v.string(), member: v.string(), isInternal: v.boolean() }),
+  ),
+  /** Unix time in milliseconds by the clock of the member that proposed the change; 0 if it isn't known. */
+  at: v.number(),
+});
+export type ChangeSummary = Readonly<v.InferOutput<typeof ChangeSummarySchema>>;
+
+/** See `Reason` in render.proto. Fields that don't apply are absent. */
+const ReportedReasonSchema = v.object({
+  /** A newer version may report a code that this one doesn't know. Its message can still be shown. */
+  code: v.fallback(v.picklist(reasonNames()), 'Unspecified'),
+  /** After a failure, this includes the last lines of the command or the service. */
+  message: v.string(),
+  rolledBack: v.optional(v.boolean()),
+  service: v.optional(v.string()),
+  by: v.optional(v.string()),
+  rollout: v.optional(v.string()),
+  host: v.optional(v.string()),
+  all: v.optional(v.boolean()),
+});
+export type ReportedReason = Readonly<v.InferOutput<typeof ReportedReasonSchema>>;
+
+const OutdatedStateSchema = v.picklist(['failed', 'blocked', 'paused', 'pending']);
+
+const ReportedFileSchema = v.object({
+  dest: v.string(),
+  /** The name of its resource. */
+  name: v.string(),
+  state: OutdatedStateSchema,
+  /** The revision that the file on disk was rendered from; 0 if there is none in this store's history. */
+  revision: RevisionSchema,
+  reason: ReportedReasonSchema,
+  /** The newest change of a key that wasn't applied to the file, if the host knows it. */
+  cause: v.optional(ChangeSummarySchema),
+  /** The paths under which the file's template may read keys. */
+  subtrees: StringsSchema,
+});
+/** A file that isn't up to date. */
+export type ReportedFile = Readonly<v.InferOutput<typeof ReportedFileSchema>>;
+
+export const HostDetailsSchema = v.object({
+  /** The first files that aren't up to date, the most severe state first. */
+  files: listOf(ReportedFileSchema),
+  /** The numbers of all such files. */
+  counts: v.object({ failed: CountSchema, blocked: CountSchema, paused: CountSchema, pending: CountSchema }),
+  /** The first hooks that aren't up to date, likewise, and the number of all. */
+  hooks: listOf(v.object({ name: v.string(), state: OutdatedStateSchema, reason: ReportedReasonSchema })),
+  hookCount: CountSchema,
+  /** The first errors of conf.d, the templates and the source of the keys. */
+  errors: StringsSchema,
+  /** The first warnings of files. Those that put in doubt that a service has loaded its file come first. */
+  warnings: listOf(v.object({ dest: v.string(), reason: ReportedReasonSchema })),
+  /** The most recently written keys that are skipped. A directory ends with a slash. */
+  skipped: StringsSchema,
+});
+/** The record `details/NAME`: why a host isn't up to date, and its warnings. */
+export type HostDetails = Readonly<v.InferOutput<typeof HostDetailsSchema>>;
+
+/** The details of a host that has none. */
+export const NO_DETAILS: HostDetails = {
+  files: [],
+  counts: { failed: 0, blocked: 0, paused: 0, pending: 0 },
+  hooks: [],
+  hookCount: 0,
+  errors: [],
+  warnings: [],
+  skipped: [],
+};
+
+/** With these bounds, the record has about 60 KB at most. */
+const MAX_FILES = 20;
+const MAX_HOOKS = 10;
+const MAX_ERRORS = 5;
+const MAX_WARNINGS = 5;
+/** In characters of JSON. */
+const MAX_SUBTREES_LENGTH = 300;
+const MAX_SKIPPED_LENGTH = 5_000;
+
+/** The details have no timestamps or countdowns of their own, so they only change when the status does. */
+export function buildDetails(status: ReportedStatus): HostDetails {
+  const files = outdated(status.resources);
+  const hooks = outdated(status.hooks);
+  const count = (state: State): number => files.filter((file) => file.state === state).length;
+  const errors = [...status.configErrors, ...(status.sourceError === '' ? [] : [status.sourceError])];
+  const warnings = status.resources.flatMap(({ dest, status }) =>
+    (status?.warnings ?? []).map((warning) => ({ dest, reason: reportedReason(warning) })),
+  );
+  return {
+    files: files.slice(0, MAX_FILES).map((file) => reportedFile(file, status.changedRevision)),
+    counts: {
+      failed: count('failed'),
+      blocked: count('blocked'),
+      paused: count('paused'),
+      pending: count('pending'),
+    },
+    hooks: hooks
+      .slice(0, MAX_HOOKS)
+      .map(({ name, state, status }) => ({ name, state, reason: reportedReason(status?.reason) })),
+    hookCount: hooks.length,
+    errors: errors.slice(0, MAX_ERRORS).map(truncateMiddle),
+    warnings: warnings
+      .sort((a, b) => Number(isUnconfirmed(b.reason)) - Number(isUnconfirmed(a.reason)))
+      .slice(0, MAX_WARNINGS),
+    skipped: limitJsonLength(MAX_SKIPPED_LENGTH, status.skippedKeys),
+  };
+}
+
+/** Returns a text that is equal for equivalent details. It omits what varies when a failure repeats, such as times. */
+export function detailsFingerprint(details: HostDetails): string {
+  const stable = { ...details, errors: details.errors.map(withoutVolatile) };
+  return JSON.stringify(stable, (key, value: unknown) =>
+    key === 'message' && typeof value === 'string' ? withoutVolatile(value) : value,
+  );
+}
+
+/** Whether a warning says that a service is stopped, or may not have loaded its file. */
+export function isUnconfirmed({ code }: ReportedReason): boolean {
+  return caveatOf(code) === 'unconfirmed';
+}
+
+/** Whether a key, or a directory above it, is among skipped keys. */
+export function isSkipped(skipped: readonly string[], key: string): boolean {
+  return skipped.some((one) => (one.endsWith('/') ? key.startsWith(one) : key === one));
+}
+
+/** Whether a file was rendered from a revision that the store doesn't have, or may not have. */
+export function isAheadOfStore({ status }: Pick<FileStatus, 'status'>): boolean {
+  const code = status?.reason && reasonName(status.reason.code);
+  return code === 'SourceBehind' || code === 'SourceChanged';
+}
+
+/** Sorted by severity, so that many paused files don't displace one that has failed. */
+function outdated<Item extends Pick<FileStatus, 'status'>>(items: readonly Item[]) {
+  return items
+    .flatMap((item) => {
+      const state = stateName(item.status);
+      return state === 'up_to_date' ? [] : [{ ...item, state }];
+    })
+    .sort((a, b) => STATES.indexOf(a.state) - STATES.indexOf(b.state));
+}
+
+function reportedFile(file: FileStatus & Pick<ReportedFile, 'state'>, changedRevision: number): ReportedFile {
+  const { dest, name, state, status, subtrees, cause } = file;
+  const [change] = cause?.keys ?? [];
+  return {
+    dest,
+    name,
+    state,
+    // A file that only lacks its reload has the store's newest revision, which each report would raise again.
+    revision: isAheadOfStore(file) ? 0 : Math.min(status?.appliedRevision ?? 0, changedRevision),
+    reason: reportedReason(status?.reason),
+    ...(change && {
+      cause: {
+        key: truncateMiddle(change.key),
+        revision: change.revision,
+        deleted: change.deleted,
+        author: change.changedBy,
+        at: change.changedAt,
+      },
+    }),
+    subtrees: widenSubtrees(MAX_SUBTREES_LENGTH, subtrees),
+  };
+}
+
+function reportedReason(reason: ReasonFields | undefined): ReportedReason {
+  if (reason === undefined) return { code: 'Unspecified', message: '' };
+  const { code, message, rolledBack, service, by, rollout, host, all } = reason;
+  const fields = Object.entries({ rolledBack, service, by, rollout, host, all }).filter(([, value]) => value);
+  return { code: reasonName(code), message: truncateMiddle(message), ...Object.fromEntries(fields) };
+}

@@ -1,0 +1,38 @@
+import { STATES } from '../../proto/index.js';
+import { buildDetails, type HostDetails } from './details.js';
+import { buildResources, type HostResources } from './resources.js';
+import type { ReportedStatus } from './status.js';
+import type { HostSummary } from './summary.js';
+
+/** What a host's three records say about its files and hooks. */
+export interface HostReport {
+  readonly summary: Pick<HostSummary, 'state' | 'revision' | 'files' | 'hooks' | 'problems' | 'warnings'>;
+  readonly details: HostDetails;
+  readonly resources: HostResources;
+}
+
+/** The state and the revision come from the same status, so that the state is true of the revision. */
+export function buildReport(status: ReportedStatus): HostReport {
+  const { resources: files, hooks, skippedKeys, filesKnown, sourceError, changedRevision } = status;
+  const details = buildDetails(status);
+  const states = [
+    ...[...details.files, ...details.hooks].map(({ state }) => state),
+    details.errors.length > 0 && 'failed',
+    !filesKnown && 'pending',
+  ];
+  const warnings = files.reduce((sum, { status }) => sum + (status?.warnings.length ?? 0), 0);
+  return {
+    summary: {
+      state: STATES.find((state) => states.includes(state)) ?? 'up_to_date',
+      // The store may have been restored while the renderer couldn't follow it.
+      revision: sourceError === '' ? changedRevision : 0,
+      files: files.length,
+      hooks: hooks.length,
+      problems: Object.values(details.counts).reduce((sum, count) => sum + count),
+      // A `for_each` that skips keys has no file to warn about.
+      warnings: warnings === 0 && skippedKeys.length > 0 ? 1 : warnings,
+    },
+    details,
+    resources: buildResources(status),
+  };
+}

@@ -1,0 +1,137 @@
+import { createHash } from 'node:crypto';
+import { codeOf } from '../../lib/index.js';
+import { bytesOf } from '../../lib/text/index.js';
+import { Compare, Compare_CompareTarget, type RequestOp } from '../../proto/generated/etcd_rpc.js';
+import { deleteOp, modifiedAt, putOp } from '../../proto/index.js';
+import { ALIVE_PREFIX, DETAILS_PREFIX, HOSTS_PREFIX, RESOURCES_PREFIX } from '../keys.js';
+import type { FleetApi } from '../records/api.js';
+import type { ProcessLeases } from '../registration/process-leases.js';
+import { detailsFingerprint, NO_DETAILS } from './details.js';
+import type { NameClaim } from './name-claim.js';
+import type { HostReport } from './report.js';
+import type { HostSummary } from './summary.js';
+
+export interface RecordWriterDeps {
+  readonly api: FleetApi;
+  readonly leases: ProcessLeases;
+  readonly claim: Pick<NameClaim, 'id' | 'name'>;
+  readonly ttlMs: number;
+}
+
+/** 48 bits in base64. */
+const HASH_LENGTH = 8;
+
+/**
+ * Writes those of a host's records that have changed, in one transaction, and only while the host has its name. A method
+ * that returns false has found other records in the store than it had written. The next `write` then replaces all.
+ */
+export class RecordWriter {
+  readonly #deps: RecordWriterDeps;
+  #lease: bigint | undefined;
+  #written:
+    | { readonly name: string; readonly summary: HostSummary; readonly modRevision: number }
+    | undefined;
+
+  constructor(deps: RecordWriterDeps) {
+    this.#deps = deps;
+  }
+
+  /** Whether the store has records under the host's present name, as far as is known. */
+  get hasWritten(): boolean {
+    return this.#written?.name === this.#deps.claim.name;
+  }
+
+  async write(report: HostReport, source: Pick<HostSummary, 'version' | 'digest'>): Promise<boolean> {
+    const { name } = this.#deps.claim;
+    const written = this.hasWritten ? this.#written : undefined;
+    const fingerprint = detailsFingerprint(report.details);
+    const summary: HostSummary = {
+      ...report.summary,
+      ...source,
+      details: fingerprint === detailsFingerprint(NO_DETAILS) ? '' : hash(fingerprint),
+      resources: hash(JSON.stringify(report.resources)),
+      stopped: false,
+    };
+    if (written !== undefined && encode(written.summary) === encode(summary)) return true;
+    const lease = await this.#grant();
+    const operations = [put(HOSTS_PREFIX + name, encode(summary), lease)];
+    for (const [kind, prefix] of [
+      ['details', DETAILS_PREFIX],
+      ['resources', RESOURCES_PREFIX],
+    ] as const) {
+      if (summary[kind] === written?.summary[kind]) continue;
+      const value = JSON.stringify({ hash: summary[kind], ...report[kind] });
+      operations.push(summary[kind] === '' ? remove(prefix + name) : put(prefix + name, value, lease));
+    }
+    const compares =
+      written === undefined ? [] : [modifiedAt(bytesOf(HOSTS_PREFIX + name), written.modRevision)];
+    const modRevision = await this.#commit(name, compares, operations);
+    this.#written = modRevision === undefined ? undefined : { name, summary, modRevision };
+    return modRevision !== undefined;
+  }
+
+  /** Renews the lease, and checks that the summary is still there: a restore may have brought back an older one. */
+  async refresh(): Promise<boolean> {
+    if (this.#lease !== undefined && (await this.#deps.api.leaseKeepAlive(this.#lease)) <= 0)
+      this.#lease = undefined;
+    if (this.#written === undefined) return true;
+    const { name, modRevision } = this.#written;
+    const isUnchanged = modifiedAt(bytesOf(HOSTS_PREFIX + name), modRevision);
+    const { succeeded } = await this.#deps.api.txn({ compare: [isUnchanged], success: [], failure: [] });
+    if (!succeeded) this.#written = undefined;
+    return succeeded;
+  }
+
+  /** Says in the summary that the host has stopped, and deletes its `alive` key in the same revision. */
+  async markStopped(): Promise<void> {
+    if (this.#written === undefined) return;
+    const { name, summary } = this.#written;
+    const stop = put(HOSTS_PREFIX + name, encode({ ...summary, stopped: true }), await this.#grant());
+    await this.#commit(name, [], [stop, remove(ALIVE_PREFIX + name)]);
+  }
+
+  async #grant(): Promise<bigint> {
+    const { api, leases, ttlMs } = this.#deps;
+    if (this.#lease !== undefined) return this.#lease;
+    const ID = leases.next();
+    await api.leaseGrant({ ID, TTL: Math.ceil(ttlMs / 1_000) });
+    this.#lease = ID;
+    return ID;
+  }
+
+  /** Returns the revision, or undefined if a comparison has failed or the lease is gone. */
+  async #commit(name: string, compares: Compare[], success: RequestOp[]): Promise<number | undefined> {
+    const { api, claim } = this.#deps;
+    const hasName = Compare.fromPartial({
+      key: bytesOf(ALIVE_PREFIX + name),
+      target: Compare_CompareTarget.Value,
+      targetUnion: { $case: 'value', value: bytesOf(claim.id) },
+    });
+    try {
+      const { succeeded, header } = await api.txn({ compare: [hasName, ...compares], success, failure: [] });
+      return succeeded ? header?.revision : undefined;
+    } catch (error) {
+      if (codeOf(error) !== 'not_found') throw error;
+      this.#lease = undefined;
+      return undefined;
+    }
+  }
+}
+
+function put(key: string, value: string, lease: bigint): RequestOp {
+  return putOp({ key: bytesOf(key), value: bytesOf(value), lease });
+}
+
+function remove(key: string): RequestOp {
+  return deleteOp({ key: bytesOf(key) });
+}
+
+function hash(text: string): string {
+  return createHash('sha256').update(text).digest('base64url').slice(0, HASH_LENGTH);
+}
+
+/** Omits the fields that have their default, because each change of a key writes this on every host. */
+function encode({ state, revision, version, digest, ...optional }: HostSummary): string {
+  const fields = Object.entries(optional).filter(([, value]) => value);
+  return JSON.stringify({ state, revision, ...Object.fromEntries(fields), version, digest });
+}

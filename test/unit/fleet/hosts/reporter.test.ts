@@ -1,0 +1,338 @@
+import { beforeEach, describe, expect, test } from 'vitest';
+import { listHosts } from '../../../../src/fleet/hosts/list.js';
+import { HostReporter } from '../../../../src/fleet/hosts/reporter.js';
+import { type FleetApi, toEntry, withPrefix } from '../../../../src/fleet/records/api.js';
+import { ProcessLeases } from '../../../../src/fleet/registration/process-leases.js';
+import { etcdError } from '../../../../src/lib/etcd-errors.js';
+import { silentLog } from '../../../../src/lib/io/log.js';
+import { Prng } from '../../../../src/lib/prng.js';
+import { RangeRequest } from '../../../../src/proto/generated/etcd_rpc.js';
+import {
+  type DeepPartial,
+  Reason_Code,
+  RenderStatusResponse,
+  type Status,
+} from '../../../../src/proto/generated/render.js';
+import { blocked, failed, pending, upToDate } from '../../../support/file-status.js';
+import { put } from '../../store/member/single-member.js';
+import { fleetStore } from '../support.js';
+
+let store: Awaited<ReturnType<typeof fleetStore>>;
+let machines: number;
+beforeEach(async () => {
+  store = await fleetStore();
+  machines = 0;
+});
+
+interface HostOptions {
+  readonly ttlMs?: number;
+  /** Hosts on one machine see that an earlier process has exited. */
+  readonly machine?: number;
+  readonly status?: DeepPartial<RenderStatusResponse>;
+  readonly api?: (api: FleetApi) => Partial<FleetApi>;
+}
+
+function start(name: string, { ttlMs = 3_600_000, machine, status, api }: HostOptions = {}) {
+  const connection = store.connect();
+  const pid = ++machines;
+  const warnings: string[] = [];
+  const renderer = {
+    status: {
+      filesKnown: true,
+      changedRevision: 1,
+      resources: [{ dest: '/a', status: upToDate() }],
+      ...status,
+    },
+    isDown: false,
+  };
+  const reporter = new HostReporter(
+    { name, version: '1.2.3', ttlMs },
+    {
+      api: { ...connection.api, ...api?.(connection.api) },
+      async status() {
+        if (renderer.isDown) throw new Error('the renderer is not running');
+        return RenderStatusResponse.fromPartial(renderer.status);
+      },
+      leases: new ProcessLeases({ pid, host: machine ?? 100 + pid, isRunning: () => false }, 0),
+      clock: store.clock,
+      random: new Prng(pid),
+      log: { ...silentLog, warn: (_fields, message) => warnings.push(message) },
+    },
+  );
+  const set = (fields: DeepPartial<RenderStatusResponse>): void => {
+    Object.assign(renderer.status, fields);
+    reporter.changed();
+  };
+  const setFile = (file: Status): void => set({ resources: [{ dest: '/a', status: file }] });
+  return { reporter, connection, renderer, warnings, set, setFile };
+}
+
+const advance = (ms: number) => store.clock.advance(ms);
+
+async function records() {
+  const { kvs, header } = await store.clock.until(
+    store.api.range(RangeRequest.fromPartial(withPrefix('/_confetd/'))),
+  );
+  const entries = kvs.map(toEntry);
+  const { hosts, ignored } = listHosts(entries);
+  return {
+    revision: header?.revision ?? 0,
+    ignored,
+    presence: hosts.map(({ name, presence }) => `${name} ${presence}`),
+    summary: hosts[0]?.summary,
+    keys: entries.map(({ key }) => key.slice('/_confetd/'.length)),
+    entry: (key: string) => entries.find((entry) => entry.key === `/_confetd/${key}`),
+    writtenAfter: (revision: number) =>
+      entries
+        .filter(({ modRevision }) => modRevision > revision)
+        .map(({ key }) => key.slice('/_confetd/'.length)),
+  };
+}
+
+/** Changes a key, and returns the revision. */
+async function change(): Promise<number> {
+  return (await store.clock.until(store.member.put(put('/key', 'x')))).header?.revision ?? 0;
+}
+
+describe('the cost of a change', () => {
+  test('is one summary, also if it takes seconds and adds an item; an idle host writes nothing', async () => {
+    const host = start('web');
+    await advance(3_000);
+    const revision = await change();
+    host.set({ filesKnown: false });
+    await advance(2_000);
+    const files = (status: Status) => [
+      ...host.renderer.status.resources.slice(0, 1),
+      { dest: '/new', status },
+    ];
+    host.set({ filesKnown: true, changedRevision: revision, resources: files(pending()) });
+    await advance(6_000);
+    expect((await records()).summary).toMatchObject({ state: 'up_to_date', revision: 1 });
+    host.set({ resources: files(upToDate()) });
+    await advance(2_000);
+    host.reporter.changed();
+    await advance(120_000);
+    const after = await records();
+    expect([after.revision, after.writtenAfter(revision)]).toEqual([revision + 1, ['hosts/web']]);
+    expect(after.summary).toMatchObject({ state: 'up_to_date', revision, files: 2, version: '1.2.3' });
+    expect(after.entry('hosts/web')?.value.length).toBeLessThan(130);
+  });
+
+  test('is at most one write a second', async () => {
+    const host = start('web');
+    await advance(3_000);
+    const { revision } = await records();
+    for (let index = 0; index < 100; index++) {
+      host.set({ changedRevision: await change() });
+      await advance(100);
+    }
+    expect((await records()).revision - revision - 100).toBeLessThanOrEqual(12);
+  });
+
+  test('a pending state is written when it lasts, and again only if its reason changes', async () => {
+    const host = start('web');
+    await advance(3_000);
+    const { revision } = await records();
+    host.setFile(pending('for quiet'));
+    await advance(60_000);
+    expect(await records()).toMatchObject({
+      revision: revision + 1,
+      summary: { state: 'pending', problems: 1 },
+    });
+    host.renderer.status.resources = [{ dest: '/a', status: pending('for a rollout slot') }];
+    await advance(13_000);
+    expect((await records()).entry('details/web')?.value).toContain('for a rollout slot');
+    host.setFile(upToDate());
+    await advance(1_500);
+    expect((await records()).keys).toEqual(['alive/web', 'hosts/web', 'resources/web']);
+  });
+
+  test('a failure is written at once although another file is pending, and once however often it repeats', async () => {
+    const host = start('web');
+    await advance(3_000);
+    const fail = async (message: string) => {
+      host.set({
+        resources: [
+          { dest: '/a', status: failed(message) },
+          { dest: '/b', status: pending() },
+        ],
+      });
+      await advance(1_500);
+    };
+    await fail('2026/12/24 12:30:01 [emerg] 4711#4711: no backend at port 80');
+    const { revision, summary } = await records();
+    expect(summary).toMatchObject({ state: 'failed', problems: 2 });
+    await fail('2026/12/24 12:31:01 [emerg] 4722#4722: no backend at port 80');
+    await advance(30_000);
+    expect((await records()).revision).toBe(revision);
+    await fail('2026/12/24 12:32:01 [emerg] 4733#4733: no backend at port 81');
+    await advance(12_000);
+    expect((await records()).writtenAfter(revision)).toEqual(['details/web', 'hosts/web']);
+  });
+});
+
+describe('hosts come and go', () => {
+  test('a new host is listed at once, is stopped after a shutdown, and expires', async () => {
+    const host = start('web', { ttlMs: 60_000 });
+    await advance(500);
+    expect(await records()).toMatchObject({ presence: ['web running'], summary: { state: 'up_to_date' } });
+    await advance(120_000);
+    await store.clock.until(host.reporter.close());
+    expect((await records()).presence).toEqual(['web stopped']);
+    await advance(62_000);
+    expect((await records()).keys).toEqual([]);
+  });
+
+  test.each([30_000, 120_000])(
+    'a host that is cut off for %d ms is offline or gone, and returns',
+    async (ms) => {
+      const host = start('web', { ttlMs: 60_000 });
+      await advance(3_000);
+      host.connection.cut();
+      host.setFile(failed('broken'));
+      await advance(ms);
+      expect([host.reporter.reportedAs, (await records()).presence]).toEqual([
+        '',
+        ms < 60_000 ? ['web offline'] : [],
+      ]);
+      host.connection.restore();
+      await advance(20_000);
+      expect(await records()).toMatchObject({
+        keys: ['alive/web', 'details/web', 'hosts/web', 'resources/web'],
+        summary: { state: 'failed' },
+      });
+      expect(host.warnings).toEqual([]);
+    },
+  );
+
+  test('a host whose renderer stays down has failed, and keeps its resources', async () => {
+    const host = start('web', { status: { sensitiveSubtrees: ['/secret'] } });
+    await advance(3_000);
+    host.renderer.isDown = true;
+    host.reporter.changed();
+    await advance(13_000);
+    const { summary, entry } = await records();
+    expect(summary).toMatchObject({ state: 'failed', revision: 0 });
+    expect(entry('details/web')?.value).toContain('the renderer is not running');
+    expect(entry('resources/web')?.value).toContain('/secret');
+  });
+
+  test('copies without a lease are taken over', async () => {
+    for (const kind of ['alive', 'hosts', 'details'])
+      await store.clock.until(store.member.put(put(`/_confetd/${kind}/web`, '{}')));
+    start('web');
+    await advance(500);
+    expect(await records()).toMatchObject({ keys: ['alive/web', 'hosts/web', 'resources/web'], ignored: [] });
+  });
+
+  test('hosts of one name get a number at once, and keep it when the first one vanishes later', async () => {
+    const first = start('web');
+    await advance(1_000);
+    const others = [start('web'), start('web')];
+    await advance(1_000);
+    expect(others.map(({ reporter }) => reporter.reportedAs).sort()).toEqual(['web~2', 'web~3']);
+    await advance(60_000);
+    expect(others[0]?.warnings).toEqual([
+      expect.stringMatching(/shown as web~\d: give one of them another --name$/),
+    ]);
+    first.connection.cut();
+    await advance(60_000);
+    expect((await records()).presence).toEqual(['web offline', 'web~2 running', 'web~3 running']);
+  });
+
+  test('after a reboot, a host returns to its name when its old key expires', async () => {
+    const before = start('web');
+    await advance(1_000);
+    before.connection.cut();
+    const after = start('web');
+    await advance(1_000);
+    expect(after.reporter.reportedAs).toBe('web~2');
+    await advance(17_000);
+    expect([after.reporter.reportedAs, (await records()).keys]).toEqual([
+      'web',
+      ['alive/web', 'hosts/web', 'resources/web'],
+    ]);
+    after.setFile(failed());
+    await advance(60_000);
+    expect([(await records()).summary?.state, after.warnings]).toEqual(['failed', []]);
+  });
+
+  test('a host that was suspended doesn’t write over the host that has taken its name', async () => {
+    const first = start('web');
+    await advance(1_000);
+    first.connection.cut();
+    await advance(20_000);
+    start('web');
+    await advance(1_000);
+    first.setFile(failed());
+    first.connection.restore();
+    await advance(20_000);
+    expect(await records()).toMatchObject({
+      presence: ['web running', 'web~2 running'],
+      summary: { state: 'up_to_date' },
+    });
+  });
+});
+
+describe('a restored store', () => {
+  test('gets all records again, although it has the host’s leases and an older summary', async () => {
+    const host = start('web');
+    await advance(3_000);
+    const old = (await records()).entry('hosts/web');
+    host.setFile(failed());
+    await advance(3_000);
+    await store.clock.until(store.member.put(put('/_confetd/hosts/web', old?.value ?? '', old?.lease)));
+    const { revision } = await records();
+    await advance(22_000);
+    const after = await records();
+    expect(after.summary?.state).toBe('failed');
+    expect(after.writtenAfter(revision)).toEqual(['details/web', 'hosts/web', 'resources/web']);
+  });
+
+  async function writesWithin(ms: number): Promise<boolean> {
+    const { revision } = await records();
+    await advance(ms);
+    return (await records()).revision > revision;
+  }
+
+  test.each<[string, DeepPartial<RenderStatusResponse>]>([
+    ['has no keys yet', { filesKnown: false }],
+    ['has a newer file', { sourceRevision: 1, resources: [{ status: pending('', { appliedRevision: 2 }) }] }],
+    ['has found that out', { resources: [{ status: blocked({ code: Reason_Code.SOURCE_CHANGED }) }] }],
+  ])('isn’t written to for 5 s by a host that %s', async (_what, status) => {
+    start('web', { status });
+    expect([await writesWithin(4_500), await writesWithin(1_500)]).toEqual([false, true]);
+  });
+
+  test.each([
+    ['all hosts have stopped', 'stop', 'stop', false],
+    ['it lists the host as running', 'crash', 'run', false],
+    ['only this host has stopped', 'stop', 'run', true],
+  ])('is assumed or not if %s', async (_what, own, other, writesAtOnce) => {
+    const [web, lb] = [start('web', { machine: 1 }), start('lb')];
+    await advance(1_000);
+    if (own === 'stop') await store.clock.until(web.reporter.close());
+    else web.connection.cut();
+    if (other === 'stop') await store.clock.until(lb.reporter.close());
+    const restarted = start('web', { machine: 1 });
+    expect(await writesWithin(4_500)).toBe(writesAtOnce);
+    await advance(1_500);
+    expect(restarted.reporter.reportedAs).toBe('web');
+  });
+});
+
+test.each([
+  ['permissionDenied', 'needs the permission readwrite /_confetd/ --prefix'],
+  ['noSpace', 'database space exceeded'],
+] as const)('a host says once that the store rejects its records: %s', async (error, text) => {
+  let isRejected = true;
+  const host = start('web', {
+    api: (api) => ({ txn: (request) => (isRejected ? Promise.reject(etcdError(error)) : api.txn(request)) }),
+  });
+  await advance(120_000);
+  expect(host.warnings).toEqual([expect.stringContaining(text)]);
+  expect(host.reporter.warning).toBe(host.warnings[0]);
+  isRejected = false;
+  await advance(7_000);
+  expect([host.reporter.warning, (await records()).presence]).toEqual([undefined, ['web running']]);
+});
