@@ -5,6 +5,7 @@
  *   once a second.
  * - Rollouts (`rollout/`): a host needs a slot before it changes a service, and the first failure halts the others.
  * - Hooks (`hooks/`): one host at a time runs a hook with `once = "cluster"`, from a position that all hosts share.
+ * - Queues (`queue/`): hosts wait in order for the slots of a rollout, and for the lock of a hook.
  * - Registration (`registration/`): a key that exists as long as a service passes its health check.
  *
  * Hosts never call each other, and whatever another host has written is validated before use. `keys.ts` and

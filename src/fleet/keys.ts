@@ -12,7 +12,7 @@ export const FILES_PREFIX = `${RESERVED_DIRECTORY}files/`;
 export const ALIVE_PREFIX = `${RESERVED_DIRECTORY}alive/`;
 /** `hooks/positions/ID` holds the revision up to which a hook with `once = "cluster"` has been run. */
 export const HOOK_POSITIONS_PREFIX = `${RESERVED_DIRECTORY}hooks/positions/`;
-/** `hooks/locks/ID` has a lease, and names the host that is running that hook. */
+/** `hooks/locks/ID/` is the queue for running that hook. Its one slot names the host that is doing so. */
 export const HOOK_LOCKS_PREFIX = `${RESERVED_DIRECTORY}hooks/locks/`;
 
 /** The keys of all records of a host. */

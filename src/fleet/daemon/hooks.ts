@@ -1,7 +1,7 @@
 import { ConfetdError, codeOf, messageOf } from '../../lib/index.js';
-import { type Clock, withTimeout } from '../../lib/io/index.js';
+import { type Clock, type Log, withTimeout } from '../../lib/io/index.js';
 import type { SourcePosition } from '../../render/backends/index.js';
-import type { HookCoordinator, HookLock } from '../../render/hooks/index.js';
+import type { HookCoordinator, HookLock, LockRequest, SharedPosition } from '../../render/hooks/index.js';
 import { StoreHookCoordinator } from '../hooks/coordinator.js';
 import { PERMISSION_HINT } from '../keys.js';
 import type { FleetStore } from './store.js';
@@ -11,6 +11,7 @@ export interface FleetHooksOptions {
   readonly name: () => string;
   readonly store: Pick<FleetStore, 'open' | 'unsupportedBackend'>;
   readonly clock: Clock;
+  readonly log: Log;
 }
 
 const OPEN_TIMEOUT_MS = 1_000;
@@ -24,7 +25,7 @@ export class FleetHooks implements HookCoordinator {
     this.#options = options;
   }
 
-  position(id: string): Promise<SourcePosition | undefined> {
+  position(id: string): Promise<SharedPosition | undefined> {
     return this.#use((coordinator) => coordinator.position(id));
   }
 
@@ -32,8 +33,12 @@ export class FleetHooks implements HookCoordinator {
     return this.#use((coordinator) => coordinator.advance(id, position));
   }
 
-  lock(id: string, limitMs: number): Promise<HookLock> {
-    return this.#use((coordinator) => coordinator.lock(id, limitMs));
+  advanced(id: string, after: SourcePosition): Promise<void> {
+    return this.#use((coordinator) => coordinator.advanced(id, after));
+  }
+
+  lock(id: string, request: LockRequest): Promise<HookLock> {
+    return this.#use((coordinator) => coordinator.lock(id, request));
   }
 
   async lockEnded(id: string): Promise<void> {
@@ -49,21 +54,27 @@ export class FleetHooks implements HookCoordinator {
   }
 
   async #use<Result>(task: (coordinator: StoreHookCoordinator) => Promise<Result>): Promise<Result> {
-    const { name, store, clock } = this.#options;
-    if (store.unsupportedBackend !== undefined) {
-      const message = `once = "cluster" needs a store with etcd's API, which --backend ${store.unsupportedBackend} lacks: remove the setting, or use another backend`;
-      throw new ConfetdError('failed_precondition', message);
-    }
-    const deps = await withTimeout(clock, OPEN_TIMEOUT_MS, store.open());
-    if (deps === undefined) throw new ConfetdError('unavailable', "the store isn't open yet");
-    this.#coordinator ??= new StoreHookCoordinator(name, deps);
+    // Once the store is open, the task begins at once, so that a later `unlock` can't overtake it.
+    const coordinator = this.#coordinator ?? (await this.#open());
     try {
-      return await task(this.#coordinator);
+      return await task(coordinator);
     } catch (error) {
       if (codeOf(error) !== 'permission_denied') throw error;
       throw new ConfetdError('permission_denied', `${messageOf(error)}: ${PERMISSION_HINT}`, {
         cause: error,
       });
     }
+  }
+
+  async #open(): Promise<StoreHookCoordinator> {
+    const { name, store, clock, log } = this.#options;
+    if (store.unsupportedBackend !== undefined) {
+      const message = `once = "cluster" needs a store with etcd's API, which --backend ${store.unsupportedBackend} lacks: remove the setting, or use another backend`;
+      throw new ConfetdError('failed_precondition', message);
+    }
+    const deps = await withTimeout(clock, OPEN_TIMEOUT_MS, store.open());
+    if (deps === undefined) throw new ConfetdError('unavailable', "the store isn't open yet");
+    this.#coordinator ??= new StoreHookCoordinator(name, { ...deps, log });
+    return this.#coordinator;
   }
 }

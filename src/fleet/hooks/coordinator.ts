@@ -1,171 +1,171 @@
-import * as v from 'valibot';
-import { ConfetdError } from '../../lib/index.js';
-import { type Clock, sleep, type Timer } from '../../lib/io/index.js';
-import { parseJson, printable } from '../../lib/text/index.js';
+import { once } from 'node:events';
+import { ConfetdError, storeOrigin } from '../../lib/index.js';
+import { type Log, withTimeout } from '../../lib/io/index.js';
+import { printable } from '../../lib/text/index.js';
+import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
 import type { SourcePosition } from '../../render/backends/index.js';
-import type { HookCoordinator, HookLock } from '../../render/hooks/index.js';
+import type { HookCoordinator, HookLock, LockRequest, SharedPosition } from '../../render/hooks/index.js';
 import { HOOK_LOCKS_PREFIX, HOOK_POSITIONS_PREFIX } from '../keys.js';
-import type { ProcessLeases } from '../registration/process-leases.js';
-import type { RegistrationStore, StoredKey } from '../registration/store.js';
+import type { QueueDeps, Slot } from '../queue/queue.js';
+import { notPutAfter, putOp } from '../queue/txn.js';
+import { type Entry, singleKey, toEntry } from '../records/api.js';
+import { follow } from '../records/follow.js';
+import { IgnoredRecord } from '../records/parse.js';
+import { awaitLock, keepLock, LOCK_TTL_SECONDS } from './lock.js';
+import { isAfter, type PositionRecord, parsePosition } from './position.js';
 
-export interface HookCoordinatorDeps {
-  readonly store: RegistrationStore;
-  readonly leases: Pick<ProcessLeases, 'next'>;
-  readonly clock: Clock;
+export interface HookCoordinatorDeps extends QueueDeps {
+  readonly log: Log;
 }
 
-/** Another host takes over this long after the holder's death. Longer than an election, which must not end a run. */
-const LOCK_TTL_SECONDS = 6;
-const RENEW_MS = 1_000;
-/** A holder that can't renew its lease gives up before it expires, which leaves time to terminate the command. */
-const GIVE_UP_MS = LOCK_TTL_SECONDS * 1_000 - 1_000;
 /** Each failed attempt means that another host has saved a position. */
 const MAX_ADVANCE_ATTEMPTS = 10;
-const MAX_HOST_NAME_LENGTH = 255;
+/** After this, a release goes on in the background. */
+const RELEASE_TIMEOUT_MS = 1_000;
 
-const PositionSchema = v.object({
-  origin: v.string(),
-  revision: v.pipe(v.number(), v.safeInteger(), v.minValue(1)),
-});
-
-interface HeldLock {
-  readonly lease: bigint;
-  readonly release: AbortController;
-  /** Resolves when this host must no longer rely on the lock. */
-  readonly ended: Promise<void>;
-}
-
-/** When this host first saw a version of a lock's key. */
-interface ObservedLock {
-  readonly modRevision: number;
-  /** Clock.monotonicMs(). */
-  readonly sinceMs: number;
+/** This host's wait for one hook, or its lock. */
+interface Claim {
+  /** Aborted when the wait is over, or when this host must no longer rely on the lock. */
+  readonly end: AbortController;
+  /** Undefined during a wait. */
+  readonly slot?: Slot;
 }
 
 /**
  * Keeps the position and the lock of each hook with `once = "cluster"` in the store. A host holds the lock only for one
- * run, so idle hooks need no lease, and a host whose command fails lets the others try.
+ * run, so a host whose command fails lets the others try. Hosts that wait watch the position, so they all finish as soon
+ * as one of them has run the hook.
  */
 export class StoreHookCoordinator implements HookCoordinator {
   readonly #hostName: () => string;
   readonly #deps: HookCoordinatorDeps;
-  readonly #held = new Map<string, HeldLock>();
-  readonly #observed = new Map<string, ObservedLock>();
+  readonly #claims = new Map<string, Claim>();
+  /** By hook, as of the last read: the host that ran it last, and the warning about its position. */
+  readonly #lastRead = new Map<string, { readonly host: string; readonly warning: string | undefined }>();
 
   constructor(hostName: () => string, deps: HookCoordinatorDeps) {
     this.#hostName = hostName;
     this.#deps = deps;
   }
 
-  async position(id: string): Promise<SourcePosition | undefined> {
-    return parsePosition(await this.#deps.store.read(HOOK_POSITIONS_PREFIX + id));
+  async position(id: string): Promise<SharedPosition | undefined> {
+    const { record, isForeign } = await this.#read(id);
+    return record && { origin: record.origin, revision: record.revision, isForeign };
   }
 
-  async advance(id: string, { origin, revision }: SourcePosition): Promise<void> {
-    const { store } = this.#deps;
-    const key = HOOK_POSITIONS_PREFIX + id;
+  async advance(id: string, position: SourcePosition): Promise<void> {
+    const { origin, revision } = position;
+    const range = singleKey(HOOK_POSITIONS_PREFIX + id);
     for (let attempt = 0; attempt < MAX_ADVANCE_ATTEMPTS; attempt++) {
-      const stored = await store.read(key);
-      const current = parsePosition(stored);
-      if (current?.origin === origin && current.revision >= revision) return;
-      if (await store.put(key, JSON.stringify({ origin, revision }), 0n, stored?.modRevision ?? 0)) return;
+      const { record, modRevision } = await this.#read(id);
+      if (record?.origin === origin && record.revision >= revision) return;
+      const host = this.#claims.get(id)?.slot === undefined ? (record?.host ?? '') : this.#hostName();
+      const value = JSON.stringify({ origin, revision, host } satisfies PositionRecord);
+      const { succeeded } = await this.#deps.api.txn({
+        compare: [notPutAfter(range, modRevision)],
+        success: [putOp(range.key, value, 0n)],
+        failure: [],
+      });
+      if (succeeded) return;
     }
-    throw new ConfetdError('unavailable', `other hosts keep changing ${key}`);
+    throw new ConfetdError('unavailable', `other hosts keep changing ${HOOK_POSITIONS_PREFIX}${id}`);
   }
 
-  async lock(id: string, limitMs: number): Promise<HookLock> {
-    const { store, leases, clock } = this.#deps;
-    const key = HOOK_LOCKS_PREFIX + id;
-    // A renderer that has crashed leaves its lock behind.
-    await this.unlock(id);
-    let stored = await store.read(key);
-    if (stored === undefined || this.#isAbandoned(id, stored, limitMs)) {
-      const lease = leases.next();
-      const grantedAtMs = clock.monotonicMs();
-      await store.grant(lease, LOCK_TTL_SECONDS);
-      if (await store.put(key, this.#hostName(), lease, stored?.modRevision ?? 0)) {
-        const release = new AbortController();
-        this.#held.set(id, { lease, release, ended: this.#keepAlive(lease, grantedAtMs, limitMs, release) });
-        return { status: 'acquired' };
-      }
-      await this.#revoke(lease);
-      stored = await store.read(key);
+  async advanced(id: string, after: SourcePosition): Promise<void> {
+    const wait = this.#beginWait(id, after);
+    await once(wait.end.signal, 'abort');
+    wait.throwIfFailed();
+  }
+
+  async lock(id: string, { after, ...request }: LockRequest): Promise<HookLock> {
+    const { limitMs } = request;
+    const wait = this.#beginWait(id, after);
+    // Only a host that isn't in the queue notices a lock that nobody releases.
+    const timer = this.#deps.clock.schedule(limitMs + 2 * LOCK_TTL_SECONDS * 1_000, () => wait.end.abort());
+    const attempt = {
+      ...request,
+      prefix: `${HOOK_LOCKS_PREFIX}${id}/`,
+      host: this.#hostName(),
+      lastHost: this.#lastRead.get(id)?.host ?? '',
+      onIgnored: (record: IgnoredRecord) => this.#warn(record),
+      onError: wait.fail,
+    };
+    const result = await awaitLock(attempt, this.#deps, wait.end.signal);
+    const isWanted = !wait.end.signal.aborted;
+    timer.cancel();
+    wait.end.abort();
+    if (typeof result === 'string') return { status: 'held', host: result };
+    if (result === undefined || !isWanted) {
+      void result?.release();
+      wait.throwIfFailed();
+      return { status: 'ended' };
     }
-    return { status: 'held', host: printable(stored?.value.toString('utf8', 0, MAX_HOST_NAME_LENGTH) ?? '') };
+    const end = new AbortController();
+    this.#claims.set(id, { end, slot: result });
+    void keepLock(result, limitMs, this.#deps, end);
+    return { status: 'acquired' };
   }
 
   async lockEnded(id: string): Promise<void> {
-    await this.#held.get(id)?.ended;
+    const signal = this.#claims.get(id)?.end.signal;
+    if (signal?.aborted === false) await once(signal, 'abort');
   }
 
   async unlock(id: string): Promise<void> {
-    const held = this.#held.get(id);
-    if (held === undefined) return;
-    this.#held.delete(id);
-    held.release.abort();
-    await this.#revoke(held.lease);
+    const claim = this.#claims.get(id);
+    this.#claims.delete(id);
+    claim?.end.abort();
+    if (claim?.slot !== undefined)
+      await withTimeout(this.#deps.clock, RELEASE_TIMEOUT_MS, claim.slot.release());
   }
 
   async close(): Promise<void> {
-    await Promise.all([...this.#held.keys()].map((id) => this.unlock(id)));
+    await Promise.all([...this.#claims.keys()].map((id) => this.unlock(id)));
   }
 
-  /**
-   * Whether no run can be relying on a lock: it has no lease, or it has lasted longer than a host would keep it. Such a
-   * key, which no host writes, would otherwise block the hook indefinitely.
-   */
-  #isAbandoned(id: string, { lease, modRevision }: StoredKey, limitMs: number): boolean {
-    if (lease === 0n) return true;
-    const nowMs = this.#deps.clock.monotonicMs();
-    const observed = this.#observed.get(id);
-    if (observed?.modRevision === modRevision)
-      return nowMs - observed.sinceMs > limitMs + LOCK_TTL_SECONDS * 1_000;
-    this.#observed.set(id, { modRevision, sinceMs: nowMs });
-    return false;
-  }
-
-  /** If this fails, the lease expires by itself. */
-  async #revoke(lease: bigint): Promise<void> {
-    await this.#deps.store.revoke(lease).catch(() => undefined);
-  }
-
-  /** Renews a lease until it is released or lost, or for `limitMs`. Resolves at that moment, even during a request. */
-  #keepAlive(lease: bigint, grantedAtMs: number, limitMs: number, release: AbortController): Promise<void> {
-    const { store, clock } = this.#deps;
-    const { signal } = release;
-    let deadline: Timer | undefined;
-    const extend = (requestedAtMs: number): void => {
-      const endMs = Math.min(requestedAtMs + GIVE_UP_MS, grantedAtMs + limitMs);
-      deadline?.cancel();
-      deadline = clock.schedule(endMs - clock.monotonicMs(), () => release.abort());
+  /** Begins a wait that ends when the position passes `after`, at `unlock`, or at the first error of the store. */
+  #beginWait(id: string, after: SourcePosition) {
+    // A renderer that has crashed leaves its claim behind.
+    void this.unlock(id);
+    const end = new AbortController();
+    this.#claims.set(id, { end });
+    let failure: unknown;
+    const fail = (error: unknown): void => {
+      failure ??= error;
+      end.abort();
     };
-    const renew = async (): Promise<void> => {
-      for (await sleep(clock, RENEW_MS, signal); !signal.aborted; await sleep(clock, RENEW_MS, signal)) {
-        const requestedAtMs = clock.monotonicMs();
-        const exists = await store.renew(lease).catch(() => undefined);
-        if (exists === false) release.abort();
-        else if (exists === true && !signal.aborted) extend(requestedAtMs);
-      }
+    const key = HOOK_POSITIONS_PREFIX + id;
+    const update = (entries: ReadonlyMap<string, Entry>): void => {
+      const entry = entries.get(key);
+      const record = entry && parsePosition(entry);
+      if (record !== undefined && !(record instanceof IgnoredRecord) && isAfter(record, after)) end.abort();
     };
-    extend(grantedAtMs);
-    void renew();
-    return new Promise((resolve) => {
-      signal.addEventListener('abort', () => {
-        deadline?.cancel();
-        resolve();
-      });
-    });
+    void follow(singleKey(key), { update, interrupted: fail }, this.#deps, end.signal);
+    const throwIfFailed = (): void => {
+      if (failure !== undefined) throw failure;
+    };
+    return { end, fail, throwIfFailed };
   }
-}
 
-/** Returns undefined for anything that no host would have written. */
-function parsePosition(stored: StoredKey | undefined): SourcePosition | undefined {
-  if (stored === undefined) return undefined;
-  const parsed = v.safeParse(PositionSchema, parseJson(stored.value.toString('utf8')));
-  if (!parsed.success) return undefined;
-  const { origin, revision } = parsed.output;
-  // A position in the future would suppress the hook until the store reaches it.
-  if (revision >= stored.modRevision) return undefined;
-  // The revision that saved the position contains no event. Otherwise each save would call for another one.
-  return { origin, revision: stored.modRevision === revision + 1 ? stored.modRevision : revision };
+  async #read(id: string): Promise<{ record?: PositionRecord; isForeign: boolean; modRevision: number }> {
+    const key = HOOK_POSITIONS_PREFIX + id;
+    const { header, kvs } = await this.#deps.api.range(RangeRequest.fromPartial(singleKey(key)));
+    const [entry] = kvs.map(toEntry);
+    const parsed = entry && parsePosition(entry);
+    const record = parsed instanceof IgnoredRecord ? undefined : parsed;
+    const isForeign =
+      record !== undefined &&
+      header !== undefined &&
+      record.origin !== storeOrigin(header.clusterId, header.raftTerm);
+    const reason = 'it was copied from another store, or is from before a restore';
+    const ignored =
+      parsed instanceof IgnoredRecord ? parsed : isForeign ? new IgnoredRecord(key, reason) : undefined;
+    if (ignored !== undefined && ignored.message !== this.#lastRead.get(id)?.warning) this.#warn(ignored);
+    this.#lastRead.set(id, { host: record?.host ?? '', warning: ignored?.message });
+    return { ...(record && { record }), isForeign, modRevision: entry?.modRevision ?? 0 };
+  }
+
+  #warn({ message }: IgnoredRecord): void {
+    this.#deps.log.warn({}, printable(message));
+  }
 }

@@ -113,7 +113,7 @@ function createFleetComponents(
     new FleetSlots({ name: () => reports?.name ?? name, store, clock, log }),
   );
   const hooks: FleetHooks = lifecycle.add(
-    new FleetHooks({ name: () => reports?.name ?? name, store, clock }),
+    new FleetHooks({ name: () => reports?.name ?? name, store, clock, log }),
   );
   const reports = flags.report
     ? lifecycle.add(

@@ -1,24 +1,44 @@
 import { ConfetdError } from '../../lib/index.js';
 import type { SourcePosition } from '../backends/index.js';
 
-export type HookLock = { readonly status: 'acquired' } | { readonly status: 'held'; readonly host: string };
+export interface SharedPosition extends SourcePosition {
+  /** It is of another cluster, or from before a restore, so it says nothing about this store's events. */
+  readonly isForeign: boolean;
+}
+
+export interface LockRequest {
+  /** The caller knows that the events up to here have been delivered. */
+  readonly after: SourcePosition;
+  /** How long the lock lasts at most. */
+  readonly limitMs: number;
+  /** This host's consecutive failed runs. Hosts with fewer go first. */
+  readonly failures: number;
+  /** The host of the last result, if that was `held`. */
+  readonly knownHolder: string | undefined;
+}
+
+export type HookLock =
+  | { readonly status: 'acquired' }
+  | { readonly status: 'held'; readonly host: string }
+  /** The position has passed `after`, or the wait was ended. The caller checks whether it still needs the lock. */
+  | { readonly status: 'ended' };
 
 /**
  * What the hosts of a cluster share for each hook with `once = "cluster"`: a position, and a lock for running it.
- * `position`, `advance` and `lock` reject if the store can't be used.
+ * `position`, `advance`, `advanced` and `lock` reject if the store can't be used.
  */
 export interface HookCoordinator {
   /** The position up to which some host has delivered all events; undefined if none has saved one. */
-  position(id: string): Promise<SourcePosition | undefined>;
+  position(id: string): Promise<SharedPosition | undefined>;
   /** Saves a position, unless a later one is saved already. */
   advance(id: string, position: SourcePosition): Promise<void>;
-  /**
-   * Tries to acquire the lock. It ends with `unlock`, after `limitMs`, or when this host loses the store. Repeated calls
-   * take over a lock that outlasts `limitMs`.
-   */
-  lock(id: string, limitMs: number): Promise<HookLock>;
+  /** Resolves when the position has passed `after`, or at `unlock`. */
+  advanced(id: string, after: SourcePosition): Promise<void>;
+  /** Waits for the lock. It ends with `unlock`, after `limitMs`, or when this host loses the store. */
+  lock(id: string, request: LockRequest): Promise<HookLock>;
   /** Resolves when this host no longer holds the lock, before another host can acquire it. */
   lockEnded(id: string): Promise<void>;
+  /** Releases the lock, or ends the wait of `lock` or `advanced`. */
   unlock(id: string): Promise<void>;
 }
 
@@ -29,6 +49,7 @@ function unavailable(): Promise<never> {
 export const NO_COORDINATOR: HookCoordinator = {
   position: unavailable,
   advance: unavailable,
+  advanced: unavailable,
   lock: unavailable,
   lockEnded: () => Promise.resolve(),
   unlock: () => Promise.resolve(),

@@ -13,7 +13,13 @@
  * one worker for each hook, and `input.ts` defines what a command gets. `runner.ts` is the simpler loop of confetctl.
  */
 
-export { type HookCoordinator, type HookLock, NO_COORDINATOR } from './coordinator.js';
+export {
+  type HookCoordinator,
+  type HookLock,
+  type LockRequest,
+  NO_COORDINATOR,
+  type SharedPosition,
+} from './coordinator.js';
 export { type HookOutcome, HookSet } from './hook-set.js';
 export type { HookBatch, HookEvent } from './input.js';
 export type { HookReport, HookRun, HookState } from './report.js';

@@ -5,15 +5,15 @@ import type { Source, SourcePosition, SourceSubscription } from '../backends/ind
 import type { Hook } from '../confdir/index.js';
 import { Backlog } from './backlog.js';
 import { type Checkpoint, identityOf } from './checkpoints.js';
-import type { HookCoordinator } from './coordinator.js';
+import type { HookCoordinator, SharedPosition } from './coordinator.js';
 import { HookFeed } from './feed.js';
 import { type HookBatch, type HookInput, hookEnvironment, toJsonLines } from './input.js';
 import type { HookReport, HookRun, HookState } from './report.js';
 
 const REDACTED = '[redacted: with sensitive = false under [[hook]], it is shown]';
 const RETRY_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 60_000 };
-/** For polling the shared position while another host runs the hook, or while the store doesn't respond. */
-const POLL_BACKOFF: Backoff = { initialMs: 50, maxMs: 1_000 };
+/** For requests to the coordinator while the store doesn't respond. */
+const STORE_BACKOFF: Backoff = { initialMs: 50, maxMs: 1_000 };
 /** How long a lock outlasts the command's timeout: the time to terminate the command and to save the position. */
 const LOCK_MARGIN_MS = 30_000;
 /** How often a checkpoint is saved that has moved without a run, so that compaction doesn't overtake it. */
@@ -54,6 +54,12 @@ export function sharedId(hook: Hook): string | undefined {
   return hook.once === 'cluster' ? `${hook.name}/${identityOf(hook).keys}` : undefined;
 }
 
+/** Whether a hook starts at the cluster's position. A new one does so even at a foreign one, and thus learns of the gap. */
+function supersedes(shared: SharedPosition, own: Checkpoint | undefined): boolean {
+  if (own === undefined) return true;
+  return own.origin === shared.origin ? own.revision < shared.revision : !shared.isForeign;
+}
+
 /**
  * Delivers the events of one hook: one run at a time, in order, and at least once. The checkpoint moves past an event
  * only when a run with it has succeeded, here or on another host, or when an operator has skipped it.
@@ -83,6 +89,7 @@ export class HookWorker {
   #wakeUp = new AbortController();
   /** Terminates the current run. */
   #cancelRun: AbortController | undefined;
+  #isAwaitingLock = false;
 
   constructor(hook: Hook, checkpoint: Checkpoint | undefined, deps: HookWorkerDeps) {
     this.#hook = hook;
@@ -182,6 +189,7 @@ export class HookWorker {
     this.#closing.abort();
     this.#cancelRun?.abort();
     this.#wakeUp.abort();
+    if (this.#isAwaitingLock) await this.#endWait();
     await this.#done;
     await this.#subscription?.close();
     this.#idleSave?.cancel();
@@ -236,47 +244,54 @@ export class HookWorker {
 
   async #main(): Promise<void> {
     const { clock, log } = this.#deps;
-    for (let polls = 0; !this.#closing.signal.aborted; ) {
+    for (let errors = 0; !this.#closing.signal.aborted; ) {
       this.#wakeUp = new AbortController();
       const { signal } = this.#wakeUp;
-      let next: 'continue' | 'poll' | 'wait';
       try {
-        next = await this.#step();
+        await this.#step(signal);
+        errors = 0;
       } catch (error) {
         const message = messageOf(error);
         if (this.#activity.is !== 'Uncoordinated')
           log.error({ hook: this.#hook.name }, `a hook can't coordinate with other hosts: ${message}`);
         const isPermanent = codeOf(error) === 'failed_precondition' || codeOf(error) === 'permission_denied';
         this.#setActivity({ is: 'Uncoordinated', error: message, isPermanent });
-        next = 'poll';
+        await sleep(clock, backoffMs(errors++, STORE_BACKOFF), this.#closing.signal);
       }
-      if (next === 'poll') await sleep(clock, backoffMs(polls++, POLL_BACKOFF), this.#closing.signal);
-      else polls = 0;
-      if (next === 'wait') await this.#waitForWork(signal);
     }
   }
 
-  /** Does the next thing that is due. Rejects if the coordinator does. */
-  async #step(): Promise<'continue' | 'poll' | 'wait'> {
+  /** Does the next thing that is due, or waits until `wakeUp` aborts. Rejects if the coordinator does. */
+  async #step(wakeUp: AbortSignal): Promise<void> {
     const id = this.#sharedId;
     const feed =
       this.#feed ?? this.#subscribe(id === undefined ? undefined : await this.#deps.coordinator.position(id));
-    if (feed.checkpoint === undefined) return 'wait';
+    if (feed.checkpoint === undefined) return await this.#waitForWork(wakeUp);
     const isStarting = this.#activity.is === 'Starting';
     // Without a saved checkpoint, a new hook would lose the changes that a crash interrupts.
     if (isStarting) await this.#deps.save();
-    if (id !== undefined && (isStarting || !this.#backlog.isEmpty || this.#activity.is === 'Uncoordinated'))
-      await this.#synchronize(id);
+    const needsPosition = isStarting || !this.#backlog.isEmpty || this.#activity.is === 'Uncoordinated';
+    const revision = id !== undefined && needsPosition ? await this.#synchronize(id) : 0;
+    const delivered = { origin: feed.checkpoint.origin, revision };
     const isBackingOff = (this.#failure?.retryAtMs ?? 0) > this.#deps.clock.monotonicMs();
-    if (this.#backlog.isEmpty || isBackingOff) {
-      this.#advanceIfIdle();
-      this.#setActivity({ is: 'Idle' });
+    if (!this.#backlog.isEmpty && !isBackingOff)
+      return await (id === undefined ? this.#run() : this.#runExclusively(id, delivered));
+    this.#advanceIfIdle();
+    this.#setActivity({ is: 'Idle' });
+    if (!isBackingOff || id === undefined) return await this.#waitForWork(wakeUp);
+    try {
       // During the backoff, another host may succeed.
-      return isBackingOff && id !== undefined ? 'poll' : 'wait';
+      await Promise.race([this.#waitForWork(wakeUp), this.#deps.coordinator.advanced(id, delivered)]);
+    } finally {
+      this.#wakeUp.abort();
+      await this.#endWait();
     }
-    if (id !== undefined) return await this.#runExclusively(id);
-    await this.#run();
-    return 'continue';
+  }
+
+  /** Ends this hook's wait at the coordinator. */
+  async #endWait(): Promise<void> {
+    if (this.#sharedId !== undefined)
+      await this.#deps.coordinator.unlock(this.#sharedId).catch(() => undefined);
   }
 
   #waitForWork(signal: AbortSignal): Promise<void> {
@@ -290,12 +305,12 @@ export class HookWorker {
   }
 
   /** Subscribes from this host's checkpoint, or from the cluster's position if that is later. */
-  #subscribe(shared: SourcePosition | undefined): HookFeed {
+  #subscribe(shared: SharedPosition | undefined): HookFeed {
     const { source, clock, log } = this.#deps;
     const { subtrees } = this.#hook;
     const own = this.#checkpoint;
-    if (shared !== undefined && (own?.origin !== shared.origin || own.revision < shared.revision))
-      this.#checkpoint = { ...shared, subtrees };
+    if (shared !== undefined && supersedes(shared, own))
+      this.#checkpoint = { origin: shared.origin, revision: shared.revision, subtrees };
     const feed = new HookFeed({
       subtrees,
       start: this.#checkpoint,
@@ -363,13 +378,16 @@ export class HookWorker {
     });
   }
 
-  /** Discards what other hosts have delivered, and publishes the checkpoint if they would repeat or miss events. */
-  async #synchronize(id: string): Promise<void> {
+  /**
+   * Discards what other hosts have delivered, and publishes the checkpoint if they would repeat or miss events. Returns
+   * the revision of the source up to which that is known.
+   */
+  async #synchronize(id: string): Promise<number> {
     const { coordinator } = this.#deps;
     const shared = await coordinator.position(id);
     const seen = this.#feed?.checkpoint;
     const own = this.#checkpoint;
-    if (seen === undefined || own === undefined) return;
+    if (seen === undefined || own === undefined) return 0;
     if (shared?.origin === seen.origin) {
       const { count } = this.#backlog;
       this.#backlog.discardThrough(shared.revision);
@@ -380,15 +398,33 @@ export class HookWorker {
     }
     const isUnpublished = this.#activity.is === 'Uncoordinated' || shared === undefined;
     if (isUnpublished && own.origin === seen.origin) await coordinator.advance(id, own);
+    return Math.max(...[own, shared].map((known) => (known?.origin === seen.origin ? known.revision : 0)));
   }
 
-  async #runExclusively(id: string): Promise<'continue' | 'poll'> {
-    const { coordinator } = this.#deps;
-    const lock = await coordinator.lock(id, this.#hook.timeoutMs + LOCK_MARGIN_MS);
-    if (lock.status === 'held') {
-      this.#setActivity({ is: 'RunningElsewhere', host: lock.host });
-      return 'poll';
+  /** Returns false if the position has moved first, or the worker is closed. */
+  async #awaitLock(id: string, after: SourcePosition): Promise<boolean> {
+    const request = {
+      after,
+      limitMs: this.#hook.timeoutMs + LOCK_MARGIN_MS,
+      failures: this.#failure?.count ?? 0,
+    };
+    this.#isAwaitingLock = true;
+    try {
+      for (let knownHolder: string | undefined; !this.#closing.signal.aborted; ) {
+        const lock = await this.#deps.coordinator.lock(id, { ...request, knownHolder });
+        if (lock.status !== 'held') return lock.status === 'acquired';
+        knownHolder = lock.host;
+        this.#setActivity({ is: 'RunningElsewhere', host: lock.host });
+      }
+      return false;
+    } finally {
+      this.#isAwaitingLock = false;
     }
+  }
+
+  async #runExclusively(id: string, after: SourcePosition): Promise<void> {
+    const { coordinator } = this.#deps;
+    if (!(await this.#awaitLock(id, after))) return;
     const lost = new AbortController();
     const onLost = (): void => lost.abort();
     void coordinator.lockEnded(id).then(onLost, onLost);
@@ -399,7 +435,6 @@ export class HookWorker {
     } finally {
       await coordinator.unlock(id);
     }
-    return 'continue';
   }
 
   /** Runs the command once, with the whole backlog. A run that is cancelled counts as neither success nor failure. */

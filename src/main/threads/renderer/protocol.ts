@@ -51,6 +51,7 @@ export interface MainThreadMethods extends Pick<RolloutSlots, 'acquire' | 'relea
   event(event: RenderEvent): void;
   hookPosition: HookCoordinator['position'];
   advanceHook: HookCoordinator['advance'];
+  hookAdvanced: HookCoordinator['advanced'];
   lockHook: HookCoordinator['lock'];
   hookLockEnded: HookCoordinator['lockEnded'];
   unlockHook: HookCoordinator['unlock'];

@@ -176,7 +176,8 @@ class RendererSession {
       coordinator: {
         position: (id) => main.call('hookPosition', id),
         advance: (id, position) => main.call('advanceHook', id, position),
-        lock: (id, limitMs) => main.call('lockHook', id, limitMs),
+        advanced: (id, after) => main.call('hookAdvanced', id, after),
+        lock: (id, request) => main.call('lockHook', id, request),
         lockEnded: (id) => main.call('hookLockEnded', id),
         unlock: (id) => main.call('unlockHook', id),
       },

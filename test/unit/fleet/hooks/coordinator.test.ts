@@ -1,66 +1,78 @@
 import { expect, test } from 'vitest';
 import { StoreHookCoordinator } from '../../../../src/fleet/hooks/coordinator.js';
-import { VirtualClock } from '../../../sim/clock.js';
-import { SimulatedStore } from '../registration/fake-store.js';
+import { readQueue } from '../../../../src/fleet/queue/queue.js';
+import { silentLog } from '../../../../src/lib/io/log.js';
+import { put } from '../../store/member/single-member.js';
+import { queueDeps } from '../queue/support.js';
+import { fleetStore } from '../support.js';
 
-function setup() {
-  const clock = new VirtualClock();
-  const store = new SimulatedStore(clock);
-  let lease = 0n;
-  const host = (name: string) =>
-    new StoreHookCoordinator(() => name, { store, clock, leases: { next: () => ++lease } });
-  const finish = async <Result>(task: Promise<Result>) => (await Promise.all([task, clock.advance(100)]))[0];
-  return { clock, store, a: host('a'), b: host('b'), finish };
+const PREFIX = '/_confetd/hooks/locks/h/';
+const REQUEST = { after: { origin: 'c', revision: 1 }, limitMs: 60_000, failures: 0, knownHolder: undefined };
+
+async function setup() {
+  const store = await fleetStore();
+  const { clock } = store;
+  const connection = store.connect();
+  const a = new StoreHookCoordinator(() => 'a', { ...queueDeps(connection.api, clock, 0), log: silentLog });
+  const b = new StoreHookCoordinator(() => 'b', { ...queueDeps(store.api, clock, 1), log: silentLog });
+  for (let revision = 0; revision < 10; revision++) await clock.until(store.member.put(put('/x', '')));
+  return { ...store, connection, a, b };
 }
 
 test('a lock outlasts its TTL while it is renewed, but not its limit', async () => {
-  const { clock, a, b, finish } = setup();
-  expect(await finish(a.lock('h', 60_000))).toEqual({ status: 'acquired' });
+  const { clock, a, b } = await setup();
+  expect(await clock.until(a.lock('h', REQUEST))).toEqual({ status: 'acquired' });
   await clock.advance(59_000);
-  expect(await finish(b.lock('h', 60_000))).toEqual({ status: 'held', host: 'a' });
-  await clock.advance(7_000);
-  expect(await finish(b.lock('h', 60_000))).toEqual({ status: 'acquired' });
+  expect(await clock.until(b.lock('h', REQUEST))).toEqual({ status: 'held', host: 'a' });
+  expect(await clock.until(b.lock('h', { ...REQUEST, knownHolder: 'a' }), 8_000)).toEqual({
+    status: 'acquired',
+  });
 });
 
 test('a holder that is cut off gives up before its lease expires', async () => {
-  const { clock, store, a, finish } = setup();
-  await finish(a.lock('h', 60_000));
-  const holderAtEnd = a.lockEnded('h').then(() => store.get('/_confetd/hooks/locks/h')?.value.toString());
+  const { clock, api, connection, a } = await setup();
+  await clock.until(a.lock('h', REQUEST));
   await clock.advance(2_500);
-  store.condition = 'partitioned';
-  await clock.advance(10_000);
-  expect(await holderAtEnd).toBe('a');
+  connection.cut();
+  await clock.until(a.lockEnded('h'));
+  expect(await clock.until(readQueue(api, PREFIX))).toMatchObject({ slots: [{ value: 'a' }] });
 });
 
 test('a position never moves back', async () => {
-  const { store, a, b, finish } = setup();
-  store.revision = 100;
-  await finish(
+  const { clock, a, b } = await setup();
+  await clock.until(
     Promise.all([a.advance('h', { origin: 'c', revision: 8 }), b.advance('h', { origin: 'c', revision: 9 })]),
   );
-  await finish(a.advance('h', { origin: 'c', revision: 7 }));
-  expect(await finish(a.position('h'))).toEqual({ origin: 'c', revision: 9 });
+  await clock.until(a.advance('h', { origin: 'c', revision: 7 }));
+  expect(await clock.until(a.position('h'))).toMatchObject({ origin: 'c', revision: 9 });
 });
 
-test('keys that no host has written can’t stop a hook', async () => {
-  const { store, a, finish } = setup();
-  for (const value of ['{', '{"origin":"c","revision":999999}']) {
-    store.set('/_confetd/hooks/positions/h', value);
-    expect(await finish(a.position('h'))).toBeUndefined();
-  }
-  store.set('/_confetd/hooks/locks/h', 'without a lease');
-  expect(await finish(a.lock('h', 1_000))).toEqual({ status: 'acquired' });
+test('a wait for the lock ends when the position moves, and fails when the store does', async () => {
+  const { clock, connection, a, b } = await setup();
+  await clock.until(b.lock('h', REQUEST));
+  const first = a.lock('h', { ...REQUEST, knownHolder: 'b' });
+  await clock.until(b.advance('h', { origin: 'c', revision: 2 }));
+  expect(await clock.until(first, 100)).toEqual({ status: 'ended' });
+  const second = a.lock('h', { ...REQUEST, after: { origin: 'c', revision: 2 }, knownHolder: 'b' });
+  await clock.advance(100);
+  connection.cut();
+  await expect(clock.until(second, 100)).rejects.toMatchObject({ code: 'unavailable' });
 });
 
 test('a lock is taken over when it has lasted longer than any run, but not while it changes hands', async () => {
-  const { clock, store, a, finish } = setup();
-  store.addLease(1_000n, 1_000_000);
-  for (const host of ['x', 'y', 'z']) {
-    store.set('/_confetd/hooks/locks/h', host, 1_000n);
-    expect(await finish(a.lock('h', 60_000))).toEqual({ status: 'held', host });
+  const { clock, member, a } = await setup();
+  const request = { ...REQUEST, knownHolder: 'x' };
+  const statuses: string[] = [];
+  await clock.until(member.leaseGrant({ ID: 1n, TTL: 1_000_000 }));
+  const changeHands = () => clock.until(member.put(put(`${PREFIX}slots/0`, 'x', 1n)));
+  await changeHands();
+  const acquired = (async () => {
+    while (statuses.at(-1) !== 'acquired') statuses.push((await a.lock('h', request)).status);
+  })();
+  for (let turn = 0; turn < 3; turn++) {
     await clock.advance(59_000);
-    expect(await finish(a.lock('h', 60_000))).toEqual({ status: 'held', host });
+    await changeHands();
   }
-  await clock.advance(7_000);
-  expect(await finish(a.lock('h', 60_000))).toEqual({ status: 'acquired' });
+  expect(statuses).not.toContain('acquired');
+  await clock.until(acquired, 150_000);
 });

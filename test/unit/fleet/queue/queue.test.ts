@@ -132,7 +132,7 @@ test.each([1, 2, 3, 4, 5, 6])('keeps the limit and admits everyone amid faults, 
   const done = Promise.all(
     hosts.map(async ({ turn, connection }) => {
       // Some transactions are applied, but their answers are lost.
-      const { txn } = connection.api;
+      const txn = connection.api.txn.bind(connection.api);
       connection.api.txn = async (request) => {
         const response = await txn(request);
         if (random.float() < 0.1) throw new Error('timed out');

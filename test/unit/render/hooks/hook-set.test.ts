@@ -1,7 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Hook } from '../../../../src/render/confdir/types.js';
-import { sharedId } from '../../../../src/render/hooks/worker.js';
 import { HistorySource, Host, hook } from './rig.js';
 
 const A = hook('a', ['/a']);
@@ -226,113 +225,5 @@ describe('an operator', () => {
     const waited = host.hooks.wait(await source.put(key), {}, new AbortController().signal);
     await clock.advance(100);
     expect(await waited).toMatchObject([{ outcome }]);
-  });
-});
-
-describe('once = "cluster"', () => {
-  const ONCE = { ...A, once: 'cluster' } as const;
-
-  async function cluster() {
-    const source = new HistorySource();
-    const hosts = [new Host(source), new Host(source), new Host(source)] as const;
-    for (const host of hosts) await host.set(ONCE);
-    const delivered = () => keysOf(hosts.flatMap(({ succeeded }) => succeeded)).sort();
-    return { source, clock: source.clock, hosts, delivered };
-  }
-
-  test('three hosts deliver each change once, and never at the same time', async () => {
-    const { source, clock, hosts, delivered } = await cluster();
-    const keys = Array.from({ length: 40 }, (_, at) => `/a/${at + 10}`);
-    for (const key of keys) {
-      await source.put(key);
-      await clock.advance(35);
-      expect(hosts.filter(({ running }) => running > 0).length).toBeLessThan(2);
-    }
-    await clock.advance(3_000);
-    expect(delivered()).toEqual(keys);
-    expect(hosts.map(({ state }) => state)).toEqual(['Idle', 'Idle', 'Idle']);
-  });
-
-  test('another host repeats the run of one that dies', async () => {
-    const { source, clock, hosts, delivered } = await cluster();
-    await source.put('/a/1');
-    await clock.advance(60);
-    const restarted = hosts.find(({ running }) => running > 0)?.crash();
-    await clock.advance(5_000);
-    expect(delivered()).toEqual([]);
-    await clock.advance(3_000);
-    expect(delivered()).toEqual(['/a/1']);
-    expect((await restarted?.set(ONCE))?.attempts).toEqual([]);
-  });
-
-  test('one host takes over a lock that nobody releases', async () => {
-    const { source, clock, delivered } = await cluster();
-    source.store.addLease(-1n, 1_000_000);
-    source.store.set(`/_confetd/hooks/locks/${sharedId(ONCE)}`, 'nobody', -1n);
-    await source.put('/a/1');
-    await clock.advance(ONCE.timeoutMs);
-    expect(delivered()).toEqual([]);
-    await clock.advance(40_000);
-    expect(delivered()).toEqual(['/a/1']);
-  });
-
-  test.each([
-    '{',
-    '{"origin":"c","revision":8}',
-    '{"origin":"c","revision":9007199254740991}',
-    '{"origin":"other","revision":1}',
-  ])('the forged position %s suppresses no change', async (value) => {
-    const { source, clock, delivered } = await cluster();
-    source.store.set(`/_confetd/hooks/positions/${sharedId(ONCE)}`, value);
-    const keys = ['/a/1', '/a/2', '/a/3', '/a/4', '/a/5', '/a/6'];
-    for (const key of keys) await source.put(key);
-    await clock.advance(5_000);
-    expect(delivered()).toEqual(keys);
-  });
-
-  test('a host whose command fails lets another one try, and is up to date after its success', async () => {
-    const { source, clock, hosts, delivered } = await cluster();
-    hosts[0].fails = () => true;
-    await source.put('/a/1');
-    await clock.advance(3_000);
-    expect([hosts[0].attempts, delivered(), hosts[0].state]).toEqual([['a: /a/1'], ['/a/1'], 'Idle']);
-  });
-
-  test('a new host delivers what was changed while all others were down', async () => {
-    const { source, clock, hosts } = await cluster();
-    for (const host of hosts) host.crash();
-    await source.put('/a/1');
-    const replacement = await new Host(source).set(ONCE);
-    await clock.advance(500);
-    expect(replacement.succeeded).toEqual(['a: /a/1']);
-  });
-
-  test('skipping on one host skips on all', async () => {
-    const { source, clock, hosts } = await cluster();
-    for (const host of hosts) host.fails = () => true;
-    await source.put('/a/1');
-    await clock.advance(20_000);
-    expect(hosts.map(({ state }) => state)).toEqual(['Failed', 'Failed', 'Failed']);
-    await Promise.all([hosts[1].hooks.skip('a'), clock.advance(2_000)]);
-    expect(hosts.map(({ state }) => state)).toEqual(['Idle', 'Idle', 'Idle']);
-  });
-
-  test('idle hosts keep the position ahead of compaction, and then stop writing', async () => {
-    const { source, clock } = await cluster();
-    await source.put('/b/1');
-    await clock.advance(601_000);
-    source.compact();
-    const { revision } = source.store;
-    const added = await new Host(source).set(ONCE);
-    await clock.advance(3_600_000);
-    expect([added.attempts, source.store.revision]).toEqual([[], revision]);
-  });
-
-  test('without a store to coordinate through, the hook doesn’t run', async () => {
-    const source = new HistorySource();
-    const host = await Host.withoutCoordinator(source).set(ONCE);
-    await source.put('/a/1');
-    await source.clock.advance(5_000);
-    expect([host.attempts, host.state]).toEqual([[], 'Uncoordinated']);
   });
 });

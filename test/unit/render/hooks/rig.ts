@@ -1,6 +1,7 @@
 import { StoreHookCoordinator } from '../../../../src/fleet/hooks/coordinator.js';
 import type { Clock } from '../../../../src/lib/io/clock.js';
-import { silentLog } from '../../../../src/lib/io/log.js';
+import { logTo, silentLog } from '../../../../src/lib/io/log.js';
+import { storeOrigin } from '../../../../src/lib/store-history.js';
 import type { RunCommand } from '../../../../src/lib/subprocess/types.js';
 import type {
   Change,
@@ -11,11 +12,13 @@ import type {
 } from '../../../../src/render/backends/source.js';
 import { keyOfChange } from '../../../../src/render/backends/subtree.js';
 import type { Hook } from '../../../../src/render/confdir/types.js';
-import { type HookCoordinator, NO_COORDINATOR } from '../../../../src/render/hooks/coordinator.js';
+import { NO_COORDINATOR } from '../../../../src/render/hooks/coordinator.js';
 import { HookSet } from '../../../../src/render/hooks/hook-set.js';
 import type { HookRun } from '../../../../src/render/hooks/report.js';
 import { VirtualClock } from '../../../sim/clock.js';
-import { SimulatedStore } from '../../fleet/registration/fake-store.js';
+import { queueDeps } from '../../fleet/queue/support.js';
+import type { Connection, fleetStore } from '../../fleet/support.js';
+import { put } from '../../store/member/single-member.js';
 
 export function hook(name: string, subtrees: readonly string[], more: Partial<Hook> = {}): Hook {
   const position = { file: 'h.toml', line: 1, column: 1 };
@@ -23,20 +26,34 @@ export function hook(name: string, subtrees: readonly string[], more: Partial<Ho
   return { name, position, subtrees, command: name, ...defaults, ...more };
 }
 
-/** A source with a history, whose revisions are shared with the store that holds the hooks' locks and positions. */
+type Store = Awaited<ReturnType<typeof fleetStore>>;
+
+/** A source with a history. With a store for the hooks' locks and positions, it has that store's revisions. */
 export class HistorySource implements Source {
   readonly name = 'history';
-  readonly clock = new VirtualClock();
-  readonly store = new SimulatedStore(this.clock);
+  readonly clock: VirtualClock;
+  readonly store: Store | undefined;
   canResume = true;
   origin = 'c';
+  #revision = 1;
   #compacted = 0;
   readonly #log: { readonly revision: number; readonly change: Change }[] = [];
   readonly #listeners = new Set<SourceListener>();
 
+  constructor(store?: Store) {
+    this.store = store;
+    this.clock = store?.clock ?? new VirtualClock();
+    if (store !== undefined) this.origin = storeOrigin(store.member.identity.clusterId, store.member.term);
+  }
+
+  get revision(): number {
+    return this.store?.member.revision ?? this.#revision;
+  }
+
   /** Changes a key, or deletes it if the value is null. Returns the revision. */
   async put(key: string, value: string | null = 'v'): Promise<number> {
-    const modRevision = ++this.store.revision;
+    const stored = this.store && (await this.clock.until(this.store.member.put(put(key, value ?? ''))));
+    const modRevision = stored?.header?.revision ?? ++this.#revision;
     const change: Change =
       value === null
         ? { type: 'delete', key, modRevision }
@@ -49,13 +66,13 @@ export class HistorySource implements Source {
   }
 
   compact(): void {
-    this.#compacted = this.store.revision;
+    this.#compacted = this.revision;
   }
 
   subscribe(_subtrees: readonly string[], listener: SourceListener) {
     const timer = this.clock.schedule(0, () => {
       const from = listener.resumeFrom?.();
-      const currentRevision = this.store.revision;
+      const currentRevision = this.revision;
       const isResumed = this.canResume && from?.origin === this.origin && from.revision >= this.#compacted;
       const start = isResumed ? Math.min(from.revision, currentRevision) : currentRevision;
       listener.snapshot({ ...this.#at(start), currentRevision });
@@ -70,7 +87,7 @@ export class HistorySource implements Source {
     return { close };
   }
 
-  load = async (): Promise<Snapshot> => this.#at(this.store.revision);
+  load = async (): Promise<Snapshot> => this.#at(this.revision);
   close = (): Promise<void> => Promise.resolve();
 
   #at(revision: number): Snapshot {
@@ -83,24 +100,30 @@ export class HistorySource implements Source {
   }
 }
 
-let lastLease = 0n;
+let processes = 0;
 
-/** One process with hooks. Its commands take 100 ms, and fail if `fails` says so. */
+/** One process with hooks. Its commands take `commandMs`, and fail if `fails` says so. */
 export class Host {
   /** `COMMAND: KEY KEY`, with `-KEY` for a deletion and `(GAP)` first, for each run that has ended by itself. */
   readonly attempts: string[] = [];
   readonly succeeded: string[] = [];
   readonly runs: HookRun[] = [];
+  readonly warnings: string[] = [];
   readonly hooks: HookSet;
+  readonly connection: Connection | undefined;
+  readonly name: string;
   readonly #source: HistorySource;
   readonly #disk: Map<string, string>;
   fails: (run: string) => boolean = () => false;
   /** Thrown instead of starting a command. */
   startError: Error | undefined;
   running = 0;
+  commandMs = 100;
   #isDead = false;
 
-  constructor(source: HistorySource, disk = new Map<string, string>(), coordinator?: HookCoordinator) {
+  constructor(source: HistorySource, disk = new Map<string, string>(), name = 'host') {
+    this.name = name;
+    this.connection = source.store?.connect();
     this.#source = source;
     this.#disk = disk;
     // Nothing that a dead process has scheduled or requested takes place.
@@ -112,7 +135,8 @@ export class Host {
     };
     const alive = <Result>(task: () => Promise<Result>) =>
       this.#isDead ? new Promise<never>(() => {}) : task();
-    const { store } = source;
+    const log = logTo((level, _fields, message) => level === 'warn' && this.warnings.push(message));
+    const api = this.connection?.api;
     const run: RunCommand = (command, { input = '', env = {}, signal }) =>
       new Promise((resolve) => {
         if (this.startError !== undefined) throw this.startError;
@@ -132,7 +156,7 @@ export class Host {
           resolve(commandResult(ok, text));
         };
         const cancel = (): void => end(false);
-        const timer = clock.schedule(100, () => {
+        const timer = clock.schedule(this.commandMs, () => {
           this.attempts.push(text);
           const ok = !this.fails(text);
           if (ok) this.succeeded.push(text);
@@ -151,24 +175,11 @@ export class Host {
         saveText: (name, text) => alive(async () => void disk.set(name, text)),
       },
       coordinator:
-        coordinator ??
-        new StoreHookCoordinator(() => 'host', {
-          clock,
-          leases: { next: () => ++lastLease },
-          store: {
-            read: (...args) => alive(() => store.read(...args)),
-            grant: (...args) => alive(() => store.grant(...args)),
-            renew: (...args) => alive(() => store.renew(...args)),
-            revoke: (...args) => alive(() => store.revoke(...args)),
-            put: (...args) => alive(() => store.put(...args)),
-          },
-        }),
+        api === undefined
+          ? NO_COORDINATOR
+          : new StoreHookCoordinator(() => name, { ...queueDeps(api, clock, processes++), log }),
       onChange: (_report, run) => run && this.runs.push(run),
     });
-  }
-
-  static withoutCoordinator(source: HistorySource): Host {
-    return new Host(source, new Map(), NO_COORDINATOR);
   }
 
   /** Sets the hooks, and lets them start. */
@@ -180,7 +191,8 @@ export class Host {
   /** Ends the process without any cleanup, and returns its successor, which has no hooks yet. */
   crash(): Host {
     this.#isDead = true;
-    return new Host(this.#source, this.#disk);
+    this.connection?.cut();
+    return new Host(this.#source, this.#disk, this.name);
   }
 
   get state(): string | undefined {

@@ -1,0 +1,120 @@
+import { sleep, type Timer } from '../../lib/io/index.js';
+import { printable } from '../../lib/text/index.js';
+import type { LockRequest } from '../../render/hooks/index.js';
+import { slotKey } from '../queue/keys.js';
+import { acquireSlot, type QueueDeps, type Slot } from '../queue/queue.js';
+import { deleteOp, notPutAfter } from '../queue/txn.js';
+import { type Entry, singleKey } from '../records/api.js';
+import { follow } from '../records/follow.js';
+import type { IgnoredRecord } from '../records/parse.js';
+
+/** Another host takes over this long after the holder's death. Longer than an election, which must not end a run. */
+export const LOCK_TTL_SECONDS = 6;
+const RENEW_MS = 1_000;
+/** A holder that can't renew its lease gives up before it expires, which leaves time to terminate the command. */
+const GIVE_UP_MS = LOCK_TTL_SECONDS * 1_000 - 1_000;
+/** How long the host that ran the hook last has to take the lock, before the others queue for it. */
+const STANDBY_MS = 1_000;
+/** Lets hosts that learn of a change at about the same time line up by name. */
+const LINE_UP_MS = 100;
+const MAX_HOST_NAME_LENGTH = 255;
+
+export interface LockAttempt extends Omit<LockRequest, 'after'> {
+  /** The prefix of the lock's queue. */
+  readonly prefix: string;
+  readonly host: string;
+  /** See `PositionRecord.host`. */
+  readonly lastHost: string;
+  readonly onIgnored: (record: IgnoredRecord) => void;
+  /** Must abort the attempt's signal. */
+  readonly onError: (error: unknown) => void;
+}
+
+/**
+ * Waits for a hook's lock. The host that ran the hook last asks at once. The others stand by, and queue only if the lock
+ * is free while they still need it, so they write nothing for an ordinary change.
+ * @returns the lock, the name of a holder that the caller doesn't know yet, or undefined if the caller should ask again.
+ */
+export async function awaitLock(
+  attempt: LockAttempt,
+  deps: QueueDeps,
+  signal: AbortSignal,
+): Promise<Slot | string | undefined> {
+  const { prefix, host, lastHost, failures, knownHolder, onIgnored, onError } = attempt;
+  const isNext = host === lastHost && failures === 0;
+  if (lastHost !== '' && lastHost !== host && failures === 0 && knownHolder === undefined)
+    await sleep(deps.clock, STANDBY_MS, signal);
+  const holder = await awaitRelease(attempt, deps, signal);
+  if (holder !== undefined || signal.aborted) return holder;
+  const request = {
+    prefix,
+    // By name alone, hosts whose command keeps failing could keep a healthy one from ever having its turn.
+    order: `${String(failures).padStart(6, '0')} ${host}`,
+    value: host,
+    parallel: 1,
+    slotTtlSeconds: LOCK_TTL_SECONDS,
+    delayMs: isNext ? 0 : LINE_UP_MS,
+    onIgnored,
+    onError,
+  };
+  return await acquireSlot(request, deps, signal);
+}
+
+/**
+ * Waits until the present holder, if any, has released the lock. Returns its name at once if the caller doesn't know it.
+ * A lock that lasts longer than any host would keep it is deleted, since it would block the hook indefinitely.
+ */
+async function awaitRelease(
+  { prefix, host, knownHolder, limitMs, onError }: LockAttempt,
+  deps: QueueDeps,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const key = slotKey(prefix, 0);
+  const range = singleKey(key);
+  const done = new AbortController();
+  let newHolder: string | undefined;
+  let abandoned: Timer | undefined;
+  const remove = ({ modRevision }: Entry): void => {
+    const request = { compare: [notPutAfter(range, modRevision)], success: [deleteOp(range)], failure: [] };
+    deps.api.txn(request).catch(onError);
+  };
+  const update = (entries: ReadonlyMap<string, Entry>, changes: unknown): void => {
+    const entry = entries.get(key);
+    const isHeld = entry !== undefined && entry.lease !== 0n && changes === undefined;
+    const holder = isHeld ? printable(entry.value.slice(0, MAX_HOST_NAME_LENGTH)) : undefined;
+    if (holder !== knownHolder && holder !== host) newHolder = holder;
+    if (!isHeld || newHolder !== undefined) done.abort();
+    else abandoned ??= deps.clock.schedule(limitMs + LOCK_TTL_SECONDS * 1_000, () => remove(entry));
+  };
+  const stop = (): void => done.abort();
+  if (signal.aborted) stop();
+  signal.addEventListener('abort', stop);
+  await follow(range, { update, interrupted: onError }, deps, done.signal);
+  signal.removeEventListener('abort', stop);
+  abandoned?.cancel();
+  return newHolder;
+}
+
+/** Renews a lock until `release` aborts. Aborts it when the lock is lost or has lasted `limitMs`, even during a request. */
+export async function keepLock(
+  { lease, grantedAtMs }: Slot,
+  limitMs: number,
+  { api, clock }: QueueDeps,
+  release: AbortController,
+): Promise<void> {
+  const { signal } = release;
+  let deadline: Timer | undefined;
+  const extend = (requestedAtMs: number): void => {
+    const endMs = Math.min(requestedAtMs + GIVE_UP_MS, grantedAtMs + limitMs);
+    deadline?.cancel();
+    deadline = clock.schedule(endMs - clock.monotonicMs(), () => release.abort());
+  };
+  extend(grantedAtMs);
+  signal.addEventListener('abort', () => deadline?.cancel());
+  for (await sleep(clock, RENEW_MS, signal); !signal.aborted; await sleep(clock, RENEW_MS, signal)) {
+    const requestedAtMs = clock.monotonicMs();
+    const ttl = await api.leaseKeepAlive(lease).catch(() => undefined);
+    if (ttl === 0) release.abort();
+    else if (ttl !== undefined && !signal.aborted) extend(requestedAtMs);
+  }
+}

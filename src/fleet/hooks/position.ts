@@ -1,0 +1,26 @@
+import * as v from 'valibot';
+import type { SourcePosition } from '../../render/backends/index.js';
+import type { Entry } from '../records/api.js';
+import { IgnoredRecord, parseRecord, RevisionSchema } from '../records/parse.js';
+
+const PositionSchema = v.object({
+  origin: v.string(),
+  revision: v.pipe(RevisionSchema, v.minValue(1)),
+  /** The host that has last run the hook with success; '' if none has. */
+  host: v.optional(v.string(), ''),
+});
+
+/** The value of `hooks/positions/ID`. */
+export type PositionRecord = v.InferOutput<typeof PositionSchema>;
+
+/** A position in the future is ignored, because it would suppress the hook until the store reaches it. */
+export function parsePosition(entry: Entry): PositionRecord | IgnoredRecord {
+  const record = parseRecord(PositionSchema, entry);
+  if (record instanceof IgnoredRecord) return record;
+  // The revision that saved the position contains no event. Otherwise each save would call for another one.
+  return entry.modRevision === record.revision + 1 ? { ...record, revision: entry.modRevision } : record;
+}
+
+export function isAfter(position: SourcePosition, other: SourcePosition): boolean {
+  return position.origin === other.origin && position.revision > other.revision;
+}
