@@ -3,6 +3,7 @@
  *
  * - Reports (`reporter.ts`, `report.ts`, `hosts.ts`): each host publishes the state of its files and hooks, at most
  *   once a second.
+ * - Requests (`requests/`): a command such as `put --wait --fleet` asks all hosts, and each answers for itself.
  * - Rollouts (`rollout/`): a host needs a slot before it changes a service, and the first failure halts the others.
  * - Hooks (`hooks/`): one host at a time runs a hook with `once = "cluster"`, from a position that all hosts share.
  * - Queues (`queue/`): hosts wait in order for the slots of a rollout, and for the lock of a hook.
@@ -15,6 +16,7 @@
 export { FleetHooks } from './daemon/hooks.js';
 export { Registrations } from './daemon/registrations.js';
 export { FleetReports } from './daemon/reports.js';
+export { FleetRequests } from './daemon/requests.js';
 export { FleetSlots, fleetHostName } from './daemon/rollout-slots.js';
 export { FleetStore, type LocalMember } from './daemon/store.js';
 export { type Host, type HostList, listHosts, type Presence } from './hosts/list.js';
@@ -50,6 +52,16 @@ export {
   type ReportedReason,
   type ReportedStatus,
 } from './report.js';
+export { askHosts, checkMayAsk, type Replies } from './requests/ask.js';
+export { isHostPattern } from './requests/host-pattern.js';
+export {
+  type AnswerMessage,
+  type FleetAnswer,
+  type FleetRequest,
+  type RequestKind,
+  requestPrefix,
+  unreadByAll,
+} from './requests/records.js';
 export { isObsoleteHalt } from './rollout/obsolete-halt.js';
 export {
   controlRollout,

@@ -30,6 +30,8 @@ const deps: CliDeps = {
   readFile: (path) => readFile(path),
   streamFile: (path) => createReadStream(path),
   snapshots: async () => (await import('./adapters/snapshot-files.js')).snapshotFiles,
+  configDigest: async (confdir) =>
+    (await import('../render/confdir/index.js')).requireConfigDigest(confdir, clock),
   serviceHost: async () => (await importLinuxHost()).linuxHost(clock),
   services: async () => (await import('./adapters/service-deps.js')).serviceDeps,
   execute,

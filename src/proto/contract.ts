@@ -3,22 +3,24 @@
 
 import type { ReasonName } from './render-status.js';
 
-/** What a command has found out about its change, other than that it was applied. */
-export type Finding =
-  /** A file or a hook that reads the change has failed, or is blocked or paused, or would be. */
-  | 'failed'
-  /** A template or a `for_each` leaves out a value of the change. */
-  | 'skipped'
-  /** A file has a check that couldn't run. */
-  | 'unchecked'
-  /** A file is written, but its service is stopped, doesn't include it, or shows no proof that it has loaded it. */
-  | 'unconfirmed'
-  /** A service accepts the change, but has a warning that it didn't have before. */
-  | 'warned'
-  /** No file or hook reads a key of the change. */
-  | 'unread'
-  /** Any other warning. Only a command that concerns all files counts these. */
-  | 'warning';
+/** What a command may find out about its change, other than that it was applied; the most severe first. */
+export const FINDINGS = [
+  // A file or a hook that reads the change has failed, or is blocked or paused, or would be.
+  'failed',
+  // A template or a `for_each` leaves out a value of the change.
+  'skipped',
+  // A file has a check that couldn't run.
+  'unchecked',
+  // A file is written, but its service is stopped, doesn't include it, or shows no proof that it has loaded it.
+  'unconfirmed',
+  // A service accepts the change, but has a warning that it didn't have before.
+  'warned',
+  // No file or hook reads a key of the change.
+  'unread',
+  // Any other warning. Only a command that concerns all files counts these.
+  'warning',
+] as const;
+export type Finding = (typeof FINDINGS)[number];
 
 /** Which of the flags `--check` and `--strict` the user has given. */
 export interface Strictness {

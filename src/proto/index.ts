@@ -10,6 +10,7 @@ export {
   CAVEATS,
   type Caveat,
   caveatOf,
+  FINDINGS,
   type Finding,
   isFailure,
   type Strictness,
@@ -37,4 +38,5 @@ export {
   stateText,
 } from './render-status.js';
 export { varintBytes, writeVarint, writeVarint64 } from './varint.js';
+export { isWarning, outcomeOfChange, outcomeOfRevision, type WaitOutcome } from './wait-outcome.js';
 export { BinaryReader, BinaryWriter, EMPTY, WireType } from './wire.js';

@@ -138,6 +138,8 @@ export class RunningCommand {
         };
         return { ...serviceDeps, onSignal };
       },
+      configDigest: async (confdir) =>
+        (await import('../../src/render/confdir/digest.js')).requireConfigDigest(confdir, new NodeClock()),
       serviceHost: () => Promise.reject(new Error('this test has no host')),
       execute: (command, variables) => captured(command, variables, onOutput),
       interruptSignal: () => this.#abort.signal,

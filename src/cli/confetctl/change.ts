@@ -2,7 +2,7 @@
 
 import { byteText, goQuote } from '../../lib/text/index.js';
 import type { RenderWaitRequest } from '../../proto/generated/render.js';
-import { type Finding, isFailure, MAX_WAIT_KEYS, type Strictness } from '../../proto/index.js';
+import { FINDINGS, type Finding, isFailure, MAX_WAIT_KEYS, type Strictness } from '../../proto/index.js';
 import { cleanKey } from '../../render/backends/index.js';
 import { failure } from '../exit-error.js';
 import { abbreviateList } from '../progress.js';
@@ -14,8 +14,6 @@ export interface Change {
   /** Its first revision; undefined if nothing was written, because the keys already were as requested. */
   readonly since: number | undefined;
   readonly written: readonly Buffer[];
-  /** If nothing was written: the revision of the last change of each of `written`. */
-  readonly modRevisions?: readonly number[];
   /** Undefined if it deletes a range, whose keys only the store knows. */
   readonly deleted: readonly Buffer[] | undefined;
 }
@@ -65,7 +63,7 @@ export function describeUnread(
   return names.length === 0 ? undefined : unreadText(names, where);
 }
 
-const FINDINGS: Readonly<Record<Finding, string>> = {
+const CLAUSES: Readonly<Record<Finding, string>> = {
   failed: 'there are errors',
   skipped: 'a value is skipped',
   unchecked: 'a check could not run',
@@ -81,9 +79,8 @@ export function enforceContract(
   strictness: Strictness,
   message: (clause: string, finding: Finding) => string,
 ): void {
-  const bySeverity = Object.keys(FINDINGS) as Finding[];
-  const finding = bySeverity.find((one) => findings.includes(one) && isFailure(one, strictness));
+  const finding = FINDINGS.find((one) => findings.includes(one) && isFailure(one, strictness));
   if (finding === undefined) return;
   const flag = isFailure(finding, {}) ? '' : `--${strictness.strict === true ? 'strict' : 'check'}: `;
-  throw failure(flag + message(FINDINGS[finding], finding));
+  throw failure(flag + message(CLAUSES[finding], finding));
 }

@@ -84,6 +84,8 @@ export interface CliDeps {
   services(): Promise<RegisterDeps>;
   /** The host on which `service try` looks for a service. */
   serviceHost(): Promise<Host>;
+  /** The digest that a host reports if it has this configuration directory. Rejects if it has no conf.d. */
+  configDigest(confdir: string): Promise<string>;
   /**
    * Runs a command on this process's terminal with additional environment variables, and waits for it to exit. Never
    * rejects.

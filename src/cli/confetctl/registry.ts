@@ -90,7 +90,11 @@ export const COMMANDS: Readonly<Record<string, CommandEntry<Invocation>>> = {
     'fleetStatus',
     'shows for each host whether its files match the keys',
   ),
-  'fleet wait': lazyCommand(fleetWait, 'fleetWait', 'waits until every host has rendered up to a revision'),
+  'fleet wait': lazyCommand(
+    fleetWait,
+    'fleetWait',
+    'waits until every host has applied a revision, or a deployment',
+  ),
   'fleet why': lazyCommand(fleetWhy, 'fleetWhy', 'shows the problems of all hosts, and how to fix them'),
   get: lazyCommand(get, 'get', 'reads one key, a prefix or a range'),
   history: lazyCommand(history, 'history', 'shows who changed a key, and when'),

@@ -154,7 +154,7 @@ export class HostReporter {
       if (this.#writer.hasWritten && !hasNewProblem && nowMs < this.#deferredUntilMs) return true;
     }
     this.#deferredUntilMs = undefined;
-    const source = { version: this.#options.version, digest: '' };
+    const source = { version: this.#options.version, digest: status.configDigest };
     if (!(await this.#writer.write(buildReport(status), source))) return false;
     this.#writtenProblems = problems;
     if (this.#warning !== undefined) this.#deps.log.info({}, 'this host reports to the cluster again');

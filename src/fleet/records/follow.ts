@@ -11,7 +11,7 @@ export interface FollowDeps {
 
 export interface FollowListener {
   /**
-   * `entries` are all keys of the range, and are only valid during the call. `changes` is undefined after they were
+   * `entries` are all keys of the range; later changes are applied to the same map. `changes` is undefined after they were
    * read in full, which is the case at first and after each interruption.
    */
   update(entries: ReadonlyMap<string, Entry>, changes: readonly KeyChange[] | undefined): void;

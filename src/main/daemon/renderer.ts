@@ -2,6 +2,7 @@ import { packageVersion } from '../../cli/index.js';
 import {
   FleetHooks,
   FleetReports,
+  FleetRequests,
   FleetSlots,
   FleetStore,
   fleetHostName,
@@ -41,9 +42,13 @@ export function createRenderer(server: DaemonServer, context: DaemonContext): Re
         onStopped: lifecycle.replaceExitCode,
       }),
     );
-  const { store, registrations, slots, hooks, reports } = createFleetComponents(
+  const { store, registrations, slots, hooks, reports, requests } = createFleetComponents(
     server,
-    { status: () => renderer.status() },
+    {
+      status: () => renderer.status(),
+      wait: (...args) => renderer.wait(...args),
+      accept: (dest) => renderer.accept(dest),
+    },
     context,
   );
   const show = isInteractive
@@ -76,6 +81,7 @@ export function createRenderer(server: DaemonServer, context: DaemonContext): Re
       warnIfOpen(event);
       command?.onEvent(event);
       reports?.changed();
+      void requests?.start();
       unit.changed();
       if (event.type !== 'ready') return;
       if (event.lacksKeys && backendNames(flags) === 'env') lifecycle.fail(missingVariablesError());
@@ -95,10 +101,10 @@ function missingVariablesError(): ConfetdError {
   );
 }
 
-/** Creates the components that coordinate with other hosts: service registrations, rollouts, hooks and status reports. */
+/** Creates the components that coordinate with other hosts: service registrations, rollouts, hooks, reports and requests. */
 function createFleetComponents(
   server: DaemonServer,
-  render: Pick<RenderControl, 'status'>,
+  render: Pick<RenderControl, 'status' | 'wait' | 'accept'>,
   { config, flags, clock, log, lifecycle }: DaemonContext,
 ) {
   const member = server.keys;
@@ -128,7 +134,9 @@ function createFleetComponents(
         }),
       )
     : undefined;
-  return { store, registrations, slots, hooks, reports };
+  const requests =
+    reports && lifecycle.add(new FleetRequests({ name: () => reports.reportedAs, store, render, log }));
+  return { store, registrations, slots, hooks, reports, requests };
 }
 
 /** Tells systemd and the terminal that every file has been rendered, or has failed, once. */

@@ -760,6 +760,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"skipped_keys","jsonName":"skippedKeys","number":22,"type":"string","repeated":true},
     {"name":"changed_revision","jsonName":"changedRevision","number":24,"type":"int64"},
     {"name":"declared","number":25,"type":"message","typeName":"confetdpb.DeclaredResource","repeated":true},
+    {"name":"config_digest","jsonName":"configDigest","number":26,"type":"string"},
   ],
   "confetdpb.DeclaredResource": [
     {"name":"dest","number":1,"type":"string"},

@@ -548,6 +548,8 @@ export interface RenderStatusResponse {
   changedRevision: number;
   /** The resources of conf.d. One with a for_each is listed once, however many items it has. */
   declared: DeclaredResource[];
+  /** Identifies the contents of conf.d, templates and services when they were last loaded; empty before that. */
+  configDigest: string;
 }
 
 export interface DeclaredResource {
@@ -3546,6 +3548,7 @@ function createBaseRenderStatusResponse(): RenderStatusResponse {
     skippedKeys: [],
     changedRevision: 0,
     declared: [],
+    configDigest: "",
   };
 }
 
@@ -3616,6 +3619,9 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
     }
     for (const v of message.declared) {
       DeclaredResource.encode(v!, writer.uint32(202).fork()).join();
+    }
+    if (message.configDigest !== "") {
+      writer.uint32(210).string(message.configDigest);
     }
     return writer;
   },
@@ -3765,6 +3771,12 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
             message.declared.push(DeclaredResource.decode(reader, reader.uint32()));
             continue;
           }
+          case 26: {
+            if (tag !== 210) throw wrongWireType(tag);
+
+            message.configDigest = reader.string();
+            continue;
+          }
         }
         reader.skip(tag);
       }
@@ -3802,6 +3814,7 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
     message.skippedKeys = object.skippedKeys?.map((e) => e) || [];
     message.changedRevision = object.changedRevision ?? 0;
     message.declared = object.declared?.map((e) => DeclaredResource.fromPartial(e)) || [];
+    message.configDigest = object.configDigest ?? "";
     return message;
   },
 };

@@ -15,7 +15,15 @@ const MAX_FILE_BYTES = 1 << 20;
  * also appear as links under their own names, and so are `.#NAME` and `._NAME`, which editors and macOS create.
  * @throws A Node.js system error if the directory itself can't be read.
  */
-export async function findTomlFiles(directory: string): Promise<{ files: string[]; problems: Problem[] }> {
+export function findTomlFiles(directory: string): Promise<{ files: string[]; problems: Problem[] }> {
+  return findFiles(directory, (path) => path.endsWith('.toml'));
+}
+
+/** Like {@link findTomlFiles}, for the files whose paths pass a test. */
+export async function findFiles(
+  directory: string,
+  isWanted: (path: string) => boolean,
+): Promise<{ files: string[]; problems: Problem[] }> {
   const files: string[] = [];
   const problems: Problem[] = [];
   const problem = (path: string, message: string) => problems.push(fileProblem(path, message));
@@ -44,7 +52,7 @@ export async function findTomlFiles(directory: string): Promise<{ files: string[
       if (isDirectory) {
         if (current.depth < MAX_DEPTH) pending.push({ path, depth: current.depth + 1 });
         else problem(join(directory, path), `nested deeper than ${MAX_DEPTH} directories: move it up`);
-      } else if (path.endsWith('.toml')) {
+      } else if (isWanted(path)) {
         files.push(path);
       }
     }
@@ -65,14 +73,14 @@ async function listEntries(directory: string) {
  * Returns the bytes of a configuration file, or the reason why it can't be read. Synchronous, because four trips through
  * the thread pool would take longer than parsing the file.
  */
-export function readTomlFile(path: string): Buffer | string {
+export function readConfigFile(path: string, maxBytes = MAX_FILE_BYTES): Buffer | string {
   try {
     // Without O_NONBLOCK, opening a named pipe would block until it has a writer.
     const file = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
     try {
       const stats = fstatSync(file);
       if (!stats.isFile()) return 'not a regular file: remove it from this directory';
-      if (stats.size > MAX_FILE_BYTES) return `longer than the maximum of ${MAX_FILE_BYTES} bytes`;
+      if (stats.size > maxBytes) return `longer than the maximum of ${maxBytes} bytes`;
       return readFileSync(file);
     } finally {
       closeSync(file);

@@ -2,7 +2,7 @@ import { join, resolve } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { givenEnvironment, messageOf, systemCode } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
-import { findTomlFiles, readTomlFile } from './directory.js';
+import { findTomlFiles, readConfigFile } from './directory.js';
 import { type Environment, recordingEnvironment } from './environment.js';
 import { parseFile } from './file.js';
 import type { KeyMatching, PrefixMode } from './keys.js';
@@ -79,7 +79,7 @@ export async function readFiles(
   const problems: Problem[] = [...custom.problems, ...listing.problems];
   for (const [index, name] of listing.files.entries()) {
     if (index % SLICE === SLICE - 1) await setImmediate();
-    const bytes = readTomlFile(join(directory, name));
+    const bytes = readConfigFile(join(directory, name));
     if (typeof bytes === 'string') {
       problems.push(fileProblem(join(directory, name), bytes));
       continue;

@@ -189,6 +189,11 @@ export class Renderer {
     return files;
   }
 
+  /** The revision of the newest keys that have arrived. */
+  get revision(): number {
+    return this.#mirror.revision;
+  }
+
   /** Returns the IDs of the templates that can't be rendered in any version, with the reason. */
   async templateErrors(specs: readonly TemplateSpec[]): Promise<ReadonlyMap<string, string>> {
     const errors = new Map<string, string>();
@@ -402,6 +407,7 @@ export class Renderer {
       const { revision } = this.#mirror;
       log.info({ source, where: event.where, revision }, 'the source is back');
       reporter.emit({ type: 'source back', source, revision });
+      this.#progress.update();
     } else if (event.type === 'corruption') {
       this.#snapshot = undefined;
       this.#controller.markDirty([...this.#controller.files], { trigger: 'resume', request: 'resume' });

@@ -224,7 +224,8 @@ export class HookWorker {
     // The revisions of a source without history aren't those that the caller knows.
     const hasHistory = this.#deps.source.canResume === true;
     const wanted = hasHistory ? revision : received;
-    if (received !== undefined && wanted !== undefined) {
+    // During an outage, the store may have been restored, so that the revisions can't be compared.
+    if (received !== undefined && wanted !== undefined && !(hasHistory && this.#outage !== undefined)) {
       if (hasHistory && since !== undefined && received >= wanted && !this.hasEventsIn(since, revision))
         return this.#failure === undefined ? 'delivered' : 'failedEarlier';
       const own = this.#checkpoint;

@@ -92,7 +92,7 @@ sleep 0.1; echo "$input" >> log
     expect((await ctl('fleet', 'why')).stdout).toContain('a hook fails on ');
     expect(await ctl('fleet', 'wait')).toMatchObject({
       code: 1,
-      stdout: expect.stringContaining('failed: hook notify#1'),
+      stdout: expect.stringContaining('failed: notify#1'),
     });
   });
 

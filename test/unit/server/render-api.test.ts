@@ -34,6 +34,7 @@ test('a daemon without a member serves its renderer, and nothing else', async ()
           hiddenHooks: 0,
           sensitiveSubtrees: [],
           reportedAs: '',
+          configDigest: '',
           skippedKeys: [],
           declared: [],
           changedRevision: 0,

@@ -2,7 +2,9 @@ import { flag } from '../../../lib/flags/index.js';
 import { codeOf, formatDuration } from '../../../lib/index.js';
 import { printableLine } from '../../../lib/text/index.js';
 import { RenderService } from '../../../proto/generated/render.js';
+import { onlyArgument } from '../arguments.js';
 import { badArguments, command, type Invocation } from '../command.js';
+import { HOSTS_FLAG } from '../keys/wait-flags.js';
 import { shortenPath } from './paths.js';
 import { callRenderer } from './renderer.js';
 import { argumentDests, argumentHook, FILE_HELP } from './selection.js';
@@ -11,16 +13,27 @@ import { argumentDests, argumentHook, FILE_HELP } from './selection.js';
 const ALL_FILES = [''];
 
 export const renderAccept = command({
-  synopsis: 'FILE | HOOK | --all',
+  synopsis: 'FILE | HOOK | --all [--fleet [--hosts GLOBS]]',
   description:
     'A file is blocked if the source is another cluster, is older than the file, or has none of its keys, or if it was edited by hand (on_drift = "report").\n' +
     'For a FILE whose certificate was refused, accepts that content only.\n' +
     `Also drops the keys that a file keeps because all of their leases have expired together.\n${FILE_HELP}\n` +
     'For a HOOK that has failed, such as notify#1, skips the changes of its first failed run; later ones are delivered.',
-  flags: { all: flag.boolean('every file that is blocked because of its source') },
-  async run(invocation, { all }) {
+  flags: {
+    all: flag.boolean('every file that is blocked because of its source'),
+    fleet: flag.boolean('on all hosts, also on those that have no port; FILE must be a full path'),
+    hosts: HOSTS_FLAG,
+  },
+  async run(invocation, { all, fleet, hosts }) {
     if (all === invocation.args.length > 0)
       throw badArguments('render accept needs the path of a file, or --all');
+    if (hosts !== '' && !fleet) throw badArguments('--hosts needs --fleet');
+    if (fleet) {
+      const dest = all ? '' : onlyArgument(invocation, 'render accept --fleet takes one file or hook');
+      if (!all && dest === '') throw badArguments('render accept needs the path of a file, or --all');
+      await (await import('../hosts/accept.js')).acceptOnHosts(invocation, dest, hosts);
+      return;
+    }
     const hook = (await argumentHook(invocation))?.name;
     if (hook !== undefined) {
       await callRenderer(invocation.call(RenderService.accept, { dest: hook }, 'write'));

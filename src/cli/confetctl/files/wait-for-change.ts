@@ -2,6 +2,7 @@ import { formatDuration } from '../../../lib/index.js';
 import type { GoJsonObject } from '../../../lib/text/index.js';
 import type { RenderWaitResponse } from '../../../proto/generated/render.js';
 import type { Strictness } from '../../../proto/index.js';
+import { outcomeOfChange } from '../../../proto/index.js';
 import { failure } from '../../exit-error.js';
 import { formatMilliseconds } from '../../output/time.js';
 import { type Change, describeUnread, enforceContract } from '../change.js';
@@ -9,7 +10,7 @@ import type { Invocation } from '../command.js';
 import type { Report } from '../report.js';
 import { ifImplemented } from '../request.js';
 import { deliveredLines } from './hooks.js';
-import { abridged, findingOfNotice, findingOfProblem, printProblems, problemJson } from './problems.js';
+import { printProblems, problemJson } from './problems.js';
 import { awaitRender, fileLines, filesJson } from './renderer.js';
 
 /** Waits until the daemon has applied a change, prints the files that changed, and fails unless that is a success. */
@@ -26,8 +27,9 @@ export async function waitForRender(
     STORED_WITHOUT_RENDERER,
   );
   const unread = describeUnread(change, response, 'on this host');
+  const { findings, problems, warnings } = outcomeOfChange(response);
   await report(formatText(response), formatJson(response));
-  await printProblems(invocation, response.problems, response.notices.map(abridged));
+  await printProblems(invocation, problems, warnings);
   if (unread !== undefined) await invocation.deps.stderr(`warning: ${unread}\n`);
   if (response.moreNotices > 0)
     await invocation.deps.stderr(`warning: and ${response.moreNotices} more: see confetctl render status\n`);
@@ -35,20 +37,15 @@ export async function waitForRender(
     const within = `within ${formatDuration(timeoutMs)}`;
     throw failure(`revision ${revision} was not rendered ${within}: see confetctl render status`);
   }
-  const findings = [
-    ...response.problems.map(findingOfProblem),
-    ...response.notices.flatMap((notice) => findingOfNotice(notice) ?? []),
-    ...(unread === undefined ? [] : (['unread'] as const)),
-  ];
   enforceContract(
-    findings,
+    unread === undefined ? findings : [...findings, 'unread'],
     strictness,
     (clause) => `revision ${revision} is stored, but ${clause}: see confetctl render status`,
   );
 }
 
 const STORED_WITHOUT_RENDERER =
-  'the change is stored, but this server renders no files: --wait --fleet waits for the hosts that do, as soon as `confetctl fleet status` lists them';
+  'the change is stored, but this server renders no files: --wait --fleet waits for the hosts that do';
 
 function formatText({ files, hooks, problems, timedOut, latencyMs, unread }: RenderWaitResponse): string {
   if (files.length + hooks.length > 0) return fileLines(files) + deliveredLines(hooks);

@@ -1,15 +1,12 @@
 import { flag } from '../../../lib/flags/index.js';
 import { formatDuration } from '../../../lib/index.js';
 import { plural } from '../../../lib/text/index.js';
-import {
-  Reason_Code,
+import type {
   RenderProblem,
-  type RenderStatusResponse,
-  type RenderWaitResponse,
-  type ResourceStatus,
-  Status_State,
+  RenderStatusResponse,
+  RenderWaitResponse,
 } from '../../../proto/generated/render.js';
-import { isProblem, stateName } from '../../../proto/index.js';
+import { type Finding, outcomeOfRevision, stateName } from '../../../proto/index.js';
 import { failure } from '../../exit-error.js';
 import { jsonLine } from '../../output/json-line.js';
 import { textOrJson } from '../../output/printer.js';
@@ -19,7 +16,7 @@ import { enforceContract } from '../change.js';
 import { badArguments, command } from '../command.js';
 import { ifImplemented } from '../request.js';
 import { shortenPath } from './paths.js';
-import { findingOfNotice, isWarning, printProblems, problemJson } from './problems.js';
+import { printProblems, problemJson } from './problems.js';
 import { awaitRender, type ChangedFile, callRenderer, fileLines, filesJson } from './renderer.js';
 
 export const renderWait = command({
@@ -53,7 +50,7 @@ export const renderWait = command({
       );
     }
     enforceContract(
-      result.warnings.map((warning) => findingOfNotice(warning) ?? 'warning'),
+      result.findings,
       { strict },
       (clause) => `revision ${revision} was rendered, but ${clause}: see confetctl render status`,
     );
@@ -68,6 +65,7 @@ interface WaitResult {
   /** The problems of files that lack the revision, and the errors of conf.d and templates. */
   readonly errors: readonly RenderProblem[];
   readonly warnings: readonly RenderProblem[];
+  readonly findings: readonly Finding[];
   /** Number of files among `errors`. */
   readonly failedCount: number;
   readonly failedHooks: number;
@@ -83,38 +81,19 @@ interface WaitResult {
  */
 function summarize(
   revision: number,
-  { files, latencyMs, timedOut, problems, notices }: RenderWaitResponse,
+  response: RenderWaitResponse,
   before: RenderStatusResponse,
   after: RenderStatusResponse,
 ): WaitResult {
+  const { files, latencyMs, timedOut } = response;
   const changedByRevision = new Set(files.map(({ dest }) => dest));
   const swappedAt = new Map(before.resources.map((resource) => [resource.dest, resource.swappedAt]));
   const others = after.resources.filter(
     (resource) =>
       !changedByRevision.has(resource.dest) && resource.swappedAt > (swappedAt.get(resource.dest) ?? 0),
   );
-  const fileErrors = after.resources.filter(hasFailed).map(({ dest, status }) => ({
-    dest,
-    state: status?.state ?? Status_State.FAILED,
-    reason: status?.reason,
-  }));
-  const hookErrors = [...problems, ...notices].filter(({ dest }) =>
-    after.hooks.some(({ name }) => name === dest),
-  );
-  // An error in a template is also the reason of each file that is made from it.
-  const reported = new Set(
-    after.resources
-      .filter((file) => hasFailed(file) && isMisconfigured(file))
-      .map((file) => file.configError),
-  );
-  const configErrors = after.configErrors
-    .filter((error) => !reported.has(error))
-    .map((message) =>
-      RenderProblem.fromPartial({
-        state: Status_State.FAILED,
-        reason: { code: Reason_Code.CONFIG_INVALID, message },
-      }),
-    );
+  const { problems, warnings, findings } = outcomeOfRevision(revision, response, after);
+  const failedHooks = problems.filter(({ dest }) => after.hooks.some(({ name }) => name === dest)).length;
   return {
     revision,
     files: [
@@ -127,25 +106,16 @@ function summarize(
     ],
     latencyMs,
     timedOut,
-    failedCount: fileErrors.length,
-    failedHooks: hookErrors.length,
-    errors: [...fileErrors, ...hookErrors, ...configErrors],
-    warnings: notices.filter(isWarning),
+    failedCount: problems.filter(({ dest }) => dest !== '').length - failedHooks,
+    failedHooks,
+    errors: problems,
+    warnings,
+    findings,
     pending: [...after.resources, ...after.hooks.map(({ name, status }) => ({ dest: name, status }))]
       .filter(({ status }) => stateName(status) === 'pending')
       .map(({ dest }) => dest),
     sourceRevision: after.sourceRevision,
   };
-
-  /** Whether a file failed or was blocked before it reached the revision, or was installed but not reloaded. */
-  function hasFailed({ status, reloadDue }: ResourceStatus): boolean {
-    return isProblem(stateName(status)) && (reloadDue || (status?.appliedRevision ?? 0) < revision);
-  }
-}
-
-function isMisconfigured({ status }: ResourceStatus): boolean {
-  const code = status?.reason?.code;
-  return code === Reason_Code.CONFIG_INVALID || code === Reason_Code.TEMPLATE_FAILED;
 }
 
 const NO_STORE =

@@ -6,7 +6,7 @@ import { goQuote } from '../../output/text.js';
 import { keyRange, RANGE_FLAGS, utf8 } from '../arguments.js';
 import { badArguments, command } from '../command.js';
 import { withReport } from '../report.js';
-import { validateWaitFlags, WAIT_FLAGS, waitIfRequested } from './wait-flags.js';
+import { prepareWait, validateWaitFlags, WAIT_FLAGS } from './wait-flags.js';
 
 /** As in etcdctl, the user gets time to cancel the deletion of a range, because a second argument is often a mistake. */
 const RANGE_DELETE_DELAY_MS = 2_000;
@@ -45,6 +45,7 @@ export const del = command({
     }
     const printer = await invocation.printer();
     const client = await invocation.client();
+    const waitFor = await prepareWait(invocation, flags);
     const response = await client.deleteRange(request);
     const revision = response.header?.revision ?? 0;
     const change = {
@@ -55,7 +56,7 @@ export const del = command({
     };
     await withReport(invocation, async (report) => {
       await report(printer.del(response), deleteRangeJson(response));
-      await waitIfRequested(invocation, report, flags, change);
+      await waitFor(report, change);
     });
   },
 });

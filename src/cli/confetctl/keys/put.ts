@@ -5,7 +5,7 @@ import { putJson } from '../../output/json.js';
 import { parseLeaseId, utf8 } from '../arguments.js';
 import { badArguments, command } from '../command.js';
 import { withReport } from '../report.js';
-import { validateWaitFlags, WAIT_FLAGS, waitIfRequested } from './wait-flags.js';
+import { prepareWait, validateWaitFlags, WAIT_FLAGS } from './wait-flags.js';
 
 /** Flags that are also valid for a put inside a transaction. */
 export const PUT_FLAGS = {
@@ -66,6 +66,7 @@ export const put = command({
       throw badArguments('--ttl creates a lease, so it can’t be used with --lease or --ignore-lease');
     const printer = await invocation.printer();
     const client = await invocation.client();
+    const waitFor = await prepareWait(invocation, flags);
     const choosesLease = flags.ttl > 0 || request.lease !== 0n || request.ignoreLease;
     await withReport(invocation, async (report) => {
       const writer = flags.check
@@ -82,7 +83,7 @@ export const put = command({
       const response = await writer.put({ ...request, lease });
       await report(printer.put(response), putJson(response));
       const revision = response.header?.revision ?? 0;
-      await waitIfRequested(invocation, report, flags, {
+      await waitFor(report, {
         revision,
         since: revision,
         written: [request.key],

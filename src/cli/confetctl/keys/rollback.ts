@@ -7,7 +7,7 @@ import { onlyArgument, prefixRange, utf8 } from '../arguments.js';
 import { badArguments, command } from '../command.js';
 import { type Report, withReport } from '../report.js';
 import { MAX_TXN_OPS_FLAG, readRanges, revisionsText, splitIntoTransactions } from './bulk.js';
-import { validateWaitFlags, WAIT_FLAGS, waitIfRequested } from './wait-flags.js';
+import { prepareWait, validateWaitFlags, WAIT_FLAGS } from './wait-flags.js';
 
 /** Limit for the keys and values of one transaction; etcd rejects requests of more than 1.5 MiB. */
 const MAX_TXN_BYTES = 1024 * 1024;
@@ -27,6 +27,7 @@ export const rollback = command({
     if (flags.revision <= 0) throw badArguments('rollback needs --revision N, the revision to restore');
     validateWaitFlags(flags);
     const client = await invocation.client();
+    const waitFor = await prepareWait(invocation, flags);
     const range = prefixRange(utf8(prefix));
     const latest = await readRanges(client, [range]);
     const earlier = await readRanges(client, [range], flags.revision);
@@ -49,7 +50,7 @@ export const rollback = command({
       await reportSummary(report, changes, revisions);
       // Keys that are already restored may not have been applied.
       const unchanged = changes.length === 0 ? [...latest.pairs].map(({ key }) => key) : [];
-      await waitIfRequested(invocation, report, flags, {
+      await waitFor(report, {
         revision: revisions.at(-1) ?? latest.revision,
         since: revisions[0],
         written: [...unchanged, ...changes.filter(({ put }) => put !== undefined).map(({ key }) => key)],

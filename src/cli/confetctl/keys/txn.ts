@@ -16,7 +16,7 @@ import { goUnquote, parseTokens, tokenize } from '../tokenize.js';
 import { DEL_FLAGS, delRequest } from './del.js';
 import { GET_FLAGS, getRequest } from './get.js';
 import { PUT_FLAGS, putRequest } from './put.js';
-import { validateWaitFlags, WAIT_FLAGS, waitIfRequested } from './wait-flags.js';
+import { prepareWait, validateWaitFlags, WAIT_FLAGS } from './wait-flags.js';
 
 export const txn = command({
   synopsis: '[-i]',
@@ -43,15 +43,11 @@ export const txn = command({
     await prompt('failure requests (get, put, del):');
     const failure = await parseRequests(await readSection(lines));
     const client = await invocation.client();
+    const waitFor = await prepareWait(invocation, flags);
     const response = await client.txn({ compare, success, failure });
     await withReport(invocation, async (report) => {
       await report(printer.txn(response), txnJson(response));
-      await waitIfRequested(
-        invocation,
-        report,
-        flags,
-        changeOf(response.succeeded ? success : failure, response),
-      );
+      await waitFor(report, changeOf(response.succeeded ? success : failure, response));
     });
   },
 });

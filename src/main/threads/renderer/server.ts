@@ -2,14 +2,16 @@ import { join } from 'node:path';
 import type { Backoff } from '../../../lib/index.js';
 import { backoffMs, ConfetdError, Mutex, messageOf } from '../../../lib/index.js';
 import type { Timer } from '../../../lib/io/index.js';
-import { logTo, withDeadline } from '../../../lib/io/index.js';
+import { logTo, sleep, unlessAborted, withDeadline } from '../../../lib/io/index.js';
 import type { Source } from '../../../render/backends/index.js';
 import { EmbeddedSource, openSource, RelayedClient } from '../../../render/backends/index.js';
 import {
+  configDigest,
   type Generation,
   NO_DEFINITIONS,
   type PathWatcher,
   parseSavedCopies,
+  QUIET_PERIOD_MS,
   readFiles,
   reservedDirectories,
   resolveGeneration,
@@ -52,20 +54,33 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
       return (await started).problems;
     },
     status: async () => {
-      const { renderer, hooks } = await refreshedSession();
-      return withHooks(renderer.status(), hooks.reports());
+      const { renderer, hooks, digest } = await refreshedSession();
+      return { ...withHooks(renderer.status(), hooks.reports()), configDigest: digest };
     },
     summary: async () => {
       const { renderer, hooks } = await session();
       return renderer.summary(withHooks(renderer.status(), hooks.reports()));
     },
     wait: async (revision, timeoutMs, options, reveal) => {
+      const { clock } = deps;
+      const deadlineMs = clock.monotonicMs() + timeoutMs;
+      const current = await session();
+      // A wait for all files includes a deployment that has just ended, which the watcher may not have reported yet.
+      const loadedAt = options.includesEarlier
+        ? await withDeadline(clock, timeoutMs, undefined, (signal) => current.catchUpWithDisk(signal))
+        : 0;
       const { renderer, hooks } = await refreshedSession();
-      const results = await Promise.all([
-        renderer.wait(revision, timeoutMs, options, reveal),
-        withDeadline(deps.clock, timeoutMs, undefined, (signal) => hooks.wait(revision, options, signal)),
+      const remainingMs = Math.max(1, deadlineMs - clock.monotonicMs());
+      const [files, outcomes] = await Promise.all([
+        renderer.wait(
+          Math.max(revision, loadedAt ?? 0),
+          remainingMs,
+          { since: revision, ...options },
+          reveal,
+        ),
+        withDeadline(clock, remainingMs, undefined, (signal) => hooks.wait(revision, options, signal)),
       ]);
-      return withHookOutcomes(...results);
+      return withHookOutcomes({ ...files, timedOut: files.timedOut || loadedAt === undefined }, outcomes);
     },
     why: async (...args) => (await refreshedSession()).renderer.why(...args),
     origins: async () => (await session()).renderer.origins(),
@@ -148,6 +163,8 @@ class RendererSession {
   readonly #main: Rpc<MainThreadMethods>;
   /** The configuration as it was last loaded from conf.d. */
   #generation: Generation = { ...NO_DEFINITIONS, problems: [] };
+  /** The digest of the files before they were read, and the revision of the keys after they were applied. */
+  #loaded = { digest: '', revision: 0 };
   #confdirWatcher: PathWatcher | undefined;
   #isClosing = false;
   #hasLoaded = false;
@@ -190,6 +207,32 @@ class RendererSession {
     return this.#generation.problems;
   }
 
+  get digest(): string {
+    return this.#loaded.digest;
+  }
+
+  /**
+   * Resolves once the configuration on disk is loaded, unless only a SIGHUP may load it. The result is the revision for
+   * which the files that it has changed are pending, or undefined if the signal has aborted first.
+   */
+  async catchUpWithDisk(signal: AbortSignal): Promise<number | undefined> {
+    const { confdir, watchFiles } = this.#settings;
+    const { clock } = this.#deps;
+    for (let previous = ''; !signal.aborted && !this.#isClosing; ) {
+      const onDisk = watchFiles ? await configDigest(confdir, clock) : undefined;
+      await unlessAborted(this.#loadMutex.idle(), signal);
+      if (signal.aborted) break;
+      // After a restore, the keys may be at a lower revision than they were.
+      if (onDisk === undefined || onDisk === this.digest)
+        return Math.min(this.#loaded.revision, this.renderer.revision);
+      // As with the watcher, files count as completely written when they have stopped changing.
+      if (onDisk === previous) void this.reload();
+      previous = onDisk;
+      await sleep(clock, QUIET_PERIOD_MS, signal);
+    }
+    return undefined;
+  }
+
   async start(): Promise<void> {
     const { confdir, watchFiles } = this.#settings;
     const copies = await this.renderer.start();
@@ -209,10 +252,16 @@ class RendererSession {
   /** Loads conf.d and the templates. Never rejects: a failure is logged and retried. */
   reload(): Promise<void> {
     return this.#loadMutex.run(async () => {
+      const before = this.#loaded;
       try {
+        // The status must have the new digest by the time of the event that announces the configuration.
+        const digest = await configDigest(this.#settings.confdir, this.#deps.clock);
+        this.#loaded = { ...before, digest };
         await this.#load();
+        this.#loaded = { digest, revision: this.renderer.revision };
         this.#failures = 0;
       } catch (error) {
+        this.#loaded = before;
         this.#scheduleRetry(messageOf(error));
       }
     });

@@ -8,7 +8,7 @@ import {
   systemCode,
 } from '../../../lib/index.js';
 import { closestMatch } from '../../../lib/text/index.js';
-import { findTomlFiles, readTomlFile } from '../directory.js';
+import { findTomlFiles, readConfigFile } from '../directory.js';
 import { type ConfdFile, fileProblem, NO_DEFINITIONS, type Problem } from '../types.js';
 import { type FindVersions, findVersionsOnDisk, withInstalledVersions } from './installed-versions.js';
 import { type ParsedRecipe, readRecipe } from './read-recipe.js';
@@ -122,7 +122,7 @@ export async function readCustomRecipes(
   const custom = new Map<string, Recipe | undefined>();
   for (const name of names) {
     const file = join(directory, name);
-    const bytes = readTomlFile(file);
+    const bytes = readConfigFile(file);
     const result =
       typeof bytes === 'string'
         ? { problems: [fileProblem(file, bytes)], recipe: undefined }

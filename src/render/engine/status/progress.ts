@@ -52,7 +52,10 @@ export class Progress {
 
   constructor(deps: ProgressDeps) {
     this.#deps = deps;
-    this.#waits = new Waits(deps.clock, deps.controller, () => this.#expandedRevision());
+    this.#waits = new Waits(deps.clock, deps.controller, {
+      knownRevision: () => this.#expandedRevision(),
+      isSourceLost: () => deps.feed.state.fields.sourceState === 'lost',
+    });
     this.#milestones = new Milestones((event) => deps.reporter.emit(event));
   }
 
@@ -105,6 +108,7 @@ export class Progress {
       warnings: warnings.map(({ message }) => message),
       registrations: [],
       reportedAs: '',
+      configDigest: '',
       hidden: 0,
       hooks: [],
       hiddenHooks: 0,

@@ -24,6 +24,12 @@ export interface WaitedFiles {
   nextDefinitionOf(file: ManagedFile): Definition | undefined;
 }
 
+export interface WaitedKeys {
+  /** The newest revision for which the controller has all files. */
+  knownRevision(): number;
+  isSourceLost(): boolean;
+}
+
 /** Describes the caller's change further. See `RenderWaitRequest`. */
 export interface WaitOptions {
   /** The keys of the change. Without any, they are those that its revisions have changed. */
@@ -78,7 +84,7 @@ interface Waiter {
 export class Waits {
   readonly #clock: Clock;
   readonly #controller: WaitedFiles;
-  readonly #knownRevision: () => number;
+  readonly #keys: WaitedKeys;
   /** By ascending revision. */
   readonly #commits: Commit[] = [];
   #names = 0;
@@ -86,11 +92,10 @@ export class Waits {
   readonly #removed = new Set<ManagedFile>();
   readonly #waiting = new Set<Waiter>();
 
-  /** `knownRevision` returns the newest revision for which the controller has all files. */
-  constructor(clock: Clock, controller: WaitedFiles, knownRevision: () => number) {
+  constructor(clock: Clock, controller: WaitedFiles, keys: WaitedKeys) {
     this.#clock = clock;
     this.#controller = controller;
-    this.#knownRevision = knownRevision;
+    this.#keys = keys;
   }
 
   onCommitted({ isOtherHistory, range, names, namesByRevision, committedAtMs }: KeysChanged): void {
@@ -140,8 +145,10 @@ export class Waits {
 
   #isDone(waiter: Waiter): boolean {
     const { revision, includesEarlier } = waiter.request;
-    if (this.#knownRevision() < revision) return false;
+    if (this.#keys.knownRevision() < revision) return false;
     if (waiter.progress === undefined) {
+      // The store may have been restored meanwhile, so that the caller's revision is another one of the same number.
+      if (this.#keys.isSourceLost()) return false;
       const readers = this.#readersOf(waiter.request);
       waiter.progress = { readers, open: [...(includesEarlier ? this.#controller.files : readers.files)] };
     }
@@ -253,7 +260,7 @@ export class Waits {
     const isLeftOver = (file: ManagedFile): boolean => {
       const next = this.#controller.nextDefinitionOf(file)?.resource;
       if (next?.item === undefined || !next.absent) return false;
-      sinceThen ??= this.#changeOf({ since, revision: this.#knownRevision() });
+      sinceThen ??= this.#changeOf({ since, revision: this.#keys.knownRevision() });
       return !sinceThen.hasKeyIn(next.prefix + next.item.key);
     };
     return {

@@ -6,10 +6,9 @@ import { textOrJson } from '../../../output/printer.js';
 import { progressBar } from '../../../progress.js';
 import { onlyArgument } from '../../arguments.js';
 import { badArguments, command, type Invocation } from '../../command.js';
-import { readHosts } from '../../hosts/reports.js';
 import { withReport } from '../../report.js';
 import { explainPrefixDenial, MAX_TXN_OPS_FLAG, rangesUnder, revisionsText } from '../bulk.js';
-import { validateWaitFlags, WAIT_FLAGS, waitIfRequested } from '../wait-flags.js';
+import { prepareWait, validateWaitFlags, WAIT_FLAGS } from '../wait-flags.js';
 import { readInput } from './input.js';
 import { type Plan, planChanges } from './plan.js';
 import { DISABLED, review, tooLargeToCheck } from './review.js';
@@ -36,6 +35,7 @@ export const apply = command({
     ),
     'dry-run': flag.boolean('show and check the changes without writing them'),
     wait: flag.boolean('wait until all hosts have applied the change'),
+    hosts: WAIT_FLAGS.hosts,
     'wait-timeout': WAIT_FLAGS['wait-timeout'],
     strict: WAIT_FLAGS.strict,
     batches: flag.boolean("write what exceeds one transaction in several, which isn't atomic"),
@@ -46,17 +46,16 @@ export const apply = command({
     const path = onlyArgument(invocation, 'apply needs one file, or - for standard input');
     if (flags.prune && flags.prefix === '')
       throw badArguments('--prune needs --prefix, the path under which keys may be deleted');
-    validateWaitFlags({ ...flags, fleet: false });
+    validateWaitFlags({ ...flags, fleet: flags.wait });
     // The checks run by default, but only an explicit --check insists on them.
     const strictness = { strict: flags.strict, check: flags.check && origins.check === 'flag' };
-    const waitFlags = { ...flags, ...strictness, fleet: true };
+    const waitFlags = { ...flags, ...strictness, fleet: true, wait: flags.wait && !flags['dry-run'] };
     // Fails for other formats before anything is written.
     textOrJson(globals['write-out'], 'text', 'json');
     const desired = await readInput(deps, path, flags.prefix);
     const limits = transactionLimits(flags['max-txn-ops'], globals['max-request-bytes']);
     const client = await invocation.client();
-    // A user who may not read the reports of the hosts learns that before the write, not after it.
-    if (flags.wait) await readHosts(client);
+    const waitFor = await prepareWait(invocation, waitFlags);
     const pruned = flags.prune ? rangesUnder(flags.prefix) : [];
     const plan = await planChanges(client, desired, pruned, limits).catch((error: unknown) => {
       throw flags.prune ? explainPrefixDenial(flags.prefix, error) : explainLimit(error);
@@ -69,11 +68,10 @@ export const apply = command({
         if (flags['dry-run']) return;
         // An earlier run may have stored keys that weren't applied.
         const written = plan.unchanged.map(({ key }) => key);
-        return await waitIfRequested(invocation, report, waitFlags, {
+        return await waitFor(report, {
           revision: plan.revision,
           since: undefined,
           written,
-          modRevisions: plan.unchanged.map(({ modRevision }) => modRevision),
           deleted: [],
         });
       }
@@ -98,7 +96,7 @@ export const apply = command({
       await report(`${revisionsText(revisions)}: ${countsText(plan)}\n`, { revisions });
       const [first = 0, last = 0] = [revisions[0], revisions.at(-1)];
       try {
-        await waitIfRequested(invocation, report, waitFlags, {
+        await waitFor(report, {
           revision: last,
           since: first,
           written: plan.changes.filter(({ value }) => value !== undefined).map(({ key }) => key),

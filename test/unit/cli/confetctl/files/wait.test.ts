@@ -162,10 +162,19 @@ describe('render wait', () => {
   test('a failure after the revision, or one that is resolved, is ignored', async () => {
     const response = { problems: [{ dest: '/etc/b', ...blocked('the source was away') }] };
     const after = [
-      { ...good, status: failed('check failed: exit 1', { appliedRevision: 7 }) },
+      {
+        ...good,
+        status: failed('check failed: exit 1', { appliedRevision: 7 }),
+        cause: { revision: 8, at: 0, count: 1, keys: [] },
+      },
       { ...good, dest: '/etc/b' },
     ];
     expect(await wait({ response, before: after, after }, '6')).toMatchObject({ exitCode: 0, stderr: '' });
+  });
+
+  test('a file that has the revision, but whose new template has failed, is a failure', async () => {
+    const after = [{ ...good, status: failed('check failed: exit 1', { appliedRevision: 7 }) }];
+    expect(await wait({ before: after, after })).toMatchObject({ exitCode: 1 });
   });
 
   test('a timeout has its own message, which lists the pending files', async () => {

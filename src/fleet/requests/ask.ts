@@ -1,0 +1,249 @@
+import { ConfetdError } from '../../lib/index.js';
+import { type Clock, type Random, sleep } from '../../lib/io/index.js';
+import { bytesOf } from '../../lib/text/index.js';
+import { createdAt, deleteOp, modifiedAt, putOp } from '../../proto/index.js';
+import { type Host, listHosts } from '../hosts/list.js';
+import { ALIVE_PREFIX, HOSTS_PREFIX } from '../keys.js';
+import { type ByteRange, type Entry, type FleetApi, singleKey, withPrefix } from '../records/api.js';
+import { follow } from '../records/follow.js';
+import { IgnoredRecord, parseRecord } from '../records/parse.js';
+import { hostMatcher } from './host-pattern.js';
+import {
+  answerPrefix,
+  type FleetAnswer,
+  type FleetRequest,
+  type RequestKind,
+  requestPrefix,
+  SCHEMAS,
+} from './records.js';
+
+export interface AskDeps {
+  readonly api: FleetApi;
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+export interface AskOptions {
+  readonly timeoutMs: number;
+  /** The names of the store's members. If some are hosts, the others get a moment for their first report. */
+  readonly members: readonly string[];
+  /** Called with the hosts that have yet to answer. */
+  readonly onProgress?: (hosts: readonly string[]) => void;
+}
+
+/**
+ * Why a host doesn't count. `removed`: it has expired, or was forgotten, while the request was open. `unreported`: it is a
+ * member without records.
+ */
+export type Uncounted = 'stopped' | 'removed' | 'excluded' | 'unreported';
+
+/** What a request has got from the hosts. It is complete only if one has answered, none is `silent`, and there is no `outage`. */
+export interface Replies<Kind extends RequestKind> {
+  /** The revision at which the request was written. */
+  readonly revision: number;
+  readonly answered: readonly { readonly name: string; readonly answer: FleetAnswer<Kind> }[];
+  /** The hosts that count, but haven't answered: they are offline, or still running at the timeout. */
+  readonly silent: readonly Host[];
+  readonly uncounted: readonly { readonly name: string; readonly why: Uncounted }[];
+  readonly ignored: readonly IgnoredRecord[];
+  /** Why the store couldn't be read at the timeout, if so. The rest is then what was last seen. */
+  readonly outage: unknown;
+}
+
+/** How long a host is waited for that may be starting or restarting, or has just lost its lease. */
+const GRACE_MS = 5_000;
+/** Bounds how often the records of a large fleet are evaluated. */
+const COALESCE_MS = 20;
+/** The lease of a request outlasts its timeout by this much, for the requests that set it up. */
+const LEASE_MARGIN_SECONDS = 30;
+/** etcd's limit is higher. A longer wait ends when its request expires. */
+const MAX_LEASE_SECONDS = 365 * 24 * 3_600;
+
+/**
+ * Fails as {@link askHosts} would if the user may not write requests of a kind, or the store is full. Writes nothing:
+ * the store checks the operations of both branches of a transaction.
+ */
+export async function checkMayAsk(api: Pick<FleetApi, 'txn'>, kind: RequestKind): Promise<void> {
+  const key = bytesOf(requestPrefix(kind));
+  await api.txn({ compare: [createdAt(key, 1)], success: [putOp({ key })], failure: [] });
+}
+
+/**
+ * Sends a request to the hosts that its pattern selects, and collects their answers until each has answered or is
+ * offline, or until the timeout. Hosts that start meanwhile count too.
+ * @throws `failed_precondition` if the request or its revision is lost, as after a restore; the store's error if the
+ * request can't be written.
+ */
+export async function askHosts<Kind extends RequestKind>(
+  kind: Kind,
+  request: FleetRequest<Kind>,
+  options: AskOptions,
+  deps: AskDeps,
+): Promise<Replies<Kind>> {
+  const { api } = deps;
+  const ttl = Math.min(Math.ceil(options.timeoutMs / 1_000) + LEASE_MARGIN_SECONDS, MAX_LEASE_SECONDS);
+  const lease = randomLease(deps.random);
+  await api.leaseGrant({ ID: lease, TTL: ttl });
+  const key = requestPrefix(kind) + lease.toString(16);
+  const put = putOp({ key: bytesOf(key), value: bytesOf(JSON.stringify(request)), lease });
+  const revision = (await api.txn({ compare: [], success: [put], failure: [] })).header?.revision ?? 0;
+  const isPossible = !('revision' in request && (request.revision ?? 0) >= revision);
+  const replies = isPossible
+    ? await new Collector(kind, { key, revision }, request.hosts, deps).run(options)
+    : undefined;
+  const wasOpen = await withdraw(api, { key, revision }, lease);
+  if (!isPossible)
+    throw new ConfetdError(
+      'failed_precondition',
+      `the store is only at revision ${revision - 1}: it was restored, or has never had that revision`,
+    );
+  // A host that seems to have been removed may instead be missing from a restored store.
+  const isInDoubt = wasOpen === undefined && replies?.uncounted.some(({ why }) => why === 'removed');
+  if (replies === undefined || wasOpen === false || isInDoubt)
+    throw new ConfetdError(
+      'failed_precondition',
+      `${key} is gone, so the hosts can't answer: the store was restored, or somebody deleted it`,
+    );
+  return replies;
+}
+
+interface OpenRequest {
+  readonly key: string;
+  readonly revision: number;
+}
+
+function randomLease(random: Random): bigint {
+  return (BigInt(random.uint32() >>> 1) << 32n) | BigInt(random.uint32()) | 1n;
+}
+
+/** Deletes a request. Returns whether it still existed, or undefined if the store doesn't say. */
+async function withdraw(api: FleetApi, request: OpenRequest, lease: bigint): Promise<boolean | undefined> {
+  const key = bytesOf(request.key);
+  const response = await api
+    .txn({ compare: [modifiedAt(key, request.revision)], success: [deleteOp({ key })], failure: [] })
+    .catch(() => undefined);
+  // A user who may not write the answers can't revoke their lease, and they expire instead.
+  if (response?.succeeded === true) await api.leaseRevoke({ ID: lease }).catch(() => undefined);
+  return response?.succeeded;
+}
+
+/** The copy of a range, or why there is no current one. */
+interface Copy {
+  entries: ReadonlyMap<string, Entry>;
+  state: { readonly is: 'loading' | 'current' } | { readonly is: 'interrupted'; readonly error: unknown };
+}
+
+/** Watches the hosts and their answers to one request. */
+class Collector<Kind extends RequestKind> {
+  readonly #kind: Kind;
+  readonly #request: OpenRequest;
+  readonly #isSelected: (host: string) => boolean;
+  readonly #deps: AskDeps;
+  readonly #done = new AbortController();
+  #changed = new AbortController();
+  readonly #copies: Readonly<Record<'request' | 'answers' | 'alive' | 'summaries', Copy>>;
+  /** Every host that has been seen, and since when it has been offline, by Clock.monotonicMs(). */
+  readonly #offlineSince = new Map<string, number | undefined>();
+
+  constructor(kind: Kind, request: OpenRequest, hosts: string, deps: AskDeps) {
+    this.#kind = kind;
+    this.#request = request;
+    this.#isSelected = hostMatcher(hosts);
+    this.#deps = deps;
+    this.#copies = {
+      request: this.#follow(singleKey(request.key)),
+      answers: this.#follow(withPrefix(answerPrefix(request.revision))),
+      alive: this.#follow(withPrefix(ALIVE_PREFIX)),
+      summaries: this.#follow(withPrefix(HOSTS_PREFIX)),
+    };
+  }
+
+  /** Resolves with undefined if the request has vanished. */
+  async run({ timeoutMs, members, onProgress }: AskOptions): Promise<Replies<Kind> | undefined> {
+    const { clock } = this.#deps;
+    const startMs = clock.monotonicMs();
+    const deadlineMs = startMs + timeoutMs;
+    try {
+      for (;;) {
+        this.#changed = new AbortController();
+        const nowMs = clock.monotonicMs();
+        const states = Object.values(this.#copies).map(({ state }) => state.is);
+        // The first reads end by themselves, and even a timeout of 0 has to name the hosts.
+        let wakeAtMs = states.includes('loading') ? nowMs + GRACE_MS : deadlineMs;
+        if (states.every((state) => state === 'current')) {
+          const { key, revision } = this.#request;
+          if (this.#copies.request.entries.get(key)?.modRevision !== revision) return undefined;
+          const replies = this.#replies(members);
+          onProgress?.(replies.silent.map(({ name }) => name));
+          const mayBeStarting =
+            this.#offlineSince.size === 0 || replies.uncounted.some(({ why }) => why === 'unreported');
+          const graceEndsMs = mayBeStarting ? startMs + GRACE_MS : 0;
+          wakeAtMs = Math.min(deadlineMs, Math.max(graceEndsMs, this.#awaitedUntilMs(replies.silent)));
+          if (wakeAtMs <= nowMs) return replies;
+        } else if (wakeAtMs <= nowMs) return this.#replies(members);
+        await sleep(clock, wakeAtMs - nowMs, this.#changed.signal);
+        await sleep(clock, COALESCE_MS);
+      }
+    } finally {
+      this.#done.abort();
+    }
+  }
+
+  #follow(range: ByteRange): Copy {
+    const copy: Copy = { entries: new Map(), state: { is: 'loading' } };
+    const update = (entries: ReadonlyMap<string, Entry>): void => {
+      copy.entries = entries;
+      copy.state = { is: 'current' };
+      this.#changed.abort();
+    };
+    const interrupted = (error: unknown): void => {
+      copy.state = { is: 'interrupted', error };
+      this.#changed.abort();
+    };
+    void follow(range, { update, interrupted }, this.#deps, this.#done.signal);
+    return copy;
+  }
+
+  #awaitedUntilMs(silent: readonly Host[]): number {
+    const untilMs = ({ name }: Host) => (this.#offlineSince.get(name) ?? Number.POSITIVE_INFINITY) + GRACE_MS;
+    return silent.reduce((latest, host) => Math.max(latest, untilMs(host)), 0);
+  }
+
+  #replies(members: readonly string[]): Replies<Kind> {
+    const { answers, alive, summaries } = this.#copies;
+    const { revision } = this.#request;
+    const nowMs = this.#deps.clock.monotonicMs();
+    const list = listHosts([...alive.entries.values(), ...summaries.entries.values()]);
+    const hosts = new Map(list.hosts.map((host) => [host.name, host]));
+    for (const { name, presence } of list.hosts)
+      this.#offlineSince.set(
+        name,
+        presence === 'offline' ? (this.#offlineSince.get(name) ?? nowMs) : undefined,
+      );
+
+    const answered: Replies<Kind>['answered'][number][] = [];
+    const silent: Host[] = [];
+    const uncounted: Replies<Kind>['uncounted'][number][] = [];
+    const ignored = [...list.ignored];
+    const prefix = answerPrefix(revision);
+    // The answer of a host that has just started may arrive before its other records.
+    const answering = [...answers.entries.keys()].map((key) => key.slice(prefix.length));
+    const seen = new Set([...hosts.keys(), ...this.#offlineSince.keys(), ...answering]);
+    const expected = members.some((name) => seen.has(name)) ? members : [];
+    for (const name of new Set([...seen, ...expected])) {
+      const entry = answers.entries.get(prefix + name);
+      const answer = entry && parseRecord(SCHEMAS[this.#kind].answer, entry);
+      if (answer instanceof IgnoredRecord) ignored.push(answer);
+      const host = hosts.get(name);
+      if (!this.#isSelected(name)) uncounted.push({ name, why: 'excluded' });
+      else if (answer !== undefined && !(answer instanceof IgnoredRecord)) answered.push({ name, answer });
+      else if (host === undefined) uncounted.push({ name, why: seen.has(name) ? 'removed' : 'unreported' });
+      else if (host.presence === 'stopped') uncounted.push({ name, why: 'stopped' });
+      else silent.push(host);
+    }
+    const [outage] = Object.values(this.#copies).flatMap(({ state }) =>
+      state.is === 'interrupted' ? [state.error] : [],
+    );
+    return { revision, answered, silent, uncounted, ignored, outage };
+  }
+}

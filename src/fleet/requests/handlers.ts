@@ -1,0 +1,120 @@
+import { codeOf, messageOf } from '../../lib/index.js';
+import { truncated } from '../../lib/text/index.js';
+import type {
+  RenderProblem,
+  RenderStatusResponse,
+  RenderWaitResponse,
+} from '../../proto/generated/render.js';
+import {
+  isWarning,
+  outcomeOfChange,
+  outcomeOfRevision,
+  STATES,
+  stateName,
+  type WaitOutcome,
+} from '../../proto/index.js';
+import { cleanKey } from '../../render/backends/index.js';
+import type { WaitOptions } from '../../render/index.js';
+import { truncateMiddle } from '../hosts/bounds.js';
+import { type AnswerMessage, type FleetAnswer, type FleetRequest, toKeyBitmap } from './records.js';
+import type { Handlers } from './responder.js';
+
+/** The calls of a host's own API that requests stand for. */
+export interface RequestedRenderer {
+  status(): Promise<RenderStatusResponse>;
+  wait(revision: number, timeoutMs: number, options: WaitOptions): Promise<RenderWaitResponse>;
+  accept(dest: string): Promise<readonly string[]>;
+}
+
+/** A call of `wait` can't be cancelled, so this is how long one may outlast its request. */
+const WAIT_MS = 30_000;
+/** A file that is pending for longer waits for something else than the keys. */
+const WAIT_BEFORE_ACCEPT_MS = 5_000;
+/** Bounds for the size of an answer: about 12 KB. */
+const MAX_MESSAGES = 5;
+const MAX_SUBJECT_LENGTH = 200;
+
+export function requestHandlers(renderer: RequestedRenderer): Handlers {
+  return {
+    wait: ({ revision, change, digest }, requestRevision) =>
+      change === undefined
+        ? awaitAllFiles(renderer, revision ?? requestRevision, digest)
+        : awaitChange(renderer, revision ?? requestRevision, change),
+    accept: ({ dest }, revision, signal) => accept(renderer, dest, revision, signal),
+  };
+}
+
+async function awaitChange(
+  renderer: RequestedRenderer,
+  revision: number,
+  change: NonNullable<FleetRequest<'wait'>['change']>,
+): Promise<FleetAnswer<'wait'> | undefined> {
+  const response = await renderer.wait(revision, WAIT_MS, change);
+  if (response.timedOut) return undefined;
+  const answer = toAnswer(outcomeOfChange(response), response.moreNotices);
+  if (response.unread) return { ...answer, unread: true };
+  const unread = new Set(response.unreadKeys);
+  if (unread.size === 0) return answer;
+  return { ...answer, unread: toKeyBitmap(change.keys, (key) => unread.has(cleanKey(key))) };
+}
+
+async function awaitAllFiles(
+  renderer: RequestedRenderer,
+  revision: number,
+  digest: string | undefined,
+): Promise<FleetAnswer<'wait'> | undefined> {
+  // The wait covers only a configuration that was loaded before it.
+  if (digest !== undefined && (await renderer.status()).configDigest !== digest) return undefined;
+  const response = await renderer.wait(revision, WAIT_MS, { includesEarlier: true });
+  if (response.timedOut) return undefined;
+  const status = await renderer.status();
+  if (digest !== undefined && status.configDigest !== digest) return undefined;
+  return toAnswer(outcomeOfRevision(revision, response, status), response.moreNotices);
+}
+
+async function accept(
+  renderer: RequestedRenderer,
+  dest: string,
+  revision: number,
+  signal: AbortSignal,
+): Promise<FleetAnswer<'accept'> | undefined> {
+  // Right after a restore, the files that are about to be blocked may not have seen the keys yet.
+  await renderer.wait(revision, WAIT_BEFORE_ACCEPT_MS, { includesEarlier: true });
+  if ((await renderer.status()).sourceState === 'lost' || signal.aborted) return undefined;
+  try {
+    const dests = await renderer.accept(dest);
+    const listed = dests.slice(0, MAX_MESSAGES).map((one) => truncated(one, MAX_SUBJECT_LENGTH));
+    return { state: 'accepted', count: dests.length, dests: listed };
+  } catch (error) {
+    const code = codeOf(error);
+    if (code === 'unavailable') throw error;
+    if (code === 'not_found' || code === 'failed_precondition') return { state: 'absent' };
+    return { state: 'failed', error: truncateMiddle(messageOf(error)) };
+  }
+}
+
+function toAnswer({ findings, problems, warnings }: WaitOutcome, moreWarnings: number): FleetAnswer<'wait'> {
+  const sorted = problems.toSorted((a, b) => severity(a) - severity(b));
+  const [worst] = sorted;
+  const state = worst === undefined || isWarning(worst) ? 'up_to_date' : stateName(worst);
+  const more =
+    Math.max(0, problems.length - MAX_MESSAGES) + Math.max(0, warnings.length - MAX_MESSAGES) + moreWarnings;
+  // A warning that a finding rests on must not be displaced by the problems of unrelated files.
+  const ownFirst = warnings.toSorted((a, b) => Number(isWarning(b)) - Number(isWarning(a)));
+  return {
+    state: state === 'pending' ? 'failed' : state,
+    ...(findings.length > 0 && { findings: [...findings] }),
+    ...(problems.length > 0 && { problems: sorted.slice(0, MAX_MESSAGES).map(toMessage) }),
+    ...(warnings.length > 0 && { warnings: ownFirst.slice(0, MAX_MESSAGES).map(toMessage) }),
+    ...(more > 0 && { more }),
+  };
+}
+
+/** A skipped value has no state, and comes last. */
+function severity(problem: RenderProblem): number {
+  return isWarning(problem) ? STATES.length : STATES.indexOf(stateName(problem));
+}
+
+function toMessage({ dest, reason }: RenderProblem): AnswerMessage {
+  return { subject: truncated(dest, MAX_SUBJECT_LENGTH), text: truncateMiddle(reason?.message ?? '') };
+}

@@ -1,0 +1,33 @@
+import { compileGlob } from '../../lib/index.js';
+
+const MAX_PATTERN_LENGTH = 10_000;
+/** Distinguishes hosts of the same name, as in `web~2`. */
+const NAME_SUFFIX = /~\d+$/;
+
+/**
+ * Compiles a list of globs such as `web-*,lb-?,!web-3`. A host matches if no glob with a `!` matches its name, and
+ * either one of the others does or there are none. `web` also matches `web~2`, which is a second host of that name.
+ * @throws if a glob is malformed.
+ */
+export function hostMatcher(pattern: string): (host: string) => boolean {
+  const parts = pattern
+    .split(',')
+    .map((part) => part.trim())
+    .filter((part) => part !== '');
+  const included = parts.filter((part) => !part.startsWith('!')).map(compileGlob);
+  const excluded = parts.filter((part) => part.startsWith('!')).map((part) => compileGlob(part.slice(1)));
+  return (host) =>
+    !excluded.some((glob) => glob.matches(host)) &&
+    (included.length === 0 ||
+      included.some((glob) => glob.matches(host) || glob.matches(host.replace(NAME_SUFFIX, ''))));
+}
+
+export function isHostPattern(pattern: string): boolean {
+  if (pattern.length > MAX_PATTERN_LENGTH) return false;
+  try {
+    hostMatcher(pattern);
+    return true;
+  } catch {
+    return false;
+  }
+}

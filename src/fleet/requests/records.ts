@@ -1,0 +1,96 @@
+import * as v from 'valibot';
+import { RESERVED_DIRECTORY } from '../../lib/index.js';
+import { FINDINGS, MAX_WAIT_KEYS } from '../../proto/index.js';
+import { RevisionSchema } from '../records/parse.js';
+import { isHostPattern } from './host-pattern.js';
+
+/** `requests/KIND/ID` asks every host for something. It has a lease, which its answers share. */
+export const REQUESTS_PREFIX = `${RESERVED_DIRECTORY}requests/`;
+const ANSWERS_PREFIX = `${RESERVED_DIRECTORY}answers/`;
+
+export function requestPrefix(kind: RequestKind): string {
+  return `${REQUESTS_PREFIX}${kind}/`;
+}
+
+/** `answers/REVISION/HOST` is a host's answer to the request that was written at that revision. */
+export function answerPrefix(revision: number): string {
+  return `${ANSWERS_PREFIX}${revision}/`;
+}
+
+/** Selects the hosts that are to answer; see `hostMatcher`. */
+const HostsSchema = v.optional(v.pipe(v.string(), v.check(isHostPattern)), '');
+
+const WaitRequestSchema = v.object({
+  hosts: HostsSchema,
+  /** The last revision to wait for; by default, that of the request. */
+  revision: v.optional(RevisionSchema),
+  /** As in `RenderWaitRequest`. Without it, the wait concerns all files and hooks. */
+  change: v.optional(
+    v.object({ keys: v.pipe(v.array(v.string()), v.maxLength(MAX_WAIT_KEYS)), since: RevisionSchema }),
+  ),
+  /** A host answers only when it has loaded the conf.d and the templates that have this digest. */
+  digest: v.optional(v.string()),
+});
+
+const MessageSchema = v.object({
+  /** A file, or the name of a hook; '' for conf.d and templates. */
+  subject: v.string(),
+  text: v.string(),
+});
+
+const WaitAnswerSchema = v.object({
+  /** The most severe state of the files and hooks that the wait concerns. */
+  state: v.picklist(['failed', 'blocked', 'paused', 'up_to_date']),
+  /** Complete, unlike the messages. One that only a newer version knows counts as a failure. */
+  findings: v.optional(v.array(v.fallback(v.picklist(FINDINGS), 'failed'))),
+  /** The first problems, the most severe first, and the first warnings. `more` is the number of the others. */
+  problems: v.optional(v.array(MessageSchema)),
+  warnings: v.optional(v.array(MessageSchema)),
+  more: v.optional(v.number()),
+  /** `true` if nothing on the host reads any key of the change. Otherwise, the keys that are unread as a `KeyBitmap`. */
+  unread: v.optional(v.union([v.literal(true), v.string()])),
+});
+
+const AcceptRequestSchema = v.object({
+  hosts: HostsSchema,
+  /** As in `RenderAcceptRequest`. */
+  dest: v.string(),
+});
+
+const AcceptAnswerSchema = v.variant('state', [
+  /** `dests` are the first of `count` files, or a hook. */
+  v.object({ state: v.literal('accepted'), count: v.number(), dests: v.array(v.string()) }),
+  /** The host has no such file, or no such hook that has failed. */
+  v.object({ state: v.literal('absent') }),
+  v.object({ state: v.literal('failed'), error: v.string() }),
+]);
+
+export const SCHEMAS = {
+  wait: { request: WaitRequestSchema, answer: WaitAnswerSchema },
+  accept: { request: AcceptRequestSchema, answer: AcceptAnswerSchema },
+};
+
+export type RequestKind = keyof typeof SCHEMAS;
+export type FleetRequest<Kind extends RequestKind> = v.InferOutput<(typeof SCHEMAS)[Kind]['request']>;
+export type FleetAnswer<Kind extends RequestKind> = v.InferOutput<(typeof SCHEMAS)[Kind]['answer']>;
+export type AnswerMessage = v.InferOutput<typeof MessageSchema>;
+
+/** One bit for each of the keys of a request, in base64. */
+export type KeyBitmap = string;
+
+export function toKeyBitmap(keys: readonly string[], isSet: (key: string) => boolean): KeyBitmap {
+  const bytes = Buffer.alloc(Math.ceil(keys.length / 8));
+  for (const [index, key] of keys.entries())
+    if (isSet(key)) bytes[index >> 3] = (bytes[index >> 3] ?? 0) | (1 << (index % 8));
+  return bytes.toString('base64');
+}
+
+/** Those of a request's keys that no host reads, by these answers. */
+export function unreadByAll(keys: readonly string[], answers: readonly FleetAnswer<'wait'>[]): string[] {
+  const bitmaps = [...new Set(answers.map(({ unread = '' }) => unread))]
+    .filter((unread) => unread !== true)
+    .map((bitmap) => Buffer.from(bitmap, 'base64'));
+  return keys.filter((_key, index) =>
+    bitmaps.every((bytes) => (bytes[index >> 3] ?? 0) & (1 << (index % 8))),
+  );
+}

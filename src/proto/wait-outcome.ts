@@ -1,0 +1,94 @@
+// Reads the response to a wait in terms of contract.ts, for confetctl and for a host that answers the fleet.
+
+import { caveatOf, type Finding } from './contract.js';
+import {
+  Reason_Code,
+  RenderProblem,
+  type RenderStatusResponse,
+  type RenderWaitResponse,
+  type ResourceStatus,
+  Status_State,
+} from './generated/render.js';
+import { isProblem, reasonName, stateName } from './render-status.js';
+
+/** What a wait on one host has found, and the messages that explain it. Whether a key is unread isn't among it. */
+export interface WaitOutcome {
+  readonly findings: readonly Finding[];
+  readonly problems: readonly RenderProblem[];
+  readonly warnings: readonly RenderProblem[];
+}
+
+/** The outcome of a wait for one change. The problems of unrelated files become warnings of one line. */
+export function outcomeOfChange({ problems, notices }: RenderWaitResponse): WaitOutcome {
+  const findings = [
+    ...problems.map(({ reason }) => (reason?.code === Reason_Code.KEYS_SKIPPED ? 'skipped' : 'failed')),
+    ...notices.flatMap((notice) => caveatOfNotice(notice) ?? []),
+  ];
+  return { findings: [...new Set(findings)], problems, warnings: notices.map(abridged) };
+}
+
+/** The outcome of a wait for all files and hooks. `status` must have been read after the wait. */
+export function outcomeOfRevision(
+  revision: number,
+  response: RenderWaitResponse,
+  { resources, hooks, configErrors }: RenderStatusResponse,
+): WaitOutcome {
+  const failed = resources.filter((file) => lacksRevision(file, revision));
+  // An error in a template is also the reason of each file that is rendered from it.
+  const reported = new Set(failed.filter(isMisconfigured).map(({ configError }) => configError));
+  const problems = [
+    ...failed.map(({ dest, status }) => ({
+      dest,
+      state: status?.state ?? Status_State.FAILED,
+      reason: status?.reason,
+    })),
+    ...[...response.problems, ...response.notices].filter(({ dest }) =>
+      hooks.some(({ name }) => name === dest),
+    ),
+    ...configErrors
+      .filter((message) => !reported.has(message))
+      .map((message) =>
+        RenderProblem.fromPartial({
+          state: Status_State.FAILED,
+          reason: { code: Reason_Code.CONFIG_INVALID, message },
+        }),
+      ),
+  ];
+  const warnings = response.notices.filter(isWarning);
+  const findings: Finding[] = [
+    ...(problems.length > 0 ? (['failed'] as const) : []),
+    ...warnings.map((warning) => caveatOfNotice(warning) ?? 'warning'),
+  ];
+  return { findings: [...new Set(findings)], problems, warnings };
+}
+
+/** Whether a notice is the warning of a file, such as `Unverified`, and not the problem of another one. */
+export function isWarning({ state }: RenderProblem): boolean {
+  return state === Status_State.UNSPECIFIED;
+}
+
+function caveatOfNotice({ reason }: RenderProblem): Finding | undefined {
+  return reason && caveatOf(reasonName(reason.code));
+}
+
+function abridged(notice: RenderProblem): RenderProblem {
+  const [first, ...rest] = notice.reason?.message.trimEnd().split('\n') ?? [];
+  if (notice.reason === undefined || isWarning(notice) || rest.length === 0) return notice;
+  return { ...notice, reason: { ...notice.reason, message: `${first} (see confetctl render status)` } };
+}
+
+/**
+ * Whether a file has a problem that no later revision has caused. One that has matched the revision may since have got
+ * a template that fails, or have lost its service.
+ */
+function lacksRevision({ status, reloadDue, cause }: ResourceStatus, revision: number): boolean {
+  const state = stateName(status);
+  if (!isProblem(state)) return false;
+  if (reloadDue || (status?.appliedRevision ?? 0) < revision) return true;
+  return state !== 'paused' && (cause?.revision ?? 0) <= revision;
+}
+
+function isMisconfigured({ status }: ResourceStatus): boolean {
+  const code = status?.reason?.code;
+  return code === Reason_Code.CONFIG_INVALID || code === Reason_Code.TEMPLATE_FAILED;
+}

@@ -1,0 +1,52 @@
+import { createHash } from 'node:crypto';
+import { readdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import { ConfetdError } from '../../lib/index.js';
+import type { Clock } from '../../lib/io/index.js';
+import { findFiles, readConfigFile } from './directory.js';
+
+/** The directories of a configuration, and which of their files count. Editors leave backups that end with `~`. */
+const PARTS: Readonly<Record<string, (path: string) => boolean>> = {
+  'conf.d': (path) => path.endsWith('.toml'),
+  services: (path) => path.endsWith('.toml'),
+  templates: (path) => !path.endsWith('~'),
+};
+const DIGEST_LENGTH = 12;
+/** Files are read synchronously, for at most this long at a time. */
+const SLICE_MS = 4;
+const MAX_FILE_BYTES = 16 << 20;
+
+/**
+ * Identifies the contents of conf.d, templates and services by 12 hexadecimal digits. Hosts with the same files have the
+ * same digest, whatever their paths, times and modes. Hidden files don't count, and one that can't be read counts by its
+ * name. Never rejects.
+ */
+export async function configDigest(confdir: string, clock: Clock): Promise<string> {
+  const hash = createHash('sha256');
+  let sliceStartMs = clock.monotonicMs();
+  for (const [part, counts] of Object.entries(PARTS)) {
+    const { files } = await findFiles(join(confdir, part), counts).catch(() => ({ files: [] }));
+    for (const path of files) {
+      const content = readConfigFile(join(confdir, part, path), MAX_FILE_BYTES);
+      hash.update(`${part}/${path}\0${typeof content === 'string' ? '' : content.length}\0`);
+      if (typeof content !== 'string') hash.update(content);
+      if (clock.monotonicMs() - sliceStartMs < SLICE_MS) continue;
+      await clock.yield();
+      sliceStartMs = clock.monotonicMs();
+    }
+  }
+  return hash.digest('hex').slice(0, DIGEST_LENGTH);
+}
+
+/**
+ * Like {@link configDigest}, for a directory that a user has named.
+ * @throws `usage` if it has no conf.d that can be read.
+ */
+export async function requireConfigDigest(confdir: string, clock: Clock): Promise<string> {
+  await readdir(join(confdir, 'conf.d')).catch((cause: unknown) => {
+    throw new ConfetdError('usage', `expected a directory with a conf.d that can be read: ${confdir}`, {
+      cause,
+    });
+  });
+  return await configDigest(confdir, clock);
+}

@@ -1,0 +1,107 @@
+// What confetctl prints for the answers of hosts, and its exit code. The hosts are responders with fixed answers.
+
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { Client } from '../../../src/client/client.js';
+import { clientApi } from '../../../src/fleet/records/api.js';
+import { ProcessLeases } from '../../../src/fleet/registration/process-leases.js';
+import type { FleetAnswer } from '../../../src/fleet/requests/records.js';
+import { Responder } from '../../../src/fleet/requests/responder.js';
+import { silentLog } from '../../../src/lib/io/log.js';
+import { NodeClock } from '../../../src/lib/node/clock.js';
+import { Prng } from '../../../src/lib/prng.js';
+import { Daemon } from '../../support/daemon.js';
+
+type Answer = FleetAnswer<'wait'>;
+
+const DONE: Answer = { state: 'up_to_date' };
+const [clock, random] = [new NodeClock(), new Prng(1)];
+let daemon: Daemon;
+let client: Client;
+let hostCount = 0;
+const stops: (() => Promise<unknown>)[] = [];
+
+beforeAll(async () => {
+  daemon = await Daemon.start({ args: ['--no-render'] });
+  client = new Client({ endpoints: [daemon.endpoint], clock, random });
+});
+afterEach(() => Promise.all(stops.splice(0).map((stop) => stop())));
+afterAll(() => {
+  client?.close();
+  return daemon?.stop();
+});
+
+/** A host with undefined never answers. */
+async function startHosts(answers: Readonly<Record<string, Answer | undefined>>): Promise<void> {
+  for (const [name, answer] of Object.entries(answers)) {
+    const leases = new ProcessLeases({ pid: 1, host: ++hostCount, isRunning: () => false }, 0);
+    const lease = leases.next();
+    await client.leaseGrant({ ID: lease, TTL: 600 });
+    await client.put({ key: Buffer.from(`/_confetd/alive/${name}`), lease });
+    const deps = { api: clientApi(client), leases, name: () => name, clock, random, log: silentLog };
+    const responder = new Responder({ wait: async () => answer, accept: async () => undefined }, deps);
+    stops.push(() => {
+      responder.close();
+      return client.leaseRevoke(lease);
+    });
+  }
+}
+
+const put = (...flags: readonly string[]) =>
+  daemon.confetctl('put', '--wait', '--fleet', '/a', '1', ...flags);
+
+test.each<[string, Answer, number, number]>([
+  ['has applied it', DONE, 0, 0],
+  ['is blocked', { state: 'blocked', findings: ['failed'] }, 1, 1],
+  ['is paused', { state: 'paused', findings: ['failed'] }, 1, 1],
+  ['skips the value', { ...DONE, findings: ['skipped'] }, 1, 1],
+  ['has a stopped service', { ...DONE, findings: ['unconfirmed'] }, 0, 1],
+  ['has a new warning of a service', { ...DONE, findings: ['warned'] }, 0, 1],
+  ['has an unrelated problem', { ...DONE, warnings: [{ subject: '/b', text: 'exit 1' }] }, 0, 0],
+  ['alone does not read the key', { ...DONE, unread: true }, 0, 0],
+  ['has a finding of a newer version', { ...DONE, findings: ['newer' as 'failed'] }, 1, 1],
+])('the exit code, by default and with --strict, if one host %s', async (_name, b, byDefault, ifStrict) => {
+  await startHosts({ a: DONE, b });
+  expect([(await put()).code, (await put('--strict')).code]).toEqual([byDefault, ifStrict]);
+});
+
+test('a problem of many lines, with control characters, takes one line of the list', async () => {
+  const problems = [{ subject: '', text: 'a.toml:1:1: \u001b[2Jbad\n1 | bad' }];
+  await startHosts({ m1: DONE, m2: { state: 'failed', findings: ['failed'], problems } });
+  expect(await daemon.confetctl('fleet', 'wait')).toMatchObject({
+    code: 1,
+    stdout: 'm1  up to date\nm2  failed: a.toml:1:1: \ufffd[2Jbad\n',
+    stderr: expect.stringMatching(/^m2: a.toml:1:1: \ufffd\[2Jbad\n1 \| bad\n/),
+  });
+});
+
+test('many hosts share lines and warnings, and the exception comes last', async () => {
+  const warned = { ...DONE, warnings: [{ subject: '/a', text: 'no proof' }] };
+  const problems = [{ subject: '/a', text: 'exit 1' }];
+  await startHosts({
+    ...Object.fromEntries(Array.from({ length: 12 }, (_, at) => [`w${at + 1}`, warned])),
+    w1: { state: 'failed', findings: ['failed'], problems },
+  });
+  const { stdout, stderr } = await put();
+  expect(stdout).toMatch(/^OK\nw2, w3, w4 and 8 more {2}up to date\nw1 +failed: \/a\n$/);
+  expect(stderr).toMatch(
+    /^w1: \/a: exit 1\nwarning: w2, w3, w4 and 8 more: \/a: no proof\n.*1 of 12 hosts hasn't/,
+  );
+});
+
+test('a host that does not answer is named within 80 columns, also with a timeout of 0', async () => {
+  await startHosts({ 'web-17.frontend.eu-west-1.example.com': undefined });
+  const { code, stdout } = await daemon.confetctl('fleet', 'wait', '--timeout', '0s');
+  expect({ code, long: stdout.split('\n').filter(({ length }) => length > 80) }).toEqual({
+    code: 1,
+    long: [],
+  });
+  expect(stdout).toMatch(/^web-17\S+\n {4}no answer/);
+});
+
+test('a revision that the store has never had is not waited for', async () => {
+  await startHosts({ a: DONE });
+  expect(await daemon.confetctl('fleet', 'wait', '1000000')).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining("a can't be asked: the store is only at revision"),
+  });
+});

@@ -1,0 +1,213 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import type { Child } from '../../support/child.js';
+import { eventually, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
+import { eachStore, type Store } from '../../support/stores.js';
+
+const TEST_TIMEOUT_MS = 120_000;
+/** More sites than any list in a record has room for. */
+const SITES = 60;
+
+/** `web.conf` may read any key, but only does read `/web`. */
+const FILES = {
+  'conf.d/all.toml': `[[template]]
+src = "site.tmpl"
+for_each = "/sites/*"
+dest = "out/{{name}}.conf"
+keys = ["/sites/{{name}}"]
+check_cmd = "! grep bad {{.src}}"
+
+[[template]]
+src = "web.tmpl"
+dest = "out/web.conf"
+keys = ["/"]
+check_cmd = "! grep bad {{.src}}"
+`,
+  'templates/site.tmpl': '{{range getvs "/sites/*"}}{{.}}{{end}}\n',
+  'templates/web.tmpl': '{{getv "/web" "none"}}\n',
+  'out/.keep': '',
+};
+
+describe.each(eachStore())('a wait for the fleet on $name', { timeout: TEST_TIMEOUT_MS }, ({ start }) => {
+  let store: Store;
+  const hosts = new Map<string, { readonly directory: string; readonly process: Child }>();
+  const ctl = (...args: readonly string[]) => store.confetctl(...args);
+  const put = (key: string, value: string, ...flags: readonly string[]) =>
+    ctl('put', '--wait', '--fleet', key, value, ...flags);
+  const directoryOf = (name: string) => hosts.get(name)?.directory ?? '';
+  const textOn = (name: string) => readFileSync(join(directoryOf(name), 'out/web.conf'), 'utf8');
+
+  function startHost(name: string, ...more: readonly string[]): void {
+    const directory = directoryOf(name) || scratch();
+    if (!hosts.has(name)) writeFiles(directory, FILES);
+    const flags = ['--name', name, '--confdir', directory, '--state-dir', join(directory, 'state')];
+    hosts.set(name, {
+      directory,
+      process: spawnConfetd([...store.backendFlags, ...flags, ...more], { cwd: directory }),
+    });
+  }
+
+  const allAnswer = () =>
+    eventually(
+      async () => expect((await ctl('fleet', 'wait')).stdout).toBe('a  up to date\nb  up to date\n'),
+      {
+        timeoutMs: TEST_TIMEOUT_MS,
+        what: () => [...hosts.values()].map(({ process }) => process.output).join('\n'),
+      },
+    );
+
+  beforeAll(async () => {
+    store = await start();
+    await ctl('put', '/web', '0');
+    for (let site = 0; site < SITES; site++) await ctl('put', `/sites/s${site}`, 'good');
+    for (const name of ['a', 'b']) startHost(name);
+    await allAnswer();
+  }, TEST_TIMEOUT_MS);
+
+  afterAll(async () => {
+    await Promise.all([...hosts.values()].map(({ process }) => process.end('SIGKILL')));
+    await store?.stop();
+  });
+
+  test('succeeds when the file is there on every host', async () => {
+    expect(await put('/web', '1', '--strict')).toEqual({
+      exitCode: 0,
+      stdout: 'OK\na  up to date\nb  up to date\n',
+      stderr: '',
+    });
+    expect([textOn('a'), textOn('b')]).toEqual(['1\n', '1\n']);
+    expect(JSON.parse((await put('/web', '2', '-w', 'json')).stdout).wait).toEqual({
+      hosts: ['a', 'b'].map((name) => ({ name, state: 'up_to_date', message: 'up to date' })),
+    });
+  });
+
+  test('fails for a new item that is rejected, whose file then fails no other change', async () => {
+    expect(await put('/sites/new', 'bad')).toMatchObject({
+      exitCode: 1,
+      stdout: expect.stringMatching(/^OK\na +failed: \S+new.conf\nb +failed: \S+new.conf\n$/),
+      stderr: expect.stringMatching(
+        /^a: \S+new.conf: Config check failed: exit 1: bad\n.*2 of 2 hosts haven't/s,
+      ),
+    });
+    expect(await put('/web', '3', '--strict')).toMatchObject({
+      exitCode: 0,
+      stderr: expect.stringMatching(/^warning: a: \S+new.conf: Config check failed/),
+    });
+    expect(await ctl('fleet', 'wait')).toMatchObject({ exitCode: 1 });
+    expect(await ctl('del', '--wait', '--fleet', '--prefix', '/sites/new')).toMatchObject({ exitCode: 0 });
+  });
+
+  test('says that no host reads a key, and that the name of an item is skipped', async () => {
+    const warning = 'warning: no file or hook on any host reads "/other"\n';
+    expect(await put('/other', '1')).toMatchObject({ exitCode: 0, stderr: warning });
+    expect(await put('/other', '2', '--strict')).toMatchObject({ exitCode: 1 });
+    expect(await put('/sites/-x', 'good')).toMatchObject({
+      exitCode: 1,
+      stderr: expect.stringContaining('a value is skipped on a, b'),
+    });
+    await ctl('del', '/sites/-x');
+  });
+
+  test('covers a deployment of templates', async () => {
+    const deploy = (name: string, text: string) =>
+      writeFiles(directoryOf(name), { 'templates/web.tmpl': text });
+    deploy('a', 'bad\n');
+    expect(await ctl('fleet', 'wait')).toMatchObject({
+      exitCode: 1,
+      stdout: expect.stringMatching(/^a +failed: \S+web.conf\nb +up to date\n$/),
+    });
+    const good = 'new {{getv "/web"}}\n';
+    deploy('a', good);
+    expect(await ctl('fleet', 'wait', '--confdir', directoryOf('a'), '--timeout', '1s')).toMatchObject({
+      exitCode: 1,
+      stdout: expect.stringMatching(/\nb +pending: has the configuration \w{12}, not \w{12}\n$/),
+    });
+    const waited = ctl('fleet', 'wait', '--confdir', directoryOf('a'));
+    deploy('b', good);
+    expect(await waited).toMatchObject({ exitCode: 0 });
+    expect(textOn('b')).toBe('new 3\n');
+  });
+
+  test('fails for a suspended host, even if it does not read the key, unless --hosts leaves it out', async () => {
+    const signal = (name: NodeJS.Signals) => hosts.get('b')?.process.signal(name);
+    signal('SIGSTOP');
+    try {
+      expect(await put('/other', '3', '--timeout', '1s')).toMatchObject({
+        exitCode: 1,
+        stdout: expect.stringMatching(/\nb +(no answer|offline)/),
+      });
+      expect(await put('/web', '4', '--hosts', '!b')).toEqual({
+        exitCode: 0,
+        stdout: 'OK\na  up to date\n',
+        stderr: 'hosts not counted because --hosts leaves them out: b\n',
+      });
+      expect(await put('/web', '5', '--hosts', 'c*')).toMatchObject({
+        exitCode: 1,
+        stderr: expect.stringContaining('because none was counted'),
+      });
+    } finally {
+      signal('SIGCONT');
+    }
+    await allAnswer();
+  });
+
+  test('names a host that was stopped, and counts it again when it is back', async () => {
+    await hosts.get('b')?.process.end('SIGTERM');
+    expect(await put('/web', '6')).toEqual({
+      exitCode: 0,
+      stdout: 'OK\na  up to date\n',
+      stderr: 'hosts not counted because their confetd is stopped: b\n',
+    });
+    startHost('b');
+    await allAnswer();
+    expect(textOn('b')).toBe('new 6\n');
+  });
+
+  test('render accept --fleet fails if no host has the file', async () => {
+    expect(await ctl('render', 'accept', '--all', '--fleet')).toMatchObject({
+      exitCode: 0,
+      stdout: ['a', 'b'].map((name) => `${name}  no file is blocked because of its source\n`).join(''),
+    });
+    expect(await ctl('render', 'accept', '--fleet', '/nowhere')).toMatchObject({
+      exitCode: 1,
+      stderr: expect.stringContaining('no host has a file with the full path "/nowhere"'),
+    });
+  });
+
+  test('a user who may not ask is told so before the write, and may wait without being allowed to accept', async () => {
+    for (const command of [
+      'user add root:secret',
+      'role add root',
+      'user grant-role root root',
+      'role add ci',
+      'role grant-permission ci readwrite /web',
+      'role grant-permission ci read /_confetd/ --prefix',
+      'user add ci:secret',
+      'user grant-role ci ci',
+    ])
+      await ctl(...command.split(' '));
+    await hosts.get('b')?.process.end('SIGTERM');
+    await hosts.get('a')?.process.end('SIGTERM');
+    await ctl('auth', 'enable');
+    startHost('a', '--basic-auth', '--username', 'root', '--password', 'secret');
+    const [asRoot, asCi] = [
+      ['--user', 'root:secret'],
+      ['--user', 'ci:secret'],
+    ];
+    await eventually(async () => expect((await ctl('fleet', 'wait', ...asRoot)).exitCode).toBe(0), {
+      timeoutMs: TEST_TIMEOUT_MS,
+    });
+    expect(await put('/web', '7', ...asCi)).toMatchObject({
+      exitCode: 1,
+      stdout: '',
+      stderr: expect.stringMatching(/a, b can't be asked: .*to write \/_confetd\/requests\/wait\//),
+    });
+    await ctl('role', 'grant-permission', 'ci', 'write', '/_confetd/requests/wait/', '--prefix', ...asRoot);
+    expect(await put('/web', '7', ...asCi)).toMatchObject({ exitCode: 0, stdout: 'OK\na  up to date\n' });
+    expect(await ctl('render', 'accept', '--all', '--fleet', ...asCi)).toMatchObject({
+      exitCode: 1,
+      stderr: expect.stringContaining('/_confetd/requests/accept/'),
+    });
+  });
+});

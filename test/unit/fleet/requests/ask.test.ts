@@ -1,0 +1,234 @@
+import { expect, test } from 'vitest';
+import { ProcessLeases } from '../../../../src/fleet/registration/process-leases.js';
+import { askHosts, checkMayAsk, type Replies } from '../../../../src/fleet/requests/ask.js';
+import type { FleetAnswer, FleetRequest } from '../../../../src/fleet/requests/records.js';
+import { type Handler, Responder } from '../../../../src/fleet/requests/responder.js';
+import { ConfetdError } from '../../../../src/lib/errors.js';
+import { sleep } from '../../../../src/lib/io/clock.js';
+import { logTo } from '../../../../src/lib/io/log.js';
+import { DeleteRangeRequest, RangeRequest } from '../../../../src/proto/generated/etcd_rpc.js';
+import { bytes, put } from '../../store/member/single-member.js';
+import { fleetStore } from '../support.js';
+
+const DONE: FleetAnswer<'wait'> = { state: 'up_to_date' };
+const TIMEOUT_MS = 60_000;
+
+/** A store, and hosts whose records are written by hand, so that each test decides when they come and go. */
+async function fleet() {
+  const { clock, member, random, connect } = await fleetStore();
+  const warnings: string[] = [];
+  const log = logTo((level, _fields, message) => level === 'warn' && warnings.push(message));
+  let count = 0;
+
+  async function start(name: string, wait: Handler<'wait'> = async () => DONE) {
+    const leases = new ProcessLeases({ pid: 1, host: ++count, isRunning: () => false }, 0);
+    const [alive, records] = [leases.next(), leases.next()];
+    for (const ID of [alive, records]) await clock.until(member.leaseGrant({ ID, TTL: 3_600 }));
+    const report = (stopped: boolean) => {
+      const summary = { state: 'up_to_date', revision: 1, version: '1', digest: 'd', stopped };
+      return clock.until(member.put(put(`/_confetd/hosts/${name}`, JSON.stringify(summary), records)));
+    };
+    await clock.until(member.put(put(`/_confetd/alive/${name}`, 'id', alive)));
+    await report(false);
+    const connection = connect();
+    const deps = { api: connection.api, leases, name: () => name, clock, random, log };
+    const responder = new Responder({ wait, accept: async () => ({ state: 'absent' }) }, deps);
+    const crash = async (): Promise<void> => {
+      responder.close();
+      await clock.until(member.leaseRevoke({ ID: alive }));
+    };
+    return {
+      connection,
+      crash,
+      stop: () => crash().then(() => report(true)),
+      expire: () => clock.until(member.leaseRevoke({ ID: records })),
+    };
+  }
+
+  const waiter = connect();
+  const ask = (request: Partial<FleetRequest<'wait'>> = {}, members: string[] = []) => {
+    const deps = { api: waiter.api, clock, random };
+    const asked = askHosts('wait', { hosts: '', ...request }, { timeoutMs: TIMEOUT_MS, members }, deps);
+    asked.catch(() => undefined);
+    return asked;
+  };
+  const keys = async (prefix: string) => {
+    const range = RangeRequest.fromPartial({ key: bytes(prefix), rangeEnd: bytes(`${prefix}~`) });
+    return (await clock.until(member.range(range))).kvs.map(({ key }) => key.toString());
+  };
+  const never: Handler<'wait'> = () => new Promise(() => {});
+  return { clock, member, warnings, waiter, start, ask, keys, never };
+}
+
+function names({ answered, silent, uncounted }: Replies<'wait'>): string[] {
+  return [
+    ...answered.map(({ name, answer }) => `${name} ${answer.state}`),
+    ...silent.map(({ name, presence }) => `${name} silent, ${presence}`),
+    ...uncounted.map(({ name, why }) => `${name} ${why}`),
+  ];
+}
+
+test('ends with the last answer, and leaves no record', async () => {
+  const { clock, start, ask, keys } = await fleet();
+  await start('a');
+  await start('b', () => sleep(clock, 3_000).then(() => ({ state: 'failed' })));
+  const startMs = clock.monotonicMs();
+  expect(names(await clock.until(ask()))).toEqual(['a up_to_date', 'b failed']);
+  expect(clock.monotonicMs() - startMs).toBeLessThan(3_500);
+  expect([...(await keys('/_confetd/requests/')), ...(await keys('/_confetd/answers/'))]).toEqual([]);
+});
+
+test('sends no more requests for a long wait than for a short one', async () => {
+  const requestsFor = async (delayMs: number) => {
+    const { clock, start, ask, waiter } = await fleet();
+    await start('a', () => sleep(clock, delayMs).then(() => DONE));
+    await clock.until(ask());
+    return waiter.requests;
+  };
+  expect(await requestsFor(50_000)).toBe(await requestsFor(100));
+});
+
+test('a stopped host is not counted, and a vanished one is silent until it expires', async () => {
+  const { clock, start, ask } = await fleet();
+  await start('a');
+  await (await start('stopped')).stop();
+  const crashed = await start('crashed');
+  await crashed.crash();
+  const startMs = clock.monotonicMs();
+  expect(names(await clock.until(ask()))).toEqual([
+    'a up_to_date',
+    'crashed silent, offline',
+    'stopped stopped',
+  ]);
+  expect(clock.monotonicMs() - startMs).toBeLessThan(TIMEOUT_MS / 2);
+  await crashed.expire();
+  expect(names(await clock.until(ask()))).toEqual(['a up_to_date', 'stopped stopped']);
+});
+
+test('hosts that join, stop, return or are removed during the wait', async () => {
+  const { clock, start, ask, never } = await fleet();
+  const [stops, returns, removed] = [
+    await start('stops', never),
+    await start('returns', never),
+    await start('removed', never),
+  ];
+  const asked = ask();
+  await clock.advance(10_000);
+  await start('joins', async () => ({ state: 'blocked' }));
+  await returns.crash();
+  await removed.crash();
+  await removed.expire();
+  await stops.stop();
+  await clock.advance(2_000);
+  await start('returns');
+  expect(names(await clock.until(asked))).toEqual([
+    'joins blocked',
+    'returns up_to_date',
+    'stops stopped',
+    'removed removed',
+  ]);
+});
+
+test('a host that is suspended is silent at the timeout, and its handler is aborted', async () => {
+  const { clock, start, ask } = await fleet();
+  let aborted: AbortSignal | undefined;
+  await start('a', (_request, _revision, signal) => {
+    aborted = signal;
+    return new Promise(() => {});
+  });
+  expect(names(await clock.until(ask()))).toEqual(['a silent, running']);
+  await clock.advance(100);
+  expect(aborted?.aborted).toBe(true);
+});
+
+test('a host that the pattern leaves out does not carry out the request', async () => {
+  const { clock, start, ask } = await fleet();
+  let calls = 0;
+  await start('web-1');
+  await start('db', async () => void calls++);
+  expect(names(await clock.until(ask({ hosts: 'web-*' })))).toEqual(['web-1 up_to_date', 'db excluded']);
+  expect(calls).toBe(0);
+});
+
+test('the first hosts of a new cluster get a moment to appear', async () => {
+  const { clock, start, ask } = await fleet();
+  const asked = ask({}, ['a', 'b', 'witness']);
+  for (const name of ['a', 'b']) await clock.advance(1_000).then(() => start(name));
+  expect(names(await clock.until(asked))).toEqual(['a up_to_date', 'b up_to_date', 'witness unreported']);
+});
+
+test('a handler is called until it has an answer, also if it fails or the connection breaks', async () => {
+  const { clock, start, ask, waiter } = await fleet();
+  let calls = 0;
+  const { connection } = await start('a', async () => {
+    if (++calls === 1) throw new ConfetdError('unavailable', 'the renderer is not running');
+    if (calls === 3) for (const one of [connection, waiter]) one.cut();
+    return calls === 2 ? undefined : DONE;
+  });
+  const asked = ask();
+  await clock.advance(20_000);
+  for (const one of [connection, waiter]) one.restore();
+  expect(names(await clock.until(asked))).toEqual(['a up_to_date']);
+  // The answer from before the interruption may have been about another history.
+  expect(calls).toBe(4);
+});
+
+test('a process that has lost its name to another one does not answer for it', async () => {
+  const { clock, start, ask, never } = await fleet();
+  await start('a');
+  await start('a', never);
+  expect(names(await clock.until(ask()))).toEqual(['a silent, running']);
+});
+
+test('fails if the request is lost, as in a restore', async () => {
+  const { clock, member, start, ask, keys, never } = await fleet();
+  await start('a', never);
+  const asked = ask();
+  await clock.advance(1_000);
+  const [key = ''] = await keys('/_confetd/requests/');
+  await clock.until(member.deleteRange(DeleteRangeRequest.fromPartial({ key: bytes(key) })));
+  await expect(clock.until(asked)).rejects.toThrow('the store was restored');
+});
+
+test('fails for a revision of another history, which no host is asked about', async () => {
+  const { clock, start, ask } = await fleet();
+  let calls = 0;
+  await start('a', async () => void calls++);
+  await expect(clock.until(ask({ revision: 1_000 }))).rejects.toThrow('the store is only at revision');
+  expect(calls).toBe(0);
+});
+
+test('reports an outage at the timeout, even if the hosts that were seen have answered', async () => {
+  const { clock, start, ask, waiter, never } = await fleet();
+  await start('a', never);
+  const asked = ask();
+  await clock.advance(1_000);
+  waiter.cut();
+  expect((await clock.until(asked)).outage).toMatchObject({ code: 'unavailable' });
+});
+
+test('copied and malformed records are ignored with a warning', async () => {
+  const { clock, member, start, ask, warnings, never } = await fleet();
+  await start('a', never);
+  await clock.until(member.leaseGrant({ ID: 7n, TTL: 3_600 }));
+  await clock.until(member.put(put('/_confetd/requests/wait/copy', '{}')));
+  await clock.until(member.put(put('/_confetd/requests/wait/bad', '{"hosts":"["}', 7n)));
+  await clock.until(member.put(put('/_confetd/requests/newer/1', '{}', 7n)));
+  await clock.until(member.put(put('/_confetd/alive/ghost', 'id')));
+  await clock.until(member.put(put(`/_confetd/answers/${member.revision + 2}/a`, '{}')));
+  const replies = await clock.until(ask());
+  expect(names(replies)).toEqual(['a silent, running']);
+  expect(replies.ignored.map(({ key }) => key.split('/')[2])).toEqual(['alive', 'answers']);
+  expect(warnings).toEqual([
+    expect.stringContaining('copy is ignored: it has no lease'),
+    expect.stringContaining('bad is ignored: it is malformed'),
+    expect.stringContaining('newer/1 is ignored'),
+  ]);
+});
+
+test('checking the permission writes nothing', async () => {
+  const { clock, member, waiter } = await fleet();
+  const { revision } = member;
+  await clock.until(checkMayAsk(waiter.api, 'wait'));
+  expect(member.revision).toBe(revision);
+});

@@ -1,0 +1,114 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { type RequestedRenderer, requestHandlers } from '../../../../src/fleet/requests/handlers.js';
+import { type FleetRequest, toKeyBitmap, unreadByAll } from '../../../../src/fleet/requests/records.js';
+import { ConfetdError } from '../../../../src/lib/errors.js';
+import {
+  Reason_Code,
+  RenderProblem,
+  RenderStatusResponse,
+  RenderWaitResponse,
+  Status_State,
+} from '../../../../src/proto/generated/render.js';
+
+const { signal } = new AbortController();
+const CHANGE = { revision: 5, change: { keys: ['/a', '/b'], since: 5 } };
+
+function handlers(response: Partial<RenderWaitResponse>, more: Partial<RequestedRenderer> = {}) {
+  return requestHandlers({
+    wait: async () => RenderWaitResponse.fromPartial(response),
+    status: async () => RenderStatusResponse.fromPartial({}),
+    accept: async () => [],
+    ...more,
+  });
+}
+
+const answer = (request: Partial<FleetRequest<'wait'>>, ...args: Parameters<typeof handlers>) =>
+  handlers(...args).wait({ hosts: '', ...request }, 9, signal);
+
+const problem = (dest: string, state: Status_State, code: Reason_Code, message = 'why') =>
+  RenderProblem.fromPartial({ dest, state, reason: { code, message } });
+
+test('there is no answer while a file is pending', async () => {
+  expect(await answer(CHANGE, { timedOut: true })).toBeUndefined();
+  expect(await answer({}, { timedOut: true })).toBeUndefined();
+});
+
+test('the answer to an ordinary change has nothing but its state', async () => {
+  expect(await answer(CHANGE, {})).toEqual({ state: 'up_to_date' });
+});
+
+test('the size of an answer is bounded, and its state and findings are complete', async () => {
+  const many = (state: Status_State, code: Reason_Code) =>
+    Array.from({ length: 2_000 }, (_, at) => problem(`/${at}`.repeat(500), state, code, 'x'.repeat(9_000)));
+  const result = await answer(CHANGE, {
+    problems: [
+      ...many(Status_State.PAUSED, Reason_Code.PAUSED),
+      problem('/last', Status_State.FAILED, Reason_Code.CHECK_FAILED),
+      problem('/skips', Status_State.UNSPECIFIED, Reason_Code.KEYS_SKIPPED),
+    ],
+    notices: [
+      ...many(Status_State.FAILED, Reason_Code.CHECK_FAILED),
+      problem('/stopped', Status_State.UNSPECIFIED, Reason_Code.NOT_RUNNING),
+    ],
+  });
+  expect(result).toMatchObject({
+    state: 'failed',
+    findings: ['failed', 'skipped', 'unconfirmed'],
+    more: 3_993,
+  });
+  expect([result?.problems?.[0]?.subject, result?.warnings?.[0]?.subject]).toEqual(['/last', '/stopped']);
+  expect(JSON.stringify(result).length).toBeLessThan(13_000);
+});
+
+test('a key is unread only if every host says so', () => {
+  const keys = Array.from({ length: 20 }, (_, at) => `/${at}`);
+  fc.assert(
+    fc.property(fc.array(fc.subarray(keys), { minLength: 1 }), (unreadByHost) => {
+      const answers = unreadByHost.map((unread) => ({
+        state: 'up_to_date' as const,
+        ...(unread.length > 0 && {
+          unread: unread.length === keys.length || toKeyBitmap(keys, (key) => unread.includes(key)),
+        }),
+      }));
+      const expected = keys.filter((key) => unreadByHost.every((unread) => unread.includes(key)));
+      expect(unreadByAll(keys, answers)).toEqual(expected);
+    }),
+  );
+});
+
+test('a file that has matched the revision fails a wait for all files, unless a later change is the cause', async () => {
+  const stateWith = async (causeRevision: number | undefined) => {
+    const status = { state: Status_State.FAILED, appliedRevision: 9, reason: { message: 'exit 1' } };
+    const cause = causeRevision === undefined ? undefined : { revision: causeRevision };
+    const resources = [{ dest: '/a', status, cause }];
+    return (await answer({}, {}, { status: async () => RenderStatusResponse.fromPartial({ resources }) }))
+      ?.state;
+  };
+  expect([await stateWith(undefined), await stateWith(10)]).toEqual(['failed', 'up_to_date']);
+});
+
+test('a deployment is answered only if it was loaded before the wait, and still is', async () => {
+  const answerWith = (...digests: string[]) =>
+    answer(
+      { digest: 'new' },
+      {},
+      { status: async () => RenderStatusResponse.fromPartial({ configDigest: digests.shift() ?? '' }) },
+    );
+  expect(await answerWith('old', 'new')).toBeUndefined();
+  expect(await answerWith('new', 'newer')).toBeUndefined();
+  expect(await answerWith('new', 'new')).toEqual({ state: 'up_to_date' });
+});
+
+test('nothing is accepted while the source is lost, and a file that the host lacks is no failure', async () => {
+  const accept = (more: Partial<RequestedRenderer>) =>
+    handlers({}, more).accept({ hosts: '', dest: '/a' }, 9, signal);
+  const fails = (code: 'not_found' | 'data_dir') => ({
+    accept: () => Promise.reject(new ConfetdError(code, 'why')),
+  });
+  expect(
+    await accept({ status: async () => RenderStatusResponse.fromPartial({ sourceState: 'lost' }) }),
+  ).toBeUndefined();
+  expect(await accept(fails('not_found'))).toEqual({ state: 'absent' });
+  expect(await accept(fails('data_dir'))).toEqual({ state: 'failed', error: 'why' });
+});
