@@ -21,6 +21,7 @@ const EXHAUSTIVE = [
 /** Unit tests that take seconds, because of large inputs, many keys to generate or many files to sync. */
 const LARGE = [
   'cli/confetctl/{run,certificates/commands,files/status,hosts/commands}',
+  'fleet/rollout/{rollouts,slot-coordinator}',
   'main/flags/{confd,etcd}-flag-table',
   'render/confdir/{resolve,problems,schema/schema,toml/positions}',
   'render/engine/{converge,for-each,loops,config/expansion,controller/{backlog,controller}}',

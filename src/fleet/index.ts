@@ -62,13 +62,6 @@ export {
   requestPrefix,
   unreadByAll,
 } from './requests/records.js';
-export { isObsoleteHalt } from './rollout/obsolete-halt.js';
-export {
-  controlRollout,
-  parseRollouts,
-  ROLLOUTS_PREFIX,
-  type Rollout,
-  type RolloutAction,
-  type RolloutRecord,
-  type RolloutStore,
-} from './rollout/record.js';
+export { afterAction, type RolloutAction } from './rollout/actions.js';
+export { haltOf, listRollouts, type Rollout, type RolloutList, rolloutState } from './rollout/list.js';
+export { ROLLOUTS_PREFIX } from './rollout/record.js';

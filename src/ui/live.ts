@@ -4,12 +4,13 @@ import { stateName } from '../proto/index.js';
 import { call, GRPC_CODE, RpcError, serverTime, toNumber } from './api/gateway.js';
 import { readRange } from './api/kv.js';
 import { fetchRenderStatus } from './api/render.js';
+import { fetchRollouts } from './api/rollouts.js';
 import { fetchSession } from './api/session.js';
 import { type KeyEvent, watch } from './api/watch.js';
 import type { Access } from './model/access.js';
 import { decodeUtf8 } from './model/bytes.js';
 import { RecentChanges } from './recent-changes.js';
-import { changes, cluster, connection, localStatus, now, reports, session } from './state.js';
+import { changes, cluster, connection, localStatus, now, reports, rolloutList, session } from './state.js';
 
 /** Minimum time between two fetches of data that the watch doesn't deliver, such as the authors of changes. */
 const MIN_REFRESH_INTERVAL_MS = 1_000;
@@ -108,6 +109,7 @@ class LiveConnection {
     void reloadIfUpgraded();
     if (currentSession.isAuthEnabled && currentSession.user === undefined) {
       reports.value = new Map();
+      rolloutList.value = { rollouts: [], ignored: [] };
       changes.value = localStatus.value = cluster.value = undefined;
       connection.value = { state: 'live', since: 0, retryAt: 0 };
       await new Promise<void>((resolve) => this.#signal.addEventListener('abort', () => resolve()));
@@ -207,9 +209,10 @@ class LiveConnection {
     this.#wakeUp = new AbortController();
     const eventCount = this.#eventCount;
     this.#eventCount = 0;
-    const [status, members, rendererStatus] = await Promise.all([
+    const [status, members, rollouts, rendererStatus] = await Promise.all([
       fetchMemberStatus(),
       call<MemberListResponse>('/cluster/member/list'),
+      fetchRollouts(session.value?.access),
       fetchRenderStatus().catch((error: unknown) => {
         // A member with --no-render doesn't have this path.
         if (error instanceof RpcError && error.code === GRPC_CODE.notFound) return undefined;
@@ -233,6 +236,7 @@ class LiveConnection {
       revision: status.revision,
     };
     localStatus.value = rendererStatus;
+    rolloutList.value = rollouts;
     changes.value = recent.list;
     now.value = serverTime();
   }

@@ -1,5 +1,5 @@
 import { computed, signal } from '@preact/signals';
-import { parseHosts, parseRollouts } from '../fleet/index.js';
+import { parseHosts, type RolloutList } from '../fleet/index.js';
 import { serverTime } from './api/gateway.js';
 import type { Change } from './api/history.js';
 import type { LocalStatus } from './api/render.js';
@@ -37,7 +37,7 @@ export const session = signal<Session | undefined>(undefined);
 export const cluster = signal<Cluster | undefined>(undefined);
 /** The status of the serving host's renderer; undefined if it has none, or if the user isn't signed in. */
 export const localStatus = signal<LocalStatus | undefined>(undefined);
-/** The keys under `/_confetd/` and their values: the hosts' reports and the rollouts. */
+/** The keys under `/_confetd/` and their values: the hosts' reports. */
 export const reports = signal<ReadonlyMap<string, string>>(new Map());
 /** The newest changes of keys; undefined until they are loaded. */
 export const changes = signal<readonly Change[] | undefined>(undefined);
@@ -57,7 +57,9 @@ export const hosts = computed((): readonly HostView[] => {
 export function isServingHost(name: string): boolean {
   return reportingHosts.value.length === 0 || (name !== '' && name === localStatus.value?.reportedAs);
 }
-export const rollouts = computed(() => parseRollouts(reports.value));
+export const rolloutList = signal<RolloutList>({ rollouts: [], ignored: [] });
 export const problems = computed(() => findProblems(hosts.value));
-const isRollingOut = computed(() => rollouts.value.some(({ slotHolders }) => slotHolders.length > 0));
+const isRollingOut = computed(() =>
+  rolloutList.value.rollouts.some(({ changing, waiting }) => changing.length + waiting.length > 0),
+);
 export const heading = computed(() => summarizeFleet(hosts.value, problems.value, isRollingOut.value));

@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
 import type { Log } from '../../lib/io/index.js';
 import { type Clock, withTimeout } from '../../lib/io/index.js';
-import type { RolloutSlots, SlotDecision, SlotRequest } from '../../render/index.js';
+import type { RolloutReport, RolloutSlots, SlotDecision, SlotRequest } from '../../render/index.js';
 import { SlotCoordinator } from '../rollout/slot-coordinator.js';
 import type { FleetStore } from './store.js';
 
@@ -22,7 +22,7 @@ export function fleetHostName(name: string): string {
 
 /**
  * Acquires and releases this host's rollout slots. A slot is the permission to apply a change, which only a few hosts
- * have at a time. The store is opened when the first slot is needed.
+ * have at a time. The store is opened when a file with a rollout is first rendered.
  */
 export class FleetSlots implements RolloutSlots {
   readonly #options: FleetSlotsOptions;
@@ -37,7 +37,7 @@ export class FleetSlots implements RolloutSlots {
   async acquire(request: SlotRequest): Promise<SlotDecision> {
     const { store, clock } = this.#options;
     const coordinator = this.#coordinator ?? (await withTimeout(clock, RETRY_MS, this.#open()));
-    if (store.unsupportedBackend !== undefined) return { status: 'granted', revision: 0 };
+    if (store.unsupportedBackend !== undefined) return { status: 'granted' };
     return (
       coordinator?.acquire(request) ?? {
         status: 'pending',
@@ -47,9 +47,9 @@ export class FleetSlots implements RolloutSlots {
     );
   }
 
-  async release(rollout: string, failure: string | undefined): Promise<void> {
-    // The slot may have been acquired before a restart, so the store may not be open yet.
-    await (await this.#open())?.release(rollout, failure);
+  async report(report: RolloutReport): Promise<void> {
+    // Once the store is open, the report is taken at once, so that the next request can't overtake it.
+    await (this.#coordinator ?? (await this.#open()))?.report(report);
   }
 
   onAvailable(listener: (rollout: string) => void): void {
@@ -74,7 +74,7 @@ export class FleetSlots implements RolloutSlots {
     }
     const deps = await store.open();
     if (deps === undefined) return undefined;
-    this.#coordinator = new SlotCoordinator(name, deps);
+    this.#coordinator = new SlotCoordinator(name, { ...deps, log });
     this.#coordinator.onAvailable((rollout) => this.#listener(rollout));
     return this.#coordinator;
   }

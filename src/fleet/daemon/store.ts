@@ -6,20 +6,20 @@ import { type Clock, sleep } from '../../lib/io/index.js';
 import { NodeRandom } from '../../lib/node/index.js';
 import type { SourceSpec } from '../../render/backends/index.js';
 import { openClusterClient } from '../../render/backends/index.js';
+import type { QueueDeps } from '../queue/queue.js';
 import { Session } from '../queue/session.js';
 import { clientApi, type FleetApi } from '../records/api.js';
 import { currentProcess, ProcessLeases } from '../registration/process-leases.js';
-import type { SlotDeps } from '../rollout/slot-coordinator.js';
-import { slotStore } from '../rollout/slot-store.js';
+import { type RegistrationStore, registrationStore } from '../registration/store.js';
 
 /** Short enough that a lease can be renewed through another endpoint before it expires. */
 const REQUEST_TIMEOUT_MS = 2_000;
 const OPEN_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 30_000 };
 
 /** What the parts of the fleet run on. */
-export interface FleetDeps extends SlotDeps {
-  readonly api: FleetApi;
-  readonly session: Session;
+export interface FleetDeps extends QueueDeps {
+  readonly store: RegistrationStore;
+  readonly leases: ProcessLeases;
 }
 
 /** The member in this process. */
@@ -114,5 +114,5 @@ function fleetDeps(api: FleetApi, clock: Clock): FleetDeps {
   const random = new NodeRandom();
   const leases = new ProcessLeases(currentProcess(), random.uint32());
   const deps = { api, leases, clock, random };
-  return { ...deps, store: slotStore(api, clock, random), session: new Session(deps) };
+  return { ...deps, store: registrationStore(api), session: new Session(deps) };
 }

@@ -1,118 +1,117 @@
 import * as v from 'valibot';
 import { RESERVED_DIRECTORY } from '../../lib/index.js';
+import type { Entry } from '../records/api.js';
+import { IgnoredRecord, NO_LEASE_REASON, parseRecord, RevisionSchema } from '../records/parse.js';
 
-const CoercedString = v.pipe(v.unknown(), v.transform(String));
-
-// Records are written by other hosts, so they are untrusted.
-const RolloutRecordSchema = v.object({
-  /** The revision of the change that is being rolled out. A newer change supersedes it. */
-  revision: v.number(),
-  /**
-   * - `halted`: the change failed on a host, so the others keep their files.
-   * - `paused`: an operator has stopped hosts from starting the change.
-   * - `open`: hosts need no slot for this revision.
-   */
-  state: v.picklist(['running', 'halted', 'paused', 'open']),
-  /** Why the rollout is halted. */
-  reason: v.string(),
-  /** The host on which the change failed, which may retry it; empty if an operator has halted the rollout. */
-  failed: v.optional(CoercedString, ''),
-  /** The hosts that hold a slot. A host whose slot key has expired no longer counts. */
-  slotHolders: v.pipe(v.array(CoercedString), v.readonly()),
-  /** Number of slots granted so far, which distinguishes this record from earlier ones that are otherwise equal. */
-  slotsGranted: v.optional(v.pipe(v.unknown(), v.transform(Number)), 0),
-});
-/**
- * The state of a rollout, which all hosts share under `rollouts/NAME`. A host applies the change only while it holds
- * one of the rollout's slots, which act as a distributed semaphore.
- */
-export type RolloutRecord = Readonly<v.InferOutput<typeof RolloutRecordSchema>>;
-
+/** `rollouts/NAME` is the record of a rollout, and `rollouts/NAME/` its queue. */
 export const ROLLOUTS_PREFIX = `${RESERVED_DIRECTORY}rollouts/`;
-const SLOTS_PREFIX = `${RESERVED_DIRECTORY}slots/`;
 
-/** The key that exists while a host holds a slot. Its lease limits how long that can be. */
-export function slotKey(rollout: string, host: string): string {
-  return `${SLOTS_PREFIX}${rollout}/${host}`;
+export function queuePrefix(rollout: string): string {
+  return `${ROLLOUTS_PREFIX}${rollout}/`;
 }
 
-/** Returns undefined if the text isn't a valid record. */
-export function parseRollout(text: string): RolloutRecord | undefined {
-  try {
-    return v.parse(RolloutRecordSchema, JSON.parse(text), { abortEarly: true });
-  } catch {
-    return undefined;
-  }
+const TextsSchema = v.pipe(v.array(v.string()), v.readonly());
+const ContentSchema = v.object({ revision: RevisionSchema, templates: TextsSchema });
+const TesterEntries = { host: v.string(), service: v.string() };
+
+const FailureSchema = v.object({
+  ...TesterEntries,
+  reason: v.string(),
+  /** That of the keys that it has failed with. */
+  revision: RevisionSchema,
+  /** The files that have to recover. Empty if they are too many, so that all have to. */
+  dests: TextsSchema,
+  /** They weren't rolled back, so they have to pass in a slot: matching the keys isn't enough. */
+  isInPlace: v.boolean(),
+});
+
+const PhaseSchema = v.variant('state', [
+  /**
+   * - `testing`: no host has passed the change yet.
+   * - `running`: one has. Nothing records the end, because a host that was down may still need the change.
+   * - `open`: an operator has let all hosts apply it at once.
+   * - `aborted`: an operator has halted it.
+   */
+  v.object({ state: v.picklist(['testing', 'running', 'open', 'aborted']) }),
+  /** It has failed on a host. Only that one may change. */
+  v.object({ state: v.literal('halted'), failure: FailureSchema }),
+]);
+
+const RecordSchema = v.object({
+  /** The ID of the cluster that the revisions belong to, in hexadecimal. */
+  cluster: v.string(),
+  /** The newest change that a host has begun. No host may apply older keys. */
+  ...ContentSchema.entries,
+  /** The templates and definitions that are new in it. */
+  edits: TextsSchema,
+  /** What was in place before it: on the host where it has failed, or else on the one that began it. */
+  good: v.optional(ContentSchema),
+  /** Templates and definitions that have failed, and that `host` hasn't passed since. They outlast the halt. */
+  rejected: v.optional(v.object({ ...TesterEntries, digests: TextsSchema })),
+  phase: PhaseSchema,
+  /** No host may change until an operator resumes, whatever becomes of the phase. */
+  isPaused: v.boolean(),
+});
+
+/** The state of a rollout. Every waiting host watches it, so it is written a few times per change, and not per host. */
+export type RolloutRecord = Readonly<v.InferOutput<typeof RecordSchema>>;
+export type Failure = Readonly<v.InferOutput<typeof FailureSchema>>;
+/** A service on a host. */
+export type Tester = Pick<Failure, 'host' | 'service'>;
+
+const AttemptSchema = v.object({
+  ...ContentSchema.entries,
+  observedRevision: RevisionSchema,
+  definitions: TextsSchema,
+  edits: TextsSchema,
+  previous: v.optional(ContentSchema),
+});
+
+/** The change that a host has begun in its slot. `revision` is the rollout's; see `SlotRequest` for the others. */
+export type Attempt = Readonly<v.InferOutput<typeof AttemptSchema>>;
+
+const CandidateSchema = v.object({
+  ...TesterEntries,
+  canTest: v.boolean(),
+  attempt: v.optional(AttemptSchema),
+});
+
+/** The value of an entry of the queue, and of its slot. */
+export type Candidate = Readonly<v.InferOutput<typeof CandidateSchema>>;
+
+/** The record of a rollout that has none. */
+export function blankRecord(cluster: string): RolloutRecord {
+  return { cluster, revision: 0, templates: [], edits: [], phase: { state: 'testing' }, isPaused: false };
 }
 
-export interface Rollout extends RolloutRecord {
-  readonly name: string;
+export function parseRollout(
+  entry: Pick<Entry, 'key' | 'value' | 'modRevision'>,
+): RolloutRecord | IgnoredRecord {
+  const record = parseRecord(RecordSchema, entry);
+  if (record instanceof IgnoredRecord) return record;
+  const { good, phase } = record;
+  const revision = Math.max(good?.revision ?? 0, phase.state === 'halted' ? phase.failure.revision : 0);
+  return revision < entry.modRevision
+    ? record
+    : new IgnoredRecord(entry.key, `it names revision ${revision}, but was written at ${entry.modRevision}`);
 }
 
-/**
- * Parses the rollouts from the keys and values under `/_confetd/`. Hosts whose slots have expired are
- * omitted.
- */
-export function parseRollouts(values: ReadonlyMap<string, string>): readonly Rollout[] {
-  return [...values].flatMap(([key, value]) => {
-    const record = key.startsWith(ROLLOUTS_PREFIX) ? parseRollout(value) : undefined;
-    if (record === undefined) return [];
-    const name = key.slice(ROLLOUTS_PREFIX.length);
-    return [
-      { name, ...record, slotHolders: record.slotHolders.filter((host) => values.has(slotKey(name, host))) },
-    ];
-  });
+/** Drops the revisions of a record that was copied from another cluster. A halt or a pause still applies. */
+export function inCluster(record: RolloutRecord, cluster: string): RolloutRecord {
+  if (record.cluster === cluster) return record;
+  const { phase } = record;
+  const own = { ...record, cluster, revision: 0, good: undefined };
+  if (phase.state === 'halted')
+    return { ...own, phase: { ...phase, failure: { ...phase.failure, revision: 0 } } };
+  return phase.state === 'aborted' ? own : { ...own, phase: { state: 'testing' } };
 }
 
-/** The actions of an operator, and how each changes the record. */
-const ROLLOUT_ACTIONS = {
-  pause: { state: 'paused', reason: '' },
-  resume: { state: 'running', reason: '' },
-  abort: { state: 'halted', reason: 'an operator has aborted it' },
-  now: { state: 'open', reason: '' },
-} as const satisfies Readonly<Record<string, Pick<RolloutRecord, 'state' | 'reason'>>>;
-
-export type RolloutAction = keyof typeof ROLLOUT_ACTIONS;
-
-/** The subset of `RegistrationStore` that is needed to update a rollout. */
-export interface RolloutStore {
-  read(key: string): Promise<{ readonly value: Buffer | string; readonly modRevision: number } | undefined>;
-  /** Returns false if the key has another `modRevision`; 0 means that it must not exist. */
-  put(key: string, value: string, lease: bigint, modRevision: number): Promise<boolean>;
+export function parseCandidate(entry: Omit<Entry, 'createRevision'>): Candidate | IgnoredRecord {
+  return entry.lease === 0n
+    ? new IgnoredRecord(entry.key, NO_LEASE_REASON)
+    : parseRecord(CandidateSchema, entry);
 }
 
-/** Applies an operator's action. Resolves with the new record, or undefined if there is no such rollout. */
-export function controlRollout(
-  store: RolloutStore,
-  name: string,
-  action: RolloutAction,
-): Promise<RolloutRecord | undefined> {
-  return updateRollout(
-    store,
-    name,
-    (record) => record && { ...record, failed: '', ...ROLLOUT_ACTIONS[action] },
-  );
-}
-
-const NO_LEASE = 0n;
-const MAX_ATTEMPTS = 20;
-
-/**
- * Updates a rollout by compare-and-swap. `change` returns the new record, or undefined to leave it unchanged; it is
- * called again after a concurrent write. Resolves with the resulting record, and rejects after MAX_ATTEMPTS conflicts.
- */
-export async function updateRollout(
-  store: RolloutStore,
-  name: string,
-  change: (record: RolloutRecord | undefined) => RolloutRecord | undefined,
-): Promise<RolloutRecord | undefined> {
-  const key = ROLLOUTS_PREFIX + name;
-  for (let attempt = 1; attempt <= MAX_ATTEMPTS; attempt++) {
-    const stored = await store.read(key);
-    const record = stored && parseRollout(String(stored.value));
-    const next = change(record);
-    if (next === undefined) return record;
-    if (await store.put(key, JSON.stringify(next), NO_LEASE, stored?.modRevision ?? 0)) return next;
-  }
-  throw new Error(`${key} keeps being changed concurrently`);
+export function isSameTester(one: Tester, other: Tester): boolean {
+  return one.host === other.host && one.service === other.service;
 }

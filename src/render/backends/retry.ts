@@ -34,6 +34,7 @@ export function withRetries(source: Source, timing: SourceTiming, { clock, rando
   return {
     name: source.name,
     history: history && {
+      isOwnMember: history.isOwnMember,
       loadAt: (subtrees, revision, signal) =>
         retried(() => history.loadAt(subtrees, revision, signal), signal),
       deletedAt: (...args) => history.deletedAt(...args),

@@ -124,6 +124,8 @@ export interface SourceSubscription {
 
 /** Access to earlier revisions, for sources that keep them. */
 export interface History {
+  /** Whether the store is the member of this process. */
+  readonly isOwnMember?: boolean | undefined;
   /**
    * Loads all pairs of the subtrees at a revision.
    * @throws `source` if the revision is compacted or in the future.

@@ -137,7 +137,7 @@ export function assemble(deps: RenderDeps, settings: AssemblySettings) {
   ): ManagedFile => new ManagedFile(definition, record, fileDeps);
 
   return {
-    ...{ files, accounts, clock, random, log, slots, verifyInSandbox, mode, options, stopping },
+    ...{ files, accounts, clock, random, log, slots, history, verifyInSandbox, mode, options, stopping },
     ...{ sensitivity, reporter, locks, directory, records, journals, pauses, backups, writer },
     ...{ checker, activator, evaluator, definitions, expansion, createFile, services, pemParser },
   };

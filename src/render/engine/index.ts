@@ -26,7 +26,15 @@ export type { Expanded } from './config/expansion.js';
 export { skippedItem } from './config/items.js';
 export { TextDisk } from './config/saved-templates.js';
 export { Templates } from './config/templates.js';
-export type { RolloutSlots, SlotDecision, SlotRequest } from './controller/rollout-slots.js';
+export type {
+  Content,
+  RolloutMember,
+  RolloutReport,
+  RolloutSlots,
+  SlotDecision,
+  SlotOutcome,
+  SlotRequest,
+} from './controller/rollout-slots.js';
 export type { Reason, RolloutStop } from './core/reasons.js';
 export { causesOf, type FoundWarning, MAX_NEW_WARNINGS } from './core/service-warnings.js';
 export { stateOf } from './core/status.js';

@@ -490,14 +490,9 @@ export class Renderer {
   }
 
   #onSlotAvailable(rollout: string): void {
-    const waiting = [...this.#controller.serviceGroups]
-      .filter(({ members }) => members.resources.some((resource) => resource.rollout?.name === rollout))
-      .flatMap(({ members }) =>
-        [...members].filter(
-          ({ deferral, reason = deferral }) =>
-            deferral !== undefined || !['UpToDate', 'Failed'].includes(stateOf(reason)),
-        ),
-      );
+    const waiting = [...this.#controller.serviceGroups].flatMap(({ rollout: { settings, waitingFiles } }) =>
+      settings?.name === rollout ? waitingFiles : [],
+    );
     this.#controller.markDirty(waiting, { trigger: 'retry' });
   }
 

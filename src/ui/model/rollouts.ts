@@ -1,35 +1,16 @@
-import { isObsoleteHalt, type PendingFile, type Rollout } from '../../fleet/index.js';
-import type { HostView } from './host.js';
+import { type Rollout, rolloutState } from '../../fleet/index.js';
+import { formatList } from './text.js';
 
-/** A rollout and its progress. */
-export interface RolloutProgress {
-  readonly rollout: Rollout;
-  /** Number of live hosts, and how many of them have finished. */
-  readonly hosts: number;
-  readonly done: number;
+/** Whether a rollout is displayed: it is paused or halted, or hosts are in its queue. */
+export function isActiveRollout({ record, changing, waiting }: Rollout): boolean {
+  const state = rolloutState(record);
+  return state === 'paused' || state === 'halted' || changing.length + waiting.length > 0;
 }
 
-/**
- * Returns the rollouts to display: paused ones, halted ones while they affect a host, and running ones until all hosts
- * have reached their revision.
- */
-export function activeRollouts(
-  rollouts: readonly Rollout[],
-  views: readonly HostView[],
-): readonly RolloutProgress[] {
-  const hosts = views.map(({ host }) => host);
-  return rollouts.flatMap((rollout) => {
-    if (isObsoleteHalt(rollout, hosts)) return [];
-    const { name, state, revision, slotHolders } = rollout;
-    const alive = views.filter(({ host }) => host.isAlive);
-    // A host reports the rollout's revision even while the rollout blocks its files, so the files are checked too.
-    const awaitsRollout = (file: PendingFile) => file.revision < revision && file.reason.rollout === name;
-    const lagging = alive.filter(
-      ({ host: { report } }) =>
-        !report || report.revision < revision || [...report.waiting, ...report.files].some(awaitsRollout),
-    );
-    const isInProgress = slotHolders.length > 0 || lagging.some(({ isBehind }) => isBehind);
-    if (state === 'open' || (state === 'running' && !isInProgress)) return [];
-    return [{ rollout, hosts: alive.length, done: alive.length - lagging.length }];
-  });
+/** Says which hosts are changing, and how many wait; '' if there are none. */
+export function describeQueue({ changing, waiting }: Rollout): string {
+  const now = changing.length === 0 ? [] : [`now ${formatList(changing)}`];
+  const later =
+    waiting.length === 0 ? [] : [`${waiting.length} ${waiting.length === 1 ? 'host' : 'hosts'} waiting`];
+  return [...now, ...later].join(', ');
 }

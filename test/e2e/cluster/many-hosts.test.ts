@@ -1,11 +1,11 @@
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { Client } from '../../../src/client/client.js';
 import { listHosts } from '../../../src/fleet/hosts/list.js';
 import { HostReporter } from '../../../src/fleet/hosts/reporter.js';
+import { Session } from '../../../src/fleet/queue/session.js';
 import { clientApi, type FleetApi, toEntry } from '../../../src/fleet/records/api.js';
 import { ProcessLeases } from '../../../src/fleet/registration/process-leases.js';
 import { SlotCoordinator } from '../../../src/fleet/rollout/slot-coordinator.js';
-import { slotStore } from '../../../src/fleet/rollout/slot-store.js';
 import { silentLog } from '../../../src/lib/io/log.js';
 import { NodeClock } from '../../../src/lib/node/clock.js';
 import { Prng } from '../../../src/lib/prng.js';
@@ -133,12 +133,10 @@ test(`when one of ${HOSTS} hosts rejects a change, at most ${PARALLEL} others ap
   const clock = new NodeClock();
   const rigs = await Promise.all(
     names.map(async (name, at) => {
-      const slots = new SlotCoordinator(() => name, {
-        store: slotStore(clientApi(client), clock, new Prng(at)),
-        clock,
-        random: new Prng(at),
-        leases: createLeases(at),
-      });
+      const deps = { api: clientApi(client), clock, random: new Prng(at), leases: createLeases(at) };
+      const session = new Session(deps);
+      const slots = new SlotCoordinator(() => name, { ...deps, session, log: silentLog });
+      onTestFinished(() => slots.close().then(() => session.close()));
       const rig = new Rig({ source: sourceOf({ '/web': 'old' }), slots });
       rig.service.refuses = ({ web }) => {
         if (web === 'new') notified.push(name);
@@ -148,7 +146,11 @@ test(`when one of ${HOSTS} hosts rejects a change, at most ${PARALLEL} others ap
       return rig.template('web', '$/web').start(resource('web', { service: SPEC, rollout }));
     }),
   );
-  for (const { source } of rigs) source.put({ '/web': 'new' });
+  const { header } = await client.put({ key: Buffer.from('/web'), value: Buffer.from('new') });
+  for (const { source } of rigs) {
+    source.revision = (header?.revision ?? 0) - 1;
+    source.put({ '/web': 'new' });
+  }
   await Promise.all(
     rigs.map(async (rig) => {
       await rig.renderer.idle();

@@ -1,5 +1,10 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { ROLLOUTS_PREFIX, type RolloutRecord, slotKey } from '../../../src/fleet/rollout/record.js';
+import {
+  blankRecord,
+  queuePrefix,
+  ROLLOUTS_PREFIX,
+  type RolloutRecord,
+} from '../../../src/fleet/rollout/record.js';
 import { Daemon, scratch, writeFiles } from '../../support/daemon.js';
 import { CHROMIUM, LONG_TIMEOUT_FLAGS, openSignedIn, POLL_OPTIONS, useBrowser } from './browser.js';
 import { callGateway, put, writeReports } from './fleet.js';
@@ -136,19 +141,28 @@ check_cmd = "if grep -q odd {{.src}}; then echo odd is unknown; exit 1; fi"
   });
 
   test('controls a rollout', async () => {
-    const record: RolloutRecord = {
-      revision: 1_000,
-      state: 'running',
-      reason: '',
-      failed: '',
-      slotHolders: ['fra-1'],
-      slotsGranted: 1,
-    };
-    await asRoot('put', slotKey('nginx', 'fra-1'), '1000');
+    const record = blankRecord('1');
+    const tester = { host: 'fra-1', service: 'nginx' };
+    const granted = await daemon.confetctl(
+      ...LONG_TIMEOUT_FLAGS,
+      '--user',
+      'root:secret',
+      'lease',
+      'grant',
+      '600',
+    );
+    const lease = granted.stdout.split(' ')[1] ?? '';
+    await asRoot(
+      'put',
+      '--lease',
+      lease,
+      `${queuePrefix('nginx')}slots/0`,
+      JSON.stringify({ ...tester, canTest: true }),
+    );
     await asRoot('put', `${ROLLOUTS_PREFIX}nginx`, JSON.stringify(record));
     await using opened = await open();
     const rollout = opened.page.getByRole('region', { name: 'Rollout of nginx' });
-    await rollout.getByText('0 of 3 hosts, now fra-1').waitFor();
+    await rollout.getByText('now fra-1').waitFor();
     await rollout.getByRole('button', { name: 'Pause' }).click();
     await rollout.getByText('Rollout paused: nginx').waitFor();
     await rollout.getByRole('button', { name: 'Resume' }).click();
@@ -163,9 +177,13 @@ check_cmd = "if grep -q odd {{.src}}; then echo odd is unknown; exit 1; fi"
       (await daemon.confetctl(...LONG_TIMEOUT_FLAGS, '--user', 'root:secret', 'rollout', 'status')).stdout,
     ).toContain('HALTED');
 
-    const halted: RolloutRecord = { ...record, state: 'halted', failed: 'fra-1', reason: 'exit 1' };
+    const failure = { ...tester, reason: 'exit 1', revision: 1, dests: [], isInPlace: false };
+    const halted: RolloutRecord = { ...record, phase: { state: 'halted', failure } };
     await asRoot('put', `${ROLLOUTS_PREFIX}nginx`, JSON.stringify(halted));
     await rollout.getByText('Rollout of nginx halted at fra-1').waitFor();
     await rollout.getByText('exit 1', { exact: true }).waitFor();
+
+    await asRoot('put', `${ROLLOUTS_PREFIX}nginx`, JSON.stringify({ ...halted, revision: 1_000_000 }));
+    await opened.page.getByText(/nginx is ignored: it names revision 1000000/).waitFor();
   });
 });

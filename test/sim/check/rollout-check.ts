@@ -16,6 +16,10 @@ interface Host {
    * The file at confetd's start. Reloading it isn't a new change: that began earlier, or the service booted with it.
    */
   initialContent: string | undefined;
+  /** When it last began to ask for a slot. */
+  askedMs: number;
+  /** Whether it may have halted a rollout, which lets it try further changes. */
+  hasFailed: boolean;
   /** When the host's last slot was granted, and when its lease expires. */
   grantedMs: number;
   untilMs: number;
@@ -29,7 +33,8 @@ interface Host {
 
 /**
  * Checks that hosts change one after another, all to the same keys, and none after one has failed. Each rendered file
- * contains the revision of its keys. The check is independent of the protocol by which the hosts coordinate.
+ * contains the revision of its keys, and the version of its template.
+ * The check is independent of the protocol by which the hosts coordinate.
  */
 export class RolloutCheck {
   readonly #clock: VirtualClock;
@@ -41,6 +46,8 @@ export class RolloutCheck {
   /** The revisions that changed the keys, and up to which revision the history was searched. */
   readonly #changes: number[] = [];
   #searched = 0;
+  /** The values and templates that no host accepts, by when the first failure was reported. */
+  readonly #halted = new Map<string, number>();
   /** The newest change that any host has started to apply. */
   #newest = 0;
   /** Number of changes, for the summary. */
@@ -71,6 +78,23 @@ export class RolloutCheck {
     this.#host(name).rejection = undefined;
   }
 
+  asked(name: string): void {
+    this.#host(name).askedMs = this.#clock.monotonicMs();
+  }
+
+  /** Called when a host begins to report a failure. Returns the function to call when it has. */
+  reporting(name: string): () => void {
+    const host = this.#host(name);
+    const { rejection } = host;
+    host.hasFailed = true;
+    return () => {
+      if (rejection === undefined || host.rejection !== rejection) return;
+      for (const part of partsOf(rejection.content))
+        if (part.endsWith('!all') && !this.#halted.has(part))
+          this.#halted.set(part, this.#clock.monotonicMs());
+    };
+  }
+
   granted(name: string, untilMs: number): void {
     const host = this.#host(name);
     host.grantedMs = this.#clock.monotonicMs();
@@ -81,6 +105,7 @@ export class RolloutCheck {
   began(name: string, content: string): void {
     const host = this.#host(name);
     const isNew = host.initialContent !== undefined && host.initialContent !== content;
+    if (host.initialContent !== content) this.#checkContent(name, host, content);
     if (isNew) this.#checkChange(name, host, content);
     if (isNew) this.changes++;
     // From now on, the same content can be a new change.
@@ -101,14 +126,24 @@ export class RolloutCheck {
     if (change !== undefined) change.isOver = true;
   }
 
-  #checkChange(name: string, { grantedMs }: Host, content: string): void {
-    const now = this.#clock.monotonicMs();
-    const expected = `${this.valuesAt(revisionOf(content))} ${revisionOf(content)}`;
+  /** Also applies to the first file of a host, and to a service that is stopped. */
+  #checkContent(name: string, { askedMs, hasFailed }: Host, content: string): void {
+    const expected = `${this.valuesAt(revisionOf(content))} ${revisionOf(content)} ${templateOf(content)}`;
     if (content !== expected)
       this.#violations.add(
         'a file has the keys of one revision',
         `${name} has ${content} instead of ${expected}`,
       );
+    const halted = partsOf(content).find((part) => (this.#halted.get(part) ?? askedMs) < askedMs);
+    if (halted !== undefined && !hasFailed)
+      this.#violations.add(
+        'what has halted a rollout reaches no further host',
+        `${name} changes to ${content}, although ${halted} has failed`,
+      );
+  }
+
+  #checkChange(name: string, { grantedMs }: Host, content: string): void {
+    const now = this.#clock.monotonicMs();
     const others = [...this.#hosts].filter(([other]) => other !== name);
     const changing = others.filter(([, { change }]) => change && !change.isOver && now < change.untilMs);
     const describe = (hosts: typeof others) =>
@@ -134,7 +169,11 @@ export class RolloutCheck {
     else this.#newest = Math.max(this.#newest, own);
     for (const [other, { rejection }] of others) {
       if (rejection === undefined || rejection.atMs >= grantedMs) continue;
-      if (this.#changeRevision(rejection.content) !== own) continue;
+      if (
+        this.#changeRevision(rejection.content) !== own ||
+        templateOf(rejection.content) !== templateOf(content)
+      )
+        continue;
       // While the failed host rolls back, the other slots are free.
       if (++rejection.laterStarts >= this.#parallel)
         this.#violations.add(
@@ -147,6 +186,8 @@ export class RolloutCheck {
   #host(name: string): Host {
     const host = this.#hosts.get(name) ?? {
       initialContent: undefined,
+      askedMs: 0,
+      hasFailed: false,
       grantedMs: 0,
       untilMs: 0,
       change: undefined,
@@ -175,4 +216,13 @@ export class RolloutCheck {
 
 function revisionOf(content: string): number {
   return Number(content.split(' ')[1]);
+}
+
+function templateOf(content: string): string {
+  return content.split(' ')[2] ?? '';
+}
+
+/** Its values, and the version of its template. */
+function partsOf(content: string): readonly string[] {
+  return content.split(/[ ,]/);
 }

@@ -1,5 +1,3 @@
-import { registrationStore } from '../../../src/fleet/registration/store.js';
-import { controlRollout, parseRollout, ROLLOUTS_PREFIX } from '../../../src/fleet/rollout/record.js';
 import { sleep } from '../../../src/lib/io/clock.js';
 import type { Prng } from '../../../src/lib/prng.js';
 import type { RequestOp } from '../../../src/proto/generated/etcd_rpc.js';
@@ -7,10 +5,8 @@ import type { MemoryFiles } from '../../unit/render/engine/memory-files.js';
 import { RolloutCheck } from '../check/rollout-check.js';
 import { deleteOp, deleteRequest, putOp, putRequest } from '../clients/requests.js';
 import { RpcClient } from '../clients/rpc-client.js';
-import { ProcessClock } from '../process-clock.js';
 import type { World } from '../world.js';
-import { ClusterApi } from './api.js';
-import { DIRECTORY, RenderingHost, ROLLOUT } from './host.js';
+import { DIRECTORY, RenderingHost } from './host.js';
 
 /** The second key exists only at times. */
 const KEYS = [`${DIRECTORY}/1`, `${DIRECTORY}/2`] as const;
@@ -18,6 +14,9 @@ const MAX_PARALLEL = 2;
 const CHANGE_MS = 9_000;
 const PUT_MS = 3_000;
 const BAD_CHANGE_PROBABILITY = 0.3;
+const TEMPLATE_PROBABILITY = 0.2;
+/** The time in which a template reaches all hosts. */
+const DEPLOY_MS = 10_000;
 const FAULT_MS = 3_000;
 /** Longer than the lease of a rollout slot. */
 const MAX_OUTAGE_MS = 30_000;
@@ -25,6 +24,7 @@ const MAX_OUTAGE_MS = 30_000;
 const CRASH_WITHIN_STEPS = 60;
 /** Time until all hosts have the last change, including the expiry of the slots of hosts that were down. */
 const CONVERGE_MS = 200_000;
+const LAST_TEMPLATE = 'last';
 const POLL_MS = 1_000;
 
 /** Hosts that change the same service one after another, while they and the cluster fail. */
@@ -68,8 +68,17 @@ export class Fleet {
     while (this.#world.faulty) {
       await sleep(clock, this.#prng.float() * 2 * CHANGE_MS);
       if (!this.#world.faulty) return;
-      await this.#write(this.#randomChange());
+      if (this.#prng.chance(TEMPLATE_PROBABILITY)) this.#deploy();
+      else await this.#write(this.#randomChange());
     }
+  }
+
+  #deploy(): void {
+    const version = `t${++this.#count}${this.#prng.chance(BAD_CHANGE_PROBABILITY) ? '!all' : ''}`;
+    for (const host of this.#hosts)
+      this.#world.clock.schedule(this.#prng.float() ** 2 * DEPLOY_MS, () => {
+        if (this.#world.faulty) host.deploy(version);
+      });
   }
 
   #randomChange(): readonly RequestOp[] {
@@ -110,7 +119,7 @@ export class Fleet {
   #injectFault(host: RenderingHost): void {
     const prng = this.#prng;
     const outageMs = prng.float() ** 2 * MAX_OUTAGE_MS;
-    switch (prng.below(9)) {
+    switch (prng.below(12)) {
       case 0:
         host.kill();
         return;
@@ -133,6 +142,14 @@ export class Fleet {
       case 7:
         if (host.file !== undefined) this.#backups.set(host, host.backUp());
         return;
+      case 8:
+      case 9:
+        host.rebuild();
+        return;
+      case 10:
+        host.stopService();
+        this.#world.clock.schedule(outageMs, () => host.startService());
+        return;
       default: {
         const backup = this.#backups.get(host);
         if (backup !== undefined) host.restore(backup);
@@ -143,15 +160,18 @@ export class Fleet {
   /** Checks that after the faults, the next change reaches every host. Then the hosts are switched off. */
   async checkConvergence(): Promise<void> {
     const { clock, violations, history } = this.#world;
-    for (const host of this.#hosts) host.recover();
+    for (const host of this.#hosts) {
+      host.deploy(LAST_TEMPLATE);
+      host.recover();
+    }
     await this.#putWithRetry('last');
     const untilMs = clock.monotonicMs() + CONVERGE_MS;
     const value = () => this.#check.valuesAt(history.model.head);
-    const isBehind = ({ file, isHealthy }: RenderingHost) => file?.split(' ')[0] !== value() || !isHealthy;
+    const isBehind = ({ file, isHealthy }: RenderingHost) =>
+      file?.split(' ')[0] !== value() || !file.endsWith(LAST_TEMPLATE) || !isHealthy;
     while (this.#hosts.some(isBehind)) {
       // An earlier write without a response may be applied later.
       if (!value().startsWith('last') || value().includes(',')) await this.#putWithRetry('last');
-      await this.#resume();
       if (clock.monotonicMs() > untilMs) {
         const behind = this.#hosts.filter(isBehind).map(({ label, file }) => `${label} has ${file}`);
         violations.add('every rollout completes', `${DIRECTORY} is ${value()}, but ${behind.join(', ')}`);
@@ -160,20 +180,6 @@ export class Fleet {
       await sleep(clock, POLL_MS);
     }
     for (const host of this.#hosts) host.retire();
-  }
-
-  /** Continues the rollout if a host came back after its revision was compacted. */
-  async #resume(): Promise<void> {
-    const { clock } = this.#world;
-    const store = registrationStore(new ClusterApi(this.#world, new ProcessClock(clock), this.#prng));
-    try {
-      const stored = await store.read(ROLLOUTS_PREFIX + ROLLOUT);
-      const record = parseRollout(String(stored?.value));
-      if (record?.state === 'halted' && record.reason.includes('was compacted'))
-        await controlRollout(store, ROLLOUT, 'resume');
-    } catch {
-      // The next attempt is soon.
-    }
   }
 
   /** Writes until a write is certain to be stored. */

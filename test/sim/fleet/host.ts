@@ -1,6 +1,6 @@
+import { Session } from '../../../src/fleet/queue/session.js';
 import { ProcessLeases } from '../../../src/fleet/registration/process-leases.js';
 import { SlotCoordinator } from '../../../src/fleet/rollout/slot-coordinator.js';
-import { slotStore } from '../../../src/fleet/rollout/slot-store.js';
 import { sleep } from '../../../src/lib/io/clock.js';
 import type { Log } from '../../../src/lib/io/log.js';
 import type { Prng } from '../../../src/lib/prng.js';
@@ -19,10 +19,11 @@ import type { World } from '../world.js';
 import { ClusterApi } from './api.js';
 import { KeySource } from './source.js';
 
-/** All hosts render the keys of this directory, and the revision. */
+/** All hosts render the keys of this directory, the revision, and the version of the template. */
 export const DIRECTORY = '/web';
-const TEMPLATE = `*${DIRECTORY}/* @rev`;
-export const ROLLOUT = 'web';
+const TEMPLATE = '/c/templates/web.hbs';
+const DIRECTORIES = ['/c/templates', '/out', '/state'];
+const ROLLOUT = 'web';
 const FILE = '/out/web';
 const HEALTHY_FOR_MS = 2_000;
 /** After a rollback, the service's health is checked only once. */
@@ -43,6 +44,7 @@ interface Incarnation {
   readonly api: ClusterApi;
   readonly renderer: Renderer;
   readonly slots: SlotCoordinator;
+  readonly session: Session;
 }
 
 /**
@@ -56,9 +58,12 @@ export class RenderingHost {
   readonly #options: HostOptions;
   readonly #prng: Prng;
   readonly #service = new SimulatedService();
-  #files = new MemoryFiles(['/c/templates', '/out', '/state']);
+  #files = new MemoryFiles(DIRECTORIES);
+  #version = 't0';
   #incarnation: Incarnation | undefined;
   #incarnations = 0;
+  /** The last renderer that has read conf.d. */
+  #configured: Renderer | undefined;
   #isRetired = false;
 
   constructor(world: World, check: RolloutCheck, options: HostOptions) {
@@ -67,7 +72,7 @@ export class RenderingHost {
     this.#options = options;
     this.#prng = world.fork();
     this.label = `h${options.number}`;
-    this.#files.put('/c/templates/web.hbs', TEMPLATE);
+    this.deploy(this.#version);
     this.#service.endsWhenBad = true;
     this.#service.refuses = ({ web = '' }) => web.includes('!all') || web.includes(`!${this.label}`);
     const apply = this.#service.apply.bind(this.#service);
@@ -108,30 +113,37 @@ export class RenderingHost {
       { pid: this.#incarnations, host: number, isRunning: () => false },
       this.#prng.uint32(),
     );
-    const ports = { store: slotStore(api, process, this.#prng), leases, clock: process, random: this.#prng };
-    const slots = new SlotCoordinator(() => this.#options.name, ports);
+    const ports = { api, leases, clock: process, random: this.#prng, log: this.#log() };
+    const session = new Session(ports);
+    const slots = new SlotCoordinator(() => this.#options.name, { ...ports, session });
     const observedSlots: RolloutSlots = {
       onAvailable: (listener) => slots.onAvailable(listener),
       acquire: async (request) => {
         const requestedMs = clock.monotonicMs();
+        this.#check.asked(this.label);
         const admission = await slots.acquire(request);
         this.#trace(
           admission.status === 'granted'
             ? 'acquires a slot'
             : `${admission.status}: ${JSON.stringify(admission.reason)}`,
         );
-        if (admission.status === 'granted') this.#check.granted(this.label, requestedMs + request.limitMs);
+        // The first files of a host need no slot.
+        if (admission.status === 'granted')
+          this.#check.granted(this.label, request.isInUse ? requestedMs + request.limitMs : 0);
         return admission;
       },
-      release: (rollout, failure) => {
-        this.#trace(`releases its slot ${failure}`);
-        return slots.release(rollout, failure);
+      report: async (report) => {
+        const { outcome } = report;
+        if (outcome !== undefined) this.#trace(`releases its slot: ${outcome.type}`);
+        const onReported = outcome?.type === 'failed' ? this.#check.reporting(this.label) : undefined;
+        await slots.report(report);
+        onReported?.();
       },
     };
     const source = new KeySource(DIRECTORY, api, process);
     const options = { templates: '/c/templates', stateDirectory: '/state', intervalMs: 0 };
     const renderer = new Renderer(source, this.#ports(process, observedSlots), options);
-    this.#incarnation = { process, api, renderer, slots };
+    this.#incarnation = { process, api, renderer, slots, session };
     void this.#files.crashed.then(() => {
       if (this.#incarnation?.process === process) this.kill();
     });
@@ -140,6 +152,11 @@ export class RenderingHost {
 
   async #boot(renderer: Renderer): Promise<void> {
     await renderer.start();
+    await this.#configure(renderer);
+  }
+
+  async #configure(renderer: Renderer): Promise<void> {
+    this.#configured = renderer;
     const rollout = { name: ROLLOUT, parallel: this.#options.parallel, healthyForMs: HEALTHY_FOR_MS };
     const resources = [resource('web', { subtrees: [DIRECTORY], service: SPEC, rollout })];
     await renderer.setGeneration({ resources, hooks: [], registers: [], problems: [] });
@@ -187,6 +204,36 @@ export class RenderingHost {
     return this.#incarnation.process;
   }
 
+  /** Installs a version of the template. Like a value, one that ends with `!all` is rejected. */
+  deploy(version: string): void {
+    this.#version = version;
+    this.#files.put(TEMPLATE, `*${DIRECTORY}/* @rev ${version}`);
+    const incarnation = this.#incarnation;
+    if (incarnation === undefined || incarnation.renderer !== this.#configured) return;
+    this.#trace(`gets the template ${version}`);
+    incarnation.process.enter(() => void this.#configure(incarnation.renderer));
+  }
+
+  /** Replaces the machine with a new one of the same name, which has only the template. */
+  rebuild(): void {
+    this.#terminate();
+    this.#trace('is rebuilt');
+    this.#restartWith(new MemoryFiles(DIRECTORIES));
+    this.deploy(this.#version);
+  }
+
+  stopService(): void {
+    this.#trace('has its service stopped');
+    this.#service.status = 'is stopped';
+  }
+
+  startService(): void {
+    if (this.#service.status === 'runs') return;
+    this.#trace('has its service started');
+    this.#service.status = 'runs';
+    this.#restartWith(this.#files);
+  }
+
   /** Simulates SIGKILL. */
   kill(): void {
     this.#trace('is killed');
@@ -231,7 +278,9 @@ export class RenderingHost {
     this.#trace('receives SIGTERM');
     const shutDown = async (): Promise<void> => {
       await incarnation.renderer.shutdown(STOP_MS);
+      this.#check.interrupted(this.label);
       await incarnation.slots.close();
+      await incarnation.session.close();
       if (this.#incarnation === incarnation) this.kill();
     };
     incarnation.process.enter(() => void shutDown());
@@ -263,6 +312,7 @@ export class RenderingHost {
     this.#files.crashAt = Number.POSITIVE_INFINITY;
     if (this.#incarnation !== undefined) this.#incarnation.api.isPartitioned = false;
     this.#incarnation?.process.resume();
+    this.startService();
     this.start();
   }
 

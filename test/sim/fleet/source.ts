@@ -2,6 +2,7 @@ import { byteStringToUtf8 } from '../../../src/lib/bytes.js';
 import { type Clock, sleep } from '../../../src/lib/io/clock.js';
 import type {
   Change,
+  History,
   Snapshot,
   Source,
   SourceListener,
@@ -19,6 +20,12 @@ const RETRY_MS = 500;
 /** The keys of a directory, as a host outside of the cluster gets them: a snapshot, then a watch of the directory. */
 export class KeySource implements Source {
   readonly name = 'simulated';
+  readonly history: History = {
+    loadAt: (_subtrees, revision) => this.#read(revision),
+    deletedAt: () => Promise.resolve(undefined),
+    // Keys are never lost here, so a deletion needs no proof.
+    isOwnMember: true,
+  };
   readonly #directory: string;
   readonly #api: ClusterApi;
   readonly #clock: Clock;
@@ -30,15 +37,20 @@ export class KeySource implements Source {
     this.#clock = clock;
   }
 
-  async load(): Promise<Snapshot> {
+  load(): Promise<Snapshot> {
+    return this.#read(0);
+  }
+
+  /** 0 is the newest revision. */
+  async #read(revision: number): Promise<Snapshot> {
     const { key, end } = spanningRange(keyRanges([this.#directory]));
-    const { header, kvs } = await this.#api.range(rangeRequest(key, end));
+    const { header, kvs } = await this.#api.range({ ...rangeRequest(key, end), revision });
     const pairs = kvs.map((kv) => ({
       key: kv.key.toString(),
       value: kv.value.toString(),
       modRevision: kv.modRevision,
     }));
-    return { origin: 'sim', revision: header?.revision ?? 0, pairs };
+    return { origin: 'sim', revision: revision || (header?.revision ?? 0), pairs };
   }
 
   subscribe(_subtrees: readonly string[], listener: SourceListener): SourceSubscription {

@@ -18,7 +18,7 @@ import {
   snapshotWithoutConfiguration,
 } from './raft.js';
 import { RENDERER_BUGS } from './renderer.js';
-import { hideRolloutFailure, releaseSlotEarly, renderStaleKeys } from './rollouts.js';
+import { exemptNewHosts, hideRolloutFailure, releaseSlotEarly, renderStaleKeys } from './rollouts.js';
 import { progressBeforeStart, progressOvertakesEvents } from './watches.js';
 
 /** Bugs that lose data or reloads, or that change too many hosts. The simulator must find each of them. */
@@ -45,5 +45,6 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   releaseSlotEarly,
   renderStaleKeys,
   hideRolloutFailure,
+  exemptNewHosts,
   ...RENDERER_BUGS,
 ];

@@ -16,7 +16,13 @@ export const releaseSlotEarly: PlantedBug = {
       (acquire) =>
         async function (this: SlotCoordinator, request) {
           const admission = await acquire.call(this, request);
-          if (admission.status === 'granted') await this.release(request.rollout, undefined);
+          if (admission.status === 'granted')
+            await this.report({
+              ...request,
+              outcome: { type: 'unchanged' },
+              isWaiting: false,
+              behind: ['/out/web'],
+            });
           return admission;
         },
     ),
@@ -33,11 +39,7 @@ export const renderStaleKeys: PlantedBug = {
       'acquire',
       (acquire) =>
         function (this: SlotCoordinator, request) {
-          return acquire.call(this, {
-            ...request,
-            watchedSince: 0,
-            observedRevision: Number.MAX_SAFE_INTEGER,
-          });
+          return acquire.call(this, { ...request, watchedSince: 0, subtrees: [], keyCount: 0 });
         },
     ),
 };
@@ -50,10 +52,26 @@ export const hideRolloutFailure: PlantedBug = {
   plant: () =>
     wrap(
       SlotCoordinator.prototype,
-      'release',
-      (release) =>
-        function (this: SlotCoordinator, rollout) {
-          return release.call(this, rollout, undefined);
+      'report',
+      (report) =>
+        function (this: SlotCoordinator, state) {
+          return report.call(this, { ...state, outcome: state.outcome && { type: 'unchanged' } });
+        },
+    ),
+};
+
+/** A new host renders the newest keys, whatever has become of them on other hosts. */
+export const exemptNewHosts: PlantedBug = {
+  name: 'exempt new hosts from a halt',
+  profile: 'rollouts',
+  seeds: 10,
+  plant: () =>
+    wrap(
+      SlotCoordinator.prototype,
+      'acquire',
+      (acquire) =>
+        async function (this: SlotCoordinator, request) {
+          return request.isInUse ? await acquire.call(this, request) : { status: 'granted' };
         },
     ),
 };

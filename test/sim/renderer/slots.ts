@@ -1,4 +1,9 @@
-import type { RolloutSlots, SlotDecision, SlotRequest } from '../../../src/render/engine/index.js';
+import type {
+  RolloutReport,
+  RolloutSlots,
+  SlotDecision,
+  SlotRequest,
+} from '../../../src/render/engine/index.js';
 import type { Dice } from './dice.js';
 import type { Process } from './process.js';
 import type { World } from './world.js';
@@ -18,16 +23,18 @@ export class SimulatedSlots implements RolloutSlots {
     this.#dice = world.fork();
   }
 
-  async acquire({ rollout, observedRevision }: SlotRequest): Promise<SlotDecision> {
+  async acquire({ rollout, isInUse }: SlotRequest): Promise<SlotDecision> {
+    if (!isInUse) return { status: 'granted' };
     this.#world.checks.rates.onOperation();
     await this.#process.delay(this.#dice.duration(1, 100));
-    const decision = this.#decide(rollout, observedRevision);
+    const decision = this.#decide(rollout);
     this.#world.trace.add('slots', `${rollout}: ${decision.status}`);
     return decision;
   }
 
-  release(rollout: string, failure: string | undefined): Promise<void> {
-    this.#world.trace.add('slots', `${rollout}: released${failure ? ' after a failure' : ''}`);
+  report({ rollout, outcome }: RolloutReport): Promise<void> {
+    if (outcome === undefined) return Promise.resolve();
+    this.#world.trace.add('slots', `${rollout}: released, ${outcome.type}`);
     this.held.delete(rollout);
     return this.#process.delay(this.#dice.duration(1, 100));
   }
@@ -36,14 +43,14 @@ export class SimulatedSlots implements RolloutSlots {
     this.#onAvailable = listener;
   }
 
-  #decide(rollout: string, revision: number): SlotDecision {
+  #decide(rollout: string): SlotDecision {
     if (this.#world.areRolloutsPaused)
-      return { status: 'blocked', reason: { code: 'RolloutPaused', rollout }, retryMs: 30_000 };
+      return { status: 'blocked', reason: { code: 'RolloutPaused', rollout, detail: '' }, retryMs: 30_000 };
     if (!this.held.has(rollout) && this.#dice.chance(0.3)) {
       this.#process.clock.schedule(this.#dice.duration(10, 3_000), () => this.#onAvailable(rollout));
       return { status: 'pending', reason: 'another host is changing', retryMs: 30_000 };
     }
     this.held.add(rollout);
-    return { status: 'granted', revision };
+    return { status: 'granted' };
   }
 }

@@ -1,73 +1,113 @@
+import type { Client } from '../../../client/index.js';
 import {
-  controlRollout,
-  type FleetHost,
-  isObsoleteHalt,
-  parseHosts,
-  parseRollouts,
+  afterAction,
+  haltOf,
+  listRollouts,
+  ROLLOUTS_PREFIX,
   type Rollout,
   type RolloutAction,
-  type RolloutRecord,
-  registrationStore,
-  remoteKeys,
+  type RolloutList,
+  rolloutState,
+  toEntry,
+  withPrefix,
 } from '../../../fleet/index.js';
+import { codeOf } from '../../../lib/index.js';
 import { printableLine } from '../../../lib/text/index.js';
+import type { ResponseHeader } from '../../../proto/generated/etcd_rpc.js';
+import { modifiedAt, putOp } from '../../../proto/index.js';
 import { failure } from '../../exit-error.js';
-import { jsonLine, snakeCase } from '../../output/json-line.js';
+import { jsonLine } from '../../output/json-line.js';
 import { INDENT, labeled, wrap } from '../../output/layout.js';
 import { textOrJson } from '../../output/printer.js';
 import { onlyArgument } from '../arguments.js';
-import { badArguments, command } from '../command.js';
-import { RESERVED_RANGE } from './reports.js';
+import { badArguments, command, type Invocation } from '../command.js';
+
+const MAX_WARNINGS = 10;
+const MAX_CONFLICTS = 20;
 
 export const rolloutStatus = command({
   description:
-    'Says which revision is rolled out, which hosts are changing, and why a rollout was halted. `fleet status` shows which hosts have the change.',
+    'Says which revision is rolled out, which hosts are changing or waiting, and why a rollout was halted. `fleet status` shows which hosts have the change.',
   async run(invocation) {
     if (invocation.args.length > 0) throw badArguments('rollout status takes no arguments');
     const format = textOrJson(invocation.globals['write-out'], formatText, formatJson);
-    const { kvs } = await (await invocation.client()).range(RESERVED_RANGE);
-    const values = new Map(kvs.map(({ key, value }) => [key.toString('utf8'), value.toString('utf8')]));
-    await invocation.print(format({ rollouts: parseRollouts(values), hosts: parseHosts(values) }));
+    const list = await readRollouts(await invocation.client(), '');
+    await warnOfIgnored(invocation, list);
+    await invocation.print(format(list.rollouts));
   },
 });
 
-const STATES: Readonly<Record<RolloutRecord['state'], string>> = {
+const STATES: Readonly<Record<ReturnType<typeof rolloutState>, string>> = {
   running: 'running',
   halted: 'HALTED',
   paused: 'paused',
-  open: 'all hosts at once',
+  open: 'all hosts at once, for this change',
 };
 
-interface Fleet {
-  readonly rollouts: readonly Rollout[];
-  readonly hosts: readonly FleetHost[];
+/** Reads the rollouts whose names begin with a text. */
+async function readRollouts(
+  client: Client,
+  name: string,
+): Promise<RolloutList & { readonly header: ResponseHeader }> {
+  const { header, kvs } = await client.range(withPrefix(ROLLOUTS_PREFIX + name)).catch(explainDenial('read'));
+  if (header === undefined) throw failure('the server sent no header');
+  return { header, ...listRollouts(kvs.map(toEntry)) };
 }
 
-function formatText({ rollouts, hosts }: Fleet): string {
+function explainDenial(access: 'read' | 'write'): (error: unknown) => never {
+  return (error) => {
+    throw codeOf(error) === 'permission_denied'
+      ? failure(`this user needs the permission ${access} ${ROLLOUTS_PREFIX} --prefix`)
+      : error;
+  };
+}
+
+async function warnOfIgnored({ deps }: Pick<Invocation, 'deps'>, { ignored }: RolloutList): Promise<void> {
+  const messages = ignored.slice(0, MAX_WARNINGS).map(({ message }) => printableLine(message));
+  if (ignored.length > MAX_WARNINGS) messages.push(`${ignored.length - MAX_WARNINGS} more keys are ignored`);
+  for (const message of messages) await deps.stderr(`warning: ${message}\n`);
+}
+
+function formatText(rollouts: readonly Rollout[]): string {
   if (rollouts.length === 0) return 'there has been no rollout: see `rollout` in docs/reference/conf.d.md\n';
-  const lines = rollouts.flatMap((rollout) => {
-    const { name, revision, state, reason, failed, slotHolders } = rollout;
-    const label = `${name}  rev ${revision}`;
-    if (isObsoleteHalt(rollout, hosts)) return labeled(label, 'was halted, but no longer affects any host');
-    return [
-      ...labeled(label, describeActivity(state, slotHolders)),
-      ...wrap(failed === '' ? reason : `${failed}: ${reason}`, INDENT),
-    ];
-  });
+  const lines = rollouts.flatMap((rollout) => [
+    ...labeled(`${rollout.name}  rev ${rollout.record.revision}`, describeActivity(rollout)),
+    ...wrap(describeHalt(rollout), INDENT),
+  ]);
   return lines.map((line) => `${printableLine(line)}\n`).join('');
 }
 
-/** Nothing records the end of a rollout, because a host that was down may still have to apply the change. */
-function describeActivity(state: RolloutRecord['state'], slotHolders: readonly string[]): string {
-  if (slotHolders.length > 0) return `${STATES[state]}, changing now: ${slotHolders.join(', ')}`;
-  return state === 'running' ? 'no host is changing' : STATES[state];
+function describeActivity({ record, changing, waiting }: Rollout): string {
+  const state = rolloutState(record);
+  const parts = [
+    ...(state === 'halted' && record.isPaused ? ['paused'] : []),
+    ...(changing.length === 0 ? [] : [`changing now: ${changing.join(', ')}`]),
+    ...(waiting.length === 0 ? [] : [`${waiting.length} waiting, next: ${waiting[0]}`]),
+  ];
+  return state === 'running' && parts.length === 0
+    ? 'no host is changing'
+    : [STATES[state], ...parts].join('; ');
 }
 
-function formatJson({ rollouts }: Fleet): string {
+function describeHalt({ name, record }: Rollout): string {
+  const halt = haltOf(record);
+  if (halt !== undefined) return halt.host === '' ? halt.reason : `${halt.host}: ${halt.reason}`;
+  return record.rejected === undefined
+    ? ''
+    : `hosts are blocked if they have a template or a definition that was replaced on ${record.rejected.host} after a failure; \`confetctl rollout resume ${name}\` ends that`;
+}
+
+function formatJson(rollouts: readonly Rollout[]): string {
   return jsonLine({
-    rollouts: rollouts.map((rollout) => ({
-      ...snakeCase(rollout, 'name', 'revision', 'state', 'reason', 'failed'),
-      changing: rollout.slotHolders,
+    rollouts: rollouts.map(({ name, record, changing, waiting }) => ({
+      name,
+      revision: record.revision,
+      state: rolloutState(record),
+      reason: haltOf(record)?.reason ?? '',
+      failed: haltOf(record)?.host ?? '',
+      good_revision: record.good?.revision ?? 0,
+      changing,
+      waiting,
     })),
   });
 }
@@ -76,17 +116,17 @@ export const rolloutPause = controlCommand('pause', 'No further host changes unt
 
 export const rolloutResume = controlCommand(
   'resume',
-  'A rollout halts by itself if a host rejects the change.',
+  'The other hosts then get the change that has failed, one after another.',
 );
 
 export const rolloutAbort = controlCommand(
   'abort',
-  'Hosts that don’t have the change yet keep their files until a newer change, or `rollout resume`.',
+  'Hosts that don’t have the change yet are blocked until `rollout resume`, even if there is a newer one.',
 );
 
 export const rolloutNow = controlCommand(
   'now',
-  'The next change is rolled out one host after another again.',
+  'It applies to the keys as they are, and to templates that hosts are waiting with. The next change is rolled out one host after another again.',
 );
 
 function controlCommand(action: RolloutAction, description: string) {
@@ -95,10 +135,20 @@ function controlCommand(action: RolloutAction, description: string) {
     description,
     async run(invocation) {
       const name = onlyArgument(invocation, `rollout ${action} takes the name of a rollout`);
-      const store = registrationStore(remoteKeys(await invocation.client()));
-      const record = await controlRollout(store, name, action);
-      if (record === undefined) throw failure(`no rollout ${name}: see \`confetctl rollout status\``);
-      await invocation.print(`${name}  rev ${record.revision}  ${STATES[record.state]}\n`);
+      const client = await invocation.client();
+      const key = Buffer.from(ROLLOUTS_PREFIX + name);
+      for (let conflicts = 0; conflicts < MAX_CONFLICTS; conflicts++) {
+        const list = await readRollouts(client, name);
+        const rollout = list.rollouts.find((one) => one.name === name);
+        if (rollout === undefined) throw failure(`no rollout ${name}: see \`confetctl rollout status\``);
+        const record = afterAction(rollout, action, list.header);
+        const compare = [modifiedAt(key, rollout.modRevision)];
+        const success = [putOp({ key, value: Buffer.from(JSON.stringify(record)) })];
+        if (!(await client.txn({ compare, success }).catch(explainDenial('write'))).succeeded) continue;
+        await warnOfIgnored(invocation, list);
+        return await invocation.print(`${name}  rev ${record.revision}  ${STATES[rolloutState(record)]}\n`);
+      }
+      throw failure(`the rollout ${name} keeps changing: try again`);
     },
   });
 }

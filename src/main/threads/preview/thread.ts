@@ -33,7 +33,7 @@ const sourcePromise = openSource(settings.source, {
   log: silentLog,
   env,
   watch: (paths, listeners) => watchPaths(paths, { clock, ...listeners }),
-  embedded: () => embedded.withHistory(),
+  embedded: () => embedded,
 });
 
 async function preview(keys: readonly ProposedKey[], revision: number): Promise<RenderPreviewResponse> {

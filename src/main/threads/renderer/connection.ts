@@ -51,8 +51,8 @@ export class RendererConnection {
     });
     const methods: MainThreadMethods = {
       ...this.#relay.methods,
-      acquire: async (request) => (await slots?.acquire(request)) ?? { status: 'granted', revision: 0 },
-      release: async (...args) => await slots?.release(...args),
+      acquire: async (request) => (await slots?.acquire(request)) ?? { status: 'granted' },
+      reportToRollout: async (report) => await slots?.report(report),
       feed: (request) => this.#feedServer?.receive(request),
       event: onEvent,
       hookPosition: (id) => hooks.position(id),

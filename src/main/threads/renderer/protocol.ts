@@ -45,7 +45,8 @@ export interface RendererMethods extends Omit<RenderControl, 'preview' | 'check'
 }
 
 /** The methods of the main thread, which the renderer's thread calls. */
-export interface MainThreadMethods extends Pick<RolloutSlots, 'acquire' | 'release'>, RelayMethods {
+export interface MainThreadMethods extends Pick<RolloutSlots, 'acquire'>, RelayMethods {
+  readonly reportToRollout: RolloutSlots['report'];
   /** Asks the member to read or watch keys. */
   feed(request: FeedRequest): void;
   event(event: RenderEvent): void;

@@ -131,7 +131,7 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
     });
     const slots: RolloutSlots = {
       acquire: (request) => rpc.call('acquire', request),
-      release: (...args) => rpc.call('release', ...args),
+      report: (report) => rpc.call('reportToRollout', report),
       onAvailable: (listener) => {
         onSlotAvailable = listener;
       },

@@ -1,6 +1,14 @@
 import { ConfetdError } from '../../../lib/index.js';
 import { unlessAborted } from '../../../lib/io/index.js';
-import type { Pair, Snapshot, Source, SourceListener, SourceSubscription, Subtree } from '../source.js';
+import type {
+  History,
+  Pair,
+  Snapshot,
+  Source,
+  SourceListener,
+  SourceSubscription,
+  Subtree,
+} from '../source.js';
 import type { FeedMessage, FeedRequest } from './feed.js';
 
 interface Subscriber {
@@ -22,6 +30,12 @@ export interface EmbeddedSourceOptions {
 export class EmbeddedSource implements Source {
   readonly name = 'embedded';
   readonly canResume = true;
+  /** It doesn't search for the revision of a deletion. */
+  readonly history: History = {
+    isOwnMember: true,
+    loadAt: (subtrees, revision, signal) => this.load(subtrees, signal, revision),
+    deletedAt: () => Promise.resolve(undefined),
+  };
   readonly #options: EmbeddedSourceOptions;
   readonly #subscribers = new Map<number, Subscriber>();
   #lastId = 0;
@@ -49,20 +63,6 @@ export class EmbeddedSource implements Source {
     } finally {
       await subscription?.close();
     }
-  }
-
-  /** This source with access to earlier revisions, for previews. It doesn't search for the revision of a deletion. */
-  withHistory(): Source {
-    return {
-      name: this.name,
-      history: {
-        loadAt: (subtrees, revision, signal) => this.load(subtrees, signal, revision),
-        deletedAt: () => Promise.resolve(undefined),
-      },
-      load: (subtrees, signal) => this.load(subtrees, signal),
-      subscribe: (subtrees, listener) => this.subscribe(subtrees, listener),
-      close: () => this.close(),
-    };
   }
 
   subscribe(subtrees: readonly Subtree[], listener: SourceListener): SourceSubscription {

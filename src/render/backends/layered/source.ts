@@ -31,6 +31,7 @@ export class LayeredSource implements Source {
     const history = this.#store?.history;
     return (
       history && {
+        isOwnMember: history.isOwnMember,
         loadAt: (subtrees, revision, signal) =>
           this.#loadAll(subtrees, signal, (source, own, inner) =>
             source === this.#store ? history.loadAt(own, revision, inner) : source.load(own, inner),

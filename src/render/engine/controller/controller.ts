@@ -395,6 +395,7 @@ export class Controller {
           trigger: 'retry',
         });
     }
+    group.rollout.report(report.files, report.revision);
     reporter.onReconciled(
       group,
       report,

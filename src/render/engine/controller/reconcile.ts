@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { assert } from '../../../lib/index.js';
-import { type Clock, unlessAborted } from '../../../lib/io/index.js';
+import type { Clock } from '../../../lib/io/index.js';
 import { type CommandSpec, describeExit } from '../../../lib/subprocess/index.js';
-import { inRole, type Resource, type Rollout } from '../../confdir/index.js';
+import { inRole, type Resource } from '../../confdir/index.js';
 import type { Preparation, ServiceSpec } from '../../service/index.js';
 import {
   type Activated,
@@ -32,15 +32,14 @@ import type { Mode, RenderOptions } from '../options.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
 import type { Reporter } from '../status/reporter.js';
 import type { FileReport } from '../status/reports.js';
-import { activationWarning } from '../status/service-reasons.js';
 import type { Evaluated } from './evaluate-all.js';
 import { groupKeyOf, type Members, unitOf } from './members.js';
 import type { Pauses } from './pauses.js';
-import { slotFailure, slotRequest, swapWithinMs } from './rollout.js';
+import type { GroupRollout } from './rollout.js';
 import { appliedContent, failuresOf, isLoadAssumed, type Transaction } from './transaction.js';
 import { SLICE } from './work-queue.js';
 
-export interface ReconcileDeps extends ObserveDeps, Pick<RenderDeps, 'slots' | 'verifyInSandbox'> {
+export interface ReconcileDeps extends ObserveDeps, Pick<RenderDeps, 'verifyInSandbox'> {
   readonly clock: Clock;
   readonly records: { of(dest: string): ReadonlyRecord };
   readonly pauses: Pauses;
@@ -59,6 +58,7 @@ export interface ReconcileDeps extends ObserveDeps, Pick<RenderDeps, 'slots' | '
 export interface ReconciledGroup {
   readonly key: string;
   readonly members: Members;
+  readonly rollout: GroupRollout;
   dueReloads(): readonly ManagedFile[];
   /** Aborted when another change waits for this reconcile. */
   superseded(): AbortSignal | undefined;
@@ -95,8 +95,6 @@ export class Reconcile {
   #verifyFailure: VerifyFailure | undefined;
   /** The command whose failure leads to a rollback. */
   #failedCommand: { readonly command: string; readonly outcome: string } | undefined;
-  /** The rollout whose slot this host holds, and the changes that it is for. */
-  #slot: { readonly rollout: string; readonly dests: readonly string[] } | undefined;
   #hasNotified = false;
   /** The reloads to report. If a service's files are rolled back, their own reason says what has happened. */
   readonly reloads: Reload[] = [];
@@ -111,6 +109,11 @@ export class Reconcile {
   /** Those of the changed files that the service doesn't include; undefined if it hasn't been asked. */
   get unused(): ReadonlySet<string> | undefined {
     return this.#preparation?.unused;
+  }
+
+  /** That of the keys that Planning has used; undefined if there has been none. */
+  get revision(): number | undefined {
+    return this.#snapshot?.keys.revision;
   }
 
   /** Takes over what Planning has found with these keys, and returns the settings for it. */
@@ -165,31 +168,23 @@ export class Reconcile {
 
   /** Must be called with the results, even if the group has stalled. */
   async end(results: readonly Result[], retries: Retries): Promise<void> {
-    const { checker, slots, stopping } = this.#deps;
+    const { checker, stopping } = this.#deps;
     await this.#transaction.discard();
     const written = new Set(destsOf(results.filter(({ type }) => type === 'written')));
     const dests = new Set([...this.#evaluated.replacements.keys(), ...this.#transaction.entries.keys()]);
     await checker.cleanUp(this.#filesAt(dests), ({ dest }) => !written.has(dest));
     // If the journal is left for the next process, so is the slot.
-    if (this.#slot === undefined || (stopping.aborted && this.#transaction.hasJournal)) return;
-    const slotted = new Set(this.#slot.dests);
-    const [reload] = this.reloads;
-    const warning = reload && activationWarning(reload.reloader, reload.result);
+    if (stopping.aborted && this.#transaction.hasJournal) return;
     // A change that has failed halts the rollout even if it is about to be tried with other files.
     // The host that has halted a rollout still gets a slot for that attempt.
-    const own = results
-      .filter(({ dest }) => slotted.has(dest))
-      .map((result): Result => {
-        const file = this.#members.get(result.dest);
-        const failed = retries.isCombinedDue && file ? retries.failed.get(unitOf(file.resource)) : undefined;
-        // Nothing shows that a file which isn't in effect is safe for the other hosts.
-        const reason = failed?.reason ?? (result.type === 'written' ? file?.restartRequired : undefined);
-        return reason === undefined ? result : { dest: result.dest, type: 'failed', reason };
-      });
-    void slots?.release(
-      this.#slot.rollout,
-      slotFailure(own, warning?.code === 'Unverified' ? warning : undefined),
-    );
+    const strict = results.map((result): Result => {
+      const file = this.#members.get(result.dest);
+      const failed = retries.isCombinedDue && file ? retries.failed.get(unitOf(file.resource)) : undefined;
+      // Nothing shows that a file which isn't in effect is safe for the other hosts.
+      const reason = failed?.reason ?? (result.type === 'written' ? file?.restartRequired : undefined);
+      return reason === undefined ? result : { dest: result.dest, type: 'failed', reason };
+    });
+    this.#group.rollout.onEnded(strict, this.reloads[0]);
   }
 
   /** The files that `on_drift` allows to repair, and whose edits fail their checks. Never rejects. */
@@ -274,8 +269,7 @@ export class Reconcile {
         .filter(({ outdated }) => isComplete && !isExhausted && (outdated?.interruptions ?? 0) === 0)
         .map(({ dest }): RecordUpdate => ({ dest, type: 'Reloading' })),
     ];
-    const rollout = this.#rollout();
-    if (rollout !== undefined) this.#slot = { rollout: rollout.name, dests: destsOf(entries) };
+    this.#group.rollout.onRecovered(destsOf(entries));
     const changes = this.#swappedChanges();
     const policy = this.#policy();
     const reload = isRegrouped ? 'later' : policy.reload;
@@ -359,34 +353,13 @@ export class Reconcile {
     );
   }
 
-  async #admit(work: Work): Promise<Event> {
-    const { clock, slots, stopping } = this.#deps;
-    const replacements = this.#replacementsOf(work);
-    const rollout = this.#rollout();
-    const spec = rollout && this.#reloader(replacements).spec;
-    const snapshot = this.#snapshot;
-    // A service that has no files yet can't be harmed by its first ones.
-    const isInUse = (): boolean =>
-      replacements.some(({ observed }) => observed.file !== undefined) || this.#members.hasApplied();
-    if (!rollout || !spec || !slots || !snapshot || !isInUse())
-      return { type: 'Admitted', deadlineMs: Number.POSITIVE_INFINITY };
-
-    const { resources } = this.#members;
-    const deadlineMs = clock.monotonicMs() + swapWithinMs(resources);
-    const decision = await unlessAborted(
-      slots.acquire(slotRequest(rollout, spec, resources, replacements, snapshot.keys)),
-      stopping,
-    );
-    if (decision?.status === 'blocked')
-      return { type: 'Denied', reason: decision.reason, retryInMs: decision.retryMs };
-    if (decision?.status === 'pending')
-      return {
-        type: 'Denied',
-        reason: { code: 'RolloutWait', rollout: rollout.name, detail: decision.reason },
-        retryInMs: decision.retryMs,
-      };
-    this.#slot = { rollout: rollout.name, dests: destsOf(work.changes) };
-    return { type: 'Admitted', deadlineMs };
+  #admit(work: Work): Promise<Event> {
+    return this.#group.rollout.admit(async () => {
+      const replacements = this.#replacementsOf(work);
+      const { service, spec } = this.#reloader(replacements);
+      const keys = this.#snapshot?.keys;
+      return spec && keys && { replacements, keys, spec, health: (await service.health()).status };
+    });
   }
 
   async #stage(work: Work): Promise<Event> {
@@ -523,7 +496,7 @@ export class Reconcile {
       isResumed,
       preparation,
       // A slot is released with the result, so that has to be final.
-      superseded: this.#slot === undefined ? this.#group.superseded() : undefined,
+      superseded: this.#group.rollout.isChanging ? undefined : this.#group.superseded(),
     } as const;
     if (preparation?.defersCheck !== true) return this.#notify(request, due);
 
@@ -763,10 +736,6 @@ export class Reconcile {
         mode === 'daemon' && sinceMs >= 0 ? clock.monotonicMs() - sinceMs : Number.NEGATIVE_INFINITY,
       splayMs: Math.max(0, ...resources.map(({ reloadSplayMs }) => reloadSplayMs)),
     };
-  }
-
-  #rollout(): Rollout | undefined {
-    return this.#members.resources.find(({ rollout }) => rollout !== undefined)?.rollout;
   }
 
   /** The probe of a file that changes takes precedence. */

@@ -21,6 +21,7 @@ import { type EvaluateDeps, evaluateAll } from './evaluate-all.js';
 import { type KeyPairDeps, KeyPairs } from './key-pairs.js';
 import { groupKeyOf, Members, unitOf } from './members.js';
 import { Reconcile, type ReconcileDeps } from './reconcile.js';
+import { GroupRollout, type GroupRolloutDeps } from './rollout.js';
 import { ServiceFindings } from './service-findings.js';
 import { Transaction, type TransactionDeps } from './transaction.js';
 import { WatchedChanges } from './watched-changes.js';
@@ -29,6 +30,7 @@ import { type Candidates, SLICE, WorkQueue } from './work-queue.js';
 export type ReloadGroupDeps = Omit<ReconcileDeps, 'records'> &
   TransactionDeps &
   KeyPairDeps &
+  GroupRolloutDeps &
   EvaluateDeps & {
     readonly records: Records;
     readonly random: Random;
@@ -52,6 +54,7 @@ export class ReloadGroup {
   readonly watched: WatchedChanges;
   readonly queue = new WorkQueue<ManagedFile>();
   readonly findings: ServiceFindings;
+  readonly rollout: GroupRollout;
   readonly #deps: ReloadGroupDeps;
   readonly #mutex = new Mutex();
   readonly #pairs: KeyPairs;
@@ -79,6 +82,7 @@ export class ReloadGroup {
     this.key = key;
     this.#deps = deps;
     this.#pairs = new KeyPairs(this.members, deps);
+    this.rollout = new GroupRollout(key, this.members, deps);
     this.#group = newGroup(journal !== undefined);
     this.#transaction = new Transaction(key, journal, deps);
     this.#wake = journal === undefined ? 'no' : 'yes';
@@ -310,6 +314,7 @@ export class ReloadGroup {
     const reconcile = new Reconcile(this.#transaction, this.#deps, {
       key: this.key,
       members: this.members,
+      rollout: this.rollout,
       dueReloads: () => [...this.members.unloaded].filter((file) => this.#isDue(file)),
       superseded: () => this.#newSupersededSignal(),
       readGeneration: (...args) => this.#readGeneration(...args),
@@ -345,6 +350,7 @@ export class ReloadGroup {
         await this.findings.onReconciled(reconcile, files, hadFiles);
         return {
           files,
+          revision: this.queue.isScanning ? undefined : reconcile.revision,
           reloads: reconcile.reloads,
           loop: loopBefore ? undefined : this.loop,
           beganAtMs,
@@ -519,7 +525,10 @@ export class ReloadGroup {
   async #plan(reconcile: Reconcile, taken: Map<ManagedFile, Dirty>, due: Batch | undefined): Promise<Event> {
     const { snapshot: currentKeys, covers, stopping } = this.#deps;
     const { members, queue, generation } = this;
-    const { files: candidates, scanned } = this.#candidates(due);
+    const earlier = this.rollout.takeEarlier();
+    const { files: candidates, scanned } = earlier
+      ? { ...earlier, scanned: new Set() }
+      : this.#candidates(due);
     const uncovered = new Set(members.resources.filter(({ subtrees }) => !covers(subtrees)).map(unitOf));
     const retried = new Set(due?.units);
     for (const file of candidates) {
@@ -529,7 +538,7 @@ export class ReloadGroup {
       if (covers(file.resource.subtrees) && !uncovered.has(unit)) taken.set(file, file.take());
     }
 
-    const snapshot = currentKeys();
+    const snapshot = earlier?.snapshot ?? currentKeys();
     const evaluated = await evaluateAll(taken, snapshot, members, this.#deps);
     const others = [...members.unknown].filter((file) => !evaluated.observed.has(file));
     await scan(others, this.#deps);
@@ -575,7 +584,9 @@ export class ReloadGroup {
     const results = new Map<ManagedFile, Result>();
     for (const file of taken.keys())
       results.set(file, { dest: file.dest, type: 'deferred', reason: APPLYING });
-    for (const result of state.results) {
+    // Files that have got an earlier revision have yet to be compared with the current one.
+    if (this.rollout.isEarlier) this.wake();
+    for (const result of this.rollout.isEarlier ? [] : state.results) {
       const file = this.members.get(result.dest);
       if (file !== undefined) results.set(file, result);
     }

@@ -1,69 +1,192 @@
-/** What a reload group asks of a rollout, and what it reports back. The protocol between hosts is in fleet/. */
-import type { Mirror } from '../../backends/index.js';
+import { isDeepStrictEqual } from 'node:util';
+import { type Log, unlessAborted } from '../../../lib/io/index.js';
 import type { Resource, Rollout } from '../../confdir/index.js';
-import type { ServiceSpec } from '../../service/index.js';
-import type { Reason, Warning } from '../core/reasons.js';
+import type { Reason } from '../core/reasons.js';
+import type { Reload } from '../core/reload.js';
+import type { Event } from '../core/state.js';
 import { stateOf } from '../core/status.js';
-import type { Result } from '../core/types.js';
-import type { Replacement } from '../file/replacement.js';
+import { destsOf, type Result } from '../core/types.js';
+import type { RenderDeps } from '../deps.js';
+import type { ManagedFile } from '../file/managed-file.js';
 import { describeReason } from '../status/messages.js';
-import type { SlotRequest } from './rollout-slots.js';
+import type { FileReport } from '../status/reports.js';
+import { type EarlierKeys, type EarlierKeysDeps, loadEarlierKeys } from './earlier-keys.js';
+import { groupKeyOf, type Members } from './members.js';
+import type { Digests, SlotDecision, SlotOutcome, SlotRequest } from './rollout-slots.js';
+import {
+  digestsOf,
+  isWaiting,
+  type PlannedChange,
+  slotOutcome,
+  slotRequest,
+  swapWithinMs,
+} from './slot-request.js';
 
-/** Time until the files are replaced, apart from their checks. */
-const STAGING_MS = 30_000;
-
-/** How long after the request the files may still be swapped. Later, another host may get the slot too early. */
-export function swapWithinMs(resources: readonly Resource[]): number {
-  return STAGING_MS + Math.max(...resources.map(({ checkTimeoutMs }) => checkTimeoutMs));
+export interface GroupRolloutDeps extends EarlierKeysDeps, Pick<RenderDeps, 'slots'> {
+  readonly log: Log;
+  readonly expansion: { readonly parents: readonly Resource[] };
 }
 
-/** `resources` are those of the whole group, and `keys` the ones that the replacements were rendered from. */
-export function slotRequest(
-  { name, parallel, healthyForMs }: Rollout,
-  service: ServiceSpec,
-  resources: readonly Resource[],
-  replacements: readonly Replacement[],
-  keys: Mirror,
-): SlotRequest {
-  const subtrees = [...new Set(replacements.flatMap(({ file }) => file.resource.subtrees))];
-  const verifyMs = Math.max(...resources.map(({ verifyTimeoutMs }) => verifyTimeoutMs));
-  const activationMs = service.reloadTimeoutMs + service.proofTimeoutMs + 2 * (service.probe?.timeoutMs ?? 0);
-  return {
-    rollout: name,
-    revision: replacements.reduce((newest, replacement) => Math.max(newest, newestChange(replacement)), 0),
-    observedRevision: keys.revision,
-    watchedSince: keys.since,
-    subtrees,
-    keyCount: countStoredKeys(keys, subtrees),
-    hasKeyChange: replacements.some(
-      (replacement) => newestChange(replacement) > (replacement.file.record.value.applied?.revision ?? 0),
-    ),
-    parallel,
-    // The service may have to load two configurations: the new one, and then the previous one.
-    limitMs: swapWithinMs(resources) + verifyMs + 2 * activationMs + healthyForMs,
-  };
-}
+/** What the running reconcile is to the rollout. */
+type Turn =
+  | { readonly is: 'None' }
+  /** It has asked for a slot for these files. */
+  | { readonly is: 'Asking'; readonly files: readonly ManagedFile[] }
+  | { readonly is: 'Changing'; readonly rollout: string; readonly dests: ReadonlySet<string> }
+  | { readonly is: 'Ended'; readonly rollout: string; readonly outcome: SlotOutcome }
+  /** It renders the last good revision, which needs no slot. */
+  | { readonly is: 'Earlier'; readonly revision: number };
 
-/**
- * The `failure` with which a slot is released, from the results of the changes that it was acquired for. An unverified
- * change stays in place, but halts the rollout: nothing shows that it is safe for the other hosts.
- */
-export function slotFailure(results: readonly Result[], unverified: Warning | undefined): string | undefined {
-  const text = (dest: string, reason: Reason | Warning): string => `${dest}: ${describeReason(reason, dest)}`;
-  for (const result of results)
-    if ('reason' in result && stateOf(result.reason) === 'Failed') return text(result.dest, result.reason);
-  const [first] = results;
-  if (first === undefined || results.some(({ type }) => type !== 'written')) return undefined;
-  return unverified === undefined ? '' : text(first.dest, unverified);
-}
+const NONE: Turn = { is: 'None' };
+const NO_DEADLINE: Event = { type: 'Admitted', deadlineMs: Number.POSITIVE_INFINITY };
+/** Minimum time between two attempts with the last good revision. */
+const EARLIER_INTERVAL_MS = 20_000;
 
-/** The revision of the newest change of a key that the file was rendered from. Deletions before the start aren't known. */
-function newestChange({ file }: Replacement): number {
-  return Math.max(file.renderer.dependencies?.newest ?? 0, file.changedRevision);
-}
+/** A reload group's part in its rollout. The protocol between hosts is in fleet/. */
+export class GroupRollout {
+  readonly #key: string;
+  readonly #members: Members;
+  readonly #deps: GroupRolloutDeps;
+  #turn = NONE;
+  /** For the next reconcile, unless the templates change until then. */
+  #earlier: { readonly keys: EarlierKeys; readonly digests: Digests } | undefined;
+  /** When the last good revision was last tried, and why that has failed. */
+  #lastEarlier: { readonly atMs: number; readonly problem: string | undefined } | undefined;
 
-/** Counts the keys as the store does, which compares the numbers: it knows nothing of other layers or of clean names. */
-function countStoredKeys(keys: Mirror, subtrees: readonly string[]): number {
-  const store = keys.layers.find(({ origin }) => origin === keys.origin) ?? keys;
-  return store.storedPairs(subtrees).length;
+  constructor(key: string, members: Members, deps: GroupRolloutDeps) {
+    this.#key = key;
+    this.#members = members;
+    this.#deps = deps;
+  }
+
+  /** Undefined if the group takes part in none, or if other hosts can't be asked. */
+  get settings(): Rollout | undefined {
+    return this.#deps.slots && this.#members.resources.find(({ rollout }) => rollout !== undefined)?.rollout;
+  }
+
+  /** Whether the results of the reconcile have to be final, so that it can't leave a watch to the background. */
+  get isChanging(): boolean {
+    return this.#turn.is === 'Changing' || this.isEarlier;
+  }
+
+  /** Whether the reconcile renders the last good revision. Its results then say nothing about the current keys. */
+  get isEarlier(): boolean {
+    return this.#turn.is === 'Earlier';
+  }
+
+  /** The files to try again when the rollout may give another answer. */
+  get waitingFiles(): readonly ManagedFile[] {
+    const asking = this.#turn.is === 'Asking' ? this.#turn.files : [];
+    return [...new Set([...asking, ...[...this.#members].filter(isWaiting)])];
+  }
+
+  /** Called by Planning. Returns the keys and files that take the place of the current ones, if there are any. */
+  takeEarlier(): EarlierKeys | undefined {
+    const earlier = this.#earlier;
+    this.#earlier = undefined;
+    if (earlier === undefined || !isDeepStrictEqual(earlier.digests, digestsOf(this.#members)))
+      return undefined;
+    const { snapshot, files } = earlier.keys;
+    this.#turn = { is: 'Earlier', revision: snapshot.keys.revision };
+    return { snapshot, files: files.filter((file) => this.#members.get(file.dest) === file) };
+  }
+
+  /** The effect of Admitting. `plan` is only called if the rollout has to be asked. */
+  async admit(plan: () => Promise<PlannedChange | undefined>): Promise<Event> {
+    const { clock, slots, stopping } = this.#deps;
+    const { settings } = this;
+    const change = settings === undefined || this.isEarlier ? undefined : await plan();
+    if (settings === undefined || slots === undefined || change === undefined) return NO_DEADLINE;
+
+    const rollout = settings.name;
+    const files = change.replacements.map(({ file }) => file);
+    const request = { ...slotRequest(settings, this.#members, change), service: this.#key };
+    const deadlineMs = clock.monotonicMs() + swapWithinMs(this.#members.resources);
+    this.#turn = { is: 'Asking', files };
+    const decision = await unlessAborted(slots.acquire(request), stopping);
+    if (decision !== undefined && decision.status !== 'granted') return this.#deny(decision, request);
+    this.#turn = { is: 'Changing', rollout, dests: new Set(destsOf(files)) };
+    return { type: 'Admitted', deadlineMs };
+  }
+
+  /** The journal of an earlier process has these changes, so that process may have had a slot. */
+  onRecovered(dests: readonly string[]): void {
+    const rollout = this.settings?.name;
+    if (rollout !== undefined) this.#turn = { is: 'Changing', rollout, dests: new Set(dests) };
+  }
+
+  /** Takes the results of a reconcile. It must not be called if the journal, and so the slot, is left to the next process. */
+  onEnded(results: readonly Result[], reload: Reload | undefined): void {
+    const turn = this.#turn;
+    if (turn.is === 'Changing') {
+      const own = results.filter(({ dest }) => turn.dests.has(dest));
+      this.#turn = { is: 'Ended', rollout: turn.rollout, outcome: slotOutcome(own, reload) };
+    } else if (turn.is === 'Earlier') this.#onEarlierEnded(turn.revision, results);
+  }
+
+  /**
+   * Tells the rollout about a reconcile whose files have their results. `revision` is that of its keys; undefined if it
+   * has rendered nothing, or only a part of a scan.
+   */
+  report(files: readonly FileReport[], revision: number | undefined): void {
+    const turn = this.#turn;
+    this.#turn = NONE;
+    const hasNews = revision !== undefined && turn.is !== 'Earlier';
+    const rollout = turn.is === 'Ended' ? turn.rollout : hasNews ? this.settings?.name : undefined;
+    if (rollout === undefined) return;
+    const members = [...this.#members];
+    const written = new Set(files.flatMap(({ file, result }) => (result.type === 'written' ? file : [])));
+    const isBehind = (file: ManagedFile): boolean =>
+      file.finished === undefined ||
+      (file.reason ?? file.deferral ?? file.reloadFailure) !== undefined ||
+      (file.isDirty && !written.has(file));
+    void this.#deps.slots?.report({
+      rollout,
+      service: this.#key,
+      outcome: turn.is === 'Ended' ? turn.outcome : undefined,
+      isWaiting: members.some(isWaiting),
+      revision: revision ?? 0,
+      behind: destsOf(members.filter(isBehind)),
+      ...digestsOf(members),
+    });
+  }
+
+  async #deny(decision: Exclude<SlotDecision, { status: 'granted' }>, request: SlotRequest): Promise<Event> {
+    const { goodRevision, retryMs: retryInMs } = decision;
+    if (goodRevision !== undefined) await this.#prepareEarlier(goodRevision, request);
+    if (this.#earlier !== undefined) return { type: 'Denied', reason: { code: 'Applying' }, retryInMs: 0 };
+    const problem = goodRevision === undefined ? undefined : this.#lastEarlier?.problem;
+    const detail =
+      problem && `this host is new, and can't use the last good revision ${goodRevision} (${problem})`;
+    const reason: Reason =
+      decision.status === 'pending'
+        ? { code: 'RolloutWait', rollout: request.rollout, detail: decision.reason }
+        : { ...decision.reason, ...(detail && { detail: `${detail}: undo or correct the change` }) };
+    return { type: 'Denied', reason, retryInMs };
+  }
+
+  async #prepareEarlier(revision: number, { templates, definitions }: Digests): Promise<void> {
+    const { clock, expansion } = this.#deps;
+    const atMs = clock.monotonicMs();
+    if (this.#lastEarlier !== undefined && atMs - this.#lastEarlier.atMs < EARLIER_INTERVAL_MS) return;
+    const parents = expansion.parents.filter((resource) => groupKeyOf(resource) === this.#key);
+    const keys = await loadEarlierKeys(revision, [...this.#members], parents, this.#deps);
+    this.#lastEarlier = { atMs, problem: typeof keys === 'string' ? keys : undefined };
+    if (typeof keys !== 'string' && keys.files.length > 0)
+      this.#earlier = { keys, digests: { templates, definitions } };
+  }
+
+  #onEarlierEnded(revision: number, results: readonly Result[]): void {
+    const { clock, log } = this.#deps;
+    for (const result of results) {
+      const { dest } = result;
+      const reason = 'reason' in result ? result.reason : undefined;
+      if (result.type === 'written')
+        log.info({ dest, revision }, `${dest} has the last good revision of its rollout, ${revision}`);
+      if (reason === undefined || stateOf(reason) === 'Pending') continue;
+      log.warn({ dest, revision }, `${dest}, at revision ${revision}: ${describeReason(reason, dest)}`);
+      // The reason may quote the file, and who may see that is decided by the code of a status.
+      this.#lastEarlier = { atMs: clock.monotonicMs(), problem: `${reason.code}: see its log` };
+    }
+  }
 }

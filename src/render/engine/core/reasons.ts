@@ -116,15 +116,12 @@ export type GroupReason =
   | { readonly code: 'GroupBlocked' | 'GroupRolledBack'; readonly by: string; readonly cause: Reason }
   | RolloutStop;
 
-export type RolloutStop =
-  | { readonly code: 'RolloutPaused'; readonly rollout: string }
-  /** `host` is where the change failed; '' if something else halted the rollout, which `detail` then says. */
-  | {
-      readonly code: 'RolloutHalted';
-      readonly rollout: string;
-      readonly host: string;
-      readonly detail: string;
-    };
+/** `detail` says what else an operator has to know; '' if there is nothing. */
+export type RolloutStop = { readonly rollout: string; readonly detail: string } & (
+  | { readonly code: 'RolloutPaused' }
+  /** `host` is where the change failed; '' if an operator has aborted it. */
+  | { readonly code: 'RolloutHalted'; readonly host: string }
+);
 
 /** New files have failed at their destinations. */
 interface Rejection {

@@ -206,7 +206,7 @@ function stage(group: Group, planned: Work, deadlineMs: number, at: Moment): Gro
 }
 
 function onDenied(group: Group, work: Work, { reason, retryInMs }: On<'Denied'>, at: Situation): Group {
-  if (reason.code === 'RolloutWait') return reloadIfDue(group, defer(work, reason, at.nowMs + retryInMs), at);
+  if (stateOf(reason) === 'Pending') return reloadIfDue(group, defer(work, reason, at.nowMs + retryInMs), at);
   return drop(group, work, ({ dest }) => ({ dest, type: 'skipped', reason, retryInMs }), at);
 }
 

@@ -1,7 +1,6 @@
 import { ConfetdError } from '../../../lib/index.js';
 import { type Clock, isLogged, type Log } from '../../../lib/io/index.js';
 import type { Mirror } from '../../backends/index.js';
-import type { Resource } from '../../confdir/index.js';
 import { isPem } from '../certificates/pem.js';
 import { validityOf } from '../certificates/problems.js';
 import type { Pauses } from '../controller/pauses.js';
@@ -16,7 +15,7 @@ import {
   readDestination,
   reasonToKeep,
 } from '../disk/observe.js';
-import { isRedefined, scopeOf } from '../file/definition.js';
+import { attributesOf, isRedefined, scopeOf } from '../file/definition.js';
 import type { ManagedFile, WarningTopic } from '../file/managed-file.js';
 import type { Desired } from '../file/replacement.js';
 import type { Mode, RenderOptions } from '../options.js';
@@ -294,8 +293,4 @@ function versionOf({ definition, renderer }: ManagedFile, keys: Mirror, stamp: S
     attributes: attributesOf(resource),
     service: resource.service?.id ?? '',
   };
-}
-
-function attributesOf({ mode, uid, gid, owner, group }: Resource): string {
-  return [mode?.toString(8), owner ?? uid, group ?? gid].join(':');
 }

@@ -208,7 +208,7 @@ export class KeyGuard {
   async #existedAt(origin: string, subtrees: readonly string[], revision: number): Promise<boolean> {
     const { history, stopping } = this.#deps;
     // The member of this process shares its data directory with the records, so checkSource notices a loss.
-    if (history === undefined) return true;
+    if (history === undefined || history.isOwnMember === true) return true;
     try {
       const past = new Mirror(await history.loadAt(subtrees, revision, stopping));
       const store = past.layers.find((layer) => layer.origin === origin) ?? past;

@@ -22,6 +22,11 @@ export function scopeOf({ src, prefix, subtrees }: Resource): string {
   return JSON.stringify([src, prefix, subtrees]);
 }
 
+/** The mode and owner that a resource asks for. */
+export function attributesOf({ mode, uid, gid, owner, group }: Resource): string {
+  return [mode?.toString(8), owner ?? uid, group ?? gid].join(':');
+}
+
 /** Whether a version was rendered with another template, or from other keys, than the definition names. */
 export function isRedefined(
   { resource, templateDigest }: Definition,

@@ -5,6 +5,7 @@ import type {
   PairProblem,
   Reason,
   RestartRequiredReason,
+  RolloutStop,
   Warning,
 } from '../core/reasons.js';
 
@@ -62,9 +63,9 @@ export function describeReason(reason: Reason | Warning, dest: string): string {
     case 'GroupRolledBack':
       return `its group was rolled back: ${reason.by}: ${describeReason(reason.cause, reason.by)}`;
     case 'RolloutPaused':
-      return `the rollout is paused; ${resumeAdvice(reason.rollout)}`;
+      return `the rollout is paused${resumeAdvice(reason)}`;
     case 'RolloutHalted':
-      return `the rollout was halted${reason.host === '' ? `: ${reason.detail}` : ` at ${reason.host}`}; ${resumeAdvice(reason.rollout)}`;
+      return `the rollout was halted ${reason.host === '' ? 'by an operator' : `at ${reason.host}`}${resumeAdvice(reason)}`;
 
     case 'ConfigInvalid':
     case 'TemplateFailed':
@@ -273,8 +274,8 @@ function restartRequiredText({ service, detail }: RestartRequiredReason, dest: s
   );
 }
 
-function resumeAdvice(rollout: string): string {
-  return `\`confetctl rollout resume ${rollout}\` continues it`;
+function resumeAdvice({ rollout, detail }: RolloutStop): string {
+  return `${detail === '' ? '' : `: ${detail}`}; \`confetctl rollout resume ${rollout}\` continues it`;
 }
 
 function commandText({ exit, output }: { readonly exit: Exit; readonly output: string }): string {

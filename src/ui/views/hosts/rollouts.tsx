@@ -1,44 +1,57 @@
-import { ROLLOUTS_PREFIX, type RolloutAction } from '../../../fleet/index.js';
+import {
+  haltOf,
+  ROLLOUTS_PREFIX,
+  type Rollout,
+  type RolloutAction,
+  rolloutState,
+} from '../../../fleet/index.js';
 import { sendRolloutAction } from '../../api/rollouts.js';
 import { displayOutput, encodeUtf8 } from '../../model/bytes.js';
-import { activeRollouts, type RolloutProgress } from '../../model/rollouts.js';
-import { capitalize, formatList } from '../../model/text.js';
-import { hosts, rollouts, session } from '../../state.js';
+import { describeQueue, isActiveRollout } from '../../model/rollouts.js';
+import { capitalize } from '../../model/text.js';
+import { rolloutList, session } from '../../state.js';
 import { useAction } from '../hooks.js';
 
-/** The rollouts that are running, paused or halted. */
+/** The rollouts that are running, paused or halted, and the keys of rollouts that make no sense. */
 export function Rollouts() {
+  const { rollouts, ignored } = rolloutList.value;
+  const [first] = ignored;
   return (
     <>
-      {activeRollouts(rollouts.value, hosts.value).map((progress) => (
-        <RolloutStatus key={progress.rollout.name} progress={progress} />
+      {rollouts.filter(isActiveRollout).map((rollout) => (
+        <RolloutStatus key={rollout.name} rollout={rollout} />
       ))}
+      {first !== undefined && (
+        <p class="rollout" role="status">
+          {displayOutput(first.message)}
+          {ignored.length > 1 && ` (and ${ignored.length - 1} more)`}
+        </p>
+      )}
     </>
   );
 }
 
-const ACTIONS_BY_STATE: Readonly<Record<string, readonly RolloutAction[]>> = {
+const ACTIONS_BY_STATE: Readonly<Record<ReturnType<typeof rolloutState>, readonly RolloutAction[]>> = {
   running: ['pause', 'abort'],
+  open: ['pause', 'abort'],
   paused: ['resume', 'abort'],
   halted: ['resume'],
 };
 
-function RolloutStatus({
-  progress: { rollout, hosts: count, done },
-}: {
-  readonly progress: RolloutProgress;
-}) {
-  const { name, state, reason, failed, slotHolders } = rollout;
-  const { isBusy, error, run } = useAction((action: RolloutAction) => sendRolloutAction(name, action));
+function RolloutStatus({ rollout }: { readonly rollout: Rollout }) {
+  const { name, record } = rollout;
+  const state = rolloutState(record);
+  const halt = haltOf(record);
+  const { isBusy, error, run } = useAction((action: RolloutAction) => sendRolloutAction(rollout, action));
   const canWrite = session.value?.access.allows('write', encodeUtf8(ROLLOUTS_PREFIX + name)) === true;
   return (
     <section class="rollout" aria-label={`Rollout of ${name}`}>
-      {state === 'halted' ? (
+      {halt !== undefined ? (
         <details>
           <summary class="failed">
-            Rollout of {name} halted{failed !== '' && ` at ${failed}`}
+            Rollout of {name} halted{halt.host !== '' && ` at ${halt.host}`}
           </summary>
-          <p class="output">{displayOutput(reason)}</p>
+          <p class="output">{displayOutput(halt.reason)}</p>
         </details>
       ) : (
         <>
@@ -46,14 +59,11 @@ function RolloutStatus({
             {state === 'paused' ? 'Rollout paused: ' : 'Rolling out '}
             <b>{name}</b>
           </span>
-          <progress max={count} value={done} aria-label="Hosts done" />
-          <span>
-            {done} of {count} hosts{slotHolders.length > 0 && `, now ${formatList(slotHolders)}`}
-          </span>
+          <span>{describeQueue(rollout)}</span>
         </>
       )}
       {canWrite &&
-        ACTIONS_BY_STATE[state]?.map((action) => (
+        ACTIONS_BY_STATE[state].map((action) => (
           <button key={action} type="button" disabled={isBusy} onClick={() => run(action)}>
             {capitalize(action)}
           </button>

@@ -1,38 +1,34 @@
 import { expect, test } from 'vitest';
 import { FleetSlots } from '../../../../src/fleet/daemon/rollout-slots.js';
-import { FleetStore } from '../../../../src/fleet/daemon/store.js';
+import { FleetStore, type FleetStoreOptions } from '../../../../src/fleet/daemon/store.js';
 import { silentLog } from '../../../../src/lib/io/log.js';
-import { memberKeys } from '../../../../src/main/adapters/member-keys.js';
-import { RangeResponse } from '../../../../src/proto/generated/etcd_rpc.js';
-import type { SlotRequest } from '../../../../src/render/engine/controller/rollout-slots.js';
-import type { MemberService } from '../../../../src/store/member/member-service.js';
-import { VirtualClock } from '../../../sim/clock.js';
+import { REPORT, REQUEST } from '../rollout/slot-request.js';
+import { fleetStore } from '../support.js';
 
-/** The slots of a member whose store is empty, and the keys that they have read. */
-function slotsOnMember() {
-  const clock = new VirtualClock();
-  const read: string[] = [];
-  const member = memberKeys({
-    range: async ({ key }: { readonly key: Buffer }) => {
-      read.push(key.toString());
-      return RangeResponse.fromPartial({});
-    },
-    watch: () => ({ cancel: () => {} }),
-  } as unknown as MemberService);
-  const store = new FleetStore({ member, source: { type: 'embedded' }, clock, log: silentLog });
-  return { clock, read, slots: new FleetSlots({ name: () => 'm1', store, clock, log: silentLog }) };
+async function slotsOn(options?: Pick<FleetStoreOptions, 'member' | 'source'>) {
+  const { clock, api, connect } = await fleetStore();
+  const connection = connect();
+  const member = { ...api, ...connection.api };
+  const store = new FleetStore({ member, source: { type: 'embedded' }, clock, log: silentLog, ...options });
+  return { clock, connection, slots: new FleetSlots({ name: () => 'm1', store, clock, log: silentLog }) };
 }
 
-test('a slot from before a restart can be released without a prior acquire', async () => {
-  const { clock, read, slots } = slotsOnMember();
-  await slots.release('web', 'refused');
-  expect(read).toEqual(['/_confetd/slots/web/m1']);
+test('a report reaches the store without a prior request, as after a restart', async () => {
+  const { clock, connection, slots } = await slotsOn();
+  await clock.until(slots.report({ ...REPORT, outcome: { type: 'passed' } }));
+  expect(connection.requests).toBe(1);
   await clock.until(slots.close());
 });
 
 test('the first request for a slot reaches the store', async () => {
-  const { clock, read, slots } = slotsOnMember();
-  await clock.until(slots.acquire({ rollout: 'web', revision: 2, observedRevision: 2 } as SlotRequest));
-  expect(read).toContain('/_confetd/rollouts/web');
+  const { clock, slots } = await slotsOn();
+  expect(await clock.until(slots.acquire(REQUEST))).toMatchObject({
+    reason: 'waits for a slot in the rollout of web',
+  });
   await clock.until(slots.close());
+});
+
+test('a backend without etcd’s API needs no slot', async () => {
+  const { clock, slots } = await slotsOn({ member: undefined, source: { type: 'env' } });
+  expect(await clock.until(slots.acquire(REQUEST))).toEqual({ status: 'granted' });
 });

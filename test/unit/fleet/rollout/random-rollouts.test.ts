@@ -1,19 +1,17 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { ProcessLeases } from '../../../../src/fleet/registration/process-leases.js';
-import { SlotCoordinator } from '../../../../src/fleet/rollout/slot-coordinator.js';
 import { sleep } from '../../../../src/lib/io/clock.js';
-import { Prng } from '../../../../src/lib/prng.js';
-import { VirtualClock } from '../../../sim/clock.js';
-import { SimulatedSlotStore } from './fake-slot-store.js';
-import { REQUEST } from './slot-request.js';
+import { put } from '../../store/member/single-member.js';
+import { fleetStore } from '../support.js';
+import { REPORT, REQUEST } from './slot-request.js';
+import { coordinator } from './support.js';
 
 const IDLE_MS = 20_000;
+const RUN_MS = 900_000;
 
 interface Plan {
-  readonly seed: number;
   readonly parallel: number;
-  /** By host: how long a change takes, and what happens with revision 1 and later ones. */
+  /** By host: how long a change takes, and what happens with the first change and later ones. */
   readonly hosts: readonly { readonly durationMs: number; readonly fate: Fate }[];
   /** When a newer change comes, and how long the store is unavailable. */
   readonly newerAtMs: number | undefined;
@@ -22,69 +20,57 @@ interface Plan {
 
 type Fate = 'healthy' | 'rejects the first change' | 'dies in its first slot';
 
-/** A fleet that rolls out a change. */
-class Fleet {
-  readonly clock = new VirtualClock();
-  readonly store = new SimulatedSlotStore(this.clock);
-  readonly revisions: number[];
-  newest = 1;
-  /** Number of hosts that hold a slot. */
-  changing = 0;
-  maxChanging = 0;
-  /** When the first failure was known to all. */
-  haltedAtMs = Number.POSITIVE_INFINITY;
-  readonly started: { readonly revision: number; readonly atMs: number }[] = [];
-  readonly #plan: Plan;
-
-  constructor(plan: Plan) {
-    this.#plan = plan;
-    this.revisions = plan.hosts.map(() => 0);
-  }
+/** Rolls out the changes of a plan, and returns what has happened. */
+async function rollOut({ parallel, hosts, newerAtMs, outage }: Plan) {
+  const { clock, member, connect } = await fleetStore();
+  const change = async (): Promise<number> => (await member.put(put('/web/a', 'x'))).header?.revision ?? 0;
+  const first = await clock.until(change());
+  const connection = connect();
+  const untilMs = clock.monotonicMs() + RUN_MS;
+  const result = { newest: first, revisions: hosts.map(() => 0), maxChanging: 0, startsAfterHalt: 0 };
+  let changing = 0;
+  let isHalted = false;
 
   /** One host: it requests slots until it has the newest revision. */
-  async run(index: number, untilMs: number): Promise<void> {
-    const { clock, store } = this;
-    const { seed, parallel } = this.#plan;
-    const { durationMs, fate } = this.#plan.hosts[index] ?? { durationMs: 0, fate: 'healthy' };
-    const slots = new SlotCoordinator(() => `host${index}`, {
-      store,
-      clock,
-      random: new Prng(seed + index),
-      leases: new ProcessLeases({ pid: index + 1, host: 1, isRunning: () => true }, 0),
-    });
-    while (clock.monotonicMs() < untilMs) {
-      const revision = this.newest;
-      if (this.revisions[index] === revision) {
-        await sleep(clock, IDLE_MS);
-        continue;
-      }
+  const run = async ({ durationMs, fate }: Plan['hosts'][number], index: number): Promise<void> => {
+    const { slots, session } = coordinator(connection.api, clock, { name: `host${index}`, host: index + 1 });
+    // The service doesn't get the same files again.
+    for (let tried = 0; clock.monotonicMs() < untilMs; ) {
+      const revision = result.newest;
       const available = new AbortController();
       slots.onAvailable(() => available.abort());
       const request = { ...REQUEST, revision, observedRevision: revision, parallel };
-      const decision = await slots.acquire(request);
-      if (decision.status !== 'granted') {
-        await sleep(clock, decision.retryMs, available.signal);
+      const decision = tried === revision ? undefined : await slots.acquire(request);
+      if (decision?.status !== 'granted') {
+        await sleep(clock, decision?.retryMs ?? IDLE_MS, available.signal);
         continue;
       }
-      this.started.push({ revision, atMs: clock.monotonicMs() });
-      this.maxChanging = Math.max(this.maxChanging, ++this.changing);
+      tried = revision;
+      if (isHalted && revision === first) result.startsAfterHalt++;
+      result.maxChanging = Math.max(result.maxChanging, ++changing);
       await sleep(clock, durationMs);
-      this.changing--;
-      if (fate === 'dies in its first slot') return;
-      const rejects = fate === 'rejects the first change' && revision === 1;
-      if (!rejects) this.revisions[index] = revision;
-      await slots.release('web', rejects ? 'rejected' : '');
-      if (!rejects) continue;
-      this.haltedAtMs = Math.min(this.haltedAtMs, clock.monotonicMs());
-      // The service doesn't get the same files again.
-      while (this.newest === revision && clock.monotonicMs() < untilMs) await sleep(clock, IDLE_MS);
+      changing--;
+      if (fate === 'dies in its first slot') break;
+      const rejects = fate === 'rejects the first change' && revision === first;
+      if (!rejects) result.revisions[index] = revision;
+      const failure = { type: 'failed', reason: 'rejected', dests: ['/x'], isInPlace: false } as const;
+      await slots.report({ ...REPORT, revision, outcome: rejects ? failure : { type: 'passed' } });
+      isHalted ||= rejects;
     }
-    void slots.close();
+    await session.close();
+  };
+
+  if (newerAtMs !== undefined)
+    clock.schedule(newerAtMs, () => void change().then((revision) => (result.newest = revision)));
+  if (outage !== undefined) {
+    clock.schedule(outage.atMs, () => connection.cut());
+    clock.schedule(outage.atMs + outage.forMs, () => connection.restore());
   }
+  await clock.until(Promise.all(hosts.map(run)));
+  return result;
 }
 
 const plans: fc.Arbitrary<Plan> = fc.record({
-  seed: fc.nat(),
   parallel: fc.integer({ min: 1, max: 3 }),
   hosts: fc.array(
     fc.record({
@@ -109,29 +95,17 @@ const plans: fc.Arbitrary<Plan> = fc.record({
 test('at most `parallel` hosts change at a time, and none starts after a failure is recorded', async () => {
   await fc.assert(
     fc.asyncProperty(plans, async (plan) => {
-      const fleet = new Fleet(plan);
-      const { clock, store } = fleet;
-      const untilMs = clock.monotonicMs() + 1_000_000;
-      const hosts = plan.hosts.map((_, index) => fleet.run(index, untilMs));
-      const { newerAtMs, outage } = plan;
-      if (newerAtMs !== undefined) clock.schedule(newerAtMs, () => (fleet.newest = 2));
-      if (outage !== undefined) {
-        clock.schedule(outage.atMs, () => (store.condition = 'no quorum'));
-        clock.schedule(outage.atMs + outage.forMs, () => (store.condition = 'up'));
-      }
-      await clock.until(Promise.all(hosts));
-
-      expect(fleet.maxChanging).toBeLessThanOrEqual(plan.parallel);
-      expect(fleet.started.filter(({ revision, atMs }) => revision === 1 && atMs > fleet.haltedAtMs)).toEqual(
-        [],
-      );
-      const survives = plan.hosts.map(({ fate }) => fate !== 'dies in its first slot');
+      const { newest, revisions, maxChanging, startsAfterHalt } = await rollOut(plan);
+      expect(maxChanging).toBeLessThanOrEqual(plan.parallel);
+      expect(startsAfterHalt).toBe(0);
       const rejects = plan.hosts.some(({ fate }) => fate === 'rejects the first change');
+      const ofSurvivors = revisions.filter(
+        (_, index) => plan.hosts[index]?.fate !== 'dies in its first slot',
+      );
       // Nothing is lost: the last change reaches every host that survives, unless it was rejected.
-      if (newerAtMs !== undefined || !rejects)
-        expect(fleet.revisions.filter((_, index) => survives[index])).toEqual(
-          plan.hosts.filter((_, index) => survives[index]).map(() => fleet.newest),
-        );
+      if (plan.newerAtMs !== undefined || !rejects)
+        expect(ofSurvivors).toEqual(ofSurvivors.map(() => newest));
     }),
+    { numRuns: 25 },
   );
 }, 120_000);

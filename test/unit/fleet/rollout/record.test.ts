@@ -1,31 +1,43 @@
 import { expect, test } from 'vitest';
-import { parseRollout } from '../../../../src/fleet/rollout/record.js';
+import { IgnoredRecord } from '../../../../src/fleet/records/parse.js';
+import {
+  blankRecord,
+  inCluster,
+  parseRollout,
+  type RolloutRecord,
+} from '../../../../src/fleet/rollout/record.js';
 
-const REQUIRED = { revision: 5, state: 'running', reason: '', slotHolders: ['a'] };
-const parseWith = (fields: object) => parseRollout(JSON.stringify({ ...REQUIRED, ...fields }));
+const failure = { host: 'a', service: 's', reason: '', revision: 5, dests: [], isInPlace: false };
+const HALTED: RolloutRecord = {
+  ...blankRecord('1'),
+  revision: 5,
+  good: { revision: 4, templates: [] },
+  phase: { state: 'halted', failure },
+};
+const parse = (value: string) => parseRollout({ key: 'web', value, modRevision: 6 });
 
-test('optional fields of a record get defaults, and unknown ones are dropped', () => {
-  expect(parseWith({ added: 1 })).toEqual({ ...REQUIRED, failed: '', slotsGranted: 0 });
-});
-
-test('host names and the slot count are coerced', () => {
-  expect(parseWith({ failed: 7, slotHolders: [1], slotsGranted: '3' })).toMatchObject({
-    failed: '7',
-    slotHolders: ['1'],
-    slotsGranted: 3,
-  });
+test('unknown fields are dropped', () => {
+  expect(parse(JSON.stringify({ ...HALTED, added: 1 }))).toEqual(HALTED);
 });
 
 test.each([
   { revision: '5' },
-  { state: 'done' },
-  { reason: undefined },
-  { slotHolders: 'a' },
-  { failed: { toString: 1 } },
+  { revision: 6 },
+  { good: { revision: 6, templates: [] } },
+  { phase: { state: 'halted', failure: { ...failure, revision: 6 } } },
+  { phase: { state: 'halted' } },
+  { phase: { state: 'done' } },
 ])('a record with %j is ignored', (fields) => {
-  expect(parseWith(fields)).toBeUndefined();
+  expect(parse(JSON.stringify({ ...HALTED, ...fields }))).toBeInstanceOf(IgnoredRecord);
 });
 
 test.each(['', 'null', '[]', '{'])('%j is not a record', (text) => {
-  expect(parseRollout(text)).toBeUndefined();
+  expect(parse(text)).toBeInstanceOf(IgnoredRecord);
+});
+
+test('a copy from another cluster stays halted, but its revisions are dropped', () => {
+  expect(inCluster(HALTED, '2')).toEqual({
+    ...blankRecord('2'),
+    phase: { state: 'halted', failure: { ...failure, revision: 0 } },
+  });
 });

@@ -1,354 +1,264 @@
 import { describe, expect, test } from 'vitest';
-import { ProcessLeases } from '../../../../src/fleet/registration/process-leases.js';
-import {
-  controlRollout,
-  parseRollout,
-  type RolloutRecord,
-  updateRollout,
-} from '../../../../src/fleet/rollout/record.js';
-import { SlotCoordinator } from '../../../../src/fleet/rollout/slot-coordinator.js';
+import { ALIVE_PREFIX } from '../../../../src/fleet/keys.js';
+import type { FleetApi } from '../../../../src/fleet/records/api.js';
 import { ConfetdError } from '../../../../src/lib/errors.js';
-import { Prng } from '../../../../src/lib/prng.js';
-import type { SlotRequest } from '../../../../src/render/engine/controller/rollout-slots.js';
-import { VirtualClock } from '../../../sim/clock.js';
-import { SimulatedSlotStore } from './fake-slot-store.js';
-import { LIMIT_MS, REQUEST } from './slot-request.js';
+import { sleep } from '../../../../src/lib/io/clock.js';
+import type { SlotOutcome, SlotRequest } from '../../../../src/render/engine/controller/rollout-slots.js';
+import { put } from '../../store/member/single-member.js';
+import { fleetStore } from '../support.js';
+import { LIMIT_MS, REPORT, REQUEST } from './slot-request.js';
+import { coordinator, decided, readRollout } from './support.js';
 
-const RUNNING: RolloutRecord = {
-  revision: 5,
-  state: 'running',
-  reason: '',
-  failed: '',
-  slotHolders: [],
-  slotsGranted: 0,
-};
+const PASSED: SlotOutcome = { type: 'passed' };
+const FAILED: SlotOutcome = { type: 'failed', reason: 'rejected', dests: ['/x'], isInPlace: false };
+const GRANTED = { status: 'granted' };
+/** Longer than the lease of a slot. */
+const EXPIRY_MS = LIMIT_MS + 35_000;
 
-function fleet(parallel = 1) {
-  const clock = new VirtualClock();
-  const store = new SimulatedSlotStore(clock);
-  const start = (host: string, pid = 1) =>
-    new SlotCoordinator(() => host, {
-      store,
-      clock,
-      leases: new ProcessLeases({ host: 1, isRunning: () => true, pid }, 0),
-      random: new Prng(1),
+async function fleet(parallel = 1) {
+  const { clock, member, api, connect } = await fleetStore();
+  let revision = 0;
+  const change = async (): Promise<void> => {
+    revision = (await clock.until(member.put(put('/web/a', 'x')))).header?.revision ?? 0;
+  };
+  await change();
+  const start = (name: string, host: number, { pid = 1, wrap = (own: FleetApi) => own } = {}) => {
+    const connection = connect();
+    const { slots, leases } = coordinator(wrap(connection.api), clock, { name, host, pid });
+    const request = (more?: Partial<SlotRequest>) => ({
+      ...REQUEST,
+      revision,
+      observedRevision: revision,
+      parallel,
+      ...more,
     });
-  const acquire = (slots: SlotCoordinator, revision: number) =>
-    clock.until(slots.acquire({ ...REQUEST, revision, parallel }));
-  return { clock, store, start, acquire };
+    const ask = (more?: Partial<SlotRequest>) => decided(slots, clock, request(more));
+    const release = (outcome: SlotOutcome | undefined) =>
+      slots.report({ ...REPORT, revision, outcome, behind: outcome?.type === 'failed' ? ['/x'] : [] });
+    return {
+      ...{ connection, slots, leases, ask, release },
+      askOnce: () => clock.until(slots.acquire(request())),
+      acquire: (more?: Partial<SlotRequest>) => clock.until(ask(more)),
+    };
+  };
+  /** Whether a request is still pending after some time. */
+  const isPendingAfter = async (ms: number, decision: Promise<unknown>): Promise<boolean> =>
+    await clock.until(Promise.race([decision.then(() => false), sleep(clock, ms).then(() => true)]));
+  const rollout = async () => (await clock.until(readRollout(api))).rollout;
+  return { clock, member, change, start, isPendingAfter, rollout };
 }
 
-test('an operator can pause, resume and open a rollout', async () => {
-  const clock = new VirtualClock();
-  const store = new SimulatedSlotStore(clock);
-  const leases = new ProcessLeases({ pid: 1, host: 1, isRunning: () => true }, 0);
-  const slots = (host: string) =>
-    new SlotCoordinator(() => host, { store, clock, leases, random: new Prng(1) });
-  const acquire = (host: string, revision = 5) => clock.until(slots(host).acquire({ ...REQUEST, revision }));
-  const set = (state: 'running' | 'paused' | 'open') =>
-    clock.until(updateRollout(store, 'web', (record) => record && { ...record, state }));
-
-  expect(await acquire('a')).toMatchObject({ status: 'granted' });
-  expect(await acquire('b')).toMatchObject({
-    status: 'pending',
-    reason: 'waits for a slot in the rollout of web',
-  });
-  await set('paused');
-  expect(await acquire('b')).toMatchObject({
-    status: 'blocked',
-    reason: { code: 'RolloutPaused', rollout: 'web' },
-  });
-  // A newer change doesn't end the pause.
-  expect(await acquire('b', 7)).toMatchObject({ status: 'blocked' });
-  await set('open');
-  expect(await acquire('b')).toMatchObject({ status: 'granted' });
-  await set('running');
-  await clock.advance(LIMIT_MS);
-  expect(await acquire('b')).toMatchObject({ status: 'granted' });
-});
-
-describe('a slot is only granted for the keys of the rollout’s revision', () => {
-  const at9 = { ...RUNNING, revision: 9 };
-
-  async function rollout(changes: readonly number[]) {
-    const { clock, store, start } = fleet();
-    store.changes.push(...changes);
-    await clock.until(updateRollout(store, 'web', () => at9));
-    const slots = start('a');
-    const acquire = (more: Partial<SlotRequest>) => clock.until(slots.acquire({ ...REQUEST, ...more }));
-    const record = async () => parseRollout(String(store.get('/_confetd/rollouts/web')?.value));
-    return { clock, store, start, acquire, record };
-  }
-
-  test('a host that has watched all changes since then needs no comparison', async () => {
-    const { acquire, store } = await rollout([9]);
-    expect(await acquire({ watchedSince: 9, observedRevision: 20 })).toEqual({
-      status: 'granted',
-      revision: 9,
-    });
-    expect(store.requests).not.toContain('hasSameKeys');
-  });
-
-  test('a host at an older revision gets the slot if its keys haven’t changed since', async () => {
-    const { acquire } = await rollout([]);
-    expect(await acquire({ watchedSince: 1, observedRevision: 6 })).toEqual({
-      status: 'granted',
-      revision: 9,
-    });
-  });
-
-  test('a host that lacks a change waits for it', async () => {
-    const { acquire, record } = await rollout([8]);
-    expect(await acquire({ watchedSince: 1, observedRevision: 6 })).toMatchObject({
-      status: 'pending',
-      reason: 'a newer change is on its way',
-    });
-    expect(await record()).toEqual(at9);
-    expect(await acquire({ watchedSince: 1, observedRevision: 9 })).toMatchObject({ status: 'granted' });
-  });
-
-  test('a host that started later gets the slot if its keys haven’t changed in between', async () => {
-    const { acquire } = await rollout([9]);
-    expect(await acquire({ watchedSince: 12, observedRevision: 12 })).toEqual({
-      status: 'granted',
-      revision: 9,
-    });
-  });
-
-  test('a host with newer keys, such as after a deletion before its start, supersedes the rollout', async () => {
-    const { acquire } = await rollout([11]);
-    expect(await acquire({ watchedSince: 12, observedRevision: 13 })).toMatchObject({ status: 'pending' });
-    expect(await acquire({ watchedSince: 12, observedRevision: 14 })).toEqual({
-      status: 'granted',
-      revision: 13,
-    });
-  });
-
-  test('the rollout halts if its revision was compacted', async () => {
-    const { clock, acquire, store, start } = await rollout([]);
-    store.compacted = 11;
-    expect(await acquire({ watchedSince: 12, observedRevision: 12 })).toMatchObject({ status: 'pending' });
-    const blocked = {
-      status: 'blocked',
-      reason: {
-        code: 'RolloutHalted',
-        host: '',
-        detail:
-          'its revision 9 was compacted before a had changed, so it can only continue with the newest keys',
-      },
+test('the requests and events of a rollout are linear in the number of hosts', {
+  timeout: 600_000,
+}, async () => {
+  const cost = async (hosts: number): Promise<number> => {
+    const { clock, start } = await fleet();
+    let total = 0;
+    const run = async (index: number): Promise<() => number> => {
+      let heartbeats = 0;
+      // A process renews its session whether or not it waits.
+      const wrap = (api: FleetApi): FleetApi => ({
+        ...api,
+        leaseKeepAlive: (id) => {
+          heartbeats++;
+          return api.leaseKeepAlive(id);
+        },
+      });
+      const { ask, release, connection } = start(`web${index}`, index + 1, { wrap });
+      // Each host has a template of its own.
+      expect(await ask({ templates: [`t${index}`], edits: [`t${index}`] })).toEqual(GRANTED);
+      expect(total++).toBe(index);
+      await sleep(clock, 100);
+      await release(PASSED);
+      return () => connection.requests + connection.events - heartbeats;
     };
-    expect(await acquire({ watchedSince: 12, observedRevision: 12 })).toMatchObject(blocked);
-    expect(await clock.until(start('b', 2).acquire(REQUEST))).toMatchObject(blocked);
-    await clock.until(controlRollout(store, 'web', 'resume'));
-    expect(await acquire({ watchedSince: 12, observedRevision: 12 })).toEqual({
-      status: 'granted',
-      revision: 12,
-    });
-  });
-
-  test('compaction doesn’t matter if only the host’s own configuration has changed', async () => {
-    const { acquire, store } = await rollout([]);
-    store.compacted = 11;
-    const request = { watchedSince: 12, observedRevision: 12, hasKeyChange: false };
-    expect(await acquire(request)).toMatchObject({ status: 'pending' });
-    expect(await acquire(request)).toEqual({ status: 'granted', revision: 12 });
-  });
+    const costs = await clock.until(Promise.all(Array.from({ length: hosts }, (_, index) => run(index))));
+    return costs.reduce((sum, own) => sum + own(), 0);
+  };
+  expect(await cost(1_000)).toBeLessThanOrEqual(12 * (await cost(100)));
 });
 
-describe('a host that waits', () => {
-  async function waiting() {
-    const { clock, store, start, acquire } = fleet();
-    const [a, b] = [start('a'), start('b', 2)];
-    const notified: string[] = [];
-    b.onAvailable((rollout) => notified.push(rollout));
-    expect(await acquire(a, 5)).toMatchObject({ status: 'granted' });
-    // The first request starts the watch, and so gets a short retry delay.
-    await acquire(b, 5);
-    const decision = await acquire(b, 5);
-    return { clock, store, acquire, a, b, notified, decision };
+test('a host that waits or is blocked repeats its request without asking the store', async () => {
+  const { clock, start } = await fleet();
+  const [a, b] = [start('a', 1), start('b', 2)];
+  await a.acquire();
+  for (const status of ['pending', 'blocked']) {
+    await b.askOnce();
+    await clock.advance(2_000);
+    await b.askOnce();
+    const before = b.connection.requests;
+    expect([await b.askOnce(), b.connection.requests]).toMatchObject([{ status }, before]);
+    await clock.until(a.release(FAILED));
+    await clock.advance(100);
   }
-
-  test('is notified when a slot may be available, and rarely retries', async () => {
-    const { clock, store, a, b, notified, decision } = await waiting();
-    expect(decision).toMatchObject({
-      status: 'pending',
-      retryMs: expect.toSatisfy((ms: number) => ms >= 15_000),
-    });
-    await clock.advance(20_000);
-    expect(notified).toEqual([]);
-    await clock.until(a.release('web', ''));
-    await clock.advance(500);
-    expect(notified).toEqual(['web']);
-    expect(store.watches).toBe(2);
-    await clock.until(Promise.all([a.close(), b.close()]));
-    expect(store.watches).toBe(0);
-  });
-
-  test('is notified when the rollout halts', async () => {
-    const { clock, acquire, a, b, notified } = await waiting();
-    await clock.until(a.release('web', 'rejected'));
-    await clock.advance(500);
-    expect(notified).toEqual(['web']);
-    expect(await acquire(b, 5)).toMatchObject({ status: 'blocked' });
-  });
-
-  test('isn’t notified if another host was faster', async () => {
-    const { clock, store, a, notified } = await waiting();
-    await clock.until(a.release('web', ''));
-    await clock.until(updateRollout(store, 'web', (record) => record && { ...record, slotHolders: ['c'] }));
-    await clock.advance(500);
-    expect(notified).toEqual([]);
-  });
-});
-
-test('only one host gets the slot if a former holder, whose slot has expired, competes for it', async () => {
-  const { clock, store, start, acquire } = fleet();
-  // Its slot has expired, but nobody has changed the record since.
-  await clock.until(updateRollout(store, 'web', () => ({ ...RUNNING, slotHolders: ['b'] })));
-  const decisions = await Promise.all([acquire(start('a'), 5), acquire(start('b', 2), 5)]);
-  expect(decisions.filter(({ status }) => status === 'granted')).toHaveLength(1);
 });
 
 test('a newer change starts when all slots of the previous one have been released', async () => {
-  const { clock, start, acquire } = fleet(2);
-  const a = start('a');
-  expect(await acquire(a, 5)).toMatchObject({ status: 'granted' });
-  expect(await acquire(start('b', 2), 6)).toMatchObject({
-    status: 'pending',
-    reason: 'waits for a slot in the rollout of web',
-  });
-  await clock.until(a.release('web', ''));
-  expect(await acquire(start('b', 2), 6)).toMatchObject({ status: 'granted' });
-  expect(await acquire(start('c', 3), 6)).toMatchObject({ status: 'granted' });
+  const { clock, change, start, isPendingAfter } = await fleet(2);
+  const a = start('a', 1);
+  await a.acquire();
+  await change();
+  const others = Promise.all([start('b', 2).ask(), start('c', 3).ask()]);
+  expect(await isPendingAfter(50_000, others)).toBe(true);
+  await clock.until(a.release(PASSED));
+  expect(await clock.until(others)).toEqual([GRANTED, GRANTED]);
 });
 
-test('the failed host may retry with a corrected template, and the rollout then continues', async () => {
-  const { clock, start, acquire } = fleet();
-  const a = start('a');
+test('a stopped host doesn’t take a free slot while the change is being tested in another one', async () => {
+  const { clock, start, isPendingAfter } = await fleet(2);
   const b = start('b', 2);
-  expect(await acquire(a, 5)).toMatchObject({ status: 'granted' });
-  await clock.until(a.release('web', 'rejected'));
-  expect(await acquire(b, 5)).toMatchObject({ status: 'blocked' });
-  expect(await acquire(a, 5)).toMatchObject({ status: 'granted' });
-  await clock.until(a.release('web', undefined));
-  expect(await acquire(b, 5)).toMatchObject({ status: 'blocked' });
-  expect(await acquire(a, 5)).toMatchObject({ status: 'granted' });
-  expect(await acquire(b, 5)).toMatchObject({ status: 'blocked' });
-  await clock.until(a.release('web', ''));
-  expect(await acquire(b, 5)).toMatchObject({ status: 'granted' });
+  const stopped = start('a', 1).ask({ canTest: false });
+  await b.acquire();
+  expect(await isPendingAfter(30_000, stopped)).toBe(true);
+  await clock.until(b.release(FAILED));
+  expect(await clock.until(stopped)).toMatchObject({ status: 'blocked' });
+});
+
+test('two services of one host have separate turns, and separate halts', async () => {
+  const { clock, start, rollout } = await fleet();
+  const a = start('a', 1);
+  await a.acquire();
+  await clock.until(a.release(FAILED));
+  await clock.until(a.slots.report({ ...REPORT, service: 'other', revision: 2 }));
+  expect(await a.acquire({ service: 'other' })).toMatchObject({ status: 'blocked' });
+  expect((await rollout())?.record.phase.state).toBe('halted');
+});
+
+describe('a host that hangs', () => {
+  test('in its slot holds the others up until the slot has expired', async () => {
+    const { start, isPendingAfter } = await fleet();
+    await start('a', 1).acquire();
+    const next = start('b', 2).ask();
+    expect(await isPendingAfter(LIMIT_MS, next)).toBe(true);
+    expect(await isPendingAfter(EXPIRY_MS - LIMIT_MS, next)).toBe(false);
+  });
+
+  test('before it has begun loses its slot, and can’t use it afterwards', async () => {
+    const { start, isPendingAfter } = await fleet();
+    const a = start('a', 1);
+    await a.askOnce();
+    expect(await isPendingAfter(35_000, start('b', 2).ask())).toBe(false);
+    expect(await isPendingAfter(10_000, a.ask())).toBe(true);
+  });
+
+  test('can’t use a slot that the store has lost, whatever its own clock says', async () => {
+    const { clock, member, start } = await fleet();
+    const a = start('a', 1);
+    await a.askOnce();
+    await clock.advance(2_000);
+    for (const { ID } of (await clock.until(member.leaseLeases())).leases)
+      await clock.until(member.leaseRevoke({ ID }));
+    expect(await a.askOnce()).toMatchObject({ status: 'pending' });
+  });
 });
 
 describe('the release of a slot', () => {
   test('that is recorded late doesn’t release the next slot', async () => {
-    const { clock, store, start, acquire } = fleet();
-    const [a, b] = [start('a'), start('b', 2)];
-    expect(await acquire(a, 5)).toMatchObject({ status: 'granted' });
-    store.condition = 'no quorum';
-    const released = a.release('web', '');
+    const { clock, change, start, isPendingAfter } = await fleet();
+    const a = start('a', 1);
+    await a.acquire();
+    a.connection.cut();
+    const released = a.release(PASSED);
     await clock.advance(2_100);
-    store.condition = 'up';
-    // The next change comes before the release of the first slot is retried.
-    let decision = await acquire(a, 6);
-    while (decision.status !== 'granted') {
-      await clock.advance(decision.retryMs);
-      decision = await acquire(a, 6);
-    }
+    a.connection.restore();
+    await change();
+    expect(await a.acquire()).toEqual(GRANTED);
     await clock.until(released);
-    expect(await acquire(b, 6)).toMatchObject({
-      status: 'pending',
-      reason: 'waits for a slot in the rollout of web',
-    });
+    expect(await isPendingAfter(10_000, start('b', 2).ask())).toBe(true);
   });
 
   test('is still recorded when confetd stops', async () => {
-    const { clock, start, acquire } = fleet();
-    const a = start('a');
-    expect(await acquire(a, 5)).toMatchObject({ status: 'granted' });
-    void a.release('web', '');
-    await clock.until(a.close());
-    expect(await acquire(start('b', 2), 5)).toMatchObject({ status: 'granted' });
+    const { clock, start, rollout } = await fleet();
+    const a = start('a', 1);
+    await a.acquire();
+    void a.release(FAILED);
+    await clock.until(a.slots.close());
+    expect(await rollout()).toMatchObject({ changing: [], record: { phase: { state: 'halted' } } });
   });
 
   test('is done after a restart if confetd exited while it held the slot', async () => {
-    const { clock, start, acquire } = fleet();
-    expect(await acquire(start('a'), 5)).toMatchObject({ status: 'granted' });
-    await clock.until(start('a', 2).release('web', 'rejected'));
-    expect(await acquire(start('b', 3), 5)).toMatchObject({
-      status: 'blocked',
-      reason: { code: 'RolloutHalted', host: 'a', detail: '' },
-    });
+    const { clock, start } = await fleet();
+    await start('a', 1).acquire();
+    await clock.until(start('a', 1, { pid: 2 }).release(FAILED));
+    expect(await start('b', 2).acquire()).toMatchObject({ reason: { code: 'RolloutHalted', host: 'a' } });
   });
 
-  test('with a failure doesn’t end a pause', async () => {
-    const { clock, store, start, acquire } = fleet();
-    const a = start('a');
-    expect(await acquire(a, 5)).toMatchObject({ status: 'granted' });
-    await clock.until(updateRollout(store, 'web', (record) => record && { ...record, state: 'paused' }));
-    await clock.until(a.release('web', 'rejected'));
-    expect(await acquire(start('b', 2), 6)).toMatchObject({ status: 'blocked' });
+  test('isn’t waited for by the next process of the same host', async () => {
+    const { start, isPendingAfter } = await fleet();
+    await start('a', 1).acquire();
+    expect(await isPendingAfter(5_000, start('a', 1, { pid: 2 }).ask())).toBe(false);
+  });
+
+  test('after a failure keeps the others waiting for as long as the store is full', async () => {
+    const { clock, start, isPendingAfter } = await fleet();
+    let isFull = false;
+    const full = new ConfetdError('resource_exhausted', 'database space exceeded');
+    const wrap = (api: FleetApi): FleetApi => ({
+      ...api,
+      txn: (request) => (isFull && request.compare.length > 0 ? Promise.reject(full) : api.txn(request)),
+    });
+    const a = start('a', 1, { wrap });
+    await a.acquire();
+    const next = start('b', 2).ask();
+    isFull = true;
+    void a.release(FAILED);
+    expect(await isPendingAfter(2 * EXPIRY_MS, next)).toBe(true);
+    isFull = false;
+    expect(await clock.until(next)).toMatchObject({ status: 'blocked' });
   });
 });
 
-test('a host that is denied access to the rollout keys says which permission it needs', async () => {
-  const clock = new VirtualClock();
-  const store = new SimulatedSlotStore(clock);
-  store.read = () => Promise.reject(new ConfetdError('permission_denied', 'etcdserver: permission denied'));
-  const leases = new ProcessLeases({ pid: 1, host: 1, isRunning: () => true }, 0);
-  const slots = new SlotCoordinator(() => 'a', { store, clock, leases, random: new Prng(1) });
-  const request = REQUEST;
-  expect(await clock.until(slots.acquire(request))).toMatchObject({
+test.each([
+  ['read', (api: FleetApi, fail: () => Promise<never>): FleetApi => ({ ...api, txn: fail })],
+  ['write', (api: FleetApi, fail: () => Promise<never>): FleetApi => ({ ...api, leaseGrant: fail })],
+])('a host that may not %s says which permission it needs', async (_access, deny) => {
+  const { clock, start } = await fleet();
+  const fail = () => Promise.reject(new ConfetdError('permission_denied', 'etcdserver: permission denied'));
+  const a = start('a', 1, { wrap: (api) => deny(api, fail) });
+  await a.askOnce();
+  await clock.advance(100);
+  expect(await a.askOnce()).toMatchObject({
     status: 'pending',
     reason: expect.stringContaining('readwrite /_confetd/ --prefix'),
   });
 });
 
 describe('two hosts of the same name', () => {
-  function clones() {
-    const clock = new VirtualClock();
-    const store = new SimulatedSlotStore(clock);
-    const start = (host: number) => {
-      const leases = new ProcessLeases({ pid: 1, host, isRunning: () => true }, 0);
-      return {
-        leases,
-        slots: new SlotCoordinator(() => 'a', { store, clock, leases, random: new Prng(host) }),
-      };
-    };
-    const [first, second] = [start(1), start(2)];
+  async function clones() {
+    const all = await fleet();
+    const { clock, member, start } = all;
+    const [first, second] = [start('a', 1), start('a', 2)];
     // The first one reports to the cluster.
     const alive = first.leases.next();
-    store.addLease(alive, 1_000);
-    store.set('/_confetd/alive/a', '', alive);
-    const acquire = ({ slots }: typeof first) => clock.until(slots.acquire({ ...REQUEST, parallel: 2 }));
-    return { clock, store, first, second, acquire };
+    await clock.until(member.leaseGrant({ ID: alive, TTL: 1_000 }));
+    await clock.until(member.put(put(`${ALIVE_PREFIX}a`, '', alive)));
+    await first.acquire();
+    return { ...all, first, second };
   }
 
-  test('don’t hold a slot at the same time', async () => {
-    const { clock, first, second, acquire } = clones();
-    expect(await acquire(first)).toMatchObject({ status: 'granted' });
-    expect(await acquire(second)).toMatchObject({
-      status: 'pending',
-      reason: expect.stringContaining('another host named a'),
-    });
-    await clock.advance(LIMIT_MS);
-    expect(await acquire(second)).toMatchObject({ status: 'granted' });
+  test('don’t share a slot', async () => {
+    const { clock, first, second, isPendingAfter } = await clones();
+    const next = second.ask();
+    expect(await isPendingAfter(30_000, next)).toBe(true);
+    await clock.until(first.release(PASSED));
+    expect(await clock.until(next)).toEqual(GRANTED);
   });
 
-  test('don’t retry a change that failed on the other one', async () => {
-    const { clock, first, second, acquire } = clones();
-    expect(await acquire(first)).toMatchObject({ status: 'granted' });
-    await clock.until(first.slots.release('web', 'rejected'));
-    expect(await acquire(second)).toMatchObject({ status: 'blocked' });
-    expect(await acquire(first)).toMatchObject({ status: 'granted' });
+  test('neither retry a change that failed on the other one, nor end its halt', async () => {
+    const { clock, first, second } = await clones();
+    await clock.until(first.release(FAILED));
+    void second.release(undefined);
+    await clock.advance(5_000);
+    expect(await second.acquire()).toMatchObject({ status: 'blocked' });
+    expect(await first.acquire()).toEqual(GRANTED);
   });
 
   test('don’t release each other’s slot', async () => {
-    const { clock, store, first, second, acquire } = clones();
-    expect(await acquire(first)).toMatchObject({ status: 'granted' });
+    const { clock, second, rollout } = await clones();
     // Its disk was copied while it held a slot.
-    const released = second.slots.release('web', '');
+    const released = second.release(PASSED);
     await clock.advance(LIMIT_MS / 2);
-    expect(store.get('/_confetd/slots/web/a')).toBeDefined();
-    await clock.advance(LIMIT_MS);
-    await released;
+    expect((await rollout())?.changing).toEqual(['a']);
+    await clock.until(released);
   });
 });

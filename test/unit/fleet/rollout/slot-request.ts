@@ -1,15 +1,30 @@
-import type { SlotRequest } from '../../../../src/render/engine/controller/rollout-slots.js';
+import type { RolloutReport, SlotRequest } from '../../../../src/render/engine/controller/rollout-slots.js';
 
 export const LIMIT_MS = 60_000;
-/** A host that has received all changes. */
+const SERVICE = { rollout: 'web', service: 'nginx', templates: ['t1'], definitions: ['d1'] };
+
 export const REQUEST: SlotRequest = {
-  rollout: 'web',
-  revision: 5,
-  observedRevision: 99,
-  watchedSince: 0,
+  ...SERVICE,
+  revision: 1,
+  observedRevision: 1,
+  watchedSince: 1,
   subtrees: ['/web'],
   keyCount: 1,
   hasKeyChange: true,
+  edits: [],
+  previous: undefined,
+  isNew: false,
+  isInUse: true,
+  canTest: true,
+  spreadMs: 0,
   parallel: 1,
   limitMs: LIMIT_MS,
+};
+
+export const REPORT: RolloutReport = {
+  ...SERVICE,
+  outcome: undefined,
+  isWaiting: false,
+  revision: 1,
+  behind: [],
 };

@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { LayeredSource } from '../../../../src/render/backends/layered/source.js';
 import type { Resource } from '../../../../src/render/confdir/types.js';
 import type {
+  RolloutReport,
   RolloutSlots,
   SlotDecision,
   SlotRequest,
@@ -13,14 +14,14 @@ const WEB: Partial<Resource> = {
   service: SPEC,
   rollout: { name: 'web', parallel: 1, healthyForMs: 0 },
 };
-const GO: SlotDecision = { status: 'granted', revision: 0 };
+const GO: SlotDecision = { status: 'granted' };
 const WAIT: SlotDecision = { status: 'pending', reason: 'waits until m1 has changed', retryMs: 1_000 };
 
 /** Answers as the test wants, and records how each turn has ended. */
 class FakeSlots implements RolloutSlots {
   answer: SlotDecision = GO;
   readonly asked: SlotRequest[] = [];
-  readonly ended: (string | undefined)[] = [];
+  readonly ended: string[] = [];
 
   free: (rollout: string) => void = () => {};
 
@@ -33,8 +34,8 @@ class FakeSlots implements RolloutSlots {
     return Promise.resolve(this.answer);
   }
 
-  release(_rollout: string, failure: string | undefined): Promise<void> {
-    this.ended.push(failure);
+  report({ outcome }: RolloutReport): Promise<void> {
+    if (outcome !== undefined) this.ended.push(outcome.type === 'failed' ? outcome.reason : outcome.type);
     return Promise.resolve();
   }
 }
@@ -42,7 +43,10 @@ class FakeSlots implements RolloutSlots {
 async function started(slots: FakeSlots, options: ConstructorParameters<typeof Rig>[0] = {}): Promise<Rig> {
   const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1' }), ...options, slots });
   rig.template('x', '$/a').template('y', '$/b');
-  return rig.start(resource('x', WEB), resource('y', WEB));
+  await rig.start(resource('x', WEB), resource('y', WEB));
+  // The first files are no change.
+  if (options.files === undefined) slots.ended.length = 0;
+  return rig;
 }
 
 it('a change that is undone while its host waits leaves no warning', async () => {
@@ -66,7 +70,7 @@ it('an unverified change stays in place, and halts the rollout', async () => {
   // The warning that remains on the first file says nothing about a later change of another one.
   rig.service.status = 'runs';
   await rig.put({ '/b': '2' });
-  expect(slots.ended.slice(1)).toEqual(['']);
+  expect(slots.ended.slice(1)).toEqual(['passed']);
 });
 
 it('a change that is not in effect halts the rollout', async () => {
@@ -131,7 +135,7 @@ it('a file that was rejected before doesn’t halt the rollout of another one', 
   // Both are due, but only one of them changes.
   await rig.put({ '/a': '2', '/b': 'bad' });
   expect(rig.out('x')).toBe('2');
-  expect(slots.ended.slice(1)).toEqual(['']);
+  expect(slots.ended.slice(1)).toEqual(['passed']);
 });
 
 it('confetd ends while it has a slot: it remains this host’s slot, and the next start says how it has ended', async () => {
@@ -177,12 +181,13 @@ it('confetd ends while it has a slot, and the service rejects the file before th
 it('a further file of a service that is in use waits as well', async () => {
   const slots = new FakeSlots();
   const rig = await started(slots);
-  expect(slots.asked).toEqual([]);
+  expect(slots.asked).toMatchObject([{ isNew: true, isInUse: false }]);
   slots.answer = WAIT;
   rig.template('z', '$/b');
   await rig.configure(resource('x', WEB), resource('y', WEB), resource('z', WEB));
   await rig.renderer.idle();
   expect(rig.out('z')).toBeUndefined();
+  expect(slots.asked.at(-1)).toMatchObject({ isNew: false, isInUse: true });
   slots.answer = GO;
   await rig.advance(1_000);
   expect(rig.out('z')).toBe('1');
@@ -215,10 +220,10 @@ it('a host that hung while it had a slot leaves its files as they are, and asks 
   };
   await rig.put({ '/a': '2' });
   expect(rig.out('x')).toBe('1');
-  expect(slots.ended).toEqual([undefined]);
+  expect(slots.ended).toEqual(['unchanged']);
   await rig.advance(2_000);
   expect(rig.out('x')).toBe('2');
-  expect(slots.ended).toEqual([undefined, '']);
+  expect(slots.ended).toEqual(['unchanged', 'passed']);
 });
 
 it('after a restart, a pending change has the revision of its key', async () => {
@@ -261,6 +266,19 @@ it('a host that is notified of a free slot asks for it immediately', async () =>
   expect(rig.out('x')).toBe('1');
   slots.free('web');
   await rig.renderer.idle();
+  expect(rig.out('x')).toBe('2');
+});
+
+it('a notification that arrives before the denial has been recorded isn’t lost', async () => {
+  const slots = new FakeSlots();
+  const rig = await started(slots);
+  const ask = slots.acquire.bind(slots);
+  slots.acquire = () => {
+    slots.acquire = ask;
+    slots.free('web');
+    return Promise.resolve({ ...WAIT, retryMs: 60_000 });
+  };
+  await rig.put({ '/a': '2' });
   expect(rig.out('x')).toBe('2');
 });
 

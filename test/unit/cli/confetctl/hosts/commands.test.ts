@@ -47,9 +47,6 @@ async function fleet(hosts: Readonly<Record<string, Partial<HostReport>>>, ...ar
     ];
   });
   keys.push({ key: '/_confetd/alive/restarted', value: '1', delay: 1 });
-  const halted = { revision: OLD, state: 'halted', reason: 'exit 1', failed: 'm1', slotHolders: [] };
-  if (args[0] === 'rollout')
-    keys.push({ key: '/_confetd/rollouts/web', value: JSON.stringify(halted), delay: 0 });
   const memberList = (_call: unknown, done: sendUnaryData<MemberListResponse>): void =>
     done(null, MemberListResponse.fromPartial({ members: Object.keys(hosts).map(() => ({})) }));
   const range = (_call: unknown, done: sendUnaryData<RangeResponse>): void => {
@@ -166,23 +163,4 @@ test.each(['status'])('fleet %s shows the warnings of files, which are no failur
     exitCode: 0,
     stdout: expect.stringContaining('\n    warning: /a: no proof\n'),
   });
-});
-
-test('rollout status says HALTED only as long as that affects a host', async () => {
-  const status = async (hosts: Parameters<typeof fleet>[0]) =>
-    (await fleet(hosts, 'rollout', 'status')).stdout;
-  const blocked = reportedFile('/a', 'blocked', 'RolloutHalted', 'halted');
-  const files = [{ ...blocked, reason: { ...blocked.reason, rollout: 'web' } }];
-  const unverified = { dest: '/a', reason: { code: 'Unverified', message: '' } } as const;
-  for (const hosts of [
-    { m1: {}, m2: { files, problemCount: 1 } },
-    { m1: {}, m2: { problemCount: 21 } },
-    { m1: { files: [{ ...blocked, state: 'failed' as const }], problemCount: 1 }, m2: {} },
-    { m1: { warnings: [unverified] }, m2: {} },
-    { m1: { revision: OLD - 1 }, m2: {} },
-  ])
-    expect(await status(hosts)).toMatch(/HALTED\n +m1: exit 1/);
-  expect(await status({ m1: {}, m2: {} })).toMatch(
-    /^web +rev 50 +was halted, but no longer affects any host\n$/,
-  );
 });

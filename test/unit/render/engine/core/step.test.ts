@@ -216,13 +216,13 @@ const TRANSITIONS: readonly (readonly [string, Phase, Event, string, boolean?])[
   [
     'a paused rollout',
     admitting({ changes: [a] }),
-    denied({ code: 'RolloutPaused', rollout: 'r' }),
+    denied({ code: 'RolloutPaused', rollout: 'r', detail: '' }),
     'Recording() a=skipped:RolloutPaused',
   ],
   [
     'no slot, which a due reload does not need',
     admitting({ changes: [a] }),
-    denied({ code: 'RolloutPaused', rollout: 'r' }),
+    denied({ code: 'RolloutPaused', rollout: 'r', detail: '' }),
     'Reloading() a=skipped:RolloutPaused',
     DUE,
   ],

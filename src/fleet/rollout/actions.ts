@@ -1,0 +1,30 @@
+import { type Rollout, rolloutState } from './list.js';
+import { inCluster, type RolloutRecord } from './record.js';
+
+export type RolloutAction = 'pause' | 'resume' | 'abort' | 'now';
+
+/** Returns the record after an operator's action. `store` is from the header of the response that had the rollout. */
+export function afterAction(
+  { record: stored, changing, waiting }: Rollout,
+  action: RolloutAction,
+  store: { readonly clusterId: bigint; readonly revision: number },
+): RolloutRecord {
+  const { revision } = store;
+  const before = inCluster(stored, store.clusterId.toString(16));
+  const state = rolloutState(before);
+  // The last change has reached the running hosts, so the action is about the next one, or about one that no host has begun.
+  const isOver = (state === 'running' || state === 'open') && changing.length + waiting.length === 0;
+  const record = isOver ? { ...before, edits: [], good: { revision, templates: before.templates } } : before;
+  switch (action) {
+    case 'pause':
+      return { ...record, isPaused: true, ...(state === 'open' && { phase: { state: 'running' } }) };
+    case 'abort':
+      return { ...record, isPaused: false, phase: { state: 'aborted' } };
+    case 'resume': {
+      const phase = { state: record.phase.state === 'testing' ? 'testing' : 'running' } as const;
+      return { ...record, isPaused: false, rejected: undefined, phase };
+    }
+    case 'now':
+      return { ...record, revision, isPaused: false, rejected: undefined, phase: { state: 'open' } };
+  }
+}

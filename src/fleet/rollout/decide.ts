@@ -1,0 +1,204 @@
+/** Decides what a host does with a change. `docs/decisions/0032-the-records-of-the-fleet.md` has the reasons. */
+import type { RolloutStop, SlotRequest } from '../../render/index.js';
+import { type Candidate, isSameTester, type RolloutRecord, type Tester } from './record.js';
+
+/** Hosts that a change reaches within this time are admitted in the order of their names. */
+const GATHER_MS = 1_000;
+/** A host whose service is stopped leaves the others this long to ask for an untested change. */
+const STOPPED_DELAY_MS = 3_000;
+/** The host where a change has failed gets this long to begin with new content, before the others count as blocked. */
+const RETRY_GRACE_MS = 10_000;
+/** For conditions that end without a write of the record. None of them lasts longer in a larger fleet. */
+const SLOT_POLL_MS = 1_000;
+const VERDICT_POLL_MS = 5_000;
+
+/** A host's entry in the queue. */
+export interface Place {
+  readonly round: number;
+  readonly canTest: boolean;
+  /** `expiring`: the host has a slot, but its lease wouldn't outlast the change. */
+  readonly slot: 'none' | 'held' | 'expiring';
+}
+
+export interface Situation {
+  readonly request: SlotRequest;
+  /** This host; undefined while another one reports under its name, so that neither acts for the other. */
+  readonly self: Tester | undefined;
+  readonly record: RolloutRecord;
+  /**
+   * The `modRevision` of the record. Hosts that join the queue in a later round are behind those of an earlier one, and
+   * the first host of a round writes the record, so nobody is overtaken twice by the same host.
+   */
+  readonly round: number;
+  /** The record's revision if the host has the same keys, and otherwise the higher one of its own change. */
+  readonly revision: number;
+  /** The holders of the other slots, and whether any host holds one or waits for one. */
+  readonly holders: readonly Candidate[];
+  readonly isBusy: boolean;
+  readonly place: Place | undefined;
+  /** How long ago the host first asked with this content, and in which round. */
+  readonly asked: { readonly agoMs: number; readonly round: number };
+}
+
+/** With `recheckMs`, the step may change after that time without any event. */
+interface Denial {
+  readonly recheckMs?: number;
+  readonly goodRevision?: number | undefined;
+}
+
+export type Step =
+  /** Change without a slot. */
+  | { readonly is: 'Proceed' }
+  /** Change in the slot that the host holds. `record` is to be written with that. */
+  | { readonly is: 'Begin'; readonly record: RolloutRecord | undefined }
+  /** Join the queue, instead of any place that the host has. */
+  | { readonly is: 'Join'; readonly round: number; readonly delayMs: number }
+  | ({ readonly is: 'Stay' } & Denial)
+  /** Wait outside of the queue. */
+  | ({ readonly is: 'Wait'; readonly reason: string } & Denial)
+  | ({ readonly is: 'Stop'; readonly reason: RolloutStop } & Denial);
+
+export function decide(situation: Situation): Step {
+  const { request, record } = situation;
+  const { phase } = record;
+  if (record.isPaused) return stop(situation, undefined, '');
+  if (phase.state === 'aborted') return stop(situation, '', '');
+  const tester = phase.state === 'halted' ? phase.failure : rejecterOf(situation);
+  if (tester !== undefined) return whileRejected(situation, tester);
+  if (phase.state === 'open' && isHurried(situation)) return { is: 'Proceed' };
+  return request.isInUse ? inQueue(situation, GATHER_MS) : asNewHost(situation);
+}
+
+/** The host that has to pass a template or a definition of the request before any other may use it. */
+function rejecterOf({
+  request: { templates, definitions },
+  record: { rejected },
+}: Situation): Tester | undefined {
+  return rejected && overlaps([...templates, ...definitions], rejected.digests) ? rejected : undefined;
+}
+
+/** Only `tester` may change. The others are pending while it may yet pass their content, so that a wait doesn't fail too early. */
+function whileRejected(situation: Situation, tester: Tester): Step {
+  const { request, self, record, holders, asked } = situation;
+  const { phase, rejected } = record;
+  const { host } = tester;
+  if (self !== undefined && isSameTester(self, tester))
+    return request.canTest
+      ? inQueue(situation, 0)
+      : stop(situation, host, "the service is stopped, so it can't test the change: start it");
+  const hasFailed =
+    phase.state === 'halted' &&
+    request.revision <= phase.failure.revision &&
+    isSubset(request.edits, rejected?.digests ?? []);
+  const graceMs = RETRY_GRACE_MS + request.spreadMs - asked.agoMs;
+  if (!hasFailed && (graceMs > 0 || holders.some((holder) => isSameTester(holder, tester)))) {
+    const reason = `waits until ${host}, where the rollout of ${request.rollout} has failed, has tested the change`;
+    return {
+      is: 'Wait',
+      reason,
+      recheckMs: graceMs > 0 ? graceMs : VERDICT_POLL_MS,
+      goodRevision: goodRevisionOf(situation),
+    };
+  }
+  const detail = phase.state === 'halted' ? '' : `deploy the templates and conf.d that ${host} has now`;
+  return { ...stop(situation, host, detail), ...(self === undefined && { recheckMs: VERDICT_POLL_MS }) };
+}
+
+/** `host` is where the rollout was halted: '' for an operator, and undefined for a pause. */
+function stop(situation: Situation, host: string | undefined, advice: string): Step & { is: 'Stop' } {
+  const { rollout, isNew } = situation.request;
+  const goodRevision = goodRevisionOf(situation);
+  const lack =
+    situation.record.good === undefined
+      ? 'no good revision is known: undo or correct the change'
+      : "its templates or conf.d aren't the last good ones: deploy those, or correct the change";
+  const detail = advice || (isNew && goodRevision === undefined ? `this host is new, and ${lack}` : '');
+  const reason: RolloutStop =
+    host === undefined
+      ? { code: 'RolloutPaused', rollout, detail }
+      : { code: 'RolloutHalted', rollout, host, detail };
+  return { is: 'Stop', reason, goodRevision };
+}
+
+/** The revision that a new host may render with the templates that it has. */
+function goodRevisionOf({ request, record }: Situation): number | undefined {
+  const hasPassed = record.phase.state === 'running' && !record.isPaused;
+  const good = hasPassed ? record : record.good;
+  const unproven = hasPassed ? (record.rejected?.digests ?? []) : record.edits;
+  const isUsable =
+    request.isNew &&
+    isSubset(request.templates, good?.templates ?? []) &&
+    !overlaps(request.definitions, unproven);
+  return isUsable ? good?.revision : undefined;
+}
+
+/** Whether `rollout now` was meant for this change: the host was waiting with it, or other hosts were. */
+function isHurried({ request: { edits, hasKeyChange }, record, round, revision, asked }: Situation): boolean {
+  const isKnown = isSubset(edits, record.edits) && (edits.length > 0 || hasKeyChange);
+  return revision === record.revision && (asked.round < round || isKnown);
+}
+
+/** A new host needs no slot, but doesn't take a change that other hosts are about to test. */
+function asNewHost(situation: Situation): Step {
+  const { request, record, revision, isBusy } = situation;
+  // Hosts may have different templates, which only matters if the change is one of templates.
+  const hasPassed =
+    record.phase.state === 'running' &&
+    revision === record.revision &&
+    (record.edits.length === 0 || isSubset(request.templates, record.templates));
+  if (!isBusy || hasPassed) return { is: 'Proceed' };
+  const reason = `waits until another host has tested the change in the rollout of ${request.rollout}`;
+  return { is: 'Wait', reason, recheckMs: VERDICT_POLL_MS, goodRevision: goodRevisionOf(situation) };
+}
+
+function inQueue(situation: Situation, gatherMs: number): Step {
+  const { request, record, round, revision, holders, place, asked } = situation;
+  const { canTest } = request;
+  const delayMs = canTest ? gatherMs : Math.max(gatherMs, STOPPED_DELAY_MS + request.spreadMs - asked.agoMs);
+  if (place?.canTest !== canTest) return { is: 'Join', round, delayMs };
+  if (place.slot === 'none') return { is: 'Stay' };
+  if (place.slot === 'expiring') return { is: 'Join', round: place.round, delayMs: 0 };
+  const hasPassed =
+    record.phase.state === 'running' && revision === record.revision && isSubset(request.edits, record.edits);
+  // Stopped hosts are the last of their round, so in the current round no host that can test is behind them.
+  const isLast =
+    place.round === round &&
+    asked.agoMs >= STOPPED_DELAY_MS + request.spreadMs &&
+    holders.every((holder) => !holder.canTest);
+  if (!canTest && !hasPassed && !isLast) return { is: 'Join', round, delayMs };
+  // Two changes of keys never overlap.
+  if (holders.some(({ attempt }) => attempt !== undefined && attempt.revision !== revision))
+    return { is: 'Stay', recheckMs: SLOT_POLL_MS };
+  return { is: 'Begin', record: recordAtBegin(situation, canTest && place.round === round) };
+}
+
+/** Hosts may all have different templates, so only the first of a round records its own. */
+function recordAtBegin(
+  { request, record, revision }: Situation,
+  isFirstOfRound: boolean,
+): RolloutRecord | undefined {
+  const { templates, edits, previous } = request;
+  const { state } = record.phase;
+  if (state === 'halted') return revision > record.revision ? { ...record, revision } : undefined;
+  const isNewChange =
+    revision > record.revision || state === 'open' || (isFirstOfRound && !isSubset(edits, record.edits));
+  if (!isNewChange) return isFirstOfRound ? record : undefined;
+  return {
+    ...record,
+    revision,
+    templates,
+    edits,
+    good: previous ?? record.good,
+    phase: { state: 'testing' },
+  };
+}
+
+function isSubset(some: readonly string[], all: readonly string[]): boolean {
+  const known = new Set(all);
+  return some.every((one) => known.has(one));
+}
+
+function overlaps(some: readonly string[], others: readonly string[]): boolean {
+  const known = new Set(others);
+  return some.some((one) => known.has(one));
+}

@@ -1,0 +1,128 @@
+import { ConfetdError } from '../../lib/index.js';
+import type { Log } from '../../lib/io/index.js';
+import type { Compare, RequestOp } from '../../proto/generated/etcd_rpc.js';
+import { modifiedAt, putOp, rangeOp } from '../../proto/index.js';
+import { ALIVE_PREFIX } from '../keys.js';
+import { slotsOf, waitingOf } from '../queue/keys.js';
+import type { QueueDeps, Slot } from '../queue/queue.js';
+import { hasLease, notPutAfter } from '../queue/txn.js';
+import { singleKey, toEntry } from '../records/api.js';
+import { IgnoredRecord } from '../records/parse.js';
+import type { ProcessLeases } from '../registration/process-leases.js';
+import {
+  blankRecord,
+  type Candidate,
+  inCluster,
+  parseCandidate,
+  parseRollout,
+  queuePrefix,
+  ROLLOUTS_PREFIX,
+  type RolloutRecord,
+} from './record.js';
+
+export interface SlotDeps extends QueueDeps {
+  readonly leases: ProcessLeases;
+  readonly log: Log;
+}
+
+/** The keys of a rollout at one revision of the store. */
+export interface RolloutView {
+  readonly storeRevision: number;
+  readonly record: RolloutRecord;
+  /** That of the record's key; 0 if there is none. */
+  readonly modRevision: number;
+  readonly holders: readonly (Candidate & { readonly lease: bigint })[];
+  readonly isBusy: boolean;
+  /** Whether another process reports under this host's name. */
+  readonly isNameTaken: boolean;
+}
+
+/** Reads and writes the keys of one rollout. */
+export class RolloutStore {
+  readonly key: string;
+  readonly queue: string;
+  readonly #deps: SlotDeps;
+  #lastWarning = '';
+
+  constructor(rollout: string, deps: SlotDeps) {
+    this.key = ROLLOUTS_PREFIX + rollout;
+    this.queue = queuePrefix(rollout);
+    this.#deps = deps;
+  }
+
+  async read(host: string): Promise<RolloutView> {
+    const { api, leases } = this.#deps;
+    const ranges = [
+      singleKey(this.key),
+      slotsOf(this.queue),
+      { ...waitingOf(this.queue), limit: 1, keysOnly: true },
+      singleKey(ALIVE_PREFIX + host),
+    ];
+    const { header, responses } = await api.txn({ compare: [], success: ranges.map(rangeOp), failure: [] });
+    if (header === undefined) throw new ConfetdError('unknown', 'the server sent no header');
+    const [[entry] = [], slots = [], waiting = [], alive = []] = responses.map(({ response }) =>
+      response?.$case === 'responseRange' ? response.value.kvs.map(toEntry) : [],
+    );
+    const cluster = header.clusterId.toString(16);
+    const record = entry && this.#unlessIgnored(parseRollout(entry));
+    return {
+      storeRevision: header.revision,
+      record: record === undefined ? blankRecord(cluster) : inCluster(record, cluster),
+      modRevision: entry?.modRevision ?? 0,
+      holders: slots.flatMap((slot) => {
+        const holder = this.#unlessIgnored(parseCandidate(slot));
+        return holder === undefined ? [] : { ...holder, lease: slot.lease };
+      }),
+      isBusy: [...slots, ...waiting].some(({ lease }) => lease !== 0n),
+      isNameTaken: alive.some(({ lease }) => lease !== 0n && leases.holder(lease) !== undefined),
+    };
+  }
+
+  /** Returns false if the record has changed since the view. */
+  write(view: RolloutView, record: RolloutRecord): Promise<boolean> {
+    return this.#commit(view, record, [], []);
+  }
+
+  /** Records the beginning of a change in its slot. Returns false if the slot is lost, or the decision out of date. */
+  begin(
+    view: RolloutView,
+    record: RolloutRecord | undefined,
+    { key, lease }: Slot,
+    holder: Candidate,
+  ): Promise<boolean> {
+    const slot = singleKey(key);
+    const compare = [hasLease(slot, lease)];
+    // Another holder may just have begun the previous change, which doesn't write the record.
+    if (record !== undefined && record.revision !== view.record.revision)
+      compare.push(notPutAfter(slotsOf(this.queue), view.storeRevision));
+    const put = putOp({ key: slot.key, value: Buffer.from(JSON.stringify(holder)), lease });
+    return this.#commit(view, record, compare, [put]);
+  }
+
+  warn({ key, message }: IgnoredRecord): void {
+    if (message !== this.#lastWarning) this.#deps.log.warn({ key }, message);
+    this.#lastWarning = message;
+  }
+
+  #unlessIgnored<Parsed>(parsed: Parsed | IgnoredRecord): Parsed | undefined {
+    if (!(parsed instanceof IgnoredRecord)) return parsed;
+    this.warn(parsed);
+    return undefined;
+  }
+
+  async #commit(
+    { modRevision }: RolloutView,
+    record: RolloutRecord | undefined,
+    compare: readonly Compare[],
+    others: readonly RequestOp[],
+  ): Promise<boolean> {
+    const key = Buffer.from(this.key);
+    const puts = record === undefined ? [] : [putOp({ key, value: Buffer.from(JSON.stringify(record)) })];
+    const request = {
+      compare: [modifiedAt(key, modRevision), ...compare],
+      success: [...puts, ...others],
+      failure: [],
+    };
+    return (await this.#deps.api.txn(request)).succeeded;
+  }
+}
