@@ -76,6 +76,7 @@ export {
   isRestoredTerm,
   isSameHistory,
   type LastEntry,
+  predecessorKey,
   storeOrigin,
 } from './store-history.js';
 export type { Thenable } from './thenable.js';

@@ -1,4 +1,5 @@
 import { crc32c } from './crc32c.js';
+import { RESERVED_DIRECTORY } from './keyspace.js';
 
 /**
  * A restored cluster keeps its ID, and its revisions soon exceed those of the lost one. Raft's term tells every client
@@ -44,4 +45,12 @@ export function clusterOf(origin: string): string {
 /** Whether confetd has restored the cluster from a snapshot. */
 export function isRestoredTerm(raftTerm: number): boolean {
   return historyOf(raftTerm) > 0;
+}
+
+/**
+ * The key that shows that a store continues the history of the store `origin`. The final snapshot of that store adds it
+ * in a revision of its own, with the previous revision as its value.
+ */
+export function predecessorKey(origin: string): string {
+  return `${RESERVED_DIRECTORY}predecessors/${origin}`;
 }

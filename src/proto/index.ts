@@ -6,6 +6,7 @@
  * loads only the schemas that it uses. wire.ts has the reader and the writer that they call.
  */
 
+export { alarmName, FROZEN_ALARM } from './alarms.js';
 export {
   CAVEATS,
   type Caveat,

@@ -1,6 +1,6 @@
 import { formatDuration } from '../../lib/index.js';
 import { humanBytes } from '../../lib/text/index.js';
-import { type AlarmMember, AlarmType, type Member } from '../../proto/generated/etcd_rpc.js';
+import type { Member } from '../../proto/generated/etcd_rpc.js';
 import type { EndpointHash, EndpointHealth, EndpointStatus } from './printer.js';
 
 /** The columns of a table: maps each title to a function that formats an item's cell. */
@@ -52,10 +52,6 @@ export const HEALTH_COLUMNS: Columns<EndpointHealth> = {
   took: ({ tookMs }) => formatDuration(tookMs),
   error: ({ error }) => error,
 };
-
-export function alarmName(alarm: AlarmMember): string {
-  return (AlarmType[alarm.alarm] ?? String(alarm.alarm)).toUpperCase();
-}
 
 /** Formats a cluster, member or lease ID in hex, as users type it. */
 export function hexId(id: bigint): string {

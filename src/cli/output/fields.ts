@@ -1,7 +1,8 @@
 import { formatDuration } from '../../lib/index.js';
 import { Event_EventType, type KeyValue } from '../../proto/generated/etcd_kv.js';
 import type { Member, ResponseHeader } from '../../proto/generated/etcd_rpc.js';
-import { alarmName, hexId } from './columns.js';
+import { alarmName } from '../../proto/index.js';
+import { hexId } from './columns.js';
 import { type EndpointStatus, formatTxnResponse, type Printer, unsupported } from './printer.js';
 import { asLines, goQuote } from './text.js';
 
@@ -60,7 +61,9 @@ export function fieldsPrinter(hex: boolean): Printer {
     alarm: ({ header, alarms }) =>
       (header === undefined ? '' : formatHeader(header)) +
       asLines(
-        alarms.map((alarm) => id('MemberID', alarm.memberID) + fieldLine('AlarmType', alarmName(alarm))),
+        alarms.map(
+          (alarm) => id('MemberID', alarm.memberID) + fieldLine('AlarmType', alarmName(alarm.alarm)),
+        ),
       ),
     endpointStatus: (statuses) => asLines(statuses.map(status)),
     endpointHashKv: (hashes) =>

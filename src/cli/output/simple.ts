@@ -1,8 +1,8 @@
 import { formatDuration } from '../../lib/index.js';
 import { Event_EventType, type KeyValue } from '../../proto/generated/etcd_kv.js';
 import type { MemberAddResponse } from '../../proto/generated/etcd_rpc.js';
+import { alarmName } from '../../proto/index.js';
 import {
-  alarmName,
   type Columns,
   HASH_COLUMNS,
   hexId,
@@ -55,7 +55,7 @@ export function simplePrinter(options: SimpleOptions): Printer {
     memberChange: ({ header }, id, change) =>
       `Member ${paddedId(id)} ${change} cluster ${paddedId(header?.clusterId)}\n`,
     alarm: ({ alarms }) =>
-      alarms.map((alarm) => `memberID:${alarm.memberID} alarm:${alarmName(alarm)} \n`).join(''),
+      alarms.map((alarm) => `memberID:${alarm.memberID} alarm:${alarmName(alarm.alarm)} \n`).join(''),
     endpointStatus: (statuses) => commaSeparatedRows(STATUS_COLUMNS, statuses),
     endpointHashKv: (hashes) => commaSeparatedRows(HASH_COLUMNS, hashes),
     endpointHealth: (healths) =>

@@ -1,6 +1,6 @@
 import { access, constants } from 'node:fs/promises';
 import { relative, resolve } from 'node:path';
-import { ConfetdError, systemCode } from '../../lib/index.js';
+import { ConfetdError, storeOrigin, systemCode } from '../../lib/index.js';
 import { lockDirectory, NodeDisk, NodeRandom } from '../../lib/node/index.js';
 import {
   apiVersions,
@@ -151,7 +151,11 @@ export async function startMemberServer(
     clock,
     log,
     copyState: () => member.copyState(),
-    export: (task, signal) => exportInThread(task, quotaBytes, signal),
+    export: (task, signal) =>
+      exportInThread(
+        { ...task, quotaBytes, origin: storeOrigin(member.identity.clusterId, member.term) },
+        signal,
+      ),
   });
   const scheduled = scheduleSnapshots(flags, { member, disk, clock, log, snapshots });
   if (scheduled !== undefined) registerSnapshotMetrics(registry, scheduled);

@@ -38,6 +38,8 @@ export interface Snapshot extends SourcePosition {
   readonly pairs: readonly Pair[];
   /** If the subscription was resumed at an earlier revision: the revision that it would otherwise have started at. */
   readonly currentRevision?: number | undefined;
+  /** The origin of {@link SourceListener.resumeFrom}, if that is another store whose history this one continues. */
+  readonly predecessor?: string | undefined;
   /** If there are several backends: the keys of each, lowest first. */
   readonly layers?: readonly LayerKeys[] | undefined;
 }

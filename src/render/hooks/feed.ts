@@ -52,6 +52,9 @@ export class HookFeed implements Omit<SourceListener, 'connected' | 'disconnecte
 
   snapshot(snapshot: Snapshot): void {
     const { origin, revision, pairs, layers } = snapshot;
+    // The revisions of a store that was moved are valid in its successor.
+    if (this.#checkpoint !== undefined && this.#checkpoint.origin === snapshot.predecessor)
+      this.#checkpoint = { ...this.#checkpoint, origin };
     const previous = this.#checkpoint;
     const known = this.#known;
     // A revision can have other keys than before: after a restore, or if a layer beside the store has changed.

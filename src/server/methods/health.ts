@@ -6,9 +6,9 @@ import {
   type HealthCheckResponse,
   HealthCheckResponse_ServingStatus as Status,
 } from '../../proto/generated/grpc_health.js';
+import { alarmName } from '../../proto/index.js';
 import { INTERNAL_PRINCIPAL } from '../../store/auth/index.js';
 import type { MemberService } from '../../store/index.js';
-import { alarmName } from '../../store/index.js';
 import { healthCounter } from '../metrics/health.js';
 import type { Registry } from '../metrics/registry.js';
 import type { ServerStreamHandler } from './method.js';

@@ -15,7 +15,7 @@
  * - `tasks/`: background tasks, such as lease expiry, compaction and the corruption check.
  */
 
-export { alarmName } from './apply/alarms.js';
+export { Alarms } from './apply/alarms.js';
 export { CLUSTER_VERSION } from './apply/cluster-version.js';
 export { applyMemberChange } from './apply/membership.js';
 export type { FollowerStatistics, MemberStatistics } from './consensus/statistics.js';

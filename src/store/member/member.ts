@@ -10,6 +10,7 @@ import type { Clock } from '../../lib/io/index.js';
 import type * as rpc from '../../proto/generated/etcd_rpc.js';
 import { AlarmRequest_AlarmAction, AlarmType } from '../../proto/generated/etcd_rpc.js';
 import type { ChangesRequest, ChangesResponse } from '../../proto/generated/history.js';
+import { alarmName } from '../../proto/index.js';
 import {
   Accesses,
   ANONYMOUS,
@@ -32,7 +33,7 @@ import {
 } from '../mvcc/index.js';
 import type { RawNode } from '../raft/index.js';
 import type { V2Keys } from '../v2/index.js';
-import { type Alarms, alarmName } from './apply/alarms.js';
+import type { Alarms } from './apply/alarms.js';
 import type { AppliedCompaction } from './apply/apply.js';
 import { downgradeTarget } from './apply/cluster-version.js';
 import { revisionHeader, toLongRangeResponse, toRangeQuery, toRangeResponse } from './apply/convert.js';

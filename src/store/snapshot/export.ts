@@ -1,8 +1,10 @@
-import { type ByteString, ConfetdError, toBytes } from '../../lib/index.js';
+import { type ByteString, ConfetdError, predecessorKey, toBytes } from '../../lib/index.js';
 import type { DiskFile } from '../../lib/io/index.js';
 import { KeyValue } from '../../proto/generated/etcd_kv.js';
 import { StoredEvent, StoredEvent_Kind, StoredEvent_Previous } from '../../proto/generated/store.js';
+import { FROZEN_ALARM } from '../../proto/index.js';
 import { formatId, listMembers } from '../cluster/index.js';
+import { Alarms } from '../member/index.js';
 import {
   type Backend,
   decodeEvent,
@@ -62,6 +64,8 @@ export interface ExportOptions {
   readonly openScratch: () => Promise<DiskFile>;
   /** etcd refuses to start with a database whose cluster version is newer than its own. */
   readonly clusterVersion: string;
+  /** The `storeOrigin` of the state's revisions. */
+  readonly origin: string;
   /** Called regularly; it can throw to cancel the export. */
   readonly check: () => void;
 }
@@ -80,7 +84,10 @@ export async function exportState(options: ExportOptions): Promise<number> {
   ];
   for (const bucket of [...BUCKETS, ...ownBuckets].sort()) {
     await writer.bucket(bucket);
-    if (bucket === 'key') await writeKeys(options, writer);
+    if (bucket === 'key') {
+      await writeKeys(options, writer);
+      await writePredecessor(options, writer);
+    }
     const table = TABLE_BY_BUCKET[bucket];
     if (table !== undefined) await writeTable(options, writer, table);
     if (bucket === ORIGINS) await writeOrigins(options, writer);
@@ -111,6 +118,24 @@ async function writeKeys(options: ExportOptions, writer: BoltWriter): Promise<vo
       if (version !== undefined) await write(false, KeyValue.encode(version).finish());
     }
   }
+}
+
+/**
+ * A frozen store has no later revisions, so whatever is restored from its snapshot continues its history. This adds the
+ * key that says so.
+ */
+async function writePredecessor({ state, origin }: ExportOptions, writer: BoltWriter): Promise<void> {
+  if (!new Alarms({ range: (range) => state.range('alarms', range) }).isRaised(FROZEN_ALARM)) return;
+  const last = readApplied(state).revision;
+  const revision = last + 1;
+  const kv = KeyValue.fromPartial({
+    key: toBytes(predecessorKey(origin)),
+    value: toBytes(String(last)),
+    createRevision: revision,
+    modRevision: revision,
+    version: 1,
+  });
+  await writer.put(writeRevision({ revision, sub: 0, isDelete: false }), KeyValue.encode(kv).finish());
 }
 
 /**

@@ -100,10 +100,10 @@ export async function importState(
 async function checkFormat(database: BoltReader): Promise<void> {
   const version = (await readMetaRow(database, 'storageVersion'))?.toString() ?? '';
   const [major = 0, minor = 0] = version.split('.').map(Number);
-  if (major < 3 || (major === 3 && minor <= 6)) return;
+  if (major < 3 || (major === 3 && minor <= 7)) return;
   throw new ConfetdError(
     'invalid_argument',
-    `version ${JSON.stringify(version)} is not supported: this confetd reads snapshots of etcd up to 3.6; downgrade that etcd and save another snapshot, or copy its keys with etcdctl make-mirror`,
+    `version ${JSON.stringify(version)} is not supported: this confetd reads snapshots of etcd up to 3.7; downgrade that etcd and save another snapshot, or copy its keys with etcdctl make-mirror`,
   );
 }
 

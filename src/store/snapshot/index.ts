@@ -1,6 +1,6 @@
 /**
  * Backups in etcd's snapshot format: a bbolt database followed by its SHA-256. etcd's tools can read and restore what
- * confetd saves, and confetd restores snapshots of etcd up to 3.6. (The raft snapshots that a leader sends to a slow
+ * confetd saves, and confetd restores snapshots of etcd up to 3.7. (The raft snapshots that a leader sends to a slow
  * follower are something else; see `store/member/`.)
  *
  * Export and import stream the data, so the state doesn't have to fit into memory. A saved file gets its final name

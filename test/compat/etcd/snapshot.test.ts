@@ -1,10 +1,10 @@
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { Child, type Result, run } from '../../support/child.js';
 import { confetctl, Daemon, eventually, scratch } from '../../support/daemon.js';
-import { type RealEtcd, startEtcd } from '../../support/etcd.js';
-import { etcdVersion, type PeerName, peer, peers } from '../../support/peers.js';
+import { type RealEtcd, startEtcd, startEtcdProgram } from '../../support/etcd.js';
+import { etcdVersion, newestEtcd, type PeerName, peer, peers } from '../../support/peers.js';
 import { Rpc } from './rpc.js';
 import { delOp, putOp } from './txn-ops.js';
 
@@ -208,3 +208,47 @@ describe.skipIf(!peers('etcd', 'etcdctl', tool))('snapshots and stock etcd', () 
     });
   });
 });
+
+const etcd37 = newestEtcd('etcd');
+
+test.skipIf(etcd37 === undefined || !peers('etcdctl'))(
+  'confetd starts from a snapshot of etcd 3.7, with its revisions, history, leases and users',
+  async () => {
+    const etcd = await startEtcdProgram(etcd37 as string, '--bcrypt-cost', '4');
+    onTestFinished(() => etcd.stop());
+    await fill(etcd.endpoint);
+    const expected = await observableState(etcd.endpoint);
+    for (const command of [
+      'user add root:secret',
+      'user grant-role root root',
+      'role add web',
+      'role grant-permission web read --prefix a',
+      'user add web:w',
+      'user grant-role web web',
+      'auth enable',
+    ])
+      await output(etcd.endpoint, ...command.split(' '));
+    const [saved, dataDir] = [join(scratch(), 'etcd.db'), join(scratch(), 'restored')];
+    const save = await confetctl([
+      '--endpoints',
+      etcd.endpoint,
+      '--user=root:secret',
+      'snapshot',
+      'save',
+      saved,
+    ]);
+    expect(save).toMatchObject({ code: 0 });
+    expect((await confetctl(['snapshot', 'status', saved])).stdout).toMatch(/, 3\.7\.0\n$/);
+    expect(await confetctl(['snapshot', 'restore', saved, '--data-dir', dataDir])).toMatchObject({ code: 0 });
+
+    const restored = await Daemon.start({ dataDir, advertise, args: ['--no-render'] });
+    onTestFinished(async () => void (await restored.stop()));
+    const asWeb = (...args: readonly string[]) =>
+      etcdctl('--endpoints', restored.endpoint, '--user=web:w', ...args);
+    expect(await asWeb('get', 'a')).toMatchObject({ stdout: 'a\n4\n' });
+    for (const denied of [await asWeb('get', 'c'), await asWeb('put', 'a', '5')])
+      expect(denied.stderr).toContain('permission denied');
+    await output(restored.endpoint, '--user=root:secret', 'auth', 'disable');
+    expect(await observableState(restored.endpoint)).toEqual(expected);
+  },
+);

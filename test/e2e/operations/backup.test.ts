@@ -67,14 +67,21 @@ describe.skipIf(!canEnterMachine())('docs/how-to/backup.md', { timeout: LAN_TEST
 
   test.skipIf(!hasEtcd)('etcd can be restored from the snapshot', async () => {
     await clusterWithMistake();
-    const script = new Page('how-to/external-etcd.md').block('to etcd');
+    // etcd takes the place of confetd on the same hosts.
+    const script = new Page('how-to/external-etcd.md')
+      .block('restore on x')
+      .replace('/var/backups/confetd/final.db', FILE)
+      .replace(
+        /--initial-cluster \S+/,
+        `--initial-cluster ${HOSTS.map((host, at) => `${host}=http://10.0.0.${at + 1}:2380`).join()}`,
+      );
     await Promise.all(
       HOSTS.map(async (host, at) => {
         const own = `--name ${host} --initial-advertise-peer-urls http://10.0.0.${at + 1}:2380`;
         await lan.run(host, 'systemctl stop confetd');
         await lan.run(
           host,
-          script.replace('--name a --initial-advertise-peer-urls http://10.0.0.1:2380', own),
+          script.replace('--name x --initial-advertise-peer-urls http://10.0.0.4:2380', own),
         );
         const urls = `--listen-peer-urls http://10.0.0.${at + 1}:2380 --listen-client-urls http://127.0.0.1:2379`;
         const cluster = /--initial-cluster \S+/.exec(script)?.[0];

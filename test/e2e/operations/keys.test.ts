@@ -6,7 +6,7 @@ import { LAN_TEST_TIMEOUT_MS, Lan, Page } from './lan.js';
 describe.skipIf(!canEnterMachine())('docs/how-to: keys', { timeout: LAN_TEST_TIMEOUT_MS }, () => {
   let lan: Lan;
   beforeAll(async () => {
-    lan = await Lan.start('a', 'b', 'etcd');
+    lan = await Lan.start('a');
   });
   afterAll(() => lan?.close());
 
@@ -51,44 +51,6 @@ describe.skipIf(!canEnterMachine())('docs/how-to: keys', { timeout: LAN_TEST_TIM
           'confetctl put /new "$(head -c 100000 /dev/zero | tr "\\0" x)"; confetctl alarm list',
         ),
       ).toBe('OK\n');
-    },
-  );
-
-  test.skipIf(!peers('etcd', 'etcdctl'))(
-    'the keys move to an external etcd, and the files follow it',
-    async () => {
-      const page = new Page('how-to/external-etcd.md');
-      const here = (text: string): string => text.replaceAll('10.0.0.4', '10.0.0.3');
-      const url = 'http://10.0.0.3:2379';
-      await lan.run(
-        'etcd',
-        `setsid etcd --data-dir /var/lib/etcd --listen-client-urls ${url} --advertise-client-urls ${url} \
-        >/var/log/etcd.log 2>&1 </dev/null &`,
-      );
-      const hosts = ['a', 'b'];
-      await lan.cluster(hosts);
-      await lan.run('a', 'confetctl put --wait /app/a 1');
-      await lan.run(
-        'a',
-        `setsid ${here(page.block('copy the keys')).trim()} >/home/mirror 2>&1 </dev/null &`,
-      );
-      const get = `etcdctl --endpoints ${url} get --prefix /app --print-value-only`;
-      await lan.expectOutput('etcd', get, /^1\n$/);
-      await lan.run('a', 'confetctl put --wait /app/b 2');
-      await lan.expectOutput('etcd', get, /^1\n2\n$/);
-      for (const host of hosts) {
-        await lan.append(host, here(page.block('the source')));
-        await lan.run(host, page.block('switch each host'));
-        await lan.expectOutput(
-          host,
-          'confetctl render status || echo "exit $?"',
-          /^BLOCKED +\/etc\/app\.conf.*^exit 1$/ms,
-        );
-        const released = await lan.run(host, here(page.block('release each host')));
-        expect(released).toContain('/app/a\n\n/app/b\n');
-      }
-      await lan.run('etcd', `etcdctl --endpoints ${url} put /app/c 3`);
-      for (const host of hosts) await lan.expectOutput(host, 'cat /etc/app.conf', /^1 2 3 \n$/);
     },
   );
 });

@@ -28,12 +28,12 @@ describe.skipIf(!canEnterMachine())('setting up hosts', { timeout: LAN_TEST_TIME
     expect((await lan.run('a', 'confetctl member list')).match(/started/g)).toHaveLength(3);
   });
 
-  test('docs/how-to/tls.md and users.md: certificates, users, a lost password, and a restore with all of them', async () => {
+  /** Starts a new cluster, whose certificates are created on `d`. */
+  async function clusterWithCertificates(): Promise<void> {
     const tls = new Page('how-to/tls.md');
-    const page = new Page('how-to/users.md');
     await lan.cluster(MEMBERS);
     await lan.runOnAll([...MEMBERS, 'd'], 'systemctl stop confetd; echo 10.0.0.3 c.example.com >>/etc/hosts');
-    await lan.run('d', tls.block('certificates'));
+    await lan.run('d', `rm -rf certs certs.old; ${tls.block('certificates')}`);
     for (const host of MEMBERS) {
       await lan.write(host, '/home/certs', await lan.run('d', `tar c -C certs/${host} . | base64`));
       await lan.run(
@@ -43,6 +43,39 @@ describe.skipIf(!canEnterMachine())('setting up hosts', { timeout: LAN_TEST_TIME
       await lan.write(host, '/etc/default/confetd', tls.block('settings'));
     }
     await lan.runOnAll(MEMBERS, 'systemctl start confetd');
+  }
+
+  test('docs/how-to/tls.md: the CA is replaced, and new connections work after each step on each host', async () => {
+    const tls = new Page('how-to/tls.md');
+    await clusterWithCertificates();
+    await lan.run('d', tls.block('new CA'));
+    for (const host of MEMBERS) {
+      await lan.write(host, '/home/copy', await lan.run('d', `tar c both.crt -C certs ${host} | base64`));
+      await lan.run(host, 'base64 -d copy | tar x');
+    }
+    const asUser = (directory: string, command: string): string =>
+      `. certs/admin/env; export ETCDCTL_CACERT=both.crt ETCDCTL_CERT=${directory}/admin/client.crt ETCDCTL_KEY=${directory}/admin/client.key; ${command}`;
+    const asHost = `${tls.block('with certificates')}confetctl endpoint health --cluster`;
+    for (const step of ['trust both', 'swap on a', 'drop on a']) {
+      for (const host of MEMBERS) {
+        await lan.run(host, tls.block(step).replaceAll(' a/', ` ${host}/`));
+        await lan.expectOutput(host, asHost, /(.*is healthy.*\n){3}/);
+        // Members keep their connections, so only a restart shows that they accept each other's certificates.
+        if (step === 'swap on a' && host === 'a') await lan.run(host, 'systemctl restart confetd');
+      }
+      if (step !== 'drop on a') await lan.run('d', asUser('certs.old', 'confetctl put /app/a old'));
+    }
+    await lan.run('d', '. certs/admin/env; confetctl put /app/a new');
+    for (const host of MEMBERS) await lan.expectOutput(host, 'cat /etc/app.conf', 'new');
+    await expect(
+      lan.run('d', asUser('certs.old', 'confetctl --dial-timeout 2s --command-timeout 2s get /app/a')),
+    ).rejects.toThrow();
+  });
+
+  test('docs/how-to/tls.md and users.md: certificates, users, a lost password, and a restore with all of them', async () => {
+    const tls = new Page('how-to/tls.md');
+    const page = new Page('how-to/users.md');
+    await clusterWithCertificates();
     expect(
       (await lan.run('d', '. certs/admin/env; confetctl endpoint health')).match(/is healthy/g),
     ).toHaveLength(3);

@@ -1,6 +1,9 @@
+import type { Client } from '../../../client/index.js';
 import { type FlagSet, type FlagValues, flag } from '../../../lib/flags/index.js';
-import { messageOf } from '../../../lib/index.js';
+import { codeOf, messageOf, predecessorKey } from '../../../lib/index.js';
 import { humanBytes } from '../../../lib/text/index.js';
+import { AlarmRequest_AlarmAction as Action } from '../../../proto/generated/etcd_rpc.js';
+import { FROZEN_ALARM } from '../../../proto/index.js';
 import { EXIT, ExitError } from '../../exit-error.js';
 import { jsonLine } from '../../output/json-line.js';
 import { table } from '../../output/table.js';
@@ -8,10 +11,15 @@ import { badArguments, command, type Invocation } from '../command.js';
 import type { MemberIdentity, SnapshotFiles, SnapshotStatus } from '../deps.js';
 
 export const snapshotSave = command({
-  synopsis: 'FILE',
+  synopsis: 'FILE [--final]',
   description:
     'The file has the format of etcd’s snapshots. It gets its name only when it is complete and synced to disk.',
-  async run(invocation) {
+  flags: {
+    final: flag.boolean(
+      'for a move to etcd: first freeze the store, so that it refuses all changes until `alarm disarm`',
+    ),
+  },
+  async run(invocation, { final }) {
     const path = fileArgument(invocation);
     const [endpoint, ...others] = invocation.globals.endpoints;
     if (endpoint === undefined || others.length > 0) {
@@ -21,6 +29,12 @@ export const snapshotSave = command({
     }
     const client = await invocation.client();
     const files = await invocation.deps.snapshots();
+    const lastRevision = final ? await freeze(client) : undefined;
+    if (lastRevision !== undefined) {
+      await invocation.print(
+        `The store is frozen at revision ${lastRevision}. To let it accept changes again, run: confetctl alarm disarm\n`,
+      );
+    }
     let version = '';
     const responses = client.snapshot(endpoint, invocation.deps.interruptSignal());
     const blobs = async function* (): AsyncGenerator<Buffer, void> {
@@ -32,11 +46,33 @@ export const snapshotSave = command({
     await files.save(path, blobs()).catch((error: unknown) => {
       throw new ExitError(EXIT.interrupted, messageOf(error));
     });
+    // A final snapshot has one more revision. Behind a proxy, it may come from a member that isn't frozen yet.
+    if (lastRevision !== undefined && (await files.status(path)).revision !== lastRevision + 1)
+      throw new ExitError(EXIT.error, `${path} is not the final snapshot: run this command again`);
     await invocation.print(`Snapshot saved at ${path}\n`);
     // etcd has sent its version only since 3.6.
     if (version !== '') await invocation.print(`Server version ${version}\n`);
   },
 });
+
+/** Raises the alarm FROZEN, and returns the store's last revision once it has refused a change. */
+async function freeze(client: Client): Promise<number> {
+  const alarm = { memberID: 0n, alarm: FROZEN_ALARM };
+  const { header } = await client.alarm({ ...alarm, action: Action.Activate });
+  try {
+    // etcd stores any alarm, without heeding it. No store has this key.
+    await client.deleteRange({ key: Buffer.from(predecessorKey('')) });
+  } catch (error) {
+    if (codeOf(error) === 'failed_precondition') return header?.revision ?? 0;
+    const advice = 'the store may be frozen: run this command again, or confetctl alarm disarm';
+    throw new ExitError(EXIT.error, `${messageOf(error)}; ${advice}`);
+  }
+  await client.alarm({ ...alarm, action: Action.Deactivate });
+  throw new ExitError(
+    EXIT.error,
+    "only confetd's own store can be frozen: stop all writers, and omit --final",
+  );
+}
 
 export const snapshotStatus = command({
   synopsis: 'FILE',

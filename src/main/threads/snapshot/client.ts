@@ -1,11 +1,13 @@
-import type { ExportTask } from '../../../store/snapshot/index.js';
 import { startThread } from '../start.js';
 import type { SnapshotThreadData } from './thread.js';
 
 /** Writes a copy of the state as an etcd database, in a new worker thread. Resolves with the revision of the copy. */
-export function exportInThread(task: ExportTask, quotaBytes: number, signal: AbortSignal): Promise<number> {
+export function exportInThread(
+  task: Omit<SnapshotThreadData, 'cancelled'>,
+  signal: AbortSignal,
+): Promise<number> {
   const cancelled = new Int32Array(new SharedArrayBuffer(4));
-  const workerData: SnapshotThreadData = { ...task, quotaBytes, cancelled };
+  const workerData: SnapshotThreadData = { ...task, cancelled };
   const worker = startThread('snapshot-thread', { workerData });
   const cancel = (): void => {
     Atomics.store(cancelled, 0, 1);

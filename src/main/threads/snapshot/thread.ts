@@ -10,11 +10,20 @@ import { lowerPriority } from '../limits.js';
 
 export interface SnapshotThreadData extends ExportTask {
   readonly quotaBytes: number;
+  /** See `ExportOptions`. */
+  readonly origin: string;
   /** In shared memory. The main thread cancels the export by storing a value other than 0. */
   readonly cancelled: Int32Array;
 }
 
-const { state: source, directory, file: path, quotaBytes, cancelled } = workerData as SnapshotThreadData;
+const {
+  state: source,
+  directory,
+  file: path,
+  quotaBytes,
+  origin,
+  cancelled,
+} = workerData as SnapshotThreadData;
 
 lowerPriority(10);
 
@@ -28,6 +37,7 @@ async function writeSnapshot(): Promise<number> {
       file,
       openScratch: () => disk.open(`${directory}/sort`, 'create'),
       clusterVersion: CLUSTER_VERSION,
+      origin,
       check: () => {
         if (Atomics.load(cancelled, 0) !== 0)
           throw new ConfetdError('cancelled', 'the snapshot was cancelled');

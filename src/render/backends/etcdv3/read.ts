@@ -1,4 +1,11 @@
-import { ConfetdError, codeOf, type KeyRange, mapConcurrently, storeOrigin } from '../../../lib/index.js';
+import {
+  ConfetdError,
+  codeOf,
+  type KeyRange,
+  mapConcurrently,
+  predecessorKey,
+  storeOrigin,
+} from '../../../lib/index.js';
 import type { Clock } from '../../../lib/io/index.js';
 import type { RangeRequest } from '../../../proto/generated/etcd_rpc.js';
 import type { Pair, Snapshot, SourcePosition, Subtree } from '../source.js';
@@ -74,9 +81,31 @@ export async function readResumed(
 ): Promise<ClusterSnapshot> {
   const newest = await readNewest(deps, subtrees, signal);
   const { origin, revision: currentRevision } = newest.snapshot;
-  if (from?.origin !== origin || from.revision >= currentRevision) return newest;
-  const earlier = await readAtPosition(deps, subtrees, from, signal);
-  return earlier === undefined ? newest : { ...earlier, snapshot: { ...earlier.snapshot, currentRevision } };
+  if (from === undefined || from.revision >= currentRevision) return newest;
+  const predecessor = from.origin === origin ? undefined : from.origin;
+  if (predecessor !== undefined && !(await continuesFrom(deps, from, signal))) return newest;
+  const loaded =
+    (await readAtPosition(deps, subtrees, { origin, revision: from.revision }, signal)) ?? newest;
+  return { ...loaded, snapshot: { ...loaded.snapshot, currentRevision, predecessor } };
+}
+
+/** Whether the cluster was restored from the final snapshot of another store, and that contains the position. */
+async function continuesFrom(
+  { client }: ReadDeps,
+  { origin, revision }: SourcePosition,
+  signal: AbortSignal,
+): Promise<boolean> {
+  try {
+    const key = Buffer.from(predecessorKey(origin));
+    const [kv] = (await client.range({ key }, { signal, requireLeader: true })).kvs;
+    if (kv === undefined) return false;
+    // A copy of the key, as by `etcdctl make-mirror`, has a revision that doesn't follow its value.
+    const last = kv.modRevision - 1;
+    return Buffer.from(kv.value).toString() === String(last) && revision <= last;
+  } catch (error) {
+    if (codeOf(error) === 'permission_denied') return false;
+    throw error;
+  }
 }
 
 /**

@@ -35,7 +35,7 @@ export class LayeredSubscription implements SourceSubscription {
   /** Whether the listener lacks something that the stack has. */
   #isBehind = true;
   /** What the store has said about its last snapshot, to repeat it with each merged one. */
-  #revisions: { readonly current?: number | undefined; readonly newest?: number } = {};
+  #storeFacts: Pick<Snapshot, 'currentRevision' | 'predecessor'> & { readonly newest?: number } = {};
   #reported: Connection = { is: 'connecting' };
   #isClosed = false;
 
@@ -81,7 +81,7 @@ export class LayeredSubscription implements SourceSubscription {
       snapshot: unlessMuted((snapshot) => this.#onSnapshot(index, snapshot)),
       changes: unlessMuted((batch) => this.#onChanges(index, batch)),
       newest: unlessMuted((newest) => {
-        this.#revisions = { ...this.#revisions, newest };
+        this.#storeFacts = { ...this.#storeFacts, newest };
         this.#listener.newest?.(newest);
       }),
       connected: unlessMuted((description) => {
@@ -100,7 +100,7 @@ export class LayeredSubscription implements SourceSubscription {
     this.#stack.load(index, snapshot);
     this.#isBehind = true;
     if (index !== this.#storeIndex) return;
-    this.#revisions = { current: snapshot.currentRevision };
+    this.#storeFacts = { currentRevision: snapshot.currentRevision, predecessor: snapshot.predecessor };
     // A member without a leader counts as lost, but its keys may be rendered.
     this.#deliverSnapshot();
   }
@@ -131,10 +131,10 @@ export class LayeredSubscription implements SourceSubscription {
   }
 
   #deliverSnapshot(): void {
-    const { current, newest } = this.#revisions;
+    const { newest, ...resumed } = this.#storeFacts;
     this.#isBehind = false;
     const snapshot = this.#stack.snapshot();
-    this.#listener.snapshot({ ...snapshot, currentRevision: current });
+    this.#listener.snapshot({ ...snapshot, ...resumed });
     // An earlier revision than that of the snapshot would mean that the store has lost some.
     if (newest !== undefined) this.#listener.newest?.(Math.max(newest, snapshot.revision));
   }

@@ -160,22 +160,28 @@ const GAP_CAUSES = {
 
 const NOT_RESTORED = "The previous one can't be restored: the log says why. This is tried again";
 
+/** The ways to accept a source. A host that only renders has no port by default, so `render accept FILE` can't reach it. */
+function acceptAdvice(dest: string, backend?: string): string {
+  const fleet = backend === undefined ? 'confetctl render accept --all --fleet for all hosts, ' : '';
+  return `run ${fleet}confetctl render accept ${dest} if this daemon has a client port, or confetd once with --accept-source`;
+}
+
 function sourceText(
   reason: Extract<Reason, { code: 'SourceBehind' | 'SourceChanged' }>,
   dest: string,
 ): string {
-  const accept = `run confetctl render accept ${dest} to accept it`;
+  const accept = acceptAdvice(dest);
   switch (reason.kind) {
     case 'older':
-      return `source is behind: the file was rendered from revision ${reason.needed}, this is ${reason.revision}; ${accept}`;
+      return `source is behind: the file was rendered from revision ${reason.needed}, this is ${reason.revision}; to accept that, ${accept}`;
     case 'changedWhileStopped':
-      return `the file has changed while confetd was stopped, or the data directory is an old copy: it is kept until this member has caught up with its cluster, or until confetctl render accept ${dest}`;
+      return `the file has changed while confetd was stopped, or the data directory is an old copy: it is kept until this member has caught up with its cluster. To replace it now, ${accept}`;
     case 'restored':
       return `the store was restored from a snapshot since the file was rendered from its revision ${reason.revision}; check the keys, then ${accept}`;
     case 'otherCluster':
       return `the file was rendered from the keys of another cluster, ${reason.before}, and this one is ${reason.now}; check the keys, then ${accept}`;
     case 'lostRevision':
-      return `the store or the state directory was restored or has lost data since the file was made; check the keys, then ${accept}`;
+      return `the store or the state directory was restored or has lost data since the file was rendered; check the keys, then ${accept}`;
   }
 }
 
@@ -207,13 +213,9 @@ function missingKeysText(
   { kind, keys, backend }: Extract<Reason, { code: 'KeysMissing' }>,
   dest: string,
 ): string {
-  const accept = `confetctl render accept ${dest}`;
-  // A one-shot run has no API, and a daemon without a member has one only on request.
-  const acceptAnywhere = `start confetd once with --accept-source, or run ${accept} if it has --listen-client-urls`;
-  const release =
-    backend === undefined ? `, or until ${accept}` : `. To write it without keys, ${acceptAnywhere}`;
+  const accept = acceptAdvice(dest, backend);
   const unknown = (what: string, until: string): string =>
-    `${what}, and this daemon has no record of writing the file: it is kept until there is ${until}${release}`;
+    `${what}, and this daemon has no record of writing the file: it is kept until there is ${until}. To write it without keys, ${accept}`;
   switch (kind) {
     case 'emptyStore':
       return unknown('none of the keys that its template reads exists', 'a key');
@@ -224,9 +226,9 @@ function missingKeysText(
     case 'emptyList':
       return unknown(`its template finds no valid key in ${keys.join(', ')}`, 'one in each list');
     case 'expired':
-      return `${outageText(keys)}: ${dest} isn't removed. If they are gone for good, run ${accept}`;
+      return `${outageText(keys)}: ${dest} isn't removed. If they are gone for good, run confetctl render accept ${dest}`;
     case 'vanished':
-      return `its keys under ${keys.join(', ')} are gone, but weren't seen being deleted, so ${storeText(backend)} may have lost its data: ${dest} is kept until they are back. If they were deleted on purpose, ${acceptAnywhere}`;
+      return `its keys under ${keys.join(', ')} are gone, but weren't seen being deleted, so ${storeText(backend)} may have lost its data: ${dest} is kept until they are back. If they were deleted on purpose, ${accept}`;
   }
 }
 

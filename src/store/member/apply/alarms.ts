@@ -93,8 +93,3 @@ export class Alarms {
     return disarmed;
   }
 }
-
-/** Returns an alarm's name as etcd prints it. Clients can send any number as the alarm type. */
-export function alarmName(alarm: AlarmType): string {
-  return (AlarmType[alarm] ?? String(alarm)).toUpperCase();
-}

@@ -1,4 +1,11 @@
-import { AssertionError, etcdError, runToCompletion, type Sliced, unreachable } from '../../../lib/index.js';
+import {
+  AssertionError,
+  ConfetdError,
+  etcdError,
+  runToCompletion,
+  type Sliced,
+  unreachable,
+} from '../../../lib/index.js';
 import {
   AlarmType,
   type CompactionRequest,
@@ -12,6 +19,7 @@ import {
   type TxnRequest,
 } from '../../../proto/generated/etcd_rpc.js';
 import { V2Request_Kind } from '../../../proto/generated/member.js';
+import { FROZEN_ALARM } from '../../../proto/index.js';
 import { isV2TtlLease } from '../../mvcc/index.js';
 import { applyChange, expireNode } from '../../v2/index.js';
 import type { RequestKind } from '../log/entry-codec.js';
@@ -128,12 +136,27 @@ function applyCompaction({ txn, store }: ApplyContext, { revision }: CompactionR
   return { physical, response: { header: revisionHeader(txn.revision) } };
 }
 
-/** NOSPACE blocks everything that may grow the state, CORRUPT everything that reads or writes keys (as in etcd). */
+/**
+ * NOSPACE blocks everything that may grow the state, CORRUPT everything that reads or writes keys (as in etcd), and FROZEN
+ * every change that its final snapshot would lack.
+ */
 function rejectIfAlarmed({ alarms }: ApplyContext, kind: RequestKind): void {
   if (alarms.raised.length === 0) return;
   const keyRequests = ['put', 'range', 'deleteRange', 'txn', 'compaction', 'leaseGrant', 'leaseRevoke', 'v2'];
   if (alarms.isRaised(AlarmType.Corrupt) && keyRequests.includes(kind.$case)) throw etcdError('corrupt');
+  if (alarms.isRaised(FROZEN_ALARM) && changesData(kind)) {
+    throw new ConfetdError(
+      'failed_precondition',
+      'confetd: the store is frozen, because it is being moved: try again afterwards, or give up the move with `confetctl alarm disarm`',
+    );
+  }
   if (alarms.isRaised(AlarmType.Nospace) && mayGrow(kind)) throw etcdError('noSpace');
+}
+
+/** Whether a request may change keys, leases or users. Logins and the reset of root's password are needed to disarm. */
+function changesData(kind: RequestKind): boolean {
+  if (kind.$case === 'auth') return !['tokenGrant', 'rootPassword'].includes(kind.value.change?.$case ?? '');
+  return ['put', 'deleteRange', 'txn', 'leaseGrant', 'leaseRevoke', 'v2'].includes(kind.$case);
 }
 
 /** Whether a request may add to the state. */

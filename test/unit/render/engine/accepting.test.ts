@@ -68,4 +68,10 @@ describe('accepting the source', () => {
     expect(rig.out('y')).toBe('3');
     expect(rig.status('y').lastError).toContain('the keys of another cluster, c2, and this one is c3');
   });
+
+  it('is explained in a way that works on a host without a port', async () => {
+    const rig = await blocked();
+    for (const name of ['x', 'y'])
+      expect(rig.status(name).lastError).toMatch(/confetctl render accept --all --fleet.*--accept-source/);
+  });
 });

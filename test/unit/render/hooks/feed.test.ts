@@ -41,6 +41,14 @@ test('the keys of another cluster are a gap, not changes', () => {
   expect(feed.checkpoint).toMatchObject({ origin: 'other', revision: 2 });
 });
 
+test('a store that continues the history of the checkpoint is no gap', () => {
+  const { seen, feed, put } = setup(true, { origin: 'old', revision: 7, subtrees: ['/a'] });
+  feed.snapshot({ origin: 'new', predecessor: 'old', revision: 7, currentRevision: 9, pairs: [] });
+  put('/a/8', 8);
+  expect(seen).toEqual(['/a/8']);
+  expect(feed.checkpoint).toMatchObject({ origin: 'new', revision: 8 });
+});
+
 test('a member that lags behind the checkpoint repeats nothing', () => {
   const { seen, feed, snapshot, put } = setup(true, { origin: 'c', revision: 7, subtrees: ['/a'] });
   snapshot(5);

@@ -4,11 +4,13 @@ import {
   AlarmRequest_AlarmAction,
   AlarmType,
   CompactionRequest,
+  DeleteRangeRequest,
   LeaseGrantRequest,
   LeaseTimeToLiveRequest,
   RangeRequest,
   TxnRequest,
 } from '../../../../src/proto/generated/etcd_rpc.js';
+import { FROZEN_ALARM, putOp } from '../../../../src/proto/index.js';
 import { ANONYMOUS } from '../../../../src/store/auth/types.js';
 import { Proposer } from '../../../../src/store/member/consensus/proposer.js';
 import type { RequestKind } from '../../../../src/store/member/log/entry-codec.js';
@@ -278,4 +280,29 @@ test('no alarm is forgotten in a restart, however many there are', async () => {
   const { errors } = member.status();
   await clock.until(member.stop());
   expect((await clock.until(host.start())).status().errors).toHaveLength(errors.length);
+});
+
+test('a frozen store refuses changes and expires no lease, also after a restart, until it is disarmed', async () => {
+  const { clock, host, member: first } = await started();
+  const { ID } = await clock.until(first.leaseGrant({ ID: 0n, TTL: 5 }));
+  await clock.until(first.put(put('a', 'leased', ID)));
+  const alarm = { memberID: 0n, alarm: FROZEN_ALARM };
+  await clock.until(first.alarm({ ...alarm, action: AlarmRequest_AlarmAction.Activate }));
+  await clock.until(first.stop());
+  const member = await clock.until(host.start());
+  const changes: readonly (() => unknown)[] = [
+    () => member.put(put('b', '1')),
+    () => member.deleteRange(DeleteRangeRequest.fromPartial({ key: bytes('a') })),
+    () => member.txn({ compare: [], success: [putOp(put('b', '1'))], failure: [] }),
+    () => member.leaseGrant({ ID: 0n, TTL: 5 }),
+    () => member.leaseRevoke({ ID }),
+  ];
+  for (const change of changes)
+    await expect(clock.until(Promise.resolve(change()))).rejects.toThrow('the store is frozen');
+  await clock.advance(20_000);
+  expect([await textAt(clock, member, 'a'), member.revision]).toEqual(['leased', 2]);
+  expect(member.status().errors).toEqual(['memberID:0 alarm:FROZEN ']);
+  await clock.until(member.alarm({ ...alarm, action: AlarmRequest_AlarmAction.Deactivate }));
+  await clock.advance(5_000);
+  expect(await textAt(clock, member, 'a')).toBeUndefined();
 });

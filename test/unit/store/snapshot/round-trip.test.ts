@@ -30,6 +30,7 @@ async function exported(state: Backend): Promise<BoltReader> {
     file,
     openScratch: async () => new MemoryFile(),
     clusterVersion: '3.4.0',
+    origin: 'c1',
     check: () => {},
   });
   return await BoltReader.open(file, bytes);
@@ -262,8 +263,8 @@ test('a snapshot in a newer format of etcd is rejected', async () => {
     await writer.put(Buffer.from('storageVersion'), Buffer.from(version));
     return await imported(await BoltReader.open(file, await writer.end()));
   };
-  await importVersion('3.6.0');
-  for (const version of ['3.7.0', '3.10.0', '4.0.0'])
+  for (const version of ['3.6.0', '3.7.0']) await importVersion(version);
+  for (const version of ['3.8.0', '3.10.0', '4.0.0'])
     await expect(importVersion(version)).rejects.toThrow(`version "${version}" is not supported`);
 });
 
