@@ -1,4 +1,4 @@
-import { type Backoff, backoffMs, codeOf, messageOf } from '../../lib/index.js';
+import { type Backoff, backoffMs, messageOf } from '../../lib/index.js';
 import { type Clock, type Log, type Random, rateLimitedLog, sleep } from '../../lib/io/index.js';
 import { bytesOf, printableLine } from '../../lib/text/index.js';
 import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
@@ -8,6 +8,7 @@ import { type Entry, type FleetApi, withPrefix } from '../records/api.js';
 import { follow } from '../records/follow.js';
 import { IgnoredRecord, NO_LEASE_REASON, parseRecord } from '../records/parse.js';
 import type { ProcessLeases } from '../registration/process-leases.js';
+import { isUnreachable } from '../registration/registration.js';
 import { hostMatcher } from './host-pattern.js';
 import {
   answerPrefix,
@@ -45,7 +46,7 @@ export interface ResponderDeps {
 const MAX_RUNNING = 256;
 const RETRY_BACKOFF: Backoff = { initialMs: 100, maxMs: 1_000 };
 
-/** A version of a request's key that this host has begun to answer, or has finished with. */
+/** A version of a request's key that this host is answering, has answered, or ignores. */
 interface Task {
   readonly modRevision: number;
   readonly abort: AbortController;
@@ -99,7 +100,7 @@ export class Responder {
     }
   }
 
-  /** Ends when the answer is stored, or isn't needed. */
+  /** Lasts as long as the request: a host that has crashed may answer under a temporary name, and then get its own back. */
   async #respond(entry: Entry, signal: AbortSignal): Promise<void> {
     const { name, clock, random, log } = this.#deps;
     const request = this.#parse(entry);
@@ -109,23 +110,31 @@ export class Responder {
     }
     const isSelected = hostMatcher(request.hosts);
     let answer: object | undefined;
+    let isBegun = false;
+    let answeredAs = '';
+    /** Returns whether the answer is stored. */
+    const answerAs = async (host: string): Promise<boolean> => {
+      // An earlier process, or this one before an interruption, may have carried out the request.
+      if (!isBegun && (await this.#hasAnswered(entry, host))) return true;
+      isBegun = true;
+      answer ??= await request.handle(signal);
+      return answer !== undefined && !signal.aborted && (await this.#write(entry, host, answer));
+    };
     for (let attempt = 0; !signal.aborted; attempt++) {
       const host = name();
       try {
-        if (host !== '') {
-          if (!isSelected(host)) return;
-          // An earlier process, or this one before an interruption, may have carried out the request.
-          if (attempt === 0 && (await this.#read(answerPrefix(entry.modRevision) + host))) return;
-          answer ??= await request.handle(signal);
-          if (answer !== undefined && !signal.aborted && (await this.#write(entry, host, answer))) return;
-        }
+        if (host !== '' && host !== answeredAs && isSelected(host) && (await answerAs(host)))
+          answeredAs = host;
       } catch (error) {
         // The renderer and the reporter already say it when the store or the renderer is unavailable.
-        if (codeOf(error) !== 'unavailable')
-          log.warn({}, `a request of the fleet is unanswered: ${messageOf(error)}`);
+        if (!isUnreachable(error)) log.warn({}, `a request of the fleet is unanswered: ${messageOf(error)}`);
       }
       await sleep(clock, backoffMs(attempt, RETRY_BACKOFF, random), signal);
     }
+  }
+
+  async #hasAnswered({ modRevision }: Entry, host: string): Promise<boolean> {
+    return (await this.#read(answerPrefix(modRevision) + host)) !== undefined;
   }
 
   #parse(entry: Entry) {

@@ -19,6 +19,7 @@ async function fleet() {
   const warnings: string[] = [];
   const log = logTo((level, _fields, message) => level === 'warn' && warnings.push(message));
   let count = 0;
+  const renamed = new Map<string, string>();
 
   async function start(name: string, wait: Handler<'wait'> = async () => DONE) {
     const leases = new ProcessLeases({ pid: 1, host: ++count, isRunning: () => false }, 0);
@@ -31,7 +32,7 @@ async function fleet() {
     await clock.until(member.put(put(`/_confetd/alive/${name}`, 'id', alive)));
     await report(false);
     const connection = connect();
-    const deps = { api: connection.api, leases, name: () => name, clock, random, log };
+    const deps = { api: connection.api, leases, name: () => renamed.get(name) ?? name, clock, random, log };
     const responder = new Responder({ wait, accept: async () => ({ state: 'absent' }) }, deps);
     const crash = async (): Promise<void> => {
       responder.close();
@@ -39,6 +40,10 @@ async function fleet() {
     };
     return {
       connection,
+      async rename(to: string): Promise<void> {
+        await clock.until(member.put(put(`/_confetd/alive/${to}`, 'id', alive)));
+        renamed.set(name, to);
+      },
       crash,
       stop: () => crash().then(() => report(true)),
       expire: () => clock.until(member.leaseRevoke({ ID: records })),
@@ -178,6 +183,16 @@ test('a process that has lost its name to another one does not answer for it', a
   await start('a');
   await start('a', never);
   expect(names(await clock.until(ask()))).toEqual(['a silent, running']);
+});
+
+test('a host that has answered under a temporary name answers again when it gets its own back', async () => {
+  const { clock, start, ask, never } = await fleet();
+  const [before, after] = [await start('a', never), await start('a~2')];
+  const asked = ask();
+  await clock.advance(10_000);
+  await before.crash();
+  await after.rename('a');
+  expect(names(await clock.until(asked))).toEqual(['a up_to_date', 'a~2 up_to_date']);
 });
 
 test('fails if the request is lost, as in a restore', async () => {
