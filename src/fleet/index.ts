@@ -1,8 +1,7 @@
 /**
  * What the hosts of a cluster coordinate through ordinary keys and leases, in confetd's store or in etcd.
  *
- * - Reports (`reporter.ts`, `report.ts`, `hosts.ts`): each host publishes the state of its files and hooks, at most
- *   once a second.
+ * - Reports (`hosts/`): each host publishes a small summary of its files and hooks, and their details when they change.
  * - Requests (`requests/`): a command such as `put --wait --fleet` asks all hosts, and each answers for itself.
  * - Rollouts (`rollout/`): a host needs a slot before it changes a service, and the first failure halts the others.
  * - Hooks (`hooks/`): one host at a time runs a hook with `once = "cluster"`, from a position that all hosts share.
@@ -19,21 +18,37 @@ export { FleetReports } from './daemon/reports.js';
 export { FleetRequests } from './daemon/requests.js';
 export { FleetSlots, fleetHostName } from './daemon/rollout-slots.js';
 export { FleetStore, type LocalMember } from './daemon/store.js';
+export {
+  type ChangeSummary,
+  type HostDetails,
+  isSkipped,
+  isUnconfirmed,
+  type ReportedReason,
+} from './hosts/details.js';
 export { type Host, type HostList, listHosts, type Presence } from './hosts/list.js';
+export { type FleetProblem, groupProblems } from './hosts/problems.js';
+export { type Fleet, readDetails, readFleet, readResources } from './hosts/read.js';
+export { buildReport } from './hosts/report.js';
+export {
+  ALL_RESOURCES,
+  type HostResources,
+  type HostWithResources,
+  mayReadElsewhere,
+  sensitiveSubtrees,
+} from './hosts/resources.js';
+export { type ReadKeys, SharedRecords } from './hosts/shared-records.js';
+export type { ReasonFields, ReportedStatus } from './hosts/status.js';
 export type { HostSummary } from './hosts/summary.js';
 export {
-  type FleetHost,
-  type FleetProblem,
-  groupProblems,
+  bySeverity,
+  describeTotals,
+  HOST_STATES,
   type HostState,
-  hostProgress,
   hostState,
-  isSkipped,
-  mayReadElsewhere,
-  parseHosts,
-} from './hosts.js';
-export { ALIVE_PREFIX, FILES_PREFIX, HOSTS_PREFIX } from './keys.js';
-export { NewestChanges } from './newest-change.js';
+  type Variant,
+  variantsOf,
+} from './hosts/totals.js';
+export { ALIVE_PREFIX, HOSTS_PREFIX, hostKeys } from './keys.js';
 export { clientApi, type Entry, type FleetApi, type KeyChange, toEntry, withPrefix } from './records/api.js';
 export { IgnoredRecord } from './records/parse.js';
 export type { HealthCheck } from './registration/health.js';
@@ -42,16 +57,6 @@ export { currentProcess, type ProcessIdentity, ProcessLeases } from './registrat
 export { Registration } from './registration/registration.js';
 export { describeFailedRemoval, describeRegistration } from './registration/state.js';
 export { registrationStore, remoteKeys } from './registration/store.js';
-export {
-  buildReport,
-  type ChangeSummary,
-  type HostReport,
-  listFiles,
-  type PendingFile,
-  type ReasonFields,
-  type ReportedReason,
-  type ReportedStatus,
-} from './report.js';
 export { askHosts, checkMayAsk, type Replies } from './requests/ask.js';
 export { isHostPattern } from './requests/host-pattern.js';
 export {

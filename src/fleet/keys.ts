@@ -6,8 +6,6 @@ export const HOSTS_PREFIX = `${RESERVED_DIRECTORY}hosts/`;
 export const DETAILS_PREFIX = `${RESERVED_DIRECTORY}details/`;
 /** `resources/NAME` says what its conf.d declares, and has the same lease. */
 export const RESOURCES_PREFIX = `${RESERVED_DIRECTORY}resources/`;
-/** `files/NAME` lists the files of a host. Separate from the report, because it is longer and rarely changes. */
-export const FILES_PREFIX = `${RESERVED_DIRECTORY}files/`;
 /** `alive/NAME` has a lease, and exists as long as the host's confetd runs and can reach the store. */
 export const ALIVE_PREFIX = `${RESERVED_DIRECTORY}alive/`;
 /** `hooks/positions/ID` holds the revision up to which a hook with `once = "cluster"` has been run. */

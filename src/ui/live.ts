@@ -1,16 +1,16 @@
-import { type Backoff, backoffMs, isInRange, RESERVED } from '../lib/index.js';
+import { effect } from '@preact/signals';
+import { type Backoff, backoffMs, isInRange, RESERVED, withoutReserved } from '../lib/index.js';
 import type { MemberListResponse, StatusResponse } from '../proto/generated/etcd_rpc.js';
 import { stateName } from '../proto/index.js';
 import { call, GRPC_CODE, RpcError, serverTime, toNumber } from './api/gateway.js';
-import { readRange } from './api/kv.js';
 import { fetchRenderStatus } from './api/render.js';
-import { fetchRollouts } from './api/rollouts.js';
 import { fetchSession } from './api/session.js';
 import { type KeyEvent, watch } from './api/watch.js';
+import { FleetRecords, NO_FLEET, WATCHED_RANGES } from './fleet-records.js';
 import type { Access } from './model/access.js';
-import { decodeUtf8 } from './model/bytes.js';
 import { RecentChanges } from './recent-changes.js';
-import { changes, cluster, connection, localStatus, now, reports, rolloutList, session } from './state.js';
+import { route } from './route.js';
+import { changes, cluster, connection, fleet, localStatus, now, session } from './state.js';
 
 /** Minimum time between two fetches of data that the watch doesn't deliver, such as the authors of changes. */
 const MIN_REFRESH_INTERVAL_MS = 1_000;
@@ -83,7 +83,15 @@ function sleep(ms: number, signal: AbortSignal): Promise<void> {
   });
 }
 
-/** One connection to the serving host: a watch of all readable keys, and the polling that complements it. */
+/** Resolves when one of the signals is aborted. */
+function aborted(...signals: AbortSignal[]): Promise<void> {
+  const signal = AbortSignal.any(signals);
+  return new Promise((resolve) =>
+    signal.aborted ? resolve() : signal.addEventListener('abort', () => resolve()),
+  );
+}
+
+/** One connection to the serving host: a watch of the readable keys and of the fleet's small records, and the polling that complements it. */
 class LiveConnection {
   readonly #closed = new AbortController();
   readonly #signal: AbortSignal;
@@ -91,8 +99,9 @@ class LiveConnection {
   #wakeUp = new AbortController();
   /** Number of key changes since the last refresh. */
   #eventCount = 0;
-  #redrawTimer: ReturnType<typeof setTimeout> | undefined;
-  #reportValues = new Map<string, string>();
+  readonly #records = new FleetRecords();
+  /** Aborted when the records have changed, or another host is shown. */
+  #recordsChanged = new AbortController();
 
   constructor(signal: AbortSignal) {
     this.#signal = AbortSignal.any([signal, this.#closed.signal]);
@@ -108,40 +117,55 @@ class LiveConnection {
     session.value = currentSession;
     void reloadIfUpgraded();
     if (currentSession.isAuthEnabled && currentSession.user === undefined) {
-      reports.value = new Map();
-      rolloutList.value = { rollouts: [], ignored: [] };
+      fleet.value = NO_FLEET;
       changes.value = localStatus.value = cluster.value = undefined;
       connection.value = { state: 'live', since: 0, retryAt: 0 };
-      await new Promise<void>((resolve) => this.#signal.addEventListener('abort', () => resolve()));
+      await aborted(this.#signal);
       return;
     }
     const { access } = currentSession;
     recent = new RecentChanges(access.readable);
     this.#eventCount = Number.POSITIVE_INFINITY;
-    const loaded = this.#load(access);
+    const loaded = this.#load(access).then(async (revision) => {
+      await this.#publishRecords();
+      return revision;
+    });
     await this.#refresh(recent, loaded);
     const revision = await loaded;
     connection.value = { state: 'live', since: 0, retryAt: 0 };
     onConnected();
+    const dispose = effect(() => {
+      void route.value;
+      this.#recordsChanged.abort();
+    });
     try {
-      await Promise.race([this.#follow(access, revision), this.#poll(recent)]);
+      await Promise.race([this.#follow(access, revision), this.#poll(recent), this.#followRecords()]);
     } finally {
       this.#closed.abort();
-      clearTimeout(this.#redrawTimer);
+      dispose();
     }
   }
 
-  /** Reads the hosts' reports, and returns the revision from which the watch continues. */
-  async #load({ readable }: Access): Promise<number> {
-    const isReadable = readable.some((range) => isInRange(RESERVED, range));
-    const { pairs, revision } = isReadable
-      ? await readRange(RESERVED)
-      : { pairs: [], revision: (await fetchMemberStatus()).revision };
-    this.#reportValues = new Map(
-      pairs.map(({ key, value }) => [decodeUtf8(key) ?? '', decodeUtf8(value) ?? '']),
-    );
-    reports.value = new Map(this.#reportValues);
-    return revision;
+  /** Reads the records of the fleet, and returns the revision from which the watch continues. */
+  async #load(access: Access): Promise<number> {
+    return seesFleet(access) ? await this.#records.load() : (await fetchMemberStatus()).revision;
+  }
+
+  async #publishRecords(): Promise<void> {
+    this.#recordsChanged = new AbortController();
+    const shown = route.peek();
+    const records = await this.#records.complete('host' in shown ? shown.host : undefined);
+    if (!this.#signal.aborted) fleet.value = records;
+  }
+
+  async #followRecords(): Promise<void> {
+    for (;;) {
+      await aborted(this.#recordsChanged.signal, this.#signal);
+      if (this.#signal.aborted) return;
+      await this.#publishRecords();
+      this.#wakeUp.abort();
+      await sleep(MIN_REDRAW_INTERVAL_MS, this.#signal);
+    }
   }
 
   /** Applies the changes after a revision: from a watch, or by reading again while this tab must do without one. */
@@ -160,32 +184,31 @@ class LiveConnection {
       toggled.abort();
       if (this.#signal.aborted) return;
       revision = await this.#load(access);
+      this.#recordsChanged.abort();
       this.#eventCount = Number.POSITIVE_INFINITY;
       this.#wakeUp.abort();
     }
   }
 
-  async #watch({ readable }: Access, revision: number, signal: AbortSignal): Promise<void> {
+  async #watch(access: Access, revision: number, signal: AbortSignal): Promise<void> {
+    const ranges = [
+      ...access.readable.flatMap(withoutReserved),
+      ...(seesFleet(access) ? WATCHED_RANGES : []),
+    ];
     // A user without read permissions has nothing to watch.
-    if (readable.length === 0) await new Promise(() => {});
-    for await (const events of watch(readable, revision, signal))
+    if (ranges.length === 0) await new Promise(() => {});
+    for await (const events of watch(ranges, revision, signal))
       for (const event of events) this.#onEvent(event);
   }
 
-  #onEvent({ key, value }: KeyEvent): void {
-    if (!key.startsWith(RESERVED.key)) {
+  #onEvent({ key, pair }: KeyEvent): void {
+    if (key.startsWith(RESERVED.key)) {
+      this.#records.apply(key, pair());
+      this.#recordsChanged.abort();
+    } else {
       this.#eventCount++;
       this.#wakeUp.abort();
-      return;
     }
-    const text = value();
-    if (text === undefined) this.#reportValues.delete(decodeUtf8(key) ?? '');
-    else this.#reportValues.set(decodeUtf8(key) ?? '', decodeUtf8(text) ?? '');
-    this.#redrawTimer ??= setTimeout(() => {
-      this.#redrawTimer = undefined;
-      reports.value = new Map(this.#reportValues);
-      this.#wakeUp.abort();
-    }, MIN_REDRAW_INTERVAL_MS);
   }
 
   async #poll(recent: RecentChanges): Promise<void> {
@@ -209,10 +232,9 @@ class LiveConnection {
     this.#wakeUp = new AbortController();
     const eventCount = this.#eventCount;
     this.#eventCount = 0;
-    const [status, members, rollouts, rendererStatus] = await Promise.all([
+    const [status, members, rendererStatus] = await Promise.all([
       fetchMemberStatus(),
       call<MemberListResponse>('/cluster/member/list'),
-      fetchRollouts(session.value?.access),
       fetchRenderStatus().catch((error: unknown) => {
         // A member with --no-render doesn't have this path.
         if (error instanceof RpcError && error.code === GRPC_CODE.notFound) return undefined;
@@ -236,10 +258,13 @@ class LiveConnection {
       revision: status.revision,
     };
     localStatus.value = rendererStatus;
-    rolloutList.value = rollouts;
     changes.value = recent.list;
     now.value = serverTime();
   }
+}
+
+function seesFleet({ readable }: Access): boolean {
+  return readable.some((range) => isInRange(RESERVED, range));
 }
 
 async function fetchMemberStatus() {

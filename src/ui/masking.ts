@@ -1,15 +1,16 @@
 import { computed, signal } from '@preact/signals';
+import { sensitiveSubtrees } from '../fleet/index.js';
 import { type ByteString, isInRange, RESERVED } from '../lib/index.js';
 import { cleanKey, containsSubtree, inSubtrees } from '../render/backends/index.js';
 import { decodeUtf8 } from './model/bytes.js';
-import { cluster, hosts, localStatus, session } from './state.js';
+import { cluster, fleet, localStatus, session } from './state.js';
 
 /** The key paths that any host's sensitive files or hooks (those that may contain secrets) may read. */
 const sensitive = computed((): readonly string[] => {
   const canReadReports = session.value?.access.readable.some((range) => isInRange(RESERVED, range)) === true;
   // Without their reports, any key may be sensitive for the other members.
   if (!canReadReports && (cluster.value?.members.length ?? 0) > 1) return [''];
-  const reported = hosts.value.flatMap(({ host }) => host.report?.sensitive ?? []);
+  const reported = sensitiveSubtrees(fleet.value.hosts);
   return [...new Set([...(localStatus.value?.sensitiveSubtrees ?? []), ...reported])];
 });
 

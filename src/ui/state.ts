@@ -1,10 +1,12 @@
 import { computed, signal } from '@preact/signals';
-import { parseHosts, type RolloutList } from '../fleet/index.js';
+import { inKeyRanges } from '../render/backends/index.js';
 import { serverTime } from './api/gateway.js';
 import type { Change } from './api/history.js';
 import type { LocalStatus } from './api/render.js';
 import type { Session } from './api/session.js';
-import { type HostView, localHostView, toHostView } from './model/host.js';
+import { type Fleet, NO_FLEET } from './fleet-records.js';
+import { decodeUtf8 } from './model/bytes.js';
+import { type HostView, localHostView, toHostViews } from './model/host.js';
 import { findProblems, summarizeFleet } from './model/problems.js';
 
 export interface Member {
@@ -37,14 +39,24 @@ export const session = signal<Session | undefined>(undefined);
 export const cluster = signal<Cluster | undefined>(undefined);
 /** The status of the serving host's renderer; undefined if it has none, or if the user isn't signed in. */
 export const localStatus = signal<LocalStatus | undefined>(undefined);
-/** The keys under `/_confetd/` and their values: the hosts' reports. */
-export const reports = signal<ReadonlyMap<string, string>>(new Map());
+/** The records of the hosts and the rollouts. */
+export const fleet = signal<Fleet>(NO_FLEET);
 /** The newest changes of keys; undefined until they are loaded. */
 export const changes = signal<readonly Change[] | undefined>(undefined);
 /** The serving host's time. It is updated with each refresh, and relative times follow it. */
 export const now = signal(serverTime());
 
-const reportingHosts = computed(() => parseHosts(reports.value).map(toHostView));
+/** The revision of the newest change that a host may read. Other changes don't redraw the hosts. */
+const newestReadRevision = computed(() => {
+  const resources = new Set(fleet.value.hosts.map((host) => host.resources));
+  const subtrees = [
+    ...new Set([...resources].flatMap((one) => one?.files.flatMap((file) => file.subtrees) ?? [])),
+  ];
+  return changes.value?.find(({ key }) => inKeyRanges(subtrees, decodeUtf8(key) ?? ''))?.revision;
+});
+const reportingHosts = computed(() =>
+  toHostViews(fleet.value.hosts, newestReadRevision.value === undefined ? [] : changes.peek()),
+);
 export const hosts = computed((): readonly HostView[] => {
   if (reportingHosts.value.length > 0) return reportingHosts.value;
   const { value: status } = localStatus;
@@ -57,7 +69,7 @@ export const hosts = computed((): readonly HostView[] => {
 export function isServingHost(name: string): boolean {
   return reportingHosts.value.length === 0 || (name !== '' && name === localStatus.value?.reportedAs);
 }
-export const rolloutList = signal<RolloutList>({ rollouts: [], ignored: [] });
+export const rolloutList = computed(() => fleet.value.rollouts);
 export const problems = computed(() => findProblems(hosts.value));
 const isRollingOut = computed(() =>
   rolloutList.value.rollouts.some(({ changing, waiting }) => changing.length + waiting.length > 0),

@@ -1,6 +1,6 @@
 // The status of a file as the API returns it, and as a host reports it.
 
-import type { ProblemFile } from '../../src/fleet/report.js';
+import type { ReportedFile } from '../../src/fleet/hosts/details.js';
 import {
   type DeepPartial,
   type Reason,
@@ -35,11 +35,11 @@ export const UNVERIFIED = { code: Reason_Code.UNVERIFIED, message: 'nginx: its w
 /** A file in a host's report, at revision 3. Its resource is named like the file. */
 export function reportedFile(
   dest: string,
-  state: ProblemFile['state'],
+  state: ReportedFile['state'],
   code: ReasonName,
   message: string,
-  more: Partial<ProblemFile> = {},
-): ProblemFile {
+  more: Partial<ReportedFile> = {},
+): ReportedFile {
   const name = dest.slice(dest.lastIndexOf('/') + 1);
   return { dest, name, state, revision: 3, reason: { code, message }, subtrees: [''], ...more };
 }

@@ -83,7 +83,7 @@ export const COMMANDS: Readonly<Record<string, CommandEntry<Invocation>>> = {
   'fleet forget': lazyCommand(
     forget,
     'fleetForget',
-    'removes a host that no longer exists from the list of hosts',
+    'removes hosts that no longer exist from the list of hosts',
   ),
   'fleet status': lazyCommand(
     fleetStatus,

@@ -7,7 +7,7 @@ const COLUMNS = 80;
 export const INDENT = '    ';
 
 /** The label at the start of a line: the state of a file, a hook or a host. All labels have the same width. */
-export type Indicators = Readonly<Record<State | 'offline', string>>;
+export type Indicators = Readonly<Record<State | 'offline' | 'stopped', string>>;
 
 export const UNICODE_INDICATORS: Indicators = {
   up_to_date: '✓ up to date',
@@ -16,6 +16,7 @@ export const UNICODE_INDICATORS: Indicators = {
   blocked: '■ blocked   ',
   failed: '✗ failed    ',
   offline: '? offline   ',
+  stopped: '- stopped   ',
 };
 export const ASCII_INDICATORS: Indicators = {
   up_to_date: 'up to date',
@@ -24,6 +25,7 @@ export const ASCII_INDICATORS: Indicators = {
   blocked: 'BLOCKED   ',
   failed: 'FAILED    ',
   offline: 'OFFLINE   ',
+  stopped: 'stopped   ',
 };
 
 type Environment = Readonly<Record<string, string | undefined>>;

@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import { inSubtrees } from '../../render/backends/index.js';
 import { limitJsonLength, listOf, StringsSchema, widenSubtrees } from './bounds.js';
+import type { Host } from './list.js';
 import type { ReportedStatus } from './status.js';
 
 export const HostResourcesSchema = v.object({
@@ -14,6 +15,17 @@ export const HostResourcesSchema = v.object({
 });
 /** The record `resources/NAME`: what a host's conf.d declares. `subtrees` are the keys that a file or a hook may read. */
 export type HostResources = Readonly<v.InferOutput<typeof HostResourcesSchema>>;
+
+export interface HostWithResources {
+  readonly host: Host;
+  /** Undefined if they weren't read. */
+  readonly resources: HostResources | undefined;
+}
+
+/** A limit for reading that is only reached if hundreds of hosts have a conf.d of their own. */
+export const ALL_RESOURCES = { records: 1_000, bytes: 5_000_000 };
+
+const EVERY_KEY = [''];
 
 /** In characters of JSON. The files are about 500 typical ones. */
 const MAX_FILES_LENGTH = 35_000;
@@ -41,7 +53,26 @@ export function buildResources({ declared, hooks, sensitiveSubtrees }: ReportedS
  * Whether a file or a hook of a host may read a key. It may if the host's resources are unknown. Only the host knows
  * whether a template does.
  */
-export function mayRead(resources: HostResources | undefined, key: string): boolean {
+function mayRead(resources: HostResources | undefined, key: string): boolean {
   if (resources === undefined || resources.truncated) return true;
   return [...resources.files, ...resources.hooks].some(({ subtrees }) => inSubtrees(subtrees, key));
+}
+
+/** Whether a host other than `local` may read a key, given that `local` doesn't. One with the same resources doesn't either. */
+export function mayReadElsewhere(hosts: readonly HostWithResources[], local: string, key: string): boolean {
+  const own = hosts.find(({ host }) => host.name === local)?.host.summary;
+  const others = hosts.filter(
+    ({ host: { name, summary } }) =>
+      name !== local &&
+      !(own !== undefined && summary?.resources === own.resources && summary.digest === own.digest),
+  );
+  return [...new Set(others.map(({ resources }) => resources))].some((resources) => mayRead(resources, key));
+}
+
+/** The keys that a sensitive file or hook of any host may read: '', every key, if a host's resources weren't read. */
+export function sensitiveSubtrees(hosts: readonly HostWithResources[]): readonly string[] {
+  const lists = hosts.map(
+    ({ host, resources }) => resources?.sensitive ?? (host.summary?.resources ? EVERY_KEY : []),
+  );
+  return [...new Set([...new Set(lists)].flat())];
 }

@@ -1,6 +1,6 @@
 import type { ByteString, KeyRange } from '../../lib/index.js';
 import type * as etcd from '../../proto/generated/etcd_kv.js';
-import type { RangeResponse } from '../../proto/generated/etcd_rpc.js';
+import type { RangeResponse, ResponseHeader } from '../../proto/generated/etcd_rpc.js';
 import { fromBase64, toBase64 } from '../model/bytes.js';
 import { call, type GatewayJson, toNumber } from './gateway.js';
 
@@ -8,6 +8,9 @@ import { call, type GatewayJson, toNumber } from './gateway.js';
 export interface KeyValue {
   readonly key: ByteString;
   readonly value: ByteString;
+  /** 0 if it has none. */
+  readonly lease: bigint;
+  readonly createRevision: number;
   readonly modRevision: number;
 }
 
@@ -57,14 +60,22 @@ export async function findLeasedKeys(
 }
 
 /** Runs a transaction. `ranges` has one result for each operation of the branch that ran; those of writes are empty. */
-export async function txn(
-  request: object,
-): Promise<{ readonly succeeded: boolean; readonly ranges: readonly RangeResult[] }> {
-  const { succeeded = false, responses = [] } = await call<{
+export async function txn(request: object): Promise<{
+  readonly succeeded: boolean;
+  readonly ranges: readonly RangeResult[];
+  readonly revision: number;
+}> {
+  const {
+    header,
+    succeeded = false,
+    responses = [],
+  } = await call<{
+    header: ResponseHeader;
     succeeded: boolean;
     responses: { responseRange: RangeResponse }[];
   }>('/kv/txn', request);
-  return { succeeded, ranges: responses.map(({ response_range = {} }) => toRangeResult(response_range)) };
+  const ranges = responses.map(({ response_range = {} }) => toRangeResult(response_range));
+  return { succeeded, ranges, revision: toNumber(header?.revision) };
 }
 
 export function rangeRequest({ key, end }: KeyRange) {
@@ -75,8 +86,14 @@ function toRangeResult({ kvs = [], count, more = false }: GatewayJson<RangeRespo
   return { pairs: kvs.map(toKeyValue), count: toNumber(count), hasMore: more };
 }
 
-function toKeyValue({ key, value, mod_revision }: GatewayJson<etcd.KeyValue>): KeyValue {
-  return { key: fromBase64(key), value: fromBase64(value), modRevision: toNumber(mod_revision) };
+export function toKeyValue(pair: GatewayJson<etcd.KeyValue>): KeyValue {
+  return {
+    key: fromBase64(pair.key),
+    value: fromBase64(pair.value),
+    lease: BigInt(pair.lease ?? 0),
+    createRevision: toNumber(pair.create_revision),
+    modRevision: toNumber(pair.mod_revision),
+  };
 }
 
 /** A key that is set, or deleted if the value is undefined. */

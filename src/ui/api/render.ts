@@ -20,7 +20,6 @@ import type { KeyWrite } from './kv.js';
 
 /** The status of the renderer on the host that serves this page. */
 export interface LocalStatus extends ReportedStatus {
-  readonly revision: number;
   /** The name under which the host writes its reports; '' if it writes none. */
   readonly reportedAs: string;
   /** How often each file has been replaced since the host's start. */
@@ -30,7 +29,13 @@ export interface LocalStatus extends ReportedStatus {
 export async function fetchRenderStatus(): Promise<LocalStatus> {
   const status = await call<RenderStatusResponse>('/render/status');
   return {
-    revision: toNumber(status.source_revision),
+    changedRevision: toNumber(status.changed_revision),
+    filesKnown: status.files_known === true,
+    declared: (status.declared ?? []).map(({ dest = '', subtrees = [], for_each: forEach = false }) => ({
+      dest,
+      subtrees: [...subtrees],
+      forEach,
+    })),
     reportedAs: status.reported_as ?? '',
     swaps: new Map(status.resources?.map(({ dest = '', swaps }) => [dest, toNumber(swaps)])),
     sourceError: status.source_error ?? '',
@@ -40,7 +45,6 @@ export async function fetchRenderStatus(): Promise<LocalStatus> {
     hooks: (status.hooks ?? []).map((hook) => ({
       name: hook.name ?? '',
       status: toStatus(hook.status),
-      wantedRevision: toNumber(hook.wanted_revision),
       subtrees: [...(hook.subtrees ?? [])],
     })),
     resources: (status.resources ?? []).map((resource) => ({

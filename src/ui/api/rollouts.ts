@@ -1,33 +1,8 @@
-import {
-  afterAction,
-  listRollouts,
-  ROLLOUTS_PREFIX,
-  type Rollout,
-  type RolloutAction,
-  type RolloutList,
-} from '../../fleet/index.js';
-import { isInRange, prefixEnd } from '../../lib/index.js';
+import { afterAction, ROLLOUTS_PREFIX, type Rollout, type RolloutAction } from '../../fleet/index.js';
 import type { RangeResponse } from '../../proto/generated/etcd_rpc.js';
-import type { Access } from '../model/access.js';
-import { decodeUtf8, encodeUtf8, fromBase64, toBase64 } from '../model/bytes.js';
+import { encodeUtf8, toBase64 } from '../model/bytes.js';
 import { call, toNumber } from './gateway.js';
-import { compareAndSwap, rangeRequest } from './kv.js';
-
-/** Reads the rollouts; none if the user may not. */
-export async function fetchRollouts(access: Pick<Access, 'readable'> | undefined): Promise<RolloutList> {
-  const prefix = encodeUtf8(ROLLOUTS_PREFIX);
-  const range = { key: prefix, end: prefixEnd(prefix) };
-  if (access?.readable.some((readable) => isInRange(range, readable)) !== true) return listRollouts([]);
-  const { kvs = [] } = await call<RangeResponse>('/kv/range', rangeRequest(range));
-  return listRollouts(
-    kvs.map(({ key, value, lease, mod_revision }) => ({
-      key: decodeUtf8(fromBase64(key)) ?? '',
-      value: decodeUtf8(fromBase64(value)) ?? '',
-      lease: BigInt(lease ?? 0),
-      modRevision: toNumber(mod_revision),
-    })),
-  );
-}
+import { compareAndSwap } from './kv.js';
 
 /** Pauses, resumes or aborts a rollout. Fails if its record is no longer the one that the page shows. */
 export async function sendRolloutAction(rollout: Rollout, action: RolloutAction): Promise<void> {

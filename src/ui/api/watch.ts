@@ -2,11 +2,12 @@ import type { ByteString, KeyRange } from '../../lib/index.js';
 import type { WatchResponse } from '../../proto/generated/etcd_rpc.js';
 import { fromBase64, toBase64 } from '../model/bytes.js';
 import { type GatewayJson, GRPC_CODE, post, RpcError } from './gateway.js';
+import { type KeyValue, toKeyValue } from './kv.js';
 
 export interface KeyEvent {
   readonly key: ByteString;
-  /** Decodes the value on demand, because most events aren't displayed. Returns undefined for a deletion. */
-  readonly value: () => ByteString | undefined;
+  /** Decodes the key's new version on demand, because most events aren't displayed. Returns undefined for a deletion. */
+  readonly pair: () => KeyValue | undefined;
 }
 
 interface StreamMessage {
@@ -44,7 +45,7 @@ export async function* watch(
     const { events = [] } = result ?? {};
     yield events.map(({ type, kv }) => ({
       key: fromBase64(kv?.key),
-      value: () => (type === 'DELETE' ? undefined : fromBase64(kv?.value)),
+      pair: () => (type === 'DELETE' ? undefined : toKeyValue(kv ?? {})),
     }));
   }
 }

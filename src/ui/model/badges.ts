@@ -1,7 +1,10 @@
 import type { HostState } from '../../fleet/index.js';
 
-/** The state that the page displays for a file or a host. Each has its own icon, and a CSS class of the same name. */
-export type Badge = HostState;
+/**
+ * The state that the page displays for a file or a host. Each has its own icon, and a CSS class of the same name. That of
+ * a file is `unknown` if the records of its host don't say.
+ */
+export type Badge = HostState | 'unknown';
 
 /** The most severe badge comes first. */
 export const BADGES_BY_SEVERITY: readonly Badge[] = [
@@ -10,6 +13,8 @@ export const BADGES_BY_SEVERITY: readonly Badge[] = [
   'blocked',
   'paused',
   'pending',
+  'unknown',
+  'stopped',
   'up_to_date',
 ];
 

@@ -1,5 +1,6 @@
 import { BADGES_BY_SEVERITY, type Badge, mostSevere } from './badges.js';
-import { type HostView, hostBadge } from './host.js';
+import { fileBadge, type HostView, hostBadge } from './host.js';
+import { declaredPath, withPattern } from './paths.js';
 
 /** A column of the grid: one file, or a directory of files. */
 export interface Column {
@@ -42,8 +43,10 @@ type Place = Pick<Column, 'group' | 'name'>;
 
 /** Returns a column for each file or, if there are too many files, for each directory. */
 export function gridColumns(views: readonly HostView[]): readonly Column[] {
-  const problemFiles = new Set(views.flatMap(({ badges }) => [...badges.keys()]));
-  const places = placeFiles([...new Set(views.map(({ host }) => host.files))], problemFiles);
+  const problemFiles = new Set(
+    views.flatMap(({ files, badges }) => [...badges.keys()].map((dest) => declaredPath(files, dest))),
+  );
+  const places = placeFiles([...new Set(views.map(({ files }) => files))], problemFiles);
   const fileColumns = groupColumns(places, ({ name }) => name);
   if (fileColumns.length <= MAX_COLUMNS) return fileColumns;
   const columns = groupColumns(places, ({ name }) => name.slice(0, name.indexOf('/') + 1) || name);
@@ -98,12 +101,23 @@ const copiesCache = new WeakMap<readonly HostView[], ReadonlyMap<string, readonl
 export function copiesOf(dests: readonly string[], views: readonly HostView[]): ReadonlySet<string> {
   let copies = copiesCache.get(views);
   if (copies === undefined) {
-    const places = placeFiles([...new Set(views.map(({ host }) => host.files))], new Set());
+    const places = placeFiles([...new Set(views.map(({ files }) => files))], new Set());
     const columns = groupColumns(places, ({ name }) => name);
     copies = new Map(columns.flatMap(({ files }) => files.map((file) => [file, files] as const)));
     copiesCache.set(views, copies);
   }
-  return new Set(dests.flatMap((dest) => copies.get(dest) ?? dest));
+  const lists = [...new Set(views.map(({ files }) => files))];
+  return new Set(
+    dests.flatMap((dest) => {
+      const listed = copies.get(dest);
+      if (listed !== undefined) return listed;
+      const patterns = [...new Set(lists.map((files) => declaredPath(files, dest)))];
+      const items = patterns.flatMap((pattern) =>
+        (copies.get(pattern) ?? []).map((other) => withPattern(dest, pattern, other)),
+      );
+      return [dest, ...items];
+    }),
+  );
 }
 
 /** The deepest directory that contains all files, or its parent if it has too many files for a column each. */
@@ -150,21 +164,31 @@ export function gridRows(
   // Hosts that have the same files, all of them up to date, share their cells.
   const sharedCells = new Map<readonly string[], Row['cells']>();
   const rows = views.map((view) => {
-    const { host, badges } = view;
-    const cells = (badges.size === 0 ? sharedCells.get(host.files) : undefined) ?? hostCells(view, columns);
-    if (badges.size === 0) sharedCells.set(host.files, cells);
+    const { files, badges, isRunning, isComplete } = view;
+    const isHealthy = isRunning && isComplete && badges.size === 0;
+    const cells = (isHealthy ? sharedCells.get(files) : undefined) ?? hostCells(view, columns);
+    if (isHealthy) sharedCells.set(files, cells);
     return { hosts: [view], badge: hostBadge(view), cells };
   });
   if (showsAll || views.length <= MAX_ROWS) return rows;
+  const sharing = new Map<string, number>();
+  for (const { host } of views)
+    if (host.summary?.details)
+      sharing.set(host.summary.details, (sharing.get(host.summary.details) ?? 0) + 1);
   const rowsBySignature = new Map<string, Row>();
   for (const row of rows) {
-    const hasNoProblems = row.cells.every(
-      (cell) => cell === undefined || cell.badge === 'up_to_date' || cell.badge === 'pending',
-    );
+    // Hosts whose problems are known keep their own rows, unless they share their details with many others.
+    const hasNoProblems = row.cells.every((cell) => cell === undefined || !isProblemBadge(cell.badge));
+    const [view] = row.hosts;
+    const isCommon = (sharing.get(view?.host.summary?.details ?? '') ?? 0) > MAX_ROWS;
     const signature =
-      hasNoProblems && row.badge !== 'offline'
-        ? JSON.stringify([row.badge, row.cells.map((cell) => cell?.badge)])
-        : (row.hosts[0]?.host.name ?? '');
+      hasNoProblems || isCommon
+        ? JSON.stringify([
+            row.badge,
+            row.cells.map((cell) => cell?.badge),
+            hasNoProblems || view?.host.summary?.details,
+          ])
+        : (view?.host.name ?? '');
     const other = rowsBySignature.get(signature);
     rowsBySignature.set(
       signature,
@@ -182,31 +206,41 @@ function severityRank({ badge, cells }: Row): number {
   );
 }
 
-function hostCells({ host, badges }: HostView, columns: readonly Column[]): Row['cells'] {
-  const hostFiles = new Set([...host.files, ...badges.keys()]);
+function isProblemBadge(badge: Badge): boolean {
+  return badge === 'failed' || badge === 'blocked' || badge === 'paused';
+}
+
+function hostCells(view: HostView, columns: readonly Column[]): Row['cells'] {
+  // A pattern stands for itself, and for those of its items that aren't up to date.
+  const paths = new Map(view.files.map((path) => [path, [path]]));
+  for (const dest of view.badges.keys()) {
+    const path = declaredPath(view.files, dest);
+    paths.set(path, [...new Set([...(paths.get(path) ?? []), dest])]);
+  }
   return columns.map(({ files }): Cell | undefined => {
-    const present = files.filter((file) => hostFiles.has(file));
+    const present = files.flatMap((file) => paths.get(file) ?? []);
     if (present.length === 0) return undefined;
-    const fileBadges = present.map((file) => badges.get(file) ?? 'up_to_date');
+    const fileBadges = present.map((file) => fileBadge(view, file));
     const badge = mostSevere(fileBadges);
     return { badge, count: fileBadges.filter((other) => other === badge).length, files: present };
   });
 }
 
-/** Counts the files of all hosts by their badge. */
-export function countBadges(views: readonly HostView[]): Readonly<Record<Badge, number>> {
-  const counts = { up_to_date: 0, pending: 0, failed: 0, blocked: 0, paused: 0, offline: 0 };
-  for (const { host, badges } of views) {
-    const total = host.report?.total ?? 0;
-    if (!host.isAlive) {
-      counts.offline += total;
-      continue;
-    }
-    for (const badge of badges.values()) counts[badge]++;
-    // A report lists a limited number of pending files, but counts all of them.
-    const { problemCount = 0, pending = 0, waiting = [] } = host.report ?? {};
-    counts.pending += pending - waiting.length;
-    counts.up_to_date += total - problemCount - pending;
+/** Counts the files of all hosts that aren't stopped by their badge. A pattern that lags behind counts as one file. */
+export function countBadges(views: readonly HostView[]): Readonly<Partial<Record<Badge, number>>> {
+  const counts = { up_to_date: 0, pending: 0, failed: 0, blocked: 0, paused: 0, unknown: 0 };
+  for (const { host, details, badges } of views) {
+    const { files = 0, problems = 0 } = host.summary ?? {};
+    if (host.presence === 'offline') counts.unknown += files;
+    if (host.presence !== 'running') continue;
+    // The details list a limited number of files, but count all of them.
+    if (details === undefined) counts.unknown += problems;
+    else
+      for (const state of ['failed', 'blocked', 'paused', 'pending'] as const)
+        counts[state] += details.counts[state];
+    const lagging = Math.min(files - problems, Math.max(0, badges.size - problems));
+    counts.pending += lagging;
+    counts.up_to_date += files - problems - lagging;
   }
   return counts;
 }

@@ -13,11 +13,15 @@ export interface FleetHook {
 /** Lists the hooks of all hosts, those with a problem first. Hooks with the same name and keys count as one. */
 export function groupHooks(views: readonly HostView[]): readonly FleetHook[] {
   const hooks = new Map<string, Omit<FleetHook, 'states'> & { readonly hosts: Map<Badge, string[]> }>();
-  for (const { host } of views)
-    for (const { name, subtrees, state } of host.report?.hooks ?? []) {
+  for (const { host, isRunning, resources, details } of views)
+    for (const { name, subtrees } of host.presence === 'stopped' ? [] : (resources?.hooks ?? [])) {
+      const isListed = details !== undefined && details.hooks.length === details.hookCount;
+      const isUpToDate = isListed || host.summary?.state === 'up_to_date';
+      const state =
+        details?.hooks.find((hook) => hook.name === name)?.state ?? (isUpToDate ? 'up_to_date' : 'unknown');
       const key = JSON.stringify([name, subtrees]);
       const hook = hooks.get(key) ?? { name, subtrees, hosts: new Map<Badge, string[]>() };
-      const badge = host.isAlive ? state : 'offline';
+      const badge = isRunning ? state : 'unknown';
       hook.hosts.set(badge, [...(hook.hosts.get(badge) ?? []), host.name]);
       hooks.set(key, hook);
     }

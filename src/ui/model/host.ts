@@ -1,54 +1,138 @@
-import { buildReport, type FleetHost, type HostReport, isSkipped, listFiles } from '../../fleet/index.js';
-import { cleanKey } from '../../render/backends/index.js';
+import {
+  buildReport,
+  type Host,
+  type HostDetails,
+  type HostResources,
+  type HostState,
+  hostState,
+  isSkipped,
+} from '../../fleet/index.js';
+import { stateName } from '../../proto/index.js';
+import { cleanKey, inKeyRanges } from '../../render/backends/index.js';
+import type { Change } from '../api/history.js';
 import type { LocalStatus } from '../api/render.js';
 import type { Badge } from './badges.js';
+import { decodeUtf8 } from './bytes.js';
+import { declaredPath } from './paths.js';
 
-/** A host's report, prepared for display. */
-export interface HostView {
-  readonly host: FleetHost;
-  /** Whether some of the host's files have a pending change. */
-  readonly isBehind: boolean;
-  /** The state of each file that isn't up to date. */
-  readonly badges: ReadonlyMap<string, Badge>;
+/** A host's records. `details` and `resources` are undefined unless the page has read them. */
+export interface HostRecords {
+  readonly host: Host;
+  readonly details: HostDetails | undefined;
+  readonly resources: HostResources | undefined;
 }
 
-export function toHostView(host: FleetHost): HostView {
-  const { files = [], waiting = [] } = host.report ?? {};
-  return {
-    host,
-    isBehind: host.isAlive && waiting.length > 0,
-    badges: new Map([
-      ...waiting.map(({ dest }) => [dest, 'pending'] as const),
-      ...files.map((file) => [file.dest, file.state] as const),
+/** A host's records, prepared for display. */
+export interface HostView extends HostRecords {
+  readonly isRunning: boolean;
+  /** The paths of its resources; see paths.ts. Hosts with the same resources share the array. */
+  readonly files: readonly string[];
+  /** Whether some of its files have a pending change. */
+  readonly isBehind: boolean;
+  /** The state of each file that is known not to be up to date. */
+  readonly badges: ReadonlyMap<string, Badge>;
+  /** Whether all other files are up to date. */
+  readonly isComplete: boolean;
+}
+
+const NO_FILES: readonly string[] = [];
+const pathsCache = new WeakMap<HostResources, readonly string[]>();
+
+/**
+ * A host doesn't report a change while it applies it. So its files count as pending if one of `changes`, the newest of
+ * which comes first, is newer than its summary and concerns their keys.
+ */
+export function toHostViews(
+  records: readonly HostRecords[],
+  changes: readonly Pick<Change, 'key' | 'revision'>[] = [],
+): readonly HostView[] {
+  const names = changes.map(({ key, revision }) => ({ name: decodeUtf8(key) ?? '', revision }));
+  const newestChanges = new Map(
+    [...new Set(records.map(({ resources }) => resources))].map((resources) => [
+      resources,
+      (resources?.files ?? []).flatMap(({ dest, subtrees }) => {
+        const change = names.find(({ name }) => inKeyRanges(subtrees, name));
+        return change === undefined ? [] : { dest, revision: change.revision };
+      }),
     ]),
+  );
+  return records.map(({ host, details, resources }) => {
+    const { summary, presence } = host;
+    const isRunning = presence === 'running';
+    const lagging = (isRunning && summary?.revision ? (newestChanges.get(resources) ?? []) : []).filter(
+      ({ revision }) => revision > (summary?.revision ?? 0),
+    );
+    const listed = details?.files ?? [];
+    return {
+      host,
+      details,
+      resources,
+      isRunning,
+      files: resources === undefined ? NO_FILES : pathsOf(resources),
+      isBehind:
+        isRunning &&
+        (hostState(host) === 'pending' || lagging.length > 0 || Boolean(details?.counts.pending)),
+      badges: new Map([
+        ...lagging.map(({ dest }) => [dest, 'pending'] as const),
+        ...listed.map(({ dest, state }) => [dest, state] as const),
+      ]),
+      isComplete: summary?.problems === listed.length,
+    };
+  });
+}
+
+function pathsOf(resources: HostResources): readonly string[] {
+  const paths = pathsCache.get(resources) ?? resources.files.map(({ dest }) => dest);
+  pathsCache.set(resources, paths);
+  return paths;
+}
+
+/** A single member writes no records, so the page derives them from the status of its renderer, which lists all files. */
+export function localHostView(name: string, status: LocalStatus): HostView {
+  const { summary, details, resources } = buildReport(status);
+  const unnamed = { version: '', digest: '', details: '', resources: '', stopped: false };
+  const states = status.resources.map(({ dest, status }) => [dest, stateName(status)] as const);
+  return {
+    host: { name, presence: 'running', summary: { ...summary, ...unnamed } },
+    details,
+    resources,
+    isRunning: true,
+    files: status.resources.map(({ dest }) => dest).sort(),
+    isBehind: details.counts.pending > 0,
+    badges: new Map(states.filter(([, state]) => state !== 'up_to_date')),
+    isComplete: true,
   };
 }
 
-/** A single member writes no reports, so the page builds one from the status of its renderer. */
-export function localHostView(name: string, status: LocalStatus): HostView {
-  const report = buildReport(status, status.revision);
-  return toHostView({ name, isAlive: true, report, files: listFiles(status) });
+/** The state of one of a host's files. */
+export function fileBadge({ host, isRunning, files, badges, isComplete }: HostView, dest: string): Badge {
+  if (!isRunning) return hostState(host);
+  return badges.get(dest) ?? badges.get(declaredPath(files, dest)) ?? (isComplete ? 'up_to_date' : 'unknown');
+}
+
+/** The state of the host as a whole. */
+export function viewState({ host, isBehind }: HostView): HostState {
+  const state = hostState(host);
+  return state === 'up_to_date' && isBehind ? 'pending' : state;
+}
+
+/** Returns what the badges of a host's files don't show about it; undefined if that is nothing. */
+export function hostBadge({ host, details, isRunning, isBehind }: HostView): Badge | undefined {
+  if (!isRunning) return hostState(host);
+  if (details === undefined && hostState(host) !== 'up_to_date') return hostState(host);
+  const { errors = [], hooks = [] } = details ?? {};
+  if (errors.length > 0 || hooks.some(({ state }) => state === 'failed')) return 'failed';
+  return isBehind ? 'pending' : undefined;
 }
 
 /** The names of the running hosts on which a template or a `for_each` leaves out a key. */
 export function hostsThatSkip(views: readonly HostView[], key: string): readonly string[] {
   return views
-    .filter(({ host }) => host.isAlive && isSkipped(host.report?.skipped ?? [], cleanKey(key)))
+    .filter(({ isRunning, details }) => isRunning && isSkipped(details?.skipped ?? [], cleanKey(key)))
     .map(({ host }) => host.name);
 }
 
-/** Returns the badge of the host itself; undefined if the host has applied everything. */
-export function hostBadge({ host, isBehind }: HostView): Badge | undefined {
-  if (!host.isAlive) return 'offline';
-  const { errors = [], hooks = [] } = host.report ?? {};
-  if (errors.length > 0 || hooks.some(({ state }) => state === 'failed')) return 'failed';
-  return isBehind ? 'pending' : undefined;
-}
-
-/**
- * Whether a host has processed a revision for all files that it doesn't list as pending. The reported revision stands
- * still while any file is pending, such as for a rollout slot. Such a host reports each change of that list at once.
- */
-export function hasProcessed(report: HostReport, revision: number): boolean {
-  return report.revision >= revision || (report.pending > 0 && report.pending === report.waiting.length);
+/** Whether one of a host's files may read one of these keys, as far as its resources are known. */
+export function readsKey({ resources }: HostView, keys: readonly string[]): boolean {
+  return resources?.files.some(({ subtrees }) => keys.some((key) => inKeyRanges(subtrees, key))) === true;
 }

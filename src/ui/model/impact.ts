@@ -6,6 +6,7 @@ import type { PreviewedFile } from '../api/render.js';
 import { decodeUtf8 } from './bytes.js';
 import { copiesOf } from './grid.js';
 import type { HostView } from './host.js';
+import { findFile } from './paths.js';
 
 type File = Pick<PreviewedFile, 'dest' | 'subtrees'>;
 type Write = Pick<KeyWrite, 'key' | 'value'>;
@@ -27,16 +28,17 @@ export interface FileImpact {
  * Returns the revision of a file that a host has kept although its keys have changed; undefined if it isn't certain that
  * the host has kept one. After a failed reload, for example, the new file may be in place.
  */
-export function keptRevision({ host: { report } }: HostView, dest: string | undefined): number | undefined {
-  const { files = [], waiting = [] } = report ?? {};
-  const problems = files.filter(
-    ({ state, reason: { code, rolledBack } }) =>
-      state !== 'failed' || rolledBack || ['CheckFailed', 'TemplateFailed', 'GroupRolledBack'].includes(code),
-  );
-  const kept = [...problems, ...waiting.filter(({ reason }) => reason.code === 'RolloutWait')].find(
-    (file) => file.dest === dest && file.reason.code !== 'Modified',
-  );
-  return kept?.revision || undefined;
+export function keptRevision({ details }: HostView, dest: string | undefined): number | undefined {
+  const file = details?.files.find((other) => other.dest === dest);
+  if (file === undefined) return undefined;
+  const { code, rolledBack } = file.reason;
+  const isKept =
+    file.state === 'failed'
+      ? rolledBack || ['CheckFailed', 'TemplateFailed', 'GroupRolledBack'].includes(code)
+      : file.state === 'pending'
+        ? code === 'RolloutWait'
+        : code !== 'Modified';
+  return (isKept && file.revision) || undefined;
 }
 
 /** A preview compares with the current keys, but a host whose check or rollout has failed never got those. */
@@ -50,7 +52,7 @@ export function fileImpact(
   const unchanged: string[] = [];
   const paths = copiesOf([dest], views);
   for (const view of views) {
-    const path = view.host.files.find((file) => paths.has(file));
+    const path = findFile(view.files, paths);
     if (path === undefined) continue;
     const kept = keptRevision(view, path);
     const isUnchanged =

@@ -2,12 +2,15 @@ import {
   type ChangeSummary,
   type FleetProblem,
   groupProblems,
+  hostState,
+  isUnconfirmed,
   type ReportedReason,
 } from '../../fleet/index.js';
 import { withoutVolatile } from '../../lib/text/index.js';
 import type { Badge } from './badges.js';
 import { copiesOf } from './grid.js';
-import { type HostView, hasProcessed } from './host.js';
+import { fileBadge, type HostView } from './host.js';
+import { findFile } from './paths.js';
 import { capitalize, formatList } from './text.js';
 
 /** One error, which may affect several files on several hosts. */
@@ -22,12 +25,14 @@ export interface Problem {
   readonly updatedHosts: readonly string[];
   /** Other hosts that keep the previous version of the same files. */
   readonly blockedHosts: readonly string[];
+  /** Whether the state of these files is known on all running hosts. */
+  readonly isComplete: boolean;
 }
 
 /** Groups the errors of all hosts into problems. Failures come first, then the problems that affect most hosts. */
 export function findProblems(views: readonly HostView[]): readonly Problem[] {
   const groups = new Map<string, FleetProblem[]>();
-  for (const reported of groupProblems(views.map(({ host }) => host))) {
+  for (const reported of groupProblems(views.filter(({ host }) => host.presence !== 'stopped'))) {
     // Checks of several files often fail for the same reason, and only the output names the file.
     const { dest, state, reason } = reported;
     if (state === 'pending') continue;
@@ -71,27 +76,42 @@ function toProblem(group: readonly FleetProblem[], views: readonly HostView[]): 
   const dests = group.flatMap(({ dest }) => dest ?? []);
   const hosts = [...new Set(group.flatMap((reported) => reported.hosts))];
   const paths = copiesOf(dests, views);
-  const hostsWithFile = views.filter(
-    ({ host: { name, isAlive, files } }) =>
-      isAlive && !hosts.includes(name) && files.some((file) => paths.has(file)),
-  );
-  const hostNames = (selected: readonly HostView[]) => selected.map(({ host }) => host.name);
-  const hasProblem = ({ badges }: HostView) => [...badges.keys()].some((dest) => paths.has(dest));
+  const affected = new Set(hosts);
   const cause = group.find((reported) => reported.cause !== undefined)?.cause;
-  const hasReachedCause = ({ host: { report } }: HostView) =>
-    cause === undefined || (report !== undefined && hasProcessed(report, cause.revision));
-  const updatedHosts = hostNames(hostsWithFile.filter((view) => !hasProblem(view) && hasReachedCause(view)));
-  const blockedHosts = hostNames(
-    hostsWithFile.filter(({ badges }) =>
-      [...badges].some(([dest, badge]) => paths.has(dest) && (badge === 'blocked' || badge === 'paused')),
-    ),
-  );
-  return { badge: first.state, dests, hosts, reason: first.reason, cause, updatedHosts, blockedHosts };
+  const others = views.flatMap((view) => {
+    if (!view.isRunning || affected.has(view.host.name)) return [];
+    const badges = [...paths].flatMap((path) =>
+      findFile(view.files, [path]) === undefined ? [] : fileBadge(view, path),
+    );
+    return badges.length === 0
+      ? []
+      : { name: view.host.name, revision: view.host.summary?.revision ?? 0, badges };
+  });
+  const updatedHosts = others
+    .filter(
+      ({ revision, badges }) =>
+        revision >= (cause?.revision ?? 0) && badges.every((badge) => badge === 'up_to_date'),
+    )
+    .map(({ name }) => name);
+  const blockedHosts = others
+    .filter(({ badges }) => badges.includes('blocked') || badges.includes('paused'))
+    .map(({ name }) => name);
+  const isComplete = others.every(({ badges }) => !badges.includes('unknown'));
+  return {
+    badge: first.state,
+    dests,
+    hosts,
+    reason: first.reason,
+    cause,
+    updatedHosts,
+    blockedHosts,
+    isComplete,
+  };
 }
 
 /** Suggests a next step, based on the hosts' reports. */
 export function problemAdvice(problem: Problem): string {
-  const { badge, dests, hosts, updatedHosts, blockedHosts, reason } = problem;
+  const { badge, dests, hosts, updatedHosts, blockedHosts, reason, isComplete } = problem;
   const hostList = formatList(hosts);
   if (reason.code === 'HookFailed')
     return `Its changes are kept. Correct its command on ${hostList}, or skip the changes that it fails on.`;
@@ -109,22 +129,24 @@ export function problemAdvice(problem: Problem): string {
     reason.code === 'CheckFailed' ? 'The file on disk is unchanged, and confetd retries every minute. ' : '';
   if (updatedHosts.length > 0)
     return `${retryNote}${updatedHosts.length} other ${updatedHosts.length === 1 ? 'host has' : 'hosts have'} applied this change, so ${checkHosts}.`;
-  if (blockedHosts.length > 0)
+  if (isComplete && blockedHosts.length > 0)
     return 'No host has the new file. Fix the error in the output, or undo the change.';
-  if (hosts.length > 1) return `${retryNote}No host has applied this change, so fix it or undo it.`;
+  if (isComplete && hosts.length > 1)
+    return `${retryNote}No host has applied this change, so fix it or undo it.`;
   return `${retryNote}Fix the error in the output, or undo the change.`;
 }
 
 /**
- * Summarizes all hosts in one sentence. `isRollingOut` is true while a host holds a rollout slot, which is known about
- * a second before its report says so.
+ * Summarizes all hosts in one sentence. `isRollingOut` is true while a host holds a rollout slot, which is known
+ * before its summary says so.
  */
 export function summarizeFleet(
   views: readonly HostView[],
   problems: readonly Problem[],
   isRollingOut = false,
 ): string {
-  const offline = views.filter(({ host }) => !host.isAlive).map(({ host }) => host.name);
+  const offline = views.filter(({ host }) => host.presence === 'offline').map(({ host }) => host.name);
+  const running = views.filter(({ isRunning }) => isRunning);
   const shown = withoutHaltedRollouts(problems);
   const parts: string[] = [];
   for (const badgeKind of ['failed', 'blocked', 'paused'] as const) {
@@ -141,29 +163,34 @@ export function summarizeFleet(
   if (hooks.length > 0) parts.push(`a hook fails on ${describeHosts(hooks)}`);
   const configErrors = problems.filter((problem) => problem.dests.length === 0 && !hooks.includes(problem));
   if (configErrors.length > 0) parts.push(`the configuration has an error on ${describeHosts(configErrors)}`);
+  const { length: unread } = running.filter(
+    ({ host, details }) => details === undefined && !['up_to_date', 'pending'].includes(hostState(host)),
+  );
+  if (unread > 0)
+    parts.push(
+      `${unread} ${parts.length > 0 ? 'more ' : ''}${unread === 1 ? 'host has' : 'hosts have'} a problem`,
+    );
   if (offline.length > 0)
     parts.push(
       offline.length === 1 ? `host ${offline[0]} is offline` : `${offline.length} hosts are offline`,
     );
   if (parts.length > 0) return capitalize(parts.join(', '));
-  const files = views.reduce((sum, { host }) => sum + (host.report?.total ?? 0), 0);
-  const hasHooks = views.some(({ host }) => (host.report?.hooks?.length ?? 0) > 0);
+  if (running.length === 0 && views.length > 0) return 'All hosts are stopped';
+  const files = running.reduce((sum, { host }) => sum + (host.summary?.files ?? 0), 0);
+  const hasHooks = running.some(({ host }) => (host.summary?.hooks ?? 0) > 0);
   if (files === 0) return hasHooks ? 'No hook has failed' : 'No files yet';
-  const hostList = views.length === 1 ? (views[0]?.host.name ?? '') : `${views.length} hosts`;
+  const hostList = running.length === 1 ? (running[0]?.host.name ?? '') : `${running.length} hosts`;
   const count = files === 1 ? 'The file is' : `All ${files.toLocaleString('en')} files are`;
-  return isRollingOut || views.some(({ isBehind }) => isBehind)
+  return isRollingOut || running.some(({ isBehind }) => isBehind)
     ? `A change is being applied on ${hostList}`
-    : `${count} up to date on ${hostList}${describeWarnings(views)}`;
+    : `${count} up to date on ${hostList}${describeWarnings(running)}`;
 }
 
 /** Qualifies "up to date"; '' if there is no warning. */
 function describeWarnings(views: readonly HostView[]): string {
-  const reports = views.flatMap(({ host }) => host.report ?? []);
-  if (reports.some(({ caveats }) => caveats?.some(({ caveat }) => caveat === 'unconfirmed')))
+  if (views.some(({ details }) => details?.warnings.some(({ reason }) => isUnconfirmed(reason))))
     return ', but a service is stopped or unverified';
-  return reports.some(({ warnings, skipped }) => (warnings ?? skipped) !== undefined)
-    ? ', with warnings'
-    : '';
+  return views.some(({ host }) => (host.summary?.warnings ?? 0) > 0) ? ', with warnings' : '';
 }
 
 /** A warning that one or more hosts have. */
@@ -177,20 +204,20 @@ export interface FleetWarning {
 /** Groups the warnings of the running hosts. */
 export function findWarnings(views: readonly HostView[]): readonly FleetWarning[] {
   const warnings = new Map<string, FleetWarning & { readonly hosts: string[] }>();
-  for (const { name, isAlive, report } of views.map(({ host }) => host)) {
-    if (!isAlive || report === undefined) continue;
-    const { warnings: ofFiles = [], skipped = [] } = report;
+  for (const { host, isRunning, details } of views) {
+    if (!isRunning || details === undefined) continue;
+    const { warnings: ofFiles, skipped } = details;
     const own: Omit<FleetWarning, 'hosts'>[] = ofFiles.map(({ dest, reason }) => ({
       dest,
       message: reason.message,
     }));
-    // A `for_each` has no file to warn about, and a report has only the first warnings.
+    // A `for_each` has no file to warn about, and the details have only the first warnings.
     if (skipped.length > 0 && !ofFiles.some(({ reason }) => reason.code === 'KeysSkipped'))
       own.push({ dest: undefined, message: `keys are skipped, such as ${JSON.stringify(skipped[0])}` });
     for (const { dest, message } of own) {
       const key = JSON.stringify([dest, withoutVolatile(message)]);
       const warning = warnings.get(key) ?? { dest, message, hosts: [] };
-      warning.hosts.push(name);
+      warning.hosts.push(host.name);
       warnings.set(key, warning);
     }
   }

@@ -1,10 +1,10 @@
-import type { HostReport } from '../../fleet/index.js';
 import type { ByteString } from '../../lib/index.js';
 import { inKeyRanges } from '../../render/backends/index.js';
 import type { LocalStatus } from '../api/render.js';
 import { decodeUtf8 } from './bytes.js';
 import { copiesOf } from './grid.js';
-import { type HostView, hasProcessed } from './host.js';
+import { type HostView, readsKey } from './host.js';
+import { findFile } from './paths.js';
 
 /** How far a change has propagated to the hosts. */
 export interface Propagation {
@@ -28,33 +28,29 @@ export function changePropagation(
     names.some((name) => inKeyRanges(subtrees, name));
   const files = resources.filter(mayUseKey).map(({ dest }) => dest);
   const paths = copiesOf(files, views);
-  // Many hosts share the same array of files, so each array is searched only once.
-  const hasFileByList = new Map<readonly string[], boolean>();
-  const hasFile = (list: readonly string[]) => {
-    const cached = hasFileByList.get(list) ?? list.some((file) => paths.has(file));
-    hasFileByList.set(list, cached);
+  // Many hosts share the same resources, so each are searched only once.
+  const isAffectedByFiles = new Map<readonly string[], boolean>();
+  const isAffected = (view: HostView) => {
+    const cached =
+      isAffectedByFiles.get(view.files) ??
+      (files.length === 0
+        ? readsKey(view, names)
+        : findFile(view.files, paths) !== undefined &&
+          (readsKey(view, names) || view.resources?.truncated === true));
+    isAffectedByFiles.set(view.files, cached);
     return cached;
   };
-  const affectedHosts = views.filter(
-    ({ host }) =>
-      host.isAlive &&
-      host.report !== undefined &&
-      (files.length > 0 ? hasFile(host.files) : mayUseKey(host.report)),
-  );
+  const affectedHosts = views.filter((view) => view.isRunning && isAffected(view));
   // A file whose applied revision is at least the change's has applied it, even if the file is failing now.
-  const outdatedFiles = ({ host: { report } }: HostView) =>
-    (report?.files ?? []).filter((file) => file.revision < revision && mayUseKey(file));
+  const outdatedFiles = ({ details }: HostView) =>
+    (details?.files ?? []).filter((file) => file.revision < revision && mayUseKey(file));
   // A file that began to fail after the change also has an older revision if its template doesn't read the key. So a
   // failure counts only if its cause isn't newer than the change.
   const failed = affectedHosts.filter((view) =>
     outdatedFiles(view).some(({ state, cause }) => state === 'failed' && revision >= (cause?.revision ?? 0)),
   );
-  const hasApplied = (report: HostReport) =>
-    ((files.length > 0 ? hasProcessed(report, revision) : report.revision >= revision) ||
-      !mayUseKey(report)) &&
-    !report.waiting.some((file) => file.revision < revision && paths.has(file.dest));
   const isDone = (view: HostView) =>
-    outdatedFiles(view).length === 0 && view.host.report && hasApplied(view.host.report);
+    view.isComplete && (view.host.summary?.revision ?? 0) >= revision && outdatedFiles(view).length === 0;
   return {
     files,
     hosts: affectedHosts.length,

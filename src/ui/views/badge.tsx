@@ -4,6 +4,11 @@ import type { Badge } from '../model/badges.js';
 const STROKED = { fill: 'none', stroke: 'currentColor', 'stroke-width': 1.6 } as const;
 const FILLED = { fill: 'currentColor', 'fill-rule': 'evenodd' } as const;
 
+const QUESTION_MARK = {
+  ...STROKED,
+  d: 'M5.2 6a2.8 2.8 0 1 1 4.2 2.4C8.4 9 8 9.4 8 10.5M8 12.4v1.6',
+} as const;
+
 const ICON_PATHS = {
   up_to_date: { ...STROKED, d: 'M3.5 8.5l3 3 6-7' },
   pending: {
@@ -16,7 +21,9 @@ const ICON_PATHS = {
     d: 'M1 1h14v14H1zM4.2 5.6L6.6 8l-2.4 2.4 1.4 1.4L8 9.4l2.4 2.4 1.4-1.4L9.4 8l2.4-2.4-1.4-1.4L8 6.6 5.6 4.2z',
   },
   blocked: { ...FILLED, d: 'M8 1a7 7 0 1 0 0 14A7 7 0 0 0 8 1zM4 7h8v2H4z' },
-  offline: { ...STROKED, d: 'M5.2 6a2.8 2.8 0 1 1 4.2 2.4C8.4 9 8 9.4 8 10.5M8 12.4v1.6' },
+  offline: QUESTION_MARK,
+  unknown: QUESTION_MARK,
+  stopped: { ...STROKED, d: 'M4 4h8v8H4z' },
   paused: { ...FILLED, d: 'M4 3h2.8v10H4zM9.2 3H12v10H9.2z' },
 } as const;
 

@@ -77,7 +77,7 @@ export function StatusLine() {
   if (status === undefined) return null;
   const { length: count } = status.members;
   const offline = hosts.value.filter(
-    ({ host }) => !host.isAlive && status.members.some(({ name }) => name === host.name),
+    ({ host, isRunning }) => !isRunning && status.members.some(({ name }) => name === host.name),
   ).length;
   const entries = [
     ['Served by', status.name],

@@ -66,11 +66,10 @@ test(
 );
 
 test(
-  'an offline host stays in the list until it is removed',
+  'a host that was stopped stays in the list until it is removed',
   async () => {
     await cluster.member('m2').stop();
-    expect((await ctl('fleet', 'status')).stdout).toMatch(/^OFFLINE +m2 {2}not running, or cut off/m);
-    expect(await ctl('fleet', 'wait', '--timeout', '0s')).toMatchObject({ exitCode: 1 });
+    expect((await ctl('fleet', 'status')).stdout).toMatch(/^stopped +m2$/m);
     expect(await ctl('fleet', 'forget', 'm1')).toMatchObject({ exitCode: 1 });
     expect(await ctl('fleet', 'forget', 'm2')).toMatchObject({ exitCode: 0 });
     expect((await ctl('fleet', 'status')).stdout).not.toContain('m2');

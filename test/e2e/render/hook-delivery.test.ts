@@ -122,12 +122,8 @@ describe.skipIf(peer('etcd') === undefined)('with etcd', () => {
     );
     await Promise.all(['a', 'b', 'c'].map((name) => saved(path(name))));
     const keys = Array.from({ length: 10 }, (_, at) => `/h/${at}`);
-    let revision = 0;
-    for (const key of keys) revision = await put(etcd.endpoint, key);
-    await eventually(async () => {
-      const { hosts } = JSON.parse(await ctl(etcd.endpoint, 'fleet', 'status', '-w', 'json'));
-      for (const { report } of hosts) expect(report.hooks[0].revision).toBeGreaterThanOrEqual(revision);
-    });
+    for (const key of keys) await put(etcd.endpoint, key);
+    expect(await ctl(etcd.endpoint, 'fleet', 'wait')).toBe('a  up to date\nb  up to date\nc  up to date\n');
     expect(readFileSync(path('log'), 'utf8')).toBe(keys.map((key) => `put ${key}\n`).join(''));
     await Promise.all(daemons.map((daemon) => daemon.end('SIGTERM')));
   });

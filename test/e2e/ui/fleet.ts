@@ -1,55 +1,21 @@
-import { ALIVE_PREFIX, FILES_PREFIX, HOSTS_PREFIX } from '../../../src/fleet/keys.js';
-import type { HostReport, PendingFile, ProblemFile } from '../../../src/fleet/report.js';
 import type { Daemon } from '../../support/daemon.js';
+import { type FakeHost, fakeKeys } from '../../support/fleet-records.js';
 
-export interface ReportedHost {
-  readonly name: string;
-  readonly files: readonly string[];
-  readonly revision?: number;
-  readonly problemFiles?: readonly ProblemFile[];
-  readonly waiting?: readonly PendingFile[];
-  readonly warnings?: HostReport['warnings'];
-  readonly isOffline?: boolean;
-  /** The keys that its files may use. */
-  readonly subtrees?: readonly string[];
-  /** The keys that its sensitive files may use. */
-  readonly sensitive?: readonly string[];
-}
+const base64 = (text: string | Buffer): string => Buffer.from(text).toString('base64');
 
-/** Writes the reports of hosts that don't exist, as their daemons would. */
-export async function writeReports(
-  daemon: Daemon,
-  hosts: readonly ReportedHost[],
-  token = '',
-): Promise<void> {
-  for (const {
-    name,
-    files,
-    revision = 1,
-    problemFiles = [],
-    waiting = [],
-    warnings = [],
-    isOffline = false,
-    subtrees = ['/web'],
-    sensitive = [],
-  } of hosts) {
-    const content: HostReport = {
-      revision,
-      total: files.length,
-      subtrees,
-      sensitive,
-      files: problemFiles,
-      problemCount: problemFiles.length,
-      waiting,
-      pending: waiting.length,
-      warnings,
-      errors: [],
-    };
-    await put(daemon, FILES_PREFIX + name, JSON.stringify(files), token);
-    await put(daemon, ALIVE_PREFIX + name, '1', token);
-    const alive = Buffer.from(ALIVE_PREFIX + name).toString('base64');
-    if (isOffline) await callGateway(daemon, 'kv/deleterange', { key: alive }, token);
-    await put(daemon, HOSTS_PREFIX + name, JSON.stringify(content), token);
+/** Writes the records of hosts that don't exist, as their daemons would. By default, they have applied every change so far. */
+export async function writeReports(daemon: Daemon, hosts: readonly FakeHost[], token = ''): Promise<void> {
+  const { ID: lease, header } = await callGateway(daemon, 'lease/grant', { TTL: 3_600 }, token);
+  for (const host of hosts) {
+    const keys = [...fakeKeys({ revision: Number(header?.revision), ...host })];
+    // The page says since when a host is offline.
+    if (host.presence === 'offline') await put(daemon, `/_confetd/alive/${host.name}`, '1', token);
+    const success = keys.map(([key, value]) =>
+      value === undefined
+        ? { request_delete_range: { key: base64(key) } }
+        : { request_put: { key: base64(key), value: base64(value), lease } },
+    );
+    await callGateway(daemon, 'kv/txn', { success }, token);
   }
 }
 
@@ -60,12 +26,13 @@ export async function put(
   value: string | Buffer,
   token = '',
 ): Promise<void> {
-  const base64 = { key: Buffer.from(key).toString('base64'), value: Buffer.from(value).toString('base64') };
-  await callGateway(daemon, 'kv/put', base64, token);
+  await callGateway(daemon, 'kv/put', { key: base64(key), value: base64(value) }, token);
 }
 
 interface GatewayResponse {
   readonly token?: string;
+  /** Of a lease. */
+  readonly ID?: string;
   readonly header?: { readonly revision: string };
 }
 

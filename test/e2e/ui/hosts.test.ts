@@ -138,7 +138,7 @@ describe.skipIf(CHROMIUM === undefined)('the page of a single member', () => {
 describe.skipIf(CHROMIUM === undefined)('many hosts', () => {
   let daemon: Daemon;
   beforeAll(async () => {
-    daemon = await Daemon.start({ args: ['--confdir', scratch()] });
+    daemon = await Daemon.start({ args: ['--confdir', scratch(), '--report=false'] });
   });
   afterAll(() => daemon.stop());
 
@@ -157,18 +157,19 @@ describe.skipIf(CHROMIUM === undefined)('many hosts', () => {
     }),
   );
 
+  const HOSTS = Array.from({ length: 50 }, (_, index) => ({
+    name: `web${index}`,
+    files,
+    problemFiles: index === 3 || index === 4 ? failedFiles : [],
+    presence: index === 5 ? ('offline' as const) : ('running' as const),
+  }));
+
   test('with 200 files each fit on the page, and identical problems are grouped', async () => {
     await using opened = await openPage(`${daemon.url}/ui`);
     const { page } = opened;
     await page.getByRole('heading', { name: 'No files yet' }).waitFor();
     await expectAccessible(page, 'no-files');
-    const hosts = Array.from({ length: 50 }, (_, index) => ({
-      name: `web${index}`,
-      files,
-      problemFiles: index === 3 || index === 4 ? failedFiles : [],
-      isOffline: index === 5,
-    }));
-    await writeReports(daemon, hosts);
+    await writeReports(daemon, HOSTS);
     await page.getByRole('heading', { name: '2 files failed on 2 hosts, host web5 is offline' }).waitFor();
     // The reports arrive one after another.
     await page.getByText('47 other hosts have applied this change').waitFor();
@@ -253,20 +254,9 @@ describe.skipIf(CHROMIUM === undefined)('many hosts', () => {
 
   test('show the files that they report as pending, and why', async () => {
     const reason = 'waits for a slot in the rollout of nginx';
-    await writeReports(daemon, [
-      {
-        name: 'web9',
-        files,
-        waiting: [
-          {
-            dest: '/etc/nginx/nginx.conf',
-            name: 'nginx',
-            revision: 1,
-            reason: { code: 'RolloutWait', message: reason },
-          },
-        ],
-      },
-    ]);
+    const problemFiles = [reportedFile('/etc/nginx/nginx.conf', 'pending', 'RolloutWait', reason)];
+    // The others catch up with the last test's changes.
+    await writeReports(daemon, [...HOSTS, { name: 'web9', files, problemFiles }]);
     await using opened = await openPage(`${daemon.url}/ui`);
     const { page } = opened;
     await page.getByText('1 pending', { exact: true }).waitFor();
@@ -277,9 +267,37 @@ describe.skipIf(CHROMIUM === undefined)('many hosts', () => {
   test('show the warnings of their files', async () => {
     const [dest = ''] = files;
     const warnings = [{ dest, reason: { code: 'Unverified', message: 'nginx gives no proof' } }] as const;
-    await writeReports(daemon, [{ name: 'web9', files, warnings }]);
+    await writeReports(daemon, [{ name: 'web9', files, details: { warnings } }]);
     await using opened = await openPage(`${daemon.url}/ui#file=web9${dest}`);
     await opened.page.getByText('Warning: nginx gives no proof').waitFor();
+  });
+
+  test('have totals and versions, and the page reads equal records from only one of them', async () => {
+    await using opened = await openPage('about:blank');
+    const { page } = opened;
+    const keys = new Set<string>();
+    page.on('request', (request) => {
+      for (const [, key = ''] of (request.postData() ?? '').matchAll(/"key":"(.*?)"/g)) keys.add(atob(key));
+    });
+    await page.goto(`${daemon.url}/ui`);
+    await page.getByText('confetd 1.0.0. Configuration 3f2a9c1b7d40.').waitFor();
+    await writeReports(daemon, [
+      { name: 'web10', files, presence: 'stopped' },
+      { name: 'web11', files, summary: { digest: '000000000000' } },
+    ]);
+    await put(daemon, '/_confetd/hosts/copy', '{}');
+    await page
+      .getByText('50 hosts: 2 failed, 1 offline, 1 stopped, 46 up to date. Stopped: web10.')
+      .waitFor();
+    await page.getByText('The hosts have 2 different configurations').waitFor();
+    await page.getByRole('listitem').filter({ hasText: '000000000000 web11' }).waitFor();
+    await page.getByText('Warning: /_confetd/hosts/copy is ignored: it has no lease').waitFor();
+    await expectAccessible(page, 'drift');
+    expect([...keys].filter((key) => /^\/_confetd\/(details|resources)/.test(key)).sort()).toEqual([
+      '/_confetd/details/web3',
+      '/_confetd/details/web9',
+      '/_confetd/resources/web0',
+    ]);
   });
 
   test('10,000 changes a minute don’t freeze the page', async () => {

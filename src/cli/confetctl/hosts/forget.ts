@@ -1,20 +1,46 @@
-import { FILES_PREFIX, HOSTS_PREFIX } from '../../../fleet/index.js';
+import { ALIVE_PREFIX, hostKeys } from '../../../fleet/index.js';
+import { printableLine, truncatedList } from '../../../lib/text/index.js';
+import { Compare, Compare_CompareTarget } from '../../../proto/generated/etcd_rpc.js';
+import { deleteOp } from '../../../proto/index.js';
 import { failure } from '../../exit-error.js';
-import { onlyArgument, utf8 } from '../arguments.js';
-import { command } from '../command.js';
+import { utf8 } from '../arguments.js';
+import { badArguments, command } from '../command.js';
 import { readHosts } from './reports.js';
 
+const MAX_NAMES = 10;
+
 export const fleetForget = command({
-  synopsis: 'HOST',
+  synopsis: 'HOST...',
+  description:
+    'A host that is stopped or offline is also removed when its `--report-ttl` has passed. This also removes records that `fleet status` ignores.',
   async run(invocation) {
-    const name = onlyArgument(invocation, 'fleet forget takes one host');
+    const names = [...new Set(invocation.args)];
+    if (names.length === 0) throw badArguments('fleet forget takes the names of hosts');
     const client = await invocation.client();
-    const hosts = await readHosts(client);
-    const host = hosts.find((other) => other.name === name);
-    if (host === undefined)
-      throw failure(`no host ${name}; there are: ${hosts.map((other) => other.name).join(', ')}`);
-    if (host.isAlive) throw failure(`${name} is running and would report again: stop its confetd first`);
-    for (const prefix of [FILES_PREFIX, HOSTS_PREFIX]) await client.deleteRange({ key: utf8(prefix + name) });
-    await invocation.print(`${name} removed\n`);
+    const { hosts, ignored } = await readHosts(client);
+    const presence = new Map(hosts.map((host) => [host.name, host.presence]));
+    const ignoredKeys = new Set(ignored.map(({ key }) => key));
+    for (const name of names) {
+      if (presence.get(name) === 'running') throw stillRunning(name);
+      if (presence.has(name) || hostKeys(name).some((key) => ignoredKeys.has(key))) continue;
+      throw failure(
+        printableLine(`no host ${name}; there are: ${truncatedList([...presence.keys()], MAX_NAMES)}`),
+      );
+    }
+    for (const name of names) {
+      // The host may have come back meanwhile. A key that doesn't exist has no lease either.
+      const hasNoLease = Compare.fromPartial({
+        key: utf8(ALIVE_PREFIX + name),
+        target: Compare_CompareTarget.Lease,
+        targetUnion: { $case: 'lease', value: 0n },
+      });
+      const success = hostKeys(name).map((key) => deleteOp({ key: utf8(key) }));
+      if (!(await client.txn({ compare: [hasNoLease], success })).succeeded) throw stillRunning(name);
+      await invocation.print(`${printableLine(name)} removed\n`);
+    }
   },
 });
+
+function stillRunning(name: string): Error {
+  return failure(`${printableLine(name)} is running and would report again: stop its confetd first`);
+}

@@ -1,42 +1,44 @@
 import type { Client } from '../../../client/index.js';
-import { type FleetHost, parseHosts, type ReportedReason } from '../../../fleet/index.js';
-import { ConfetdError, RESERVED_DIRECTORY, toBytes } from '../../../lib/index.js';
-import { byteText, type GoJson } from '../../../lib/text/index.js';
-import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
+import {
+  type Fleet,
+  type FleetApi,
+  type IgnoredRecord,
+  type ReportedReason,
+  readFleet,
+} from '../../../fleet/index.js';
+import { codeOf, RESERVED_DIRECTORY } from '../../../lib/index.js';
+import { type GoJson, plural, printableLine } from '../../../lib/text/index.js';
+import { KVService } from '../../../proto/generated/etcd_rpc.js';
 import { failure } from '../../exit-error.js';
-import { prefixRange } from '../arguments.js';
+import type { Invocation } from '../command.js';
 
-/** The key range in which confetd stores the status reports of hosts, and rollouts. */
-export const RESERVED_RANGE = prefixRange(toBytes(RESERVED_DIRECTORY));
+const MAX_IGNORED = 5;
 
-/** Reads the last status report of every host. */
-export async function readHosts(client: Pick<Client, 'range'>): Promise<readonly FleetHost[]> {
-  const { kvs } = await client.range(RESERVED_RANGE).catch(explainCorruption).catch(explainDenial);
-  return parseHostReports(kvs);
+/** Sends transactions that only read, and so may be repeated at another endpoint. */
+export function reader(client: Client): Pick<FleetApi, 'txn'> {
+  return { txn: (request) => client.call(KVService.txn, request, 'read') };
 }
 
-/** Under the CORRUPT alarm, reports can be neither written nor read. Rethrows any other error. */
-function explainCorruption(error: unknown): never {
-  if (!(error instanceof ConfetdError && error.code === 'data_loss')) throw error;
-  throw failure(
-    'the CORRUPT alarm is raised, so the files of all members are blocked, and no host can report: replace the member that confetctl alarm list names, then run confetctl alarm disarm',
-  );
+/** Reads the summary of every host, and explains the errors that are common. */
+export function readHosts(client: Client): Promise<Fleet> {
+  return readFleet(reader(client)).catch((error: unknown) => {
+    if (codeOf(error) === 'permission_denied')
+      throw failure(`this user may not see other hosts: that takes permission to read ${RESERVED_DIRECTORY}`);
+    if (codeOf(error) !== 'data_loss') throw error;
+    throw failure(
+      'the CORRUPT alarm is raised, so the files of all members are blocked, and no host can report: replace the member that confetctl alarm list names, then run confetctl alarm disarm',
+    );
+  });
 }
 
-/** Extracts the hosts from the keys of {@link RESERVED_RANGE}. */
-export function parseHostReports(kvs: readonly KeyValue[]): readonly FleetHost[] {
-  return parseHosts(new Map(kvs.map(({ key, value }) => [byteText(key), byteText(value)])));
-}
-
-/**
- * Explains `permission_denied`, and rethrows any other error. A user who may change some keys often can't read all the
- * keys from which a host's files are rendered.
- */
-export function explainDenial(error: unknown): never {
-  if (!(error instanceof ConfetdError && error.code === 'permission_denied')) throw error;
-  throw failure(
-    `this user may not see what other hosts have applied: that takes permission to read ${RESERVED_DIRECTORY} and all keys of their files`,
-  );
+/** Warns of records that make no sense, on standard error. */
+export async function printIgnored({ deps }: Invocation, ignored: readonly IgnoredRecord[]): Promise<void> {
+  const more = ignored.length - MAX_IGNORED;
+  const lines = [
+    ...ignored.slice(0, MAX_IGNORED).map(({ message }) => message),
+    ...(more > 0 ? [`${plural(more, 'more record')} ignored`] : []),
+  ];
+  for (const line of lines) await deps.stderr(`warning: ${printableLine(line)}\n`);
 }
 
 export function reportedReasonJson({ rolledBack, ...reason }: ReportedReason): GoJson {
@@ -44,4 +46,4 @@ export function reportedReasonJson({ rolledBack, ...reason }: ReportedReason): G
 }
 
 export const NO_HOSTS =
-  'no host has reported: a single member without other hosts writes no reports, and others begin a few seconds after their start; see confetctl render status';
+  'no host has reported: a single member without other hosts writes no reports, and others may have yet to start; see confetctl render status';

@@ -23,12 +23,11 @@ import { failure } from '../../exit-error.js';
 import { labeled } from '../../output/layout.js';
 import { abbreviateList, formatElapsed } from '../../progress.js';
 import { badArguments, type Invocation } from '../command.js';
-import { NO_HOSTS } from './reports.js';
+import { NO_HOSTS, printIgnored } from './reports.js';
 
 /** With more hosts than this, those with the same result share a line. */
 const MAX_HOST_LINES = 10;
 const MAX_NAMED_HOSTS = 10;
-const MAX_IGNORED = 5;
 
 /** The names of the hosts that the store has records of. Fails with an explanation if the user may not read them. */
 async function knownHosts(client: Client, kind: RequestKind): Promise<readonly string[]> {
@@ -143,18 +142,13 @@ const UNCOUNTED_TEXT = {
 };
 
 /** Says which hosts and records weren't counted. */
-export async function printUncounted({ deps }: Invocation, replies: Replies<RequestKind>): Promise<void> {
+export async function printUncounted(invocation: Invocation, replies: Replies<RequestKind>): Promise<void> {
   const uncounted = replies.uncounted.map(({ name, why }) => ({ name, message: UNCOUNTED_TEXT[why] }));
-  const more = replies.ignored.length - MAX_IGNORED;
-  const lines = [
-    ...groupByMessage(uncounted).map(
-      ({ names, message }) =>
-        `hosts not counted because ${message}: ${truncatedList(names, MAX_NAMED_HOSTS)}`,
-    ),
-    ...replies.ignored.slice(0, MAX_IGNORED).map(({ message }) => `warning: ${message}`),
-    ...(more > 0 ? [`warning: ${plural(more, 'more record')} ignored`] : []),
-  ];
-  for (const line of lines) await deps.stderr(`${printableLine(line)}\n`);
+  for (const { names, message } of groupByMessage(uncounted)) {
+    const line = `hosts not counted because ${message}: ${truncatedList(names, MAX_NAMED_HOSTS)}`;
+    await invocation.deps.stderr(`${printableLine(line)}\n`);
+  }
+  await printIgnored(invocation, replies.ignored);
 }
 
 /**

@@ -1,5 +1,12 @@
-import { type FleetHost, type FleetProblem, groupProblems } from '../../../fleet/index.js';
-import { printableLine, shellOperand } from '../../../lib/text/index.js';
+import {
+  bySeverity,
+  type FleetProblem,
+  groupProblems,
+  type Host,
+  hostState,
+  readDetails,
+} from '../../../fleet/index.js';
+import { printableLine, shellOperand, shellQuote } from '../../../lib/text/index.js';
 import { STATES } from '../../../proto/index.js';
 import { failure } from '../../exit-error.js';
 import { jsonLine } from '../../output/json-line.js';
@@ -7,7 +14,25 @@ import { textOrJson } from '../../output/printer.js';
 import { abbreviateList } from '../../progress.js';
 import { badArguments, command } from '../command.js';
 import { FILE_HELP, matchFiles } from '../files/selection.js';
-import { NO_HOSTS, readHosts, reportedReasonJson } from './reports.js';
+import { readHostsAndLag } from './lag.js';
+import { NO_HOSTS, printIgnored, reader, reportedReasonJson } from './reports.js';
+
+const DETAILS_LIMIT = { records: 100, bytes: 2_000_000 };
+/** Longer lists of hosts don't belong in a command line. */
+const MAX_FORGOTTEN = 3;
+const PENDING_ADVICE = 'to do: `confetctl fleet wait` returns when it is applied';
+
+interface Explanation {
+  readonly subject: string | undefined;
+  readonly problems: readonly FleetProblem[];
+  readonly offline: readonly string[];
+  /** Hosts that haven't reported the newest change of their keys. */
+  readonly lagging: readonly string[];
+  /** Hosts that have a problem, but whose details weren't read. */
+  readonly unread: readonly string[];
+  /** For each host that runs, its files that aren't up to date; undefined unless all of them are known. */
+  readonly running: readonly (readonly string[] | undefined)[];
+}
 
 export const fleetWhy = command({
   synopsis: '[HOST | FILE]',
@@ -16,50 +41,88 @@ export const fleetWhy = command({
     const [subject, ...more] = invocation.args;
     if (more.length > 0) throw badArguments('fleet why takes one host or file');
     const format = textOrJson(invocation.globals['write-out'], formatText, formatJson);
-    const hosts = await readHosts(await invocation.client());
-    if (hosts.length === 0) throw failure(NO_HOSTS);
-    const host = hosts.find(({ name }) => name === subject);
-    const offline = (host === undefined ? hosts : [host]).filter(({ isAlive }) => !isAlive);
-    const problems = selectProblems(groupProblems(hosts), subject, host);
-    // A file that is up to date everywhere isn't in any report, so its name can't be checked.
-    await invocation.print(
-      format(problems, subject === undefined || host !== undefined ? offline : [], subject),
+    const client = await invocation.client();
+    const { fleet, lagging } = await readHostsAndLag(client, invocation.deps.clock);
+    if (fleet.hosts.length === 0) throw failure(NO_HOSTS);
+    const named = fleet.hosts.find(({ name }) => name === subject);
+    const selected =
+      named === undefined ? fleet.hosts.filter(({ presence }) => presence !== 'stopped') : [named];
+    const affected = bySeverity(selected.filter(({ summary }) => summary && summary.state !== 'up_to_date'));
+    const details = await readDetails(reader(client), { ...fleet, hosts: affected }, DETAILS_LIMIT);
+    // For a host, the others that have the same details are named too.
+    const problems = groupProblems(
+      fleet.hosts
+        .filter((host) => host === named || host.presence !== 'stopped')
+        .map((host) => ({ host, details: details.of(host) })),
     );
+    const isFile = subject !== undefined && named === undefined;
+    const problemFiles = (host: Host): readonly string[] | undefined => {
+      if (lagging.has(host.name)) return undefined;
+      const files = hostState(host) === 'up_to_date' ? [] : details.of(host)?.files;
+      return files?.length === host.summary?.problems ? files?.map(({ dest }) => dest) : undefined;
+    };
+    await invocation.print(
+      format({
+        subject,
+        problems: isFile ? problemsOfFile(problems, subject) : problems,
+        offline: isFile ? [] : namesOf(selected.filter(({ presence }) => presence === 'offline')),
+        lagging: namesOf(selected.filter(({ name }) => lagging.has(name))),
+        unread: namesOf(affected.filter((host) => details.of(host) === undefined)),
+        running: fleet.hosts.filter(({ presence }) => presence === 'running').map(problemFiles),
+      }),
+    );
+    await printIgnored(invocation, [...fleet.ignored, ...details.ignored]);
   },
 });
 
-function selectProblems(
-  problems: readonly FleetProblem[],
-  subject: string | undefined,
-  host: FleetHost | undefined,
-): readonly FleetProblem[] {
-  if (subject === undefined) return problems;
-  if (host !== undefined) return problems.filter(({ hosts }) => hosts.includes(host.name));
+function namesOf(hosts: readonly Host[]): readonly string[] {
+  return hosts.map(({ name }) => name);
+}
+
+/** A file that is up to date everywhere isn't in any details, so its name can't be checked. */
+function problemsOfFile(problems: readonly FleetProblem[], subject: string): readonly FleetProblem[] {
   const files = problems.flatMap(({ dest, name = '', ...problem }) =>
     dest === undefined ? [] : [{ ...problem, dest, name }],
   );
   return matchFiles(files, subject);
 }
 
-function formatText(
-  problems: readonly FleetProblem[],
-  offline: readonly FleetHost[],
-  subject: string | undefined,
-): string {
-  const offlineNotes = offline.map(
-    ({ name }) =>
-      `${name} is offline: not running, or cut off from the store\n  to do: start its confetd; if the host no longer exists, run \`confetctl fleet forget ${shellOperand(name)}\`\n`,
-  );
+function formatText({ subject, problems, offline, lagging, unread, running }: Explanation): string {
   // Files are often blocked because of a failure on another host.
   const sorted = problems.toSorted((a, b) => STATES.indexOf(a.state) - STATES.indexOf(b.state));
-  const paragraphs = [...sorted.map(describeProblem), ...offlineNotes];
-  if (paragraphs.length > 0) return paragraphs.join('\n');
-  return subject === undefined
-    ? 'no host reports a problem\n'
-    : `${subject}: no host reports a problem with it\n`;
+  const paragraphs = [
+    ...sorted.map((problem) => describeProblem(problem, running)),
+    ...(offline.length === 0 ? [] : [describeOffline(offline)]),
+    ...(lagging.length === 0 ? [] : [describeLagging(lagging)]),
+    ...(unread.length === 0
+      ? []
+      : [[`the problems of ${abbreviateList(unread)} aren't shown: see \`confetctl fleet why HOST\``]]),
+  ];
+  const none =
+    subject === undefined ? 'no host reports a problem' : `${subject}: no host reports a problem with it`;
+  return (paragraphs.length > 0 ? paragraphs : [[none]])
+    .map((lines) => lines.map((line) => `${printableLine(line)}\n`).join(''))
+    .join('\n');
 }
 
-function describeProblem(problem: FleetProblem): string {
+function describeLagging(names: readonly string[]): readonly string[] {
+  return [
+    `${abbreviateList(names)} ${names.length === 1 ? "hasn't" : "haven't"} reported the newest change yet`,
+    `  ${PENDING_ADVICE}`,
+  ];
+}
+
+function describeOffline(names: readonly string[]): readonly string[] {
+  const options = names.some((name) => name.startsWith('-')) ? ['--'] : [];
+  const operands =
+    names.length > MAX_FORGOTTEN ? 'HOST...' : [...options, ...names.map(shellQuote)].join(' ');
+  return [
+    `${abbreviateList(names)} ${names.length === 1 ? 'is' : 'are'} offline: not running, or cut off from the store`,
+    `  to do: start confetd there; if a host no longer exists, run \`confetctl fleet forget ${operands}\``,
+  ];
+}
+
+function describeProblem(problem: FleetProblem, running: Explanation['running']): readonly string[] {
   const { dest, state, reason, hosts } = problem;
   const hostError = reason.code === 'HookFailed' ? 'a hook fails' : 'the configuration has an error';
   const heading = dest === undefined ? hostError : `${dest} ${state === 'failed' ? state : `is ${state}`}`;
@@ -67,23 +130,23 @@ function describeProblem(problem: FleetProblem): string {
   return [
     `${heading} on ${abbreviateList(hosts)}`,
     ...lines,
-    `  ${advice(problem)}`,
+    `  ${advice(problem, running)}`,
     ...suggestedCommands(problem),
-  ]
-    .map((line) => `${printableLine(line)}\n`)
-    .join('');
+  ];
 }
 
-function advice({ dest, state, reason, hosts, others }: FleetProblem): string {
+function advice({ dest, state, reason, hosts }: FleetProblem, running: Explanation['running']): string {
   const [host = ''] = hosts;
   if (reason.code === 'HookFailed')
     return `to do: correct its command on ${abbreviateList(hosts)}, or skip the changes that it fails on`;
   if (dest === undefined) return `to do: correct conf.d or the template on ${abbreviateList(hosts)}`;
-  if (state === 'pending') return 'to do: `confetctl fleet wait` returns when it is applied';
+  if (state === 'pending') return PENDING_ADVICE;
   if (state !== 'failed') return `to do: \`confetctl render status\` on ${host} says how to release it`;
+  const others = running.filter((dests) => dests?.includes(dest) === false).length;
   if (others > 0)
     return `to do: ${others} other ${others === 1 ? 'host has' : 'hosts have'} no problem with it, so look at ${abbreviateList(hosts)}`;
-  return 'to do: no host accepts the change, so correct or undo it: see `confetctl history` and `confetctl rollback`';
+  const isEverywhere = running.every((dests) => dests !== undefined);
+  return `to do: ${isEverywhere ? 'no host accepts the change, so correct or undo it' : 'correct or undo the change'}: see \`confetctl history\` and \`confetctl rollback\``;
 }
 
 /**
@@ -98,9 +161,11 @@ function suggestedCommands({ dest, state, hosts }: FleetProblem): readonly strin
   ];
 }
 
-function formatJson(problems: readonly FleetProblem[], offline: readonly FleetHost[]): string {
+function formatJson({ problems, offline, lagging, unread }: Explanation): string {
   return jsonLine({
-    offline: offline.map(({ name }) => name),
+    offline,
+    lagging,
+    omitted: unread,
     problems: problems.map(({ dest = null, state, reason, hosts }) => ({
       dest,
       state,

@@ -16,16 +16,14 @@ export function ClusterPage() {
 
 function Members() {
   const members = (cluster.value?.members ?? []).toSorted((a, b) => a.name.localeCompare(b.name));
-  const isOffline = (name: string) => hosts.value.some(({ host }) => host.name === name && !host.isAlive);
+  const presence = new Map(hosts.value.map(({ host }) => [host.name, host.presence]));
+  const describeRole = (name: string, role: string) => {
+    const state = presence.get(name) ?? 'running';
+    return state === 'running' ? role : <StatusBadge badge={state}>{state}</StatusBadge>;
+  };
   const rows = members.map(({ id, name, role, clientUrls, peerUrls }) => [
     name || 'not started',
-    isOffline(name) ? (
-      <StatusBadge key="role" badge="offline">
-        offline
-      </StatusBadge>
-    ) : (
-      role
-    ),
+    describeRole(name, role),
     <code key="id">{id}</code>,
     <code key="client">{clientUrls.join(' ')}</code>,
     <code key="peer">{peerUrls.join(' ')}</code>,

@@ -7,7 +7,8 @@ import { type FileDetails, fetchFileWithTexts, toState } from '../../api/render.
 import { decodeUtf8, displayOutput } from '../../model/bytes.js';
 import { parseUnifiedDiff } from '../../model/diff.js';
 import { copiesOf } from '../../model/grid.js';
-import type { HostView } from '../../model/host.js';
+import { fileBadge, type HostView } from '../../model/host.js';
+import { declaredPath } from '../../model/paths.js';
 import { capitalize } from '../../model/text.js';
 import { linkTo } from '../../route.js';
 import { changes, hosts, isServingHost, localStatus, problems } from '../../state.js';
@@ -47,7 +48,7 @@ export function FilePage({ name, dest }: FileProps) {
         </h1>
         <OtherHosts name={name} dest={dest} />
       </section>
-      {!view.host.isAlive ? (
+      {!view.isRunning ? (
         <p>{name} has stopped reporting, so the state of this file is unknown.</p>
       ) : isServingHost(name) ? (
         <LocalFile view={view} dest={dest} />
@@ -64,14 +65,12 @@ const MAX_HOSTS = 16;
 /** The same file on other hosts, those with a problem first. */
 function OtherHosts({ name, dest }: FileProps) {
   const paths = copiesOf([dest], hosts.value);
-  const all = hosts.value.flatMap(({ host, badges }) => {
-    const path = [...badges.keys(), ...host.files].find((file) => paths.has(file));
-    if (path === undefined) return [];
-    return {
-      host: host.name,
-      path,
-      badge: host.isAlive ? (badges.get(path) ?? 'up_to_date') : 'offline',
-    } as const;
+  const all = hosts.value.flatMap((view) => {
+    const { host, files, badges } = view;
+    // A host doesn't say which items of a for_each it has, unless they have a problem.
+    const path = [...paths].find((file) => badges.has(file) || files.includes(file));
+    if (path === undefined && host.name !== name) return [];
+    return { host: host.name, path: path ?? dest, badge: fileBadge(view, path ?? dest) };
   });
   if (all.length < 2) return null;
   const chosen = new Set(
@@ -110,19 +109,21 @@ interface HostFileProps {
 }
 
 /** A file of another host: its reported state, and the command that shows its details there. */
-function RemoteFile({ view: { host, badges }, dest }: HostFileProps) {
-  const { name, report, files } = host;
-  // A report lists a limited number of files. If it is truncated, a file that it omits isn't necessarily up to date.
-  const isComplete =
-    report !== undefined &&
-    report.problemCount + report.pending <= report.files.length + report.waiting.length;
-  const isKnown = badges.has(dest) || (isComplete && files.includes(dest));
-  const waiting = report?.waiting.find((file) => file.dest === dest)?.reason.message;
+function RemoteFile({ view, dest }: HostFileProps) {
+  const { name } = view.host;
+  const badge = fileBadge(view, dest);
+  const isKnown = badge !== 'unknown' && (view.badges.has(dest) || view.files.includes(dest));
+  const pattern = declaredPath(view.files, dest);
   return (
     <div class="columns">
       <div>
         {isKnown ? (
-          <FileState name={name} dest={dest} waiting={waiting} />
+          <FileState view={view} dest={dest} />
+        ) : pattern !== dest && badge === 'up_to_date' ? (
+          <p>
+            {name} reports no problem with this file, but doesn’t say which files of <code>{pattern}</code> it
+            has.
+          </p>
         ) : (
           <p>The report of {name} doesn’t say what state this file is in.</p>
         )}
@@ -143,18 +144,17 @@ function RemoteFile({ view: { host, badges }, dest }: HostFileProps) {
 
 /** A file of the serving host, whose details the page can fetch. */
 function LocalFile({ view, dest }: HostFileProps) {
-  const { name, report } = view.host;
+  const { name } = view.host;
   const refreshCount = useSignal(0);
-  // The details are fetched again when the host's state changes, not for every revision.
+  // The details are fetched again when the file's state changes, not for every revision.
+  const { subtrees = [], status } = localStatus.value?.resources.find((file) => file.dest === dest) ?? {};
   const newest =
-    changes.value?.find(({ key }) => inKeyRanges(report?.subtrees ?? [], decodeUtf8(key) ?? ''))?.revision ??
-    0;
-  const hasApplied = (report?.revision ?? 0) >= newest;
-  const problemKey = JSON.stringify(report?.files.find((file) => file.dest === dest));
-  const waiting = report?.waiting.find((file) => file.dest === dest)?.reason.message;
+    changes.value?.find(({ key }) => inKeyRanges(subtrees, decodeUtf8(key) ?? ''))?.revision ?? 0;
+  const hasApplied = (status?.appliedRevision ?? 0) >= newest;
+  const stateKey = JSON.stringify([status?.reason, status?.warnings]);
   // A change of the template or a repair rewrites the file without a change of keys.
   const swaps = localStatus.value?.swaps.get(dest);
-  const inputs = [newest, hasApplied, problemKey, waiting, swaps, refreshCount.value];
+  const inputs = [newest, hasApplied, stateKey, swaps, refreshCount.value];
   const { value: details, error } = useAsync(() => fetchFileWithTexts(dest), inputs);
   const refresh = () => {
     refreshCount.value++;
@@ -162,7 +162,7 @@ function LocalFile({ view, dest }: HostFileProps) {
   return (
     <div class="columns">
       <div>
-        <FileState name={name} dest={dest} details={details} waiting={waiting} refresh={refresh} />
+        <FileState view={view} dest={dest} details={details} refresh={refresh} />
         {error !== '' && (
           <p class="alert" role="alert">
             The details couldn’t be loaded: {error}{' '}
@@ -185,23 +185,22 @@ function LocalFile({ view, dest }: HostFileProps) {
   );
 }
 
-interface FileStateProps extends FileProps {
+interface FileStateProps extends HostFileProps {
   readonly details?: FileDetails | undefined;
-  /** Why the file waits, if its host has reported that. */
-  readonly waiting: string | undefined;
   readonly refresh?: () => void;
 }
 
-function FileState({ name, dest, details, waiting, refresh }: FileStateProps) {
+function FileState({ view, dest, details, refresh }: FileStateProps) {
+  const { name } = view.host;
   const problem = problems.value.find(
     (candidate) => candidate.hosts.includes(name) && candidate.dests.includes(dest),
   );
   const { status, service } = details?.status ?? {};
   if (problem === undefined) {
     // The details may be newer than the host's report.
-    const badge = waiting !== undefined ? 'pending' : status === undefined ? 'up_to_date' : toState(status);
-    const reason = waiting ?? status?.reason?.message;
-    const reported = hosts.value.find(({ host }) => host.name === name)?.host.report?.warnings ?? [];
+    const badge = status === undefined ? fileBadge(view, dest) : toState(status);
+    const reason = (status ?? view.details?.files.find((file) => file.dest === dest))?.reason?.message;
+    const reported = view.details?.warnings ?? [];
     const warnings =
       status === undefined
         ? reported.flatMap((warning) => (warning.dest === dest ? [warning.reason] : []))

@@ -3,6 +3,7 @@ import { stateText } from '../../../proto/index.js';
 import { BADGES_BY_SEVERITY } from '../../model/badges.js';
 import { type Cell, type Column, countBadges, gridColumns, gridRows, type Row } from '../../model/grid.js';
 import type { HostView } from '../../model/host.js';
+import { isPattern } from '../../model/paths.js';
 import { linkTo } from '../../route.js';
 import { cluster } from '../../state.js';
 import { BadgeIcon, StatusBadge } from '../badge.js';
@@ -54,13 +55,13 @@ export function Grid({ hosts }: { readonly hosts: readonly HostView[] }) {
 function Legend({ hosts }: { readonly hosts: readonly HostView[] }) {
   const counts = countBadges(hosts);
   const shown = BADGES_BY_SEVERITY.toReversed().filter(
-    (badge) => badge === 'up_to_date' || counts[badge] > 0,
+    (badge) => badge === 'up_to_date' || Boolean(counts[badge]),
   );
   return (
     <div class="legend">
       {shown.map((badge) => (
         <StatusBadge key={badge} badge={badge}>
-          {counts[badge].toLocaleString('en')} {badge === 'offline' ? 'unknown' : stateText(badge)}
+          {counts[badge]?.toLocaleString('en')} {stateText(badge)}
         </StatusBadge>
       ))}
     </div>
@@ -104,8 +105,8 @@ function GridRow({ row, columns }: { readonly row: Row; readonly columns: readon
   const isOpen = useSignal(false);
   const [first] = row.hosts;
   if (first === undefined) return null;
-  const { name, report } = first.host;
-  const upToDateCount = (report?.total ?? 0) - first.badges.size;
+  const { name, presence } = first.host;
+  const upToDateCount = countBadges([first]).up_to_date ?? 0;
   const isMember = cluster.value?.members.some((member) => member.name === name);
   return (
     <tr class={isOpen.value ? 'expanded' : ''}>
@@ -116,15 +117,15 @@ function GridRow({ row, columns }: { readonly row: Row; readonly columns: readon
           <a {...linkTo({ view: 'host', host: name })}>{name}</a>
         )}{' '}
         <small>{hostNote(row, isMember ? name : undefined)}</small>
-        {row.badge !== 'offline' && upToDateCount > 0 && (
+        {upToDateCount > 0 && (
           <Toggle isOpen={isOpen} class="more">
             {upToDateCount} up to date
           </Toggle>
         )}
       </th>
-      {row.badge === 'offline' ? (
+      {presence !== 'running' ? (
         <td colSpan={columns.length}>
-          <StatusBadge badge="offline">offline</StatusBadge>
+          <StatusBadge badge={presence}>{presence}</StatusBadge>
         </td>
       ) : (
         row.cells.map((cell, index) => (
@@ -139,9 +140,8 @@ function GridRow({ row, columns }: { readonly row: Row; readonly columns: readon
 
 /** Returns the note beside a host's name. `member` is the host's name if it is a member of the cluster. */
 function hostNote({ hosts, badge }: Row, member: string | undefined): string {
-  if (badge === 'pending') return 'pending';
-  if (hosts.length > 1) return 'identical';
-  if (badge === 'failed') return 'failed';
+  if (badge !== undefined && badge !== 'offline' && badge !== 'stopped') return stateText(badge);
+  if (hosts.length > 1) return badge === undefined ? 'identical' : '';
   if (member === undefined) return '';
   return member === cluster.value?.leader ? 'leader' : 'member';
 }
@@ -155,13 +155,18 @@ interface GridCellProps {
 function GridCell({ cell: { badge, count, files }, host, name }: GridCellProps) {
   const [file = ''] = files;
   const target =
-    files.length === 1 ? ({ view: 'file', host, dest: file } as const) : ({ view: 'host', host } as const);
+    files.length === 1 && !isPattern(file)
+      ? ({ view: 'file', host, dest: file } as const)
+      : ({ view: 'host', host } as const);
   const label = stateText(badge);
   return (
     // Tab stops only at files that aren't up to date; the arrow keys reach all files.
     <a {...linkTo(target)} class={`badge ${badge}`} tabIndex={badge === 'up_to_date' ? -1 : 0}>
       <BadgeIcon badge={badge} />
-      <b>{name}</b> <span>{files.length > 1 && badge !== 'up_to_date' ? `${count} ${label}` : label}</span>
+      <b>{name}</b>{' '}
+      <span>
+        {files.length > 1 && badge !== 'up_to_date' && badge !== 'unknown' ? `${count} ${label}` : label}
+      </span>
     </a>
   );
 }

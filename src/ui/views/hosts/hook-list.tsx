@@ -18,7 +18,7 @@ export function Hooks({ views }: { readonly views: readonly HostView[] }) {
     states.map(({ badge, hosts }) => (
       <div key={badge}>
         <StatusBadge badge={badge}>
-          {badge === 'offline' ? 'unknown' : stateText(badge)}
+          {stateText(badge)}
           {views.length > 1 && ` on ${formatList(hosts)}`}
         </StatusBadge>
       </div>

@@ -1,21 +1,36 @@
 import { stateText } from '../../../proto/index.js';
-import { mostSevere } from '../../model/badges.js';
+import { displayOutput } from '../../model/bytes.js';
+import { fileBadge } from '../../model/host.js';
+import { isPattern } from '../../model/paths.js';
 import { linkTo } from '../../route.js';
-import { hosts, problems } from '../../state.js';
+import { hosts, isServingHost, localStatus, problems } from '../../state.js';
 import { StatusBadge } from '../badge.js';
 import { Hooks } from './hook-list.js';
 import { Problems, Warnings } from './problems.js';
+
+/** More files would make the page slow. */
+const MAX_FILES = 2_000;
 
 /** One host: its problems and its files. */
 export function HostPage({ name }: { readonly name: string }) {
   const view = hosts.value.find(({ host }) => host.name === name);
   if (view === undefined) return <h1>There is no host named {name}</h1>;
-  const { host, badges } = view;
+  const { host, badges, details, resources } = view;
   const hostProblems = problems.value.filter((problem) => problem.hosts.includes(name));
-  const files = [...new Set([...badges.keys(), ...host.files])];
-  const unlistedCount = (host.report?.total ?? files.length) - files.length;
-  const reasons = new Map(host.report?.waiting.map(({ dest, reason }) => [dest, reason.message]));
-  const state = host.isAlive ? mostSevere(badges.values()) : 'offline';
+  const { summary, presence } = host;
+  // Only the serving host names the items of a for_each.
+  const own = isServingHost(name) ? localStatus.value?.resources.map(({ dest }) => dest).sort() : undefined;
+  const files = [...new Set([...badges.keys(), ...(own ?? view.files)])].filter(
+    (file) => !own || !isPattern(file),
+  );
+  const pending = details?.files.filter(({ state }) => state === 'pending');
+  const reasons = new Map(pending?.map(({ dest, reason }) => [dest, reason.message]));
+  const facts = summary && [
+    `${summary.files} ${summary.files === 1 ? 'file' : 'files'}`,
+    summary.version && `confetd ${summary.version}`,
+    summary.digest && `configuration ${summary.digest}`,
+    presence === 'stopped' && 'stopped',
+  ];
   return (
     <>
       <section>
@@ -24,28 +39,32 @@ export function HostPage({ name }: { readonly name: string }) {
         </p>
         <h1>{name}</h1>
         <p class="muted">
-          {host.report === undefined
-            ? 'The host’s report has the format of a newer version of confetd.'
-            : `${host.report.total} ${host.report.total === 1 ? 'file' : 'files'}`}
+          {displayOutput(
+            facts?.filter((fact) => fact).join(', ') ?? 'The host has no report that this page can read.',
+          )}
         </p>
-        <Problems problems={hostProblems} offline={state === 'offline' ? [view] : []} />
+        <Problems problems={hostProblems} offline={presence === 'offline' ? [view] : []} />
         <Warnings views={[view]} />
       </section>
       <section>
         <h2>Files</h2>
         <ul class="list">
-          {files.map((file) => {
-            const badge = badges.get(file) ?? 'up_to_date';
+          {files.slice(0, MAX_FILES).map((file) => {
+            const badge = fileBadge(view, file);
             return (
               <li key={file}>
-                <a {...linkTo({ view: 'file', host: name, dest: file })}>
-                  <code>{file}</code>
-                </a>
+                {isPattern(file) ? (
+                  <code title="One file for each item of a for_each">{file}</code>
+                ) : (
+                  <a {...linkTo({ view: 'file', host: name, dest: file })}>
+                    <code>{file}</code>
+                  </a>
+                )}
                 <StatusBadge badge={badge}>{reasons.get(file) ?? stateText(badge)}</StatusBadge>
               </li>
             );
           })}
-          {unlistedCount > 0 && <li class="muted">and {unlistedCount} more</li>}
+          {(files.length > MAX_FILES || (!own && resources?.truncated)) && <li class="muted">and more</li>}
         </ul>
       </section>
       <Hooks views={[view]} />

@@ -1,28 +1,41 @@
+import { describeTotals } from '../../../fleet/index.js';
 import { ALL_KEYS, isInRange, type KeyRange, RESERVED } from '../../../lib/index.js';
+import { viewState } from '../../model/host.js';
 import { withoutHaltedRollouts } from '../../model/problems.js';
-import { changes, cluster, heading, hosts, localStatus, problems, session } from '../../state.js';
+import { formatList } from '../../model/text.js';
+import { changes, cluster, fleet, heading, hosts, localStatus, problems, session } from '../../state.js';
 import { Changes } from '../changes.js';
+import { Drift } from './drift.js';
 import { Grid } from './grid.js';
 import { Hooks } from './hook-list.js';
-import { Problems, Warnings } from './problems.js';
+import { FileWarning, Problems, Warnings } from './problems.js';
+
+const MAX_IGNORED = 5;
 
 /** The default view: problems, all files on all hosts, and recent changes. */
 export function OverviewPage() {
   const { value: views } = hosts;
-  const hasFiles = views.some(({ host }) => (host.report?.total ?? 0) > 0);
-  const hasHooks = views.some(({ host }) => (host.report?.hooks?.length ?? 0) > 0);
+  const hasFiles = views.some(({ host }) => (host.summary?.files ?? 0) > 0);
+  const hasHooks = views.some(({ host }) => (host.summary?.hooks ?? 0) > 0);
   const canRead = (keys: KeyRange) =>
     session.value?.access.readable.some((range) => isInRange(keys, range)) === true;
-  if (!hasFiles && !hasHooks && problems.value.length === 0 && canRead(ALL_KEYS))
+  const { hosts: reporting, ignored } = fleet.value;
+  const stopped = views.filter(({ host }) => host.presence === 'stopped').map(({ host }) => host.name);
+  if (!hasFiles && !hasHooks && problems.value.length + ignored.length === 0 && canRead(ALL_KEYS))
     return localStatus.value === undefined ? <StoreOnly /> : <GettingStarted />;
   return (
     <>
       <section>
         <h1>
-          {hasFiles || hasHooks || problems.value.length > 0
+          {hasFiles || hasHooks || problems.value.length > 0 || canRead(ALL_KEYS)
             ? heading.value
             : 'No file uses the keys that you can read'}
         </h1>
+        {reporting.length > 0 && (
+          <p class="muted">
+            {describeTotals(views.map(viewState))}.{stopped.length > 0 && ` Stopped: ${formatList(stopped)}.`}
+          </p>
+        )}
         {!canRead(RESERVED) && (cluster.value?.members.length ?? 0) > 1 && (
           <p class="muted">
             You see only the files of {cluster.value?.name}. All hosts are shown to users with the permission{' '}
@@ -31,9 +44,16 @@ export function OverviewPage() {
         )}
         <Problems
           problems={withoutHaltedRollouts(problems.value)}
-          offline={views.filter(({ host }) => !host.isAlive)}
+          offline={views.filter(({ host }) => host.presence === 'offline')}
         />
         <Warnings views={views} />
+        {ignored.slice(0, MAX_IGNORED).map(({ key, message }) => (
+          <FileWarning key={key} message={message} />
+        ))}
+        {ignored.length > MAX_IGNORED && (
+          <p class="muted">and {ignored.length - MAX_IGNORED} more ignored records</p>
+        )}
+        <Drift views={views} />
       </section>
       {hasFiles && <Grid hosts={views} />}
       <Hooks views={views} />

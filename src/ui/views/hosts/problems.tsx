@@ -137,7 +137,7 @@ function HostNames({ names }: { readonly names: readonly string[] }) {
 function OfflineHostsCard({ views }: { readonly views: readonly HostView[] }) {
   const names = views.map(({ host }) => host.name);
   const [first] = views;
-  const report = views.length === 1 ? first?.host.report : undefined;
+  const summary = views.length === 1 ? first?.host.summary : undefined;
   // The last change of the host's liveness key is the expiry of its lease.
   const { value } = useAsync(
     () => fetchHistory({ key: encodeUtf8(ALIVE_PREFIX + names[0]), end: '' }, 1),
@@ -158,15 +158,15 @@ function OfflineHostsCard({ views }: { readonly views: readonly HostView[] }) {
         </span>
       </h2>
       <p>
-        {report === undefined
+        {summary === undefined
           ? 'The current state of the files is unknown.'
-          : `At its last report, it had ${report.total - report.problemCount - report.pending} of ${report.total} ${report.total === 1 ? 'file' : 'files'} up to date.`}
+          : `At its last report, it had ${summary.files - summary.problems} of ${summary.files} ${summary.files === 1 ? 'file' : 'files'} up to date.`}
       </p>
       <div class="remediation">
         <p>
           Check that the {names.length === 1 ? 'host is' : 'hosts are'} up and that confetd is running. To
           remove a host that no longer exists, run confetctl fleet forget{' '}
-          {names.length === 1 ? shellOperand(names[0] ?? '') : 'HOST'}.
+          {names.length === 1 ? shellOperand(names[0] ?? '') : 'HOST...'}.
         </p>
       </div>
     </article>

@@ -1,13 +1,14 @@
 import { mayReadElsewhere } from '../../../fleet/index.js';
 import type { ByteString } from '../../../lib/index.js';
-import { inKeyRanges } from '../../../render/backends/index.js';
 import { toNumber } from '../../api/gateway.js';
 import type { KeyWrite } from '../../api/kv.js';
 import { fetchPreview, isRejectedPreview, type Preview, type PreviewedFile } from '../../api/render.js';
 import { decodeUtf8, displayOutput } from '../../model/bytes.js';
 import { parseUnifiedDiff } from '../../model/diff.js';
 import { copiesOf } from '../../model/grid.js';
+import { readsKey } from '../../model/host.js';
 import { type FileImpact, fileImpact, keptRevision } from '../../model/impact.js';
+import { findFile } from '../../model/paths.js';
 import { formatList } from '../../model/text.js';
 import { MAX_TXN_KEYS, type Transaction } from '../../model/transactions.js';
 import { fetchChangesSince } from '../../recent-changes.js';
@@ -138,9 +139,8 @@ interface PreviewedFilesProps extends Pick<ChangePreviewProps, 'impact' | 'write
 
 function PreviewedFiles({ preview, impact, writes }: PreviewedFilesProps) {
   const { files = [], more, errors = [], unread_keys: unreadKeys = [] } = preview;
-  const reporting = hosts.value.map(({ host }) => host);
-  const local = reporting.find(({ name }) => isServingHost(name))?.name ?? '';
-  const unread = unreadKeys.filter((key) => !mayReadElsewhere(reporting, local, key));
+  const local = hosts.value.find(({ host }) => isServingHost(host.name))?.host.name ?? '';
+  const unread = unreadKeys.filter((key) => !mayReadElsewhere(hosts.value, local, key));
   const count = impact.files.length + toNumber(more);
   const hostNames = impact.hosts;
   const otherHosts = hostsWithOtherFiles(files, writes);
@@ -260,7 +260,7 @@ function hostsWithFiles(files: readonly PreviewedFile[]): readonly string[] {
     hosts.value,
   );
   return hosts.value
-    .filter(({ host }) => host.files.some((file) => dests.has(file)))
+    .filter(({ files: paths }) => findFile(paths, dests) !== undefined)
     .map(({ host }) => host.name);
 }
 
@@ -272,9 +272,6 @@ function hostsWithOtherFiles(
   const covered = new Set([...hostsWithFiles(files), cluster.value?.name]);
   const keys = writes.flatMap(({ key }) => decodeUtf8(key) ?? []);
   return hosts.value
-    .filter(
-      ({ host: { name, report } }) =>
-        !covered.has(name) && keys.some((key) => inKeyRanges(report?.subtrees ?? [], key)),
-    )
+    .filter((view) => !covered.has(view.host.name) && readsKey(view, keys))
     .map(({ host }) => host.name);
 }

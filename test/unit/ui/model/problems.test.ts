@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { HostReport } from '../../../../src/fleet/report.js';
-import { hostBadge, hostsThatSkip, toHostView } from '../../../../src/ui/model/host.js';
+import type { HostDetails } from '../../../../src/fleet/hosts/details.js';
+import { hostBadge, hostsThatSkip } from '../../../../src/ui/model/host.js';
 import {
   findProblems,
   findWarnings,
@@ -24,18 +24,14 @@ test.each([
     '2 files failed on 2 hosts, 1 is blocked on a',
     [host('a', ['/x', '/y'], [failed('/x'), edited('/y')]), host('b', ['/x', '/y'], [failed('/y')])],
   ],
-  ['Host b is offline', [host('a', ['/x']), host('b', ['/x'], [], { isAlive: false })]],
+  ['Host b is offline', [host('a', ['/x']), host('b', ['/x'], [], { presence: 'offline' })]],
 ])('the heading summarizes all hosts: %s', (heading, views) => {
   expect(headingFor(...views)).toBe(heading);
 });
 
 test('a failed hook is a problem of its host, but not an error of the configuration', () => {
-  const { host: healthy } = host('a', ['/x']);
   const reason = { code: 'HookFailed', message: 'exit 1' } as const;
-  const hooks = [
-    { name: 'notify#1', state: 'failed', revision: 1, wanted: 2, reason, subtrees: [''] },
-  ] as const;
-  const view = toHostView({ ...healthy, report: healthy.report && { ...healthy.report, hooks } });
+  const view = host('a', ['/x'], [], { details: { hooks: [{ name: 'notify#1', state: 'failed', reason }] } });
   expect([headingFor(view), hostBadge(view)]).toEqual(['A hook fails on a', 'failed']);
 });
 
@@ -117,13 +113,9 @@ test('a host that waits for a rollout slot shows the reported files as waiting, 
 });
 
 test('warnings qualify the heading, and are listed once for all hosts', () => {
-  const withReport = (name: string, fields: Partial<HostReport>) => {
-    const { host: healthy } = host(name, ['/x']);
-    return toHostView({ ...healthy, report: healthy.report && { ...healthy.report, ...fields } });
-  };
+  const withReport = (name: string, details: Partial<HostDetails>) => host(name, ['/x'], [], { details });
   const stopped = {
     warnings: [{ dest: '/x', reason: { code: 'NotRunning', message: 'stopped' } }],
-    caveats: [{ caveat: 'unconfirmed', subtrees: [''] }],
   } as const;
   const views = [withReport('a', stopped), withReport('b', stopped)];
   expect(headingFor(...views)).toBe(

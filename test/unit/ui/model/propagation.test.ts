@@ -9,7 +9,7 @@ test('a change shows which hosts have applied it, and which have failed', () => 
     host('b', ['/x'], [failedFile]),
     // It has an earlier version of the file.
     host('c', ['/x'], [{ ...failedFile, state: 'blocked' }]),
-    host('silent', ['/x'], [], { isAlive: false }),
+    host('silent', ['/x'], [], { presence: 'offline' }),
   ];
   const resource = {
     dest: '/x',
@@ -52,7 +52,7 @@ test('a file has applied a change although another file of its host waits for a 
     resources: [{ dest: '/db.conf', name: '', status: undefined, cause: undefined, subtrees: ['/db'] }],
   };
   const done = (view: ReturnType<typeof host>) =>
-    changePropagation({ keys: ['/db/a'], revision: 8 }, local, [view]).done;
+    changePropagation({ keys: ['/db/a'], revision: 7 }, local, [view]).done;
   expect(done(waitingHost('a'))).toBe(1);
   // The file may be among the pending ones that the report leaves out.
   expect(done(waitingHost('a', 2))).toBe(0);

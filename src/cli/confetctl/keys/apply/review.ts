@@ -1,7 +1,13 @@
 // What `apply` and `put --check` do before they write: show the changes, and have a host check its files with them.
 
 import type { Client } from '../../../../client/index.js';
-import { type FleetHost, mayReadElsewhere } from '../../../../fleet/index.js';
+import {
+  type HostWithResources,
+  mayReadElsewhere,
+  readFleet,
+  readResources,
+  sensitiveSubtrees,
+} from '../../../../fleet/index.js';
 import { codeOf, messageOf } from '../../../../lib/index.js';
 import { byteText, humanBytes } from '../../../../lib/text/index.js';
 import { type Finding, findingOfProposal, type Strictness } from '../../../../proto/index.js';
@@ -10,7 +16,7 @@ import { failure } from '../../../exit-error.js';
 import { formatElapsed } from '../../../progress.js';
 import { enforceContract } from '../../change.js';
 import type { Invocation } from '../../command.js';
-import { parseHostReports, RESERVED_RANGE } from '../../hosts/reports.js';
+import { reader } from '../../hosts/reports.js';
 import type { Report } from '../../report.js';
 import type { KeyChange } from './plan.js';
 import {
@@ -39,13 +45,12 @@ export async function review(
   skipped?: SkippedCheck,
 ): Promise<void> {
   const client = await invocation.client();
-  const reports = await client.range(RESERVED_RANGE).catch(undefinedFor('permission_denied'));
-  const hosts = reports && parseHostReports(reports.kvs);
+  const hosts = await readHosts(client).catch(undefinedFor('permission_denied'));
   const outcome = skipped ?? (await check(invocation, changes, hosts ?? []));
   const files = outcome.type === 'checked' ? outcome.response.files : [];
   // A file that the changes would create isn't in the status of its host yet.
   const sensitive = [
-    ...(await sensitiveSubtrees(client, hosts)),
+    ...(await maskedSubtrees(client, hosts)),
     ...files.flatMap((file) => (file.sensitive ? file.subtrees : [])),
   ];
   const isMasked = (key: Buffer): boolean => inSubtrees(sensitive, byteText(key));
@@ -58,6 +63,12 @@ export async function review(
     const advice = finding === 'unchecked' ? 'see why above' : 'correct the keys';
     return `nothing was written, because ${clause}${where}: ${advice}, or skip the checks with --check=false`;
   });
+}
+
+async function readHosts(client: Client): Promise<readonly HostWithResources[]> {
+  const fleet = await readFleet(reader(client));
+  const resources = await readResources(reader(client), fleet);
+  return fleet.hosts.map((host) => ({ host, resources: resources.of(host) }));
 }
 
 function findingsOf(outcome: CheckOutcome): readonly Finding[] {
@@ -91,7 +102,7 @@ export function tooLargeToCheck(changes: readonly KeyChange[], maxBytes: number)
 async function check(
   invocation: Invocation,
   changes: readonly KeyChange[],
-  hosts: readonly FleetHost[],
+  hosts: readonly HostWithResources[],
 ): Promise<CheckOutcome> {
   const client = await invocation.client();
   const keys = changes.map(({ key, value }) => ({ key, value }));
@@ -112,15 +123,14 @@ async function check(
 const NO_FILES = 'this server renders no files; to check them, use the endpoint of a host that does';
 
 /** Returns the keys that a sensitive file or hook of any host may read; `''`, every key, if that is unknown. */
-async function sensitiveSubtrees(
+async function maskedSubtrees(
   client: Client,
-  hosts: readonly FleetHost[] | undefined,
+  hosts: readonly HostWithResources[] | undefined,
 ): Promise<readonly string[]> {
   const local = await client.renderStatus().catch(undefinedFor('unimplemented'));
   if (hosts === undefined && (local === undefined || (await client.memberList()).members.length > 1))
     return [''];
-  const reported = (hosts ?? []).flatMap(({ report }) => report?.sensitive ?? []);
-  return [...new Set([...(local?.sensitiveSubtrees ?? []), ...reported])];
+  return [...new Set([...(local?.sensitiveSubtrees ?? []), ...sensitiveSubtrees(hosts ?? [])])];
 }
 
 function undefinedFor(code: 'unimplemented' | 'permission_denied'): (error: unknown) => undefined {

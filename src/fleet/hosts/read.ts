@@ -1,0 +1,68 @@
+// How commands read the records of hosts. The page does the same through the JSON gateway.
+
+import { codeOf } from '../../lib/index.js';
+import { bytesOf } from '../../lib/text/index.js';
+import { rangeOp } from '../../proto/index.js';
+import { ALIVE_PREFIX, HOSTS_PREFIX } from '../keys.js';
+import { type Entry, type FleetApi, toEntry, withPrefix } from '../records/api.js';
+import type { HostDetails } from './details.js';
+import { type Host, type HostList, listHosts } from './list.js';
+import { ALL_RESOURCES, type HostResources } from './resources.js';
+import { type ReadKeys, type ReadLimit, SharedRecords } from './shared-records.js';
+
+type Api = Pick<FleetApi, 'txn'>;
+
+/** The hosts as they were at a revision. */
+export interface Fleet extends HostList {
+  readonly revision: number;
+}
+
+/** Reads every host's summary, which is about 200 bytes. */
+export async function readFleet(api: Api): Promise<Fleet> {
+  const { entries, revision } = await readRanges(api, [ALIVE_PREFIX, HOSTS_PREFIX].map(withPrefix));
+  return { ...listHosts(entries), revision };
+}
+
+/** Reads the details of the first hosts, at the revision of their summaries. Equal details count once. */
+export function readDetails(
+  api: Api,
+  { hosts, revision }: { readonly hosts: readonly Host[]; readonly revision: number },
+  limit: ReadLimit,
+): Promise<SharedRecords<HostDetails>> {
+  return SharedRecords.details().load(hosts, keysAt(api, revision), limit);
+}
+
+/** Like {@link readDetails}, for what their conf.d declares. */
+export function readResources(
+  api: Api,
+  { hosts, revision }: { readonly hosts: readonly Host[]; readonly revision: number },
+  limit = ALL_RESOURCES,
+): Promise<SharedRecords<HostResources>> {
+  return SharedRecords.resources().load(hosts, keysAt(api, revision), limit);
+}
+
+function keysAt(api: Api, revision: number): ReadKeys {
+  return async (keys) => {
+    const requests = keys.map((key) => ({ key: bytesOf(key), revision }));
+    // The revision may have been compacted meanwhile. A newer record is recognized by its hash.
+    const { entries } = await readRanges(api, requests).catch((error: unknown) => {
+      if (codeOf(error) !== 'out_of_range') throw error;
+      return readRanges(
+        api,
+        requests.map(({ key }) => ({ key })),
+      );
+    });
+    return entries;
+  };
+}
+
+async function readRanges(
+  api: Api,
+  requests: readonly Parameters<typeof rangeOp>[0][],
+): Promise<{ readonly entries: readonly Entry[]; readonly revision: number }> {
+  const { header, responses } = await api.txn({ compare: [], success: requests.map(rangeOp), failure: [] });
+  const kvs = responses.flatMap(({ response }) =>
+    response?.$case === 'responseRange' ? response.value.kvs : [],
+  );
+  return { entries: kvs.map(toEntry), revision: header?.revision ?? 0 };
+}

@@ -1,0 +1,56 @@
+// What `fleet status` and the page say about all hosts, from their summaries alone.
+
+import { plural } from '../../lib/text/index.js';
+import { stateText } from '../../proto/index.js';
+import type { Host } from './list.js';
+
+/** The most severe first. */
+export const HOST_STATES = [
+  'failed',
+  'blocked',
+  'offline',
+  'paused',
+  'pending',
+  'stopped',
+  'up_to_date',
+] as const;
+export type HostState = (typeof HOST_STATES)[number];
+
+/** A host that runs but has no usable summary is pending: nothing says that it is up to date. */
+export function hostState({ presence, summary }: Host): HostState {
+  return presence === 'running' ? (summary?.state ?? 'pending') : presence;
+}
+
+/** Sorts hosts by {@link HOST_STATES}, and keeps their order otherwise. */
+export function bySeverity(hosts: readonly Host[]): readonly Host[] {
+  return HOST_STATES.flatMap((state) => hosts.filter((host) => hostState(host) === state));
+}
+
+/** Such as `30 hosts: 1 failed, 29 up to date`. */
+export function describeTotals(states: readonly HostState[]): string {
+  const counts = HOST_STATES.flatMap((state) => {
+    const { length } = states.filter((other) => other === state);
+    return length === 0 ? [] : `${length} ${stateText(state)}`;
+  });
+  return `${plural(states.length, 'host')}: ${counts.join(', ')}`;
+}
+
+/** The hosts that have one version of confetd, or one digest. */
+export interface Variant {
+  readonly value: string;
+  readonly hosts: readonly string[];
+}
+
+/** Groups the hosts that aren't stopped by a field of their summaries. The most common value comes first. */
+export function variantsOf(hosts: readonly Host[], field: 'version' | 'digest'): readonly Variant[] {
+  const names = new Map<string, string[]>();
+  for (const { name, presence, summary } of hosts) {
+    if (presence === 'stopped' || !summary?.[field]) continue;
+    const group = names.get(summary[field]) ?? [];
+    group.push(name);
+    names.set(summary[field], group);
+  }
+  return [...names]
+    .map(([value, hosts]) => ({ value, hosts }))
+    .sort((a, b) => b.hosts.length - a.hosts.length);
+}

@@ -1,0 +1,259 @@
+// `fleet status`, `fleet why` and `fleet forget`, against a real member that has no history service.
+
+import type { sendUnaryData, UntypedServiceImplementation } from '@grpc/grpc-js';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { Mutex } from '../../../../../src/lib/index.js';
+import {
+  AlarmResponse,
+  AlarmType,
+  CompactionRequest,
+  KVService,
+  MaintenanceService,
+  type RangeRequest,
+  StatusResponse,
+  type TxnRequest,
+  TxnResponse,
+} from '../../../../../src/proto/generated/etcd_rpc.js';
+import { putOp } from '../../../../../src/proto/index.js';
+import { confetctl } from '../../../../support/confetctl.js';
+import { reportedFile } from '../../../../support/file-status.js';
+import { type FakeHost, fakeKeys } from '../../../../support/fleet-records.js';
+import { serve } from '../../../client/servers.js';
+import { fleetStore } from '../../../fleet/support.js';
+import { put } from '../../../store/member/single-member.js';
+
+const LEASE = 7n;
+const FILES = ['/a', '/b', '/c', '/d'];
+
+/** By default, hosts have four files that read /web, and are at revision 5. */
+async function fleet(hosts: readonly FakeHost[]) {
+  const { clock, member, api } = await fleetStore();
+  const mutex = new Mutex();
+  const run = <Result>(task: () => Promise<Result>) => mutex.run(() => clock.until(task()));
+  const store = { isFull: false, dbSize: 0, bytesRead: 0 };
+  const set = (key: string, value: string, lease = 0n) =>
+    run(async () => await member.put(put(key, value, lease)));
+  await run(() => api.leaseGrant({ ID: LEASE, TTL: 3_600 }));
+  for (let revision = 2; revision <= 5; revision++) await set('/web/key', '');
+  await run(() => member.compact(CompactionRequest.fromPartial({ revision: 2 })));
+  const puts = hosts
+    .flatMap((host) => [...fakeKeys({ files: FILES, revision: 5, ...host })])
+    .flatMap(([key, value]) =>
+      value === undefined ? [] : putOp({ key: Buffer.from(key), value: Buffer.from(value), lease: LEASE }),
+    );
+  while (puts.length > 0)
+    await run(() => api.txn({ compare: [], success: puts.splice(0, 128), failure: [] }));
+
+  const handler =
+    <Request, Response>(handle: (request: Request) => Promise<Response>) =>
+    ({ request }: { readonly request: Request }, done: sendUnaryData<Response>): void =>
+      void run(() => handle(request)).then((response) => done(null, response), done);
+  const kv: UntypedServiceImplementation = {
+    range: handler((request: RangeRequest) => api.range(request)),
+    txn: handler(async (request: TxnRequest) => {
+      const response = await api.txn(request);
+      store.bytesRead += TxnResponse.encode(response).finish().length;
+      return response;
+    }),
+  };
+  const maintenance: UntypedServiceImplementation = {
+    alarm: handler(async () =>
+      AlarmResponse.fromPartial({ alarms: store.isFull ? [{ alarm: AlarmType.Nospace }] : [] }),
+    ),
+    status: handler(async () => StatusResponse.fromPartial({ dbSize: store.dbSize, dbSizeQuota: 1_000_000 })),
+  };
+  const server = await serve([
+    [KVService, kv],
+    [MaintenanceService, maintenance],
+  ]);
+  onTestFinished(() => server.stop());
+  const ctl = (...args: readonly string[]) => confetctl(['--endpoints', server.endpoint, ...args]);
+  return { ctl, set, store };
+}
+
+const broken = (dest = '/a', message = 'bad') => [reportedFile(dest, 'failed', 'CheckFailed', message)];
+const numbered = (length: number, fields: (index: number) => Partial<FakeHost>): readonly FakeHost[] =>
+  Array.from({ length }, (_, index) => ({ name: `web${index + 1}`, ...fields(index + 1) }));
+
+describe('fleet status', () => {
+  test('has totals, then problems, then the other hosts, and shows which hosts differ', async () => {
+    const warnings = [{ dest: '/a', reason: { code: 'Unverified', message: 'no proof' } }] as const;
+    const { ctl } = await fleet([
+      { name: 'm1', details: { warnings } },
+      { name: 'm2', presence: 'stopped', problemFiles: broken(), summary: { version: '0.9.0' } },
+      { name: 'm3', presence: 'offline' },
+      { name: 'm4', problemFiles: broken(), summary: { digest: '000000000000' } },
+    ]);
+    expect(await ctl('fleet', 'status')).toEqual({
+      exitCode: 1,
+      stderr: '',
+      stdout: `4 hosts: 1 failed, 1 offline, 1 stopped, 1 up to date
+
+FAILED     m4  1 of 4 files not up to date, rev 5
+    /a, rev 3: bad
+OFFLINE    m3  not running, or cut off; last report: 4 files, rev 5
+stopped    m2
+up to date m1  4 files, rev 5
+    warning: /a: no proof
+
+version of confetd: 1.0.0
+DIFFERENT: the hosts have 2 configurations
+    3f2a9c1b7d40  m1, m3
+    000000000000  m4
+`,
+    });
+  });
+
+  test('calls a host pending that hasn’t reported a change of its keys', async () => {
+    const { ctl } = await fleet([
+      { name: 'm1' },
+      { name: 'm2', revision: 4 },
+      { name: 'm3', revision: 4, subtrees: ['/db'] },
+    ]);
+    expect((await ctl('fleet', 'status')).stdout).toContain(
+      'pending    m2  4 files, rev 4, wanted 5\nup to date m1  4 files, rev 5\nup to date m3  4 files, rev 4\n',
+    );
+    expect((await ctl('fleet', 'why')).stdout).toMatch(/^m2 hasn't reported the newest change/);
+  });
+
+  test.each<[string, Partial<FakeHost>, number]>([
+    ['failed', { details: { errors: ['bad'] } }, 1],
+    ['blocked', { problemFiles: [reportedFile('/a', 'blocked', 'Modified', '')] }, 1],
+    ['paused', { problemFiles: [reportedFile('/a', 'paused', 'Paused', '')] }, 0],
+    ['offline', { presence: 'offline', problemFiles: broken() }, 0],
+    ['stopped', { presence: 'stopped', problemFiles: broken() }, 0],
+  ])('has its exit code if a host is %s', async (state, host, exitCode) => {
+    const { ctl } = await fleet([{ name: 'm1' }, { name: 'm2', ...host }]);
+    const run = await ctl('fleet', 'status', '-w', 'json');
+    expect(run.exitCode).toBe(exitCode);
+    expect(JSON.parse(run.stdout)).toMatchObject({
+      totals: { up_to_date: 1, [state]: 1 },
+      hosts: [{ state: 'up_to_date', report: { version: '1.0.0', digest: '3f2a9c1b7d40' } }, { state }],
+    });
+  });
+
+  test('fits on 80 columns, and prints no control characters', async () => {
+    const { ctl } = await fleet([
+      {
+        name: 'web-17.frontend.eu-west-1.example.com',
+        presence: 'offline',
+        details: { errors: ['\u001b[2Jbad'] },
+      },
+    ]);
+    const { stdout } = await ctl('fleet', 'status');
+    expect(stdout.split('\n').filter((line) => line.length > 80 || line.includes('\u001b'))).toEqual([]);
+  });
+
+  test('reads little of 1,000 hosts with 2,000 files, and says which details it leaves out', async () => {
+    const { ctl, store } = await fleet(
+      numbered(1_000, (number) => ({
+        summary: { files: 2_000 },
+        problemFiles:
+          number <= 100 ? broken() : number <= 400 ? broken('/b', `${number} ${'x '.repeat(400)}`) : [],
+      })),
+    );
+    const { stdout } = await ctl('fleet', 'status');
+    expect(store.bytesRead).toBeLessThan(400_000);
+    expect(stdout).toMatch(/^1000 hosts: 400 failed, 600 up to date\n\nFAILED +web1, web2, web3 and 97 more/);
+    expect(stdout).toContain('up to date web401, web402, web403 and 597 more  2000 files, rev 5\n');
+    expect(stdout).toContain("the details of 281 hosts aren't shown");
+    expect((await ctl('fleet', 'status', '--all')).stdout.match(/^(FAILED|up to date) /gm)).toHaveLength(
+      1_000,
+    );
+    expect((await ctl('fleet', 'why')).stdout).toContain(
+      "the problems of web200, web201, web202 and 198 more aren't shown",
+    );
+    expect((await ctl('fleet', 'why', 'web400')).stdout).toMatch(/^\/b failed on web400\n +400 x/);
+  });
+
+  test('warns of records that make no sense, and never calls their hosts up to date', async () => {
+    const { ctl, set } = await fleet([
+      { name: 'a' },
+      { name: 'b', revision: 1_000 },
+      { name: 'c', problemFiles: broken() },
+    ]);
+    await set('/_confetd/alive/ghost', '1');
+    await set('/_confetd/details/c', '{', LEASE);
+    const { stdout, stderr } = await ctl('fleet', 'status');
+    expect(stdout).toMatch(/^3 hosts: 1 failed, 1 pending, 1 up to date\n/);
+    expect(stderr.match(/^warning: \S+ is ignored/gm)).toEqual(
+      ['alive/ghost', 'hosts/b', 'details/c'].map((key) => `warning: /_confetd/${key} is ignored`),
+    );
+  });
+
+  test('warns of a store that is nearly full, and fails if it is full', async () => {
+    const { ctl, store } = await fleet([{ name: 'a' }]);
+    store.dbSize = 900_000;
+    expect(await ctl('fleet', 'status')).toMatchObject({
+      exitCode: 0,
+      stderr: expect.stringContaining('nearly full, with 900 kB of 1.0 MB'),
+    });
+    store.isFull = true;
+    expect(await ctl('fleet', 'status')).toMatchObject({
+      exitCode: 1,
+      stdout: expect.stringMatching(/^1 host: 1 up to date\nthe store is full/),
+    });
+  });
+});
+
+describe('fleet why', () => {
+  test('groups hosts, and shows a failure before the files that it blocks', async () => {
+    const halted = [reportedFile('/a', 'blocked', 'RolloutHalted', 'halted')];
+    const { ctl } = await fleet([
+      { name: 'm1', problemFiles: halted },
+      { name: 'm2', problemFiles: halted },
+      { name: 'm3', problemFiles: broken() },
+      { name: 'm4' },
+      { name: 'm5', presence: 'stopped', problemFiles: broken() },
+    ]);
+    expect((await ctl('fleet', 'why')).stdout).toMatch(
+      /^\/a failed on m3\n.*1 other host has no problem with it.*\/a is blocked on m1, m2\n/s,
+    );
+  });
+
+  test('prints the commands to run, with names quoted for a shell', async () => {
+    const { ctl } = await fleet([
+      { name: 'm1', problemFiles: broken('/a b;$(touch marker)') },
+      { name: '--m 2', presence: 'offline' },
+    ]);
+    const { stdout } = await ctl('fleet', 'why');
+    expect(stdout).toContain(
+      "  run on m1:\n    confetctl render why '/a b;$(touch marker)'\n    confetctl render retry '/a b;$(touch marker)'\n",
+    );
+    expect(stdout).toContain("`confetctl fleet forget -- '--m 2'`");
+  });
+
+  test('takes a path, a relative path or the name of a resource', async () => {
+    const file = reportedFile(`${process.cwd()}/lb.cfg`, 'failed', 'Unspecified', 'because', {
+      name: 'haproxy',
+    });
+    const { ctl } = await fleet([{ name: 'm1', problemFiles: [file] }]);
+    for (const name of [file.dest, 'lb.cfg', 'haproxy'])
+      expect((await ctl('fleet', 'why', name)).stdout).toContain('/lb.cfg failed on m1\n');
+    expect((await ctl('fleet', 'why', 'nginx')).stdout).toBe('nginx: no host reports a problem with it\n');
+  });
+});
+
+test('fleet forget removes several hosts and copied records, or nothing if one of them runs', async () => {
+  const { ctl, set } = await fleet([
+    { name: 'a' },
+    { name: 'b', presence: 'offline', problemFiles: broken() },
+    { name: 'c', presence: 'stopped' },
+  ]);
+  await set('/_confetd/alive/ghost', '1');
+  for (const other of ['a', 'unknown'])
+    expect(await ctl('fleet', 'forget', 'b', other)).toMatchObject({ exitCode: 1, stdout: '' });
+  expect((await ctl('fleet', 'forget', 'b', 'c', 'ghost')).stdout).toBe(
+    'b removed\nc removed\nghost removed\n',
+  );
+  expect((await ctl('get', '--prefix', '--keys-only', '/_confetd/')).stdout.match(/\S+/g)).toEqual(
+    ['alive', 'hosts', 'resources'].map((kind) => `/_confetd/${kind}/a`),
+  );
+});
+
+test('put --check masks a value that a sensitive file of another host reads', async () => {
+  const { ctl } = await fleet([{ name: 'm1', sensitive: ['/db'] }]);
+  expect((await ctl('put', '--check', '/db/password', 'hunter2')).stdout).toMatch(
+    /^. \/db\/password {2}\(sensitive\)\n/,
+  );
+});

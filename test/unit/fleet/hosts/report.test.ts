@@ -1,0 +1,158 @@
+import { describe, expect, test } from 'vitest';
+import { detailsFingerprint, HostDetailsSchema } from '../../../../src/fleet/hosts/details.js';
+import { groupProblems } from '../../../../src/fleet/hosts/problems.js';
+import { buildReport } from '../../../../src/fleet/hosts/report.js';
+import { mayReadElsewhere, sensitiveSubtrees } from '../../../../src/fleet/hosts/resources.js';
+import { IgnoredRecord, parseRecord } from '../../../../src/fleet/records/parse.js';
+import {
+  type DeepPartial,
+  Reason_Code,
+  RenderStatusResponse,
+} from '../../../../src/proto/generated/render.js';
+import {
+  blocked,
+  failed,
+  paused,
+  pending,
+  reportedFile,
+  UNVERIFIED,
+  upToDate,
+} from '../../../support/file-status.js';
+import { fakeRecords } from '../../../support/fleet-records.js';
+
+const report = (status: DeepPartial<RenderStatusResponse>) =>
+  buildReport(RenderStatusResponse.fromPartial({ filesKnown: true, changedRevision: 7, ...status }));
+const many = <Item>(length: number, create: (index: number) => Item) =>
+  Array.from({ length }, (_, index) => create(index));
+const parse = (value: object) =>
+  parseRecord(HostDetailsSchema, { key: 'k', value: JSON.stringify(value), modRevision: 9 });
+
+test.each<[string, DeepPartial<RenderStatusResponse>]>([
+  ['up_to_date', { resources: [{ status: upToDate({ warnings: [UNVERIFIED] }) }] }],
+  ['pending', { filesKnown: false }],
+  ['pending', { hooks: [{ status: pending() }] }],
+  ['blocked', { resources: [{ status: paused() }, { status: blocked() }] }],
+  ['failed', { hooks: [{ status: failed() }] }],
+  ['failed', { configErrors: ['bad'] }],
+])('a host is %s with %j', (state, status) => {
+  expect(report(status).summary).toMatchObject({ state, revision: 7 });
+});
+
+test('no revision is reported that may be of another history', () => {
+  expect(report({ sourceError: 'lost' }).summary).toMatchObject({ state: 'failed', revision: 0 });
+  const status = blocked({ code: Reason_Code.SOURCE_CHANGED }, { appliedRevision: 100 });
+  expect(report({ resources: [{ status }] }).details.files).toMatchObject([{ revision: 0 }]);
+});
+
+test('the details name only the files that aren’t up to date, and the change that wasn’t applied', () => {
+  const author = { user: 'alice', certificate: '', member: 'm1', isInternal: false };
+  const cause = { keys: [{ key: '/web/b', revision: 7, changedBy: author, changedAt: 5 }] };
+  const { details } = report({
+    resources: [
+      { dest: '/a', status: upToDate() },
+      { dest: '/b', name: 'b', subtrees: ['/web'], status: failed('broken', { appliedRevision: 3 }), cause },
+    ],
+  });
+  expect(details.files).toEqual([
+    reportedFile('/b', 'failed', 'CheckFailed', 'broken', {
+      subtrees: ['/web'],
+      cause: { key: '/web/b', revision: 7, deleted: false, author, at: 5 },
+    }),
+  ]);
+  expect(parse(details)).toEqual(details);
+});
+
+test('a failure and an unverified file are listed although many others are paused or have warnings', () => {
+  const warnings = [{ code: Reason_Code.NONDETERMINISTIC }];
+  const { details, summary } = report({
+    resources: [
+      ...many(100, () => ({ status: paused('', { warnings }) })),
+      { dest: '/last', status: failed('', { warnings: [UNVERIFIED] }) },
+    ],
+  });
+  expect([details.files[0]?.dest, details.warnings[0]?.dest]).toEqual(['/last', '/last']);
+  expect([details.counts.paused, summary.problems, summary.warnings]).toEqual([100, 101, 101]);
+});
+
+test('the records have a limited size, and a host whose resources are truncated may read any key', () => {
+  const message = `begin ${'x'.repeat(100_000)} end`;
+  const { details, resources } = report({
+    resources: many(2_000, (index) => ({ dest: `/${index}`, status: failed(message) })),
+    declared: many(2_000, (index) => ({ dest: `/etc/${index}`, subtrees: [`/${index}`] })),
+    sensitiveSubtrees: many(2_000, (index) => `/${index}`),
+    configErrors: many(1_000, () => message),
+  });
+  expect(JSON.stringify(details).length).toBeLessThan(30_000);
+  expect(details.files[0]?.reason.message).toMatch(/^begin x+\n…\nx+ end$/);
+  expect(JSON.stringify(resources).length).toBeLessThan(40_000);
+  expect(resources.sensitive).toEqual(['']);
+  expect(mayReadElsewhere([{ ...fakeRecords({ name: 'b' }), resources }], 'a', '/other')).toBe(true);
+});
+
+test.each([
+  ["[ALERT]    (4711) : config : [/h.cfg:7] : 'server a(1)' : invalid port '80003'", '(4711)', '(4712)'],
+  ['2026/12/24 04:36:46 [emerg] 4711#4711: unknown directive "foo" in /n.conf:2', '4711#4711', '4712#4712'],
+  ['Dec 24 04:36:46 web1 named[4711]: loading configuration: failure', 'named[4711]', 'named[4712]'],
+])('the fingerprint ignores process IDs, but not other numbers: %s', (line, id, otherId) => {
+  const fingerprintWith = (message: string) =>
+    detailsFingerprint(report({ resources: [{ status: failed(message) }] }).details);
+  const failure = `exit 1: \n${line}\nin servers[3] (17): weight (98)`;
+  expect(fingerprintWith(failure.replace(id, otherId))).toBe(fingerprintWith(failure));
+  for (const [number, other] of [
+    ['[3]', '[4]'],
+    ['(17)', '(18)'],
+    ['(98)', '(99)'],
+  ] as const)
+    expect(fingerprintWith(failure.replace(number, other))).not.toBe(fingerprintWith(failure));
+});
+
+describe('the details of another host', () => {
+  const { details } = report({ resources: [{ dest: '/a', status: failed('broken') }] });
+  const [file] = details.files;
+
+  test('may have fields and reasons that this version doesn’t know', () => {
+    const files = [{ ...file, reason: { code: 'Novel', message: 'new' } }];
+    expect(parse({ ...details, added: 1, files })).toMatchObject({
+      files: [{ reason: { code: 'Unspecified', message: 'new' } }],
+    });
+  });
+
+  test.each([
+    { counts: undefined },
+    { errors: [null] },
+    { files: [{ ...file, state: 'unknown' }] },
+    { files: [{ ...file, cause: { key: '/a' } }] },
+  ])('are ignored with %j', (fields) => {
+    expect(parse({ ...details, ...fields })).toBeInstanceOf(IgnoredRecord);
+  });
+});
+
+test('hosts have the same problem although nginx prints its time and process ID', () => {
+  const hosts = ['04:36:46 [emerg] 47#47: bad', '04:36:47 [emerg] 812#812: bad', 'other'].map(
+    (message, index) =>
+      fakeRecords({
+        name: `h${index}`,
+        problemFiles: [reportedFile('/a', 'failed', 'CheckFailed', message)],
+      }),
+  );
+  expect(groupProblems(hosts).map((problem) => problem.hosts)).toEqual([['h0', 'h1'], ['h2']]);
+});
+
+test('a key that one host doesn’t read may be read by a host with other resources or templates', () => {
+  const local = fakeRecords({ name: 'a', files: ['/x'] });
+  const mayRead = (other: Parameters<typeof mayReadElsewhere>[0][number]) =>
+    mayReadElsewhere([local, other], 'a', '/web/typo');
+  expect([
+    mayRead(fakeRecords({ name: 'b', files: ['/x'] })),
+    mayRead(fakeRecords({ name: 'b', files: ['/y'], subtrees: ['/db'] })),
+    mayRead(fakeRecords({ name: 'b', files: ['/y'] })),
+    mayRead(fakeRecords({ name: 'b', files: ['/x'], summary: { digest: 'other' } })),
+    mayRead({ ...fakeRecords({ name: 'b' }), resources: undefined }),
+  ]).toEqual([false, false, true, true, true]);
+});
+
+test('every key is sensitive if the resources of a host weren’t read', () => {
+  const host = fakeRecords({ name: 'a', sensitive: ['/db'] });
+  expect(sensitiveSubtrees([host, host])).toEqual(['/db']);
+  expect(sensitiveSubtrees([{ ...host, resources: undefined }])).toEqual(['']);
+});

@@ -1,0 +1,71 @@
+import { expect, test } from 'vitest';
+import { copiesOf, countBadges, gridColumns, gridRows } from '../../../../src/ui/model/grid.js';
+import { fileBadge, toHostViews, viewState } from '../../../../src/ui/model/host.js';
+import { findProblems, problemAdvice, summarizeFleet } from '../../../../src/ui/model/problems.js';
+import { fakeRecords } from '../../../support/fleet-records.js';
+import { failed, host, viewOf, waitingHost } from './support.js';
+
+test('a file is pending if its keys have changed since the summary of its host', () => {
+  const records = [5, 6].map((revision) => fakeRecords({ name: 'a', files: ['/x'], revision }));
+  const changes = [
+    { key: '/db/a', revision: 9 },
+    { key: '/web/a', revision: 6 },
+  ];
+  expect(toHostViews(records, changes).map((view) => [viewState(view), fileBadge(view, '/x')])).toEqual([
+    ['pending', 'pending'],
+    ['up_to_date', 'up_to_date'],
+  ]);
+});
+
+test('a file isn’t up to date just because the details leave it out', () => {
+  expect([1, 2].map((pending) => fileBadge(waitingHost('a', pending), '/a'))).toEqual([
+    'up_to_date',
+    'unknown',
+  ]);
+});
+
+test('a host whose details weren’t read still has a problem, and hasn’t applied the change', () => {
+  const unread = viewOf({ ...host('c', ['/x'], [failed('/x')]), details: undefined });
+  const views = [host('a', ['/x'], [failed('/x')]), host('b', ['/x'], [failed('/x')]), unread];
+  const problems = findProblems(views);
+  expect(summarizeFleet(views, problems)).toBe('1 file failed on 2 hosts, 1 more host has a problem');
+  expect(problems.map(problemAdvice).join()).not.toMatch(/applied/);
+  expect(countBadges(views)).toMatchObject({ failed: 2, unknown: 1, up_to_date: 0 });
+  expect(gridRows(views, gridColumns(views), true)[2]).toMatchObject({
+    badge: 'failed',
+    cells: [{ badge: 'unknown' }],
+  });
+});
+
+test('a stopped host has no problems, and its files don’t count', () => {
+  const views = [host('a', ['/x']), host('b', ['/x'], [failed('/x')], { presence: 'stopped' })];
+  expect(summarizeFleet(views, findProblems(views))).toBe('The file is up to date on a');
+  expect(summarizeFleet(views.slice(1), [])).toBe('All hosts are stopped');
+  expect(countBadges(views)).toMatchObject({ up_to_date: 1, failed: 0, unknown: 0 });
+});
+
+test('the items of a for_each belong to the column of its pattern, also in another directory on each host', () => {
+  const views = ['a', 'b', 'c'].map((name) =>
+    host(
+      name,
+      [`/srv/${name}/main.conf`, `/srv/${name}/sites/{{name}}.conf`],
+      name === 'b' ? [failed('/srv/b/sites/shop.conf')] : [],
+    ),
+  );
+  const columns = gridColumns(views);
+  expect(columns.map(({ name }) => name)).toEqual(['main.conf', 'sites/{{name}}.conf']);
+  expect(gridRows(views, columns, true).map(({ cells }) => cells[1]?.badge)).toEqual([
+    'up_to_date',
+    'failed',
+    'up_to_date',
+  ]);
+  expect([...copiesOf(['/srv/b/sites/shop.conf'], views)].sort()).toEqual(
+    ['a', 'b', 'c'].map((name) => `/srv/${name}/sites/shop.conf`),
+  );
+  expect(findProblems(views)).toMatchObject([{ hosts: ['b'], updatedHosts: ['a', 'c'] }]);
+});
+
+test('many hosts with the same problem share a row', () => {
+  const views = Array.from({ length: 50 }, (_, at) => host(`h${at}`, ['/x'], [failed('/x')]));
+  expect(gridRows(views, gridColumns(views), false)).toHaveLength(1);
+});
