@@ -152,6 +152,11 @@ export class Client {
     return this.call(MaintenanceService.alarm, AlarmRequest.fromPartial(request), kind);
   }
 
+  /** The version of etcd that the current endpoint reports. */
+  async version(): Promise<string> {
+    return (await this.call(MaintenanceService.status, {}, 'read')).version;
+  }
+
   /** Returns the status of the member at this endpoint, without failover. */
   status(endpoint: string): Promise<StatusResponse> {
     return this.#callEndpoint(endpoint, MaintenanceService.status, {});

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import { checkServerIdentity } from 'node:tls';
 import type { ClientDuplexStream, Client as GrpcClient, Metadata, ServiceError } from '@grpc/grpc-js';
-import { ConfetdError, codeOf, parseUnixUrl } from '../lib/index.js';
+import { ConfetdError, codeOf, parseUnixUrl, USER_HEADER } from '../lib/index.js';
 import type { Clock } from '../lib/io/index.js';
 import { AuthService, MaintenanceService } from '../proto/generated/etcd_rpc.js';
 import type { Endpoint } from './endpoint.js';
@@ -236,7 +236,10 @@ export class Connection {
   #metadata(requireLeader: boolean): Metadata {
     const metadata = new this.#grpc.Metadata();
     if (requireLeader) metadata.set('hasleader', 'true');
-    if (this.#token !== undefined && this.#token !== '') metadata.set('token', this.#token);
+    if (this.#token !== undefined && this.#token !== '') {
+      metadata.set('token', this.#token);
+      metadata.set(USER_HEADER, encodeURIComponent(this.#credentials?.username ?? ''));
+    }
     return metadata;
   }
 

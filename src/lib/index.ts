@@ -51,7 +51,14 @@ export {
 } from './etcd-errors.js';
 export { Histogram } from './histogram.js';
 export { isWithin } from './is-within.js';
-export { isInRange, RESERVED, RESERVED_DIRECTORY, SHARED_KEYS_HEADER, withoutReserved } from './keyspace.js';
+export {
+  isInRange,
+  RESERVED,
+  RESERVED_DIRECTORY,
+  SHARED_KEYS_HEADER,
+  USER_HEADER,
+  withoutReserved,
+} from './keyspace.js';
 export { isLoopback } from './loopback.js';
 export {
   givenEnvironment,

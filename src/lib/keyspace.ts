@@ -30,3 +30,6 @@ export function withoutReserved(range: KeyRange): readonly KeyRange[] {
 
 /** A header of confetd's response to /version. It tells a client that the v2 and v3 APIs show the same keys. */
 export const SHARED_KEYS_HEADER = 'x-confetd-shared-keys';
+
+/** The metadata, or HTTP header, in which a client names the user of its token, percent-encoded, for a proxy's renderer. */
+export const USER_HEADER = 'confetd-user';

@@ -17,6 +17,12 @@ export {
   type Strictness,
 } from './contract.js';
 export {
+  type EtcdReader,
+  MAX_SEARCHED_REVISIONS,
+  type SearchedChanges,
+  searchChanges,
+} from './etcd-history.js';
+export {
   framed,
   framedParts,
   MESSAGE_PREFIX_BYTES,

@@ -3,7 +3,9 @@ import { RenderService } from '../proto/generated/render.js';
 import type { AdminGroup } from './authorization/admin-group.js';
 import { AdminGroupGate } from './authorization/admin-group-gate.js';
 import { localRenderAuthorizer } from './authorization/render-authorizer.js';
+import { endWithError } from './grpc/response.js';
 import { grpcServer } from './grpc/server.js';
+import { Status } from './grpc/status.js';
 import { type BrowserPolicy, enforceBrowserPolicy } from './http/browser-policy.js';
 import { PATH_FORMATTERS, pathRoutes } from './http/path-routes.js';
 import { httpRouter } from './http/router.js';
@@ -52,7 +54,11 @@ export class RenderApi extends Listener {
     const handlers = { ...renderMethods(render, localRenderAuthorizer(hasStoreCredentials)) };
     const service = { definition: RenderService, handlers };
     const gate = new AdminGroupGate(adminGroup);
-    const serve = gate.grpc(grpcServer([service], { clock, log, maxReceiveBytes: MAX_BODY_BYTES }));
+    const local = grpcServer([service], { clock, log, maxReceiveBytes: MAX_BODY_BYTES });
+    const serve = gate.grpc((stream) => {
+      if (!stream.headers.path.startsWith('/etcdserverpb.')) local(stream);
+      else endWithError(stream, { code: Status.UNIMPLEMENTED, details: noKeysHint(stores) });
+    });
     const registry = new Registry();
     registerRenderMetrics(registry, render, clock);
     const paths = renderPaths(render, registry, clock, hasStoreCredentials || adminGroup !== undefined);
@@ -77,9 +83,14 @@ export class RenderApi extends Listener {
   }
 }
 
+function noKeysHint([store]: readonly string[]): string {
+  const intro = 'confetd: this daemon only renders files, and has no keys';
+  return store === undefined ? intro : `${intro}: start it with --proxy on, or use the endpoint ${store}`;
+}
+
 function webPageHint([store]: readonly string[]): string {
   const intro = 'This confetd only renders files, and `confetctl render status` shows them.';
   return store === undefined
     ? intro
-    : `${intro} If its keys are in another confetd, that one has a web page with all hosts: ${store}/ui`;
+    : `${intro} With --proxy on, it serves the web page. If its keys are in another confetd, so does that one: ${store}/ui`;
 }

@@ -132,8 +132,7 @@ export class EtcdCluster {
     this.#directory = directory;
   }
 
-  static async start(size = 3): Promise<EtcdCluster> {
-    const program = peer('etcd');
+  static async start(size = 3, program = peer('etcd')): Promise<EtcdCluster> {
     if (program === undefined) throw new Error('etcd is not installed: skip this test with peer()');
     const directory = await mkdtemp(join(tmpdir(), 'confetd-etcd-'));
     const ports: { name: string; client: number; peer: number; proxy: number }[] = [];
@@ -159,6 +158,11 @@ export class EtcdCluster {
 
   get endpoints(): string[] {
     return this.members.map(({ endpoint }) => endpoint);
+  }
+
+  /** The flags of a host that renders from this cluster, and is a proxy in front of it. */
+  get proxyFlags(): string[] {
+    return ['--backend', 'etcdv3', ...this.endpoints.flatMap((node) => ['--node', node]), '--proxy', 'on'];
   }
 
   /** Finds a member by its client endpoint. */

@@ -20,6 +20,8 @@ export interface Store {
 export interface StoreKind {
   readonly name: string;
   readonly isEtcd: boolean;
+  /** The path of the program, if it is etcd. */
+  readonly etcd?: string;
   /** `flags` are those that both programs have, such as `--quota-backend-bytes`. */
   readonly start: (...flags: readonly string[]) => Promise<Store>;
 }
@@ -49,16 +51,20 @@ function etcdKinds(name: string, program: string | undefined): StoreKind[] {
     const etcd = await startEtcdProgram(program, ...flags);
     return storeAt(etcd.endpoint, etcd.peerPort, () => etcd.stop());
   };
-  return [{ name, isEtcd: true, start }];
+  return [{ name, isEtcd: true, etcd: program, start }];
 }
 
 /**
  * The installed stores, for `describe.each(eachStore())('on $name', ({ start }) => …)`. etcd 3.7 is included only in
  * the nightly run, unless the tests are `cheap`.
  */
-export function eachStore({ cheap = false } = {}): StoreKind[] {
+export function eachStore(options: { readonly cheap?: boolean } = {}): StoreKind[] {
+  return [EMBEDDED, ...eachEtcd(options)];
+}
+
+/** Like {@link eachStore}, without the embedded store. */
+export function eachEtcd({ cheap = false } = {}): StoreKind[] {
   return [
-    EMBEDDED,
     ...etcdKinds('etcd 3.6', peer('etcd')),
     ...(cheap || NIGHTLY ? etcdKinds('etcd 3.7', newestEtcd('etcd')) : []),
   ];

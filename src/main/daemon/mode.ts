@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { NodeDisk } from '../../lib/node/index.js';
 import { probeAddress, waitForAddresses } from '../../server/index.js';
 import { dataDirectory, quotaBytes } from '../flags/data-directory.js';
-import { usesBackend } from '../flags/layers.js';
+import { proxiesBackend, usesBackend } from '../flags/layers.js';
 import type { MemberConfig } from '../flags/member-config.js';
 import type { DaemonContext } from './context.js';
 import { createAccessPolicy, listenAddresses } from './listeners.js';
@@ -17,7 +17,7 @@ import type { DaemonServer } from './server.js';
 export type DaemonMode =
   | { readonly kind: 'member'; readonly member: MemberConfig }
   | { readonly kind: 'proxy'; readonly proxy: ProxyConfig }
-  | { readonly kind: 'render-only'; readonly conflicts: readonly string[] };
+  | { readonly kind: 'render-only' | 'backend-proxy'; readonly conflicts: readonly string[] };
 
 /**
  * Chooses the mode from the flags and the data directory. A member that was never used may be moved aside first.
@@ -26,8 +26,10 @@ export type DaemonMode =
 export async function chooseMode(context: DaemonContext): Promise<DaemonMode> {
   const { config, flags } = context;
   const existing = await existingMember(context);
-  if (!usesBackend(flags, 'embedded'))
-    return { kind: 'render-only', conflicts: (await existing?.warnings()) ?? [] };
+  if (!usesBackend(flags, 'embedded')) {
+    const kind = proxiesBackend(flags) ? 'backend-proxy' : 'render-only';
+    return { kind, conflicts: (await existing?.warnings()) ?? [] };
+  }
   await existing?.archiveIfUnused();
   const proxy = proxyConfig(config);
   if (proxy !== undefined) return { kind: 'proxy', proxy };
@@ -50,7 +52,7 @@ async function existingMember({ flags, clock, log }: DaemonContext) {
 export async function startServer(mode: DaemonMode, context: DaemonContext): Promise<DaemonServer> {
   const { config, flags, clock, log, lifecycle, unit } = context;
   const access = await createAccessPolicy(flags, clock);
-  const addresses = listenAddresses(config, mode.kind === 'proxy');
+  const addresses = listenAddresses(config, mode.kind === 'proxy' || mode.kind === 'backend-proxy');
   await lifecycle.interruptibly((signal) =>
     unit.waitFor(
       'waiting for an address to listen on',
@@ -62,6 +64,10 @@ export async function startServer(mode: DaemonMode, context: DaemonContext): Pro
       return lifecycle.add(await (await import('./join.js')).startAsMember(mode.member, access, context));
     case 'proxy':
       return lifecycle.add(await (await import('./join.js')).startAsProxy(mode.proxy, access, context));
+    case 'backend-proxy':
+      return lifecycle.add(
+        await (await import('./proxy.js')).startBackendProxy(mode.conflicts, access, context),
+      );
     case 'render-only':
       return lifecycle.add(await createRenderOnlyServer(mode.conflicts, access, context));
   }

@@ -8,7 +8,7 @@ import { untrustedDirectoryWarning } from '../../lib/node/index.js';
 import type { RenderEvent } from '../../render/index.js';
 import { dataDirectory } from '../flags/data-directory.js';
 import type { DaemonFlags } from '../flags/flags.js';
-import { usesBackend } from '../flags/layers.js';
+import { servesKeys } from '../flags/layers.js';
 
 /**
  * Returns a listener for the renderer's events. When the first file is rendered, it warns if this daemon runs as root and
@@ -22,7 +22,7 @@ export function localAccessWarningListener(
     log,
   }: { readonly uid: number | undefined; readonly isAuthEnabled: () => boolean; readonly log: Log },
 ): (event: Pick<RenderEvent, 'type'>) => void {
-  const acceptsWrites = usesBackend(flags, 'embedded') && flags.proxy !== 'readonly';
+  const acceptsWrites = servesKeys(flags) && flags.proxy !== 'readonly';
   const needsCertificate = (url: string) => isTlsUrl(url) && flags['trusted-ca-file'] !== '';
   let shouldWarn = uid === 0 && acceptsWrites && flags['admin-group'] === '';
   return ({ type }) => {

@@ -1,14 +1,32 @@
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
+import type { Client } from '../../client/index.js';
+import { ConfetdError, toBytes } from '../../lib/index.js';
 import { httpClient, lockDirectory, NodeDisk, NodeRandom } from '../../lib/node/index.js';
-import { hostPort, parseListenUrl, registerCertificateMetrics } from '../../server/index.js';
-import { ClusterProxy, SavedPeers } from '../../server/proxy/index.js';
+import { nodeTlsOptions, openClusterClient, openTls, storeOf } from '../../render/backends/index.js';
+import {
+  apiVersions,
+  hostPort,
+  parseListenUrl,
+  readPage,
+  registerCertificateMetrics,
+} from '../../server/index.js';
+import {
+  ClusterProxy,
+  isHttpUrl,
+  type ListKeys,
+  type ProxyDeps,
+  type ProxyOptions,
+  SavedPeers,
+} from '../../server/proxy/index.js';
 import { findSrvUrls, parseMembers, waitForRegisteredMembers } from '../../store/cluster/index.js';
 import { prepareDirectory } from '../../store/index.js';
+import { dataDirectory } from '../flags/data-directory.js';
 import type { DaemonFlags } from '../flags/flags.js';
 import { withMemberAsEtcd } from '../flags/layers.js';
 import { commandWithOtherPorts } from '../flags/other-ports.js';
-import { logsIn } from '../flags/source-spec.js';
+import { logsIn, sourceSpec } from '../flags/source-spec.js';
 import type { DaemonContext } from './context.js';
+import { createPageLink } from './demo.js';
 import { type DiscoveryNetwork, parseDiscoveryProxy, rejectConflictingBootstrapFlags } from './discovery.js';
 import type { AccessPolicy } from './listeners.js';
 import { createExposure, localClientUrl } from './listeners.js';
@@ -61,67 +79,33 @@ export function otherClusterWarning(
 export async function startProxyServer(
   directory: string,
   findPeers: () => Promise<readonly string[]>,
-  { adminGroup, browsers }: AccessPolicy,
-  { flags, clock, log, isInteractive, progress }: DaemonContext,
+  access: AccessPolicy,
+  context: DaemonContext,
 ): Promise<DaemonServer> {
+  const { flags, clock, log } = context;
   const disk = new NodeDisk();
   await prepareDirectory(disk, directory);
   const lock = await lockDirectory(directory);
   try {
     const peerTls = (await loadPeerTls(flags, directory, { clock, log }))?.connecting;
     const tls = await loadUpstreamTls(flags, peerTls, { clock, log });
-    const listenerTls = await loadClientTls(flags, directory, { clock, log });
     const savedPeers = new SavedPeers(disk, directory);
     const saved = await savedPeers.read();
     const configured = saved === undefined ? await findPeers() : configuredPeerUrls(flags);
     const warning = saved && otherClusterWarning(flags, saved.peerUrls, directory);
     if (warning !== undefined) log.warn({}, warning);
-    const proxy = new ClusterProxy(
-      {
-        peers: { peerUrls: configured, ...saved, initial: configured },
-        readOnly: flags.proxy === 'readonly',
-        browsers: browsers.clients,
-        hasStoreCredentials: logsIn(flags),
-        adminGroup,
-        failureWaitMs: flags['proxy-failure-wait'],
-        refreshMs: flags['proxy-refresh-interval'],
-        timeouts: {
-          dialMs: flags['proxy-dial-timeout'],
-          readMs: flags['proxy-read-timeout'],
-          writeMs: flags['proxy-write-timeout'],
-        },
-      },
-      {
-        clock,
-        log,
-        random: new NodeRandom(),
-        send: httpClient(undefined, peerTls),
-        sendToClientUrl: httpClient(undefined, tls),
-        saved: savedPeers,
-        tls,
-        listenerTls,
-      },
-    );
-    registerCertificateMetrics(proxy.registry, listenerTls, undefined);
-    const exposure = createExposure(flags);
+    const upstream = {
+      peers: { peerUrls: configured, ...saved, initial: configured },
+      send: httpClient(undefined, peerTls),
+      saved: savedPeers,
+      tls,
+    };
+    const server = await createProxyServer(upstream, flagsForRenderer(flags), directory, access, context);
     return {
+      ...server,
       dataDirectory: directory,
-      registry: proxy.registry,
-      rendererFlags: flagsForRenderer(flags),
-      tls: listenerTls,
-      exposure,
-      conflicts: () => [],
-      async serve(render) {
-        const suggestion = commandWithOtherPorts(process.argv.slice(2), flags);
-        const urls = flags['listen-client-urls'];
-        const bound = await proxy.serve(urls, suggestion, render);
-        for (const [index, address] of bound.entries()) exposure.add('proxy', urls[index] ?? '', address);
-        const clients = urls.join(', ');
-        log.info({ clients }, 'serving clients as a proxy');
-        if (isInteractive) progress.write(`proxy serves ${clients}\n`);
-      },
       async close() {
-        await proxy.close();
+        await server.close();
         await lock.release();
       },
     };
@@ -129,6 +113,115 @@ export async function startProxyServer(
     await lock.release();
     throw error;
   }
+}
+
+/**
+ * Starts a proxy in front of the backend's nodes, which needs neither their peer ports nor a data directory. The renderer
+ * has its own connection, so the host's certificate can still be its user.
+ * @throws `usage` if a node or a certificate can't be used.
+ */
+export async function startBackendProxy(
+  conflicts: readonly string[],
+  access: AccessPolicy,
+  context: DaemonContext,
+): Promise<DaemonServer> {
+  const { flags, clock, log } = context;
+  const { endpoints, tls: files = {} } = etcdSpec(flags);
+  const scheme = files.caFile === undefined && files.certFile === undefined ? 'http' : 'https';
+  const clientUrls = endpoints.map((node) => (node.includes('://') ? node : `${scheme}://${node}`));
+  if (!clientUrls.every(isHttpUrl))
+    throw new ConfetdError(
+      'usage',
+      '--proxy reaches its nodes over TCP: write each --node as http(s)://HOST:PORT',
+    );
+  const current = await openTls(files, { clock, log });
+  const tls = async () => nodeTlsOptions(await current());
+  const upstream = { peers: { clientUrls }, send: httpClient(undefined, tls), tls };
+  const directory = resolve(flags['state-dir'] || dataDirectory(flags));
+  return {
+    ...(await createProxyServer(upstream, flags, directory, access, context)),
+    conflicts: () => conflicts,
+  };
+}
+
+/** How a proxy finds and reaches the members. */
+type Upstream = Pick<ProxyOptions, 'peers'> & Pick<ProxyDeps, 'send' | 'saved' | 'tls'>;
+
+/** `directory` is for the certificate of --auto-tls. */
+async function createProxyServer(
+  { peers, ...upstream }: Upstream,
+  rendererFlags: DaemonFlags,
+  directory: string,
+  { adminGroup, browsers }: AccessPolicy,
+  { flags, clock, log, isInteractive, progress }: DaemonContext,
+): Promise<DaemonServer> {
+  const random = new NodeRandom();
+  const listenerTls = await loadClientTls(flags, directory, { clock, log });
+  const link = flags.demo && !flags['no-render'] ? createPageLink(localClientUrl(flags), random) : undefined;
+  let ownClient: Promise<Client> | undefined;
+  const listKeys: ListKeys = async ({ key, end }, limit) => {
+    ownClient ??= openClusterClient(etcdSpec(rendererFlags), { clock, random, log });
+    const range = { key: toBytes(key), rangeEnd: toBytes(end), keysOnly: true, limit };
+    return (await (await ownClient).range(range)).kvs.map((pair) => pair.key);
+  };
+  const proxy = new ClusterProxy(
+    {
+      peers,
+      readOnly: flags.proxy === 'readonly',
+      browsers: browsers.clients,
+      hasStoreCredentials: logsIn(flags),
+      adminGroup,
+      failureWaitMs: flags['proxy-failure-wait'],
+      refreshMs: flags['proxy-refresh-interval'],
+      timeouts: {
+        dialMs: flags['proxy-dial-timeout'],
+        readMs: flags['proxy-read-timeout'],
+        writeMs: flags['proxy-write-timeout'],
+      },
+      limits: { maxTxnOps: flags['max-txn-ops'], maxRequestBytes: flags['max-request-bytes'] },
+      versions: apiVersions(flags['reported-version']),
+      pageToken: link?.token,
+    },
+    {
+      ...upstream,
+      sendToClientUrl: httpClient(undefined, upstream.tls),
+      clock,
+      log,
+      random,
+      listenerTls,
+      listKeys,
+      page: readPage,
+    },
+  );
+  registerCertificateMetrics(proxy.registry, listenerTls, undefined);
+  const exposure = createExposure(flags);
+  return {
+    pageLink: link?.url,
+    registry: proxy.registry,
+    rendererFlags,
+    tls: listenerTls,
+    exposure,
+    conflicts: () => [],
+    async serve(render) {
+      const suggestion = commandWithOtherPorts(process.argv.slice(2), flags);
+      const urls = flags['listen-client-urls'];
+      const bound = await proxy.serve(urls, suggestion, render);
+      for (const [index, address] of bound.entries()) exposure.add('proxy', urls[index] ?? '', address);
+      const clients = urls.join(', ');
+      log.info({ clients }, 'serving clients as a proxy');
+      if (isInteractive) progress.write(`proxy serves ${clients}\n`);
+    },
+    async close() {
+      await proxy.close();
+      (await ownClient?.catch(() => undefined))?.close();
+    },
+  };
+}
+
+function etcdSpec(flags: DaemonFlags) {
+  const spec = storeOf(sourceSpec(flags));
+  if (spec.type !== 'etcdv3') throw new ConfetdError('internal', `a proxy can't read from ${spec.type}`);
+  return spec;
 }
 
 /** The address at which a listener on a wildcard address is reached from its own host. */

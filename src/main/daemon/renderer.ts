@@ -13,8 +13,8 @@ import { storeOf } from '../../render/backends/index.js';
 import type { RenderEvent } from '../../render/index.js';
 import { terminal } from '../../render/index.js';
 import type { RenderControl } from '../../server/index.js';
-import { backendNames, usesBackend } from '../flags/layers.js';
-import { logsIn, sourceSpec } from '../flags/source-spec.js';
+import { backendNames, servesKeys } from '../flags/layers.js';
+import { sourceSpec } from '../flags/source-spec.js';
 import { RendererClient } from '../threads/renderer/client.js';
 import type { DaemonContext } from './context.js';
 import { demoHint, pageHint } from './demo.js';
@@ -55,14 +55,14 @@ export function createRenderer(server: DaemonServer, context: DaemonContext): Re
     ? terminal({ write: progress.write, color: true, cwd: process.cwd() })
     : undefined;
   // A proxy can read from a cluster with authentication only if it logs in.
-  const isAuthEnabled = () => member?.authRules.isEnabled ?? logsIn(flags);
+  const isAuthEnabled = () => member?.authRules.isEnabled ?? flags.username !== '';
   const warnIfOpen = localAccessWarningListener(flags, { uid: process.geteuid?.(), isAuthEnabled, log });
   const renderer: RendererClient = new RendererClient({
     flags: server.rendererFlags,
     dataDirectory: server.dataDirectory,
     feed: server.feed,
     clusterClient: () => store.client(),
-    servesClients: usesBackend(flags, 'embedded'),
+    servesClients: servesKeys(flags),
     clock,
     log,
     logLevel: context.rendererLogLevel,

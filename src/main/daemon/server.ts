@@ -13,7 +13,7 @@ export interface DaemonServer {
   readonly keys?: LocalMember;
   /** The locked data directory of a member or a proxy. */
   readonly dataDirectory?: string;
-  /** With --demo, the link that opens a member's web page with the right to change keys. It must not be logged. */
+  /** With --demo, the link that opens the web page with the right to change keys. It must not be logged. */
   readonly pageLink?: string | undefined;
   /** The Prometheus metrics of a member or a proxy. */
   readonly registry?: Registry;

@@ -14,7 +14,7 @@ import { CONFD_IGNORED_REASONS } from './confd-fork-flags.js';
 import { execSettings } from './config-file.js';
 import { ETCD_IGNORED_REASONS, FEATURE_GATES, parseFeatureGates } from './etcd-ignored-flags.js';
 import { DAEMON_FLAGS, type DaemonFlags } from './flags.js';
-import { backendNames, usesBackend } from './layers.js';
+import { backendNames, servesKeys, usesBackend } from './layers.js';
 import { PREVIEW_ALIASES, RUN_ONCE, readDaemonSettings, withBackendAsFlag } from './settings.js';
 import { checkSnapshotFlags } from './snapshot-flags.js';
 import { TLS_FILE_FLAGS } from './tls-flags.js';
@@ -131,8 +131,7 @@ export function readConfig(argv: readonly string[], env: NodeJS.ProcessEnv): Con
   }
   checkSnapshotFlags(flags, origins, isMember);
   const runsOnce = RUN_ONCE.some((flag) => flags[flag]);
-  if (!runsOnce && (usesBackend(flags, 'embedded') || clientUrlsGiven))
-    warnings.push(...checkTlsFlags(flags, origins));
+  if (!runsOnce && (servesKeys(flags) || clientUrlsGiven)) warnings.push(...checkTlsFlags(flags, origins));
   const peerUrlsGiven = origins['initial-advertise-peer-urls'] !== 'default';
   return { flags, logLevel, clientUrlsGiven, peerUrlsGiven, command, exec, warnings };
 }

@@ -67,10 +67,13 @@ export const DISCOVERY_FLAGS = {
 
 /** etcd's flags for a daemon that forwards requests to a cluster instead of being a member. */
 export const PROXY_FLAGS = {
-  proxy: flag.string('forward requests to the cluster instead of being a member: off, readonly or on', {
-    default: 'off',
-    oneOf: ['off', 'readonly', 'on'],
-  }),
+  proxy: flag.string(
+    'forward requests to the cluster, or to etcd at --node, instead of being a member: off, readonly or on',
+    {
+      default: 'off',
+      oneOf: ['off', 'readonly', 'on'],
+    },
+  ),
   'proxy-failure-wait': flag.milliseconds('how long a proxy avoids a member that failed', 5_000),
   'proxy-refresh-interval': flag.milliseconds('how often a proxy updates its list of members', 30_000),
   'proxy-dial-timeout': flag.milliseconds(

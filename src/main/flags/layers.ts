@@ -49,6 +49,16 @@ export function usesBackend({ layers }: Layered, name: Backend): boolean {
   return layers.some(({ backend }) => backend === name);
 }
 
+/** Whether the daemon forwards its clients to the nodes of its backend, as with `--backend etcdv3 --proxy on`. */
+export function proxiesBackend(flags: Layered & { readonly proxy: string }): boolean {
+  return flags.proxy !== 'off' && (usesBackend(flags, 'etcdv3') || usesBackend(flags, 'etcd'));
+}
+
+/** Whether the daemon is a member or a proxy. */
+export function servesKeys(flags: Layered & { readonly proxy: string }): boolean {
+  return usesBackend(flags, 'embedded') || proxiesBackend(flags);
+}
+
 /** Such as `env`, or `file + env`. */
 export function backendNames({ layers }: Layered): string {
   return layers.map(({ backend }) => backend).join(' + ');

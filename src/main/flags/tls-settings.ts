@@ -1,8 +1,10 @@
 // Checks the TLS flags, and converts etcd's names of versions and cipher suites to those of Node.js.
+
 import type { Origin } from '../../lib/flags/index.js';
 import { ConfetdError, isTlsUrl } from '../../lib/index.js';
 import type { TlsProtocol } from '../../server/index.js';
 import type { DAEMON_FLAGS, DaemonFlags } from './flags.js';
+import { proxiesBackend } from './layers.js';
 
 /**
  * Checks the TLS flags. Like etcd, it returns warnings about certificates that have no effect because all client URLs are
@@ -44,7 +46,7 @@ export function checkTlsFlags(
     );
   }
   // A proxy uses these certificates to connect to the members.
-  if (flags.proxy !== 'off') return [];
+  if (flags.proxy !== 'off' && !proxiesBackend(flags)) return [];
   const ignored = (['client-cert-auth', 'trusted-ca-file', 'cert-file', 'auto-tls'] as const).find(
     (name) => flags[name] !== '' && flags[name] !== false,
   );

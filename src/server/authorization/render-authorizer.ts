@@ -1,5 +1,5 @@
 import { ConfetdError, etcdError, FROM_KEY_END, isLoopback, utf8ToByteString } from '../../lib/index.js';
-import type { Caller } from '../../store/auth/index.js';
+import type { AuthRules, Caller } from '../../store/auth/index.js';
 import { ANONYMOUS, type KeyAccess, type Principal } from '../../store/auth/index.js';
 import type { MemberService } from '../../store/index.js';
 import { UNIX_CLIENT } from '../listener/unix-socket.js';
@@ -7,17 +7,21 @@ import { type MemberGate, type Method, method, type UnarySpec } from '../methods
 import { denyIfRestricted } from './restricted-callers.js';
 
 /** Decides who may inspect and control the renderer. */
-export interface RenderAuthorizer {
+export interface RenderAuthorizer extends RenderRules {
   /** Creates a method that is available in any state of the cluster. */
   method<Request, Response>(spec: UnarySpec<Request, Response>): Method<Request, Response>;
+}
+
+/** What a caller may do who has been identified. */
+export interface RenderRules {
   /** Whether the principal may access all of these subtrees: the keys, and those below them, that a template may read. */
   allows(principal: Principal, subtrees: readonly string[], access: KeyAccess['access']): boolean;
   /** Whether the principal may write exactly these keys. */
   mayWrite(principal: Principal, keys: readonly Buffer[]): boolean;
   /** Rejects unless the caller may have the services' checks run on its own values of these keys. */
   authorizeCheck(principal: Principal, keys: readonly Buffer[], caller: Caller): Promise<void>;
-  /** False if a caller may be anyone who reaches the port. */
-  authenticatesCallers(): boolean;
+  /** False if the caller may be anyone who reaches the port. */
+  isUser(principal: Principal): boolean;
 }
 
 /** Authorizes by the cluster's users and roles, in a daemon with a member. */
@@ -25,14 +29,24 @@ export function memberRenderAuthorizer(
   gate: MemberGate,
   member: Pick<MemberService, 'authRules' | 'hasVersions'>,
 ): RenderAuthorizer {
-  const { authRules } = member;
+  return {
+    method: (spec) => gate.method({ ...spec, learner: () => true }),
+    ...userRules(member.authRules, (range) => member.hasVersions(range)),
+  };
+}
+
+/** Derives the permissions for files from those for keys. `hasVersions` tells whether a range has, or had, a key. */
+export function userRules(
+  authRules: Pick<AuthRules, 'isEnabled' | 'isRoot' | 'allows'>,
+  hasVersions: (range: KeyAccess) => boolean,
+): RenderRules {
   const allowsSubtree = (user: string, subtree: string, access: KeyAccess['access']) => {
     const ranges = subtreeRanges(subtree, access);
     const slashless = subtree === '' ? [] : subtreeRanges(subtree.slice(1), access);
     const isAllowed = (range: KeyAccess) => authRules.allows(user, [range]);
     return (
       ranges.some(isAllowed) &&
-      [...ranges, ...slashless].every((range) => isAllowed(range) || !member.hasVersions(range))
+      [...ranges, ...slashless].every((range) => isAllowed(range) || !hasVersions(range))
     );
   };
   const mayWrite: RenderAuthorizer['mayWrite'] = ({ user }, keys) =>
@@ -43,7 +57,6 @@ export function memberRenderAuthorizer(
       keys.map((key): KeyAccess => ({ key: key.toString('latin1'), end: '', access: 'write' })),
     );
   return {
-    method: (spec) => gate.method({ ...spec, learner: () => true }),
     allows({ user }, subtrees, access) {
       if (!authRules.isEnabled || authRules.isRoot(user)) return true;
       // Only root may access a file whose template reads no keys.
@@ -53,7 +66,7 @@ export function memberRenderAuthorizer(
     async authorizeCheck(principal, keys) {
       if (!mayWrite(principal, keys)) throw etcdError('permissionDenied');
     },
-    authenticatesCallers: () => authRules.isEnabled,
+    isUser: () => authRules.isEnabled,
   };
 }
 
@@ -111,11 +124,11 @@ export function localRenderAuthorizer(hasStoreCredentials: boolean): RenderAutho
       if (principal === LOCAL_OPERATOR && (await isRootOrOwnAccount(caller))) return;
       throw new ConfetdError(
         'permission_denied',
-        'confetd: this daemon has no users, so only root or its own account on its host may run checks: run the command there with sudo, or ask a member',
+        'confetd: this daemon has no users, so only root or its own account on its host may run checks: run the command there with sudo, or ask a member or a proxy',
       );
     },
     // Without `hasStoreCredentials`, any account on this host is served, also one that may not read the files.
-    authenticatesCallers: () => false,
+    isUser: () => false,
   };
 }
 

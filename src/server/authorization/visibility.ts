@@ -78,7 +78,7 @@ export async function viewerOf(
   };
   return {
     mayRead,
-    isUser: authorizer.authenticatesCallers(),
+    isUser: authorizer.isUser(principal),
     isOperator: mayRead(WHOLE_HOST.subtrees) && (await isRootOrOwnAccount(caller)),
     hasPageToken: isPageToken(pageToken, caller.pageToken),
     asksForSecrets: false,

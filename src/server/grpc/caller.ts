@@ -1,4 +1,6 @@
 import { Socket } from 'node:net';
+import { unescape as percentDecoded } from 'node:querystring';
+import { USER_HEADER } from '../../lib/index.js';
 import { importSocketOwner } from '../../lib/node/index.js';
 import type { Caller, Credentials } from '../../store/auth/index.js';
 import { REQUIRE_AUTHENTICATION, restrictionMessage } from '../authorization/restricted-callers.js';
@@ -44,6 +46,10 @@ export class GrpcCaller implements Caller {
   get restriction(): string | undefined {
     const { socket, headers } = this.#stream;
     return restrictionMessage(socket, headers.get(REQUIRE_AUTHENTICATION));
+  }
+
+  get claimedUser(): string {
+    return percentDecoded(this.#stream.headers.get(USER_HEADER) ?? '');
   }
 
   get credentials(): Credentials {

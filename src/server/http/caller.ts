@@ -1,5 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
+import { unescape as percentDecoded } from 'node:querystring';
 import { TLSSocket } from 'node:tls';
+import { USER_HEADER } from '../../lib/index.js';
 import type { Caller, Credentials } from '../../store/auth/index.js';
 import { REQUIRE_AUTHENTICATION, restrictionMessage } from '../authorization/restricted-callers.js';
 import { clientAddress } from '../listener/unix-socket.js';
@@ -71,6 +73,10 @@ export class GatewayCaller extends HttpCaller {
 
   override get credentials(): Credentials {
     return { token: this.request.headers.authorization ?? '', certificate: '' };
+  }
+
+  get claimedUser(): string {
+    return percentDecoded(this.request.headers[USER_HEADER]?.toString() ?? '');
   }
 
   onDisconnect(onCancel: () => void): void {

@@ -91,10 +91,3 @@ export const PATHS: Paths = {
     check: ['/render/check'],
   },
 };
-
-/** The complete paths whose response is a stream of messages, one on each line. */
-export const STREAM_PATHS: ReadonlySet<string> = new Set(
-  [PATHS.Watch.watch, PATHS.Lease.leaseKeepAlive, PATHS.Maintenance.snapshot, PATHS.Election.observe]
-    .flat()
-    .flatMap((path) => PREFIXES.map((prefix) => `${prefix}${path}`)),
-);

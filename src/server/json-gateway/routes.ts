@@ -44,9 +44,11 @@ interface GatewayMethod {
   readonly messages: { readonly request: string; readonly response: string };
 }
 
+type GatewayContext = Omit<StreamContext, 'headers'>;
+
 /** The state that all routes share. */
 interface Gateway {
-  readonly context: StreamContext;
+  readonly context: GatewayContext;
   readonly batcher: Batcher;
   readonly errors: GatewayErrors;
 }
@@ -54,7 +56,7 @@ interface Gateway {
 /** etcd's JSON gateway: a POST for each gRPC method, with the messages as JSON. */
 export function gatewayRoutes(
   services: GrpcServices,
-  context: StreamContext,
+  context: GatewayContext,
   counts: CallCounts | undefined,
   versions: ApiVersions,
 ): Route[] {
@@ -159,11 +161,11 @@ async function serveStream(
   return;
 }
 
-function jsonReader(body: Buffer, { limits }: StreamContext): JsonReader {
+function jsonReader(body: Buffer, { limits }: GatewayContext): JsonReader {
   return new JsonReader(body.toString(), MAX_VALUES + VALUES_PER_OP * limits.maxTxnOps);
 }
 
-function decode({ definition, messages }: GatewayMethod, json: Json, { limits }: StreamContext): unknown {
+function decode({ definition, messages }: GatewayMethod, json: Json, { limits }: GatewayContext): unknown {
   const encoded = jsonToProtobuf(messages.request, json);
   const max = maxReceiveBytes(limits);
   if (encoded.length <= max) return definition.requestDeserialize(encoded);

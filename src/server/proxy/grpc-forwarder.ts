@@ -11,7 +11,8 @@ import { type GrpcStatus, Status } from '../grpc/status.js';
 import type { Http2Stream } from '../http2/stream.js';
 import { ClientCall } from './client-call.js';
 import { type Endpoints, UNRESPONSIVE_MS } from './endpoints.js';
-import { LOOP_DETECTED, type LoopDetector } from './headers.js';
+import { forwardedToken, LOOP_DETECTED, type LoopDetector, statusForCaller } from './headers.js';
+import { STOPPING } from './member-calls.js';
 import type { ConnectionPool, MemberConnection } from './member-connections.js';
 import { methodEffect, READ_ONLY } from './read-only.js';
 
@@ -30,9 +31,8 @@ export interface GrpcForwarderOptions {
  * limit.
  */
 const MAX_INSPECTED_BYTES = 4 * 1024 * 1024;
-const STOPPING = 'confetd: this proxy is stopping';
 
-/** Forwards gRPC calls to the members, unchanged. */
+/** Forwards gRPC calls to the members, with the caller's token and otherwise unchanged. */
 export class GrpcForwarder {
   readonly #options: GrpcForwarderOptions;
   readonly #calls = new Set<ClientCall>();
@@ -69,8 +69,9 @@ export class GrpcForwarder {
     }
     const startMs = clock.monotonicMs();
     const authority = new URL(connection.url).host;
+    const token = forwardedToken(call.headers.token ?? call.headers.authorization);
     relay(call, connection, {
-      headers: { ...call.headers, ':authority': authority, via: loopDetector.next(call.via, '2.0') },
+      headers: { ...call.headers, ':authority': authority, via: loopDetector.next(call.via, '2.0'), token },
       head: allowed.head,
       onTimeout: () => {
         const isUnresponsive =
@@ -107,7 +108,7 @@ export class GrpcForwarder {
 }
 
 interface RelayOptions {
-  readonly headers: OutgoingHttpHeaders;
+  readonly headers: OutgoingHttpHeaders & { readonly token: string };
   /** A part of the request that has been read already. */
   readonly head: Buffer | undefined;
   /** Called if the client cancels, or the deadline passes, before the member sends a result. */
@@ -138,11 +139,14 @@ function relay(client: ClientCall, connection: MemberConnection, options: RelayO
   call.on('response', (headers, flags) => {
     checkStatus(headers);
     connection.markReceived();
-    client.respond(headers, (flags & constants.NGHTTP2_FLAG_END_STREAM) !== 0);
+    client.respond(
+      statusForCaller(headers, options.headers.token),
+      (flags & constants.NGHTTP2_FLAG_END_STREAM) !== 0,
+    );
   });
   call.on('trailers', (received: IncomingHttpHeaders) => {
     checkStatus(received);
-    trailers = received;
+    trailers = statusForCaller(received, options.headers.token);
   });
   call.on('data', (chunk: Buffer) => {
     connection.markReceived();

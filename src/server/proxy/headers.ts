@@ -1,5 +1,8 @@
+import type { IncomingHttpHeaders } from 'node:http2';
+import { etcdMessage } from '../../lib/index.js';
 import type { Random } from '../../lib/io/index.js';
 import { REQUIRE_AUTHENTICATION, restrictionMessage } from '../authorization/restricted-callers.js';
+import { Status } from '../grpc/status.js';
 import type { IncomingRequest } from '../http/messages.js';
 import { clientAddress } from '../listener/unix-socket.js';
 
@@ -49,8 +52,27 @@ export function responseHeaders(response: IncomingRequest): string[] {
   return endToEnd(response, /^access-control-/);
 }
 
+/**
+ * Returns the metadata `token` for a caller's gRPC call. It is sent even if it is empty: without one, etcd would take the
+ * name in the proxy's client certificate for the caller's user.
+ */
+export function forwardedToken(presented: unknown): string {
+  const [token] = [presented].flat();
+  return typeof token === 'string' && /^[ -~]*$/.test(token) ? token.trim() : '';
+}
+
+/** Gives a caller without a token the error for a missing one, where etcd has rejected the empty one. */
+export function statusForCaller(headers: IncomingHttpHeaders, token: string): IncomingHttpHeaders {
+  if (token !== '' || headers['grpc-message'] !== etcdMessage('invalidAuthToken')) return headers;
+  return {
+    ...headers,
+    'grpc-status': `${Status.INVALID_ARGUMENT}`,
+    'grpc-message': etcdMessage('userEmpty'),
+  };
+}
+
 export const LOOP_DETECTED =
-  'confetd: the request came back to this proxy: --advertise-client-urls of the members must lead to members, not to proxies';
+  'confetd: the request came back to this proxy: --node, or --advertise-client-urls of the members, must lead to members, not to proxies';
 
 /**
  * Detects forwarding loops, which occur if a member's client URL leads to this proxy or if two proxies use each other.

@@ -5,11 +5,8 @@ import { callbackify } from 'node:util';
 import type { Clock, Timer } from '../../lib/io/index.js';
 import { hasBody } from '../http/body.js';
 import type { IncomingRequest, OutgoingResponse } from '../http/messages.js';
-import { parseTarget } from '../http/request-target.js';
 import { presetHeaders } from '../http/response.js';
-import { STREAM_PATHS } from '../json-gateway/paths.js';
 import { responseHeaders } from './headers.js';
-import { wholeLines } from './whole-lines.js';
 
 /** Limits for the requests to members, in milliseconds; 0: none. */
 export interface HttpTimeouts {
@@ -121,12 +118,7 @@ export class HttpExchange {
       this.#lastReceivedMs = this.#clock.monotonicMs();
     });
     const { readMs } = this.#timeouts;
-    const isStream = STREAM_PATHS.has(parseTarget(request.url ?? '')?.path ?? '');
-    // Node.js 24 and newer join the writes of one tick into one HTTP chunk.
-    const body = isStream
-      ? upstreamResponse.pipe(wholeLines()).pipe(onePerTick(this.#clock))
-      : upstreamResponse;
-    pump(body, response, { readMs, writeMs: 0 }, this.#clock, () =>
+    pump(upstreamResponse, response, { readMs, writeMs: 0 }, this.#clock, () =>
       this.#fail(`the member sent nothing for ${readMs / 1000} s`),
     );
   }

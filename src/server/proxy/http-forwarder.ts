@@ -27,7 +27,7 @@ export interface HttpForwarderOptions {
 /** Statuses of a member that can't serve requests now, for example because it has no leader. */
 const UNAVAILABLE_STATUSES: ReadonlySet<number> = new Set([500, 503, 504]);
 
-/** Forwards the requests that aren't gRPC calls to the members over HTTP/1.1, as etcd's proxy does. */
+/** Forwards the requests of the v2 API, and other plain paths, to the members over HTTP/1.1, as etcd's proxy does. */
 export class HttpForwarder {
   readonly #options: HttpForwarderOptions;
   readonly #exchanges = new Set<HttpExchange>();

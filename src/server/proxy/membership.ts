@@ -26,7 +26,7 @@ export interface KnownPeers extends Partial<SavedCluster> {
 export interface MembershipDeps extends HttpSenders {
   readonly clock: Clock;
   readonly log: Log;
-  readonly saved: Pick<SavedPeers, 'write'>;
+  readonly saved?: Pick<SavedPeers, 'write'>;
   /** Whether a client URL leads back to this proxy. */
   readonly isSelf: (clientUrl: string, signal: AbortSignal) => Promise<boolean>;
 }
@@ -125,7 +125,7 @@ export class Membership {
     const contents = [clusterId, ...[...peerUrls].sort()].join();
     if (contents === this.#saved) return;
     try {
-      await this.#deps.saved.write({ peerUrls, clusterId });
+      await this.#deps.saved?.write({ peerUrls, clusterId });
       this.#saved = contents;
     } catch (error) {
       this.#warn(`can't save the list of members: ${messageOf(error)}`);

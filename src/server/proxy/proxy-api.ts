@@ -3,28 +3,35 @@ import type { GoJson } from '../../lib/text/index.js';
 import { RenderService } from '../../proto/generated/render.js';
 import type { AdminGroup } from '../authorization/admin-group.js';
 import { AdminGroupGate, type Authentication } from '../authorization/admin-group-gate.js';
-import { localRenderAuthorizer } from '../authorization/render-authorizer.js';
+import type { RenderAuthorizer } from '../authorization/render-authorizer.js';
 import { grpcServer } from '../grpc/server.js';
+import type { GrpcServices } from '../grpc/services/handlers.js';
 import { type BrowserPolicy, enforceBrowserPolicy } from '../http/browser-policy.js';
 import type { HttpHandler, IncomingRequest, OutgoingResponse } from '../http/messages.js';
 import { PATH_FORMATTERS, pathRoutes } from '../http/path-routes.js';
+import { cleanPath, parseTarget } from '../http/request-target.js';
 import { json } from '../http/response.js';
 import type { Route } from '../http/router.js';
 import { httpRouter } from '../http/router.js';
-import { noPageRoutes } from '../http/web-page.js';
+import { type PageFiles, pageRoutes } from '../http/web-page.js';
 import { DEFAULT_HTTP2_LIMITS } from '../http2/limits.js';
 import { Http2Server } from '../http2/server.js';
 import type { ServeStream } from '../http2/stream.js';
+import { gatewayRoutes } from '../json-gateway/routes.js';
 import { Listener } from '../listener/listener.js';
 import { RequestBudget } from '../listener/request-budget.js';
 import type { ListenerTls } from '../listener/tls-files.js';
 import { livez, metrics, renderReadiness } from '../methods/http-paths.js';
+import { type ApiLimits, maxReceiveBytes } from '../methods/limits.js';
 import { renderMethods } from '../methods/render.js';
 import type { RenderControl } from '../methods/render-control.js';
+import type { ApiVersions } from '../methods/versions.js';
 import type { Registry } from '../metrics/registry.js';
 import type { GrpcForwarder } from './grpc-forwarder.js';
 
 const MAX_BODY_BYTES = 64 * 1024;
+/** The web page and the JSON gateway. */
+const LOCAL_DIRECTORIES = /^\/(?:ui|v3|v3beta)(?:\/|$)/;
 const RENDER_SERVICE = RenderService.status.path.replace(/[^/]+$/, '');
 
 export interface ProxyApiOptions {
@@ -35,17 +42,17 @@ export interface ProxyApiOptions {
   readonly http: HttpHandler;
   /** The allowed origins and host names of HTTP requests. */
   readonly browsers?: BrowserPolicy | undefined;
-  /** Whether this daemon needs credentials for its keys; see {@link localRenderAuthorizer}. */
-  readonly hasStoreCredentials: boolean;
+  /** What the JSON gateway calls. */
+  readonly forwarding: GrpcServices;
+  readonly authorizer: RenderAuthorizer;
+  readonly limits: ApiLimits;
+  readonly versions: ApiVersions;
+  readonly page: () => Promise<PageFiles>;
+  readonly pageToken: string | undefined;
   /** The Unix group whose members may connect from this host without authentication; by default, all accounts may. */
   readonly adminGroup?: AdminGroup | undefined;
   /** Whether the cluster has authentication enabled. */
   readonly authentication: Authentication;
-  /**
-   * Set if this proxy is read-only, and so can't serve the members' web page, whose requests look like writes. Returns
-   * the client URLs to refer to.
-   */
-  readonly webPageUrls: (() => readonly string[]) | undefined;
   /** The response of {@link SELF_PATH}. */
   readonly self: () => GoJson;
   readonly clock: Clock;
@@ -60,26 +67,15 @@ export const SELF_PATH = '/v2/config/local/proxy';
 /** The client ports of a proxy. Requests that concern this host are handled here, and all others are forwarded. */
 export class ProxyApi extends Listener {
   constructor(options: ProxyApiOptions) {
-    const {
-      render,
-      registry,
-      grpc,
-      http,
-      browsers,
-      hasStoreCredentials,
-      webPageUrls,
-      self,
-      clock,
-      log,
-      tls,
-    } = options;
-    const { adminGroup, authentication } = options;
-    const gate = new AdminGroupGate(adminGroup, authentication);
+    const { render, registry, grpc, http, browsers, limits, pageToken, self, clock, log, tls } = options;
+    const gate = new AdminGroupGate(options.adminGroup, options.authentication);
+    let services = options.forwarding;
     let serve: ServeStream = (stream) => grpc.serve(stream);
     if (render !== undefined) {
-      const handlers = { ...renderMethods(render, localRenderAuthorizer(hasStoreCredentials)) };
-      const deps = { clock, log, maxReceiveBytes: MAX_BODY_BYTES };
-      const local = grpcServer([{ definition: RenderService, handlers }], deps);
+      const handlers = { ...renderMethods(render, options.authorizer, pageToken) };
+      const service = { definition: RenderService, handlers };
+      const local = grpcServer([service], { clock, log, maxReceiveBytes: maxReceiveBytes(limits) });
+      services = { ...services, Render: service };
       serve = (stream) =>
         stream.headers.path.startsWith(RENDER_SERVICE) ? local(stream) : grpc.serve(stream);
     }
@@ -89,29 +85,28 @@ export class ProxyApi extends Listener {
       ...(render === undefined ? {} : { '/readyz/render': renderReadiness(render, clock) }),
     };
     const describe: Route = { path: SELF_PATH, verbs: ['GET'], serve: async () => json(200, self()) };
-    const page =
-      webPageUrls === undefined
-        ? []
-        : noPageRoutes(() => {
-            const [url = 'http://MEMBER:2379'] = webPageUrls();
-            return `This proxy is read-only. Open the web page on a member: ${url}/ui`;
-          });
-    const routes = [...pathRoutes(paths, PATH_FORMATTERS), describe, ...page];
-    const router = httpRouter(routes, { maxBodyBytes: MAX_BODY_BYTES, log });
+    const routes = [
+      ...pathRoutes(paths, PATH_FORMATTERS),
+      ...gatewayRoutes(services, { limits, clock, log }, undefined, options.versions),
+      ...pageRoutes(options.page, pageToken),
+      describe,
+    ];
+    // Forwarded bodies need no budget: they are read only as fast as the member accepts them.
+    const requestBudget = new RequestBudget();
+    const router = httpRouter(routes, { maxBodyBytes: MAX_BODY_BYTES, requestBudget, log });
     const localPaths = new Set(routes.map(({ path }) => path));
     super({
-      // HTTP/1 needs no memory budget here: a body is read only as fast as the member accepts it.
       grpc: new Http2Server({
         serve: gate.grpc(serve),
         limits: DEFAULT_HTTP2_LIMITS,
-        requestBudget: new RequestBudget(),
+        requestBudget,
         clock,
         log,
       }),
       http: enforceBrowserPolicy(
         gate.http((request: IncomingRequest, response: OutgoingResponse) => {
-          const [path = ''] = (request.url ?? '').split('?');
-          if (localPaths.has(path)) router(request, response);
+          const path = cleanPath(parseTarget(request.url ?? '')?.path ?? '/');
+          if (localPaths.has(path) || LOCAL_DIRECTORIES.test(path)) router(request, response);
           else http(request, response);
         }),
         browsers,

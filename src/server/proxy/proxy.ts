@@ -2,27 +2,35 @@ import type { Clock, Log, Random } from '../../lib/io/index.js';
 import { rateLimitedLog } from '../../lib/io/index.js';
 import type { PeerTls } from '../../store/transport/index.js';
 import type { AdminGroup } from '../authorization/admin-group.js';
+import { localRenderAuthorizer } from '../authorization/render-authorizer.js';
 import type { BrowserPolicy } from '../http/browser-policy.js';
+import type { PageFiles } from '../http/web-page.js';
 import type { BoundAddress } from '../listener/listen-url.js';
 import type { ListenerTls } from '../listener/tls-files.js';
+import { type ApiLimits, DEFAULT_API_LIMITS } from '../methods/limits.js';
 import type { RenderControl } from '../methods/render-control.js';
+import type { ApiVersions } from '../methods/versions.js';
 import { registerProxyMetrics } from '../metrics/proxy.js';
 import { Registry } from '../metrics/registry.js';
 import { registerRenderMetrics } from '../metrics/render.js';
 import { ClusterAuthentication } from './cluster-authentication.js';
 import { Endpoints } from './endpoints.js';
+import { forwardingServices } from './gateway-services.js';
 import { GrpcForwarder } from './grpc-forwarder.js';
 import { LoopDetector } from './headers.js';
 import type { HttpTimeouts } from './http-exchange.js';
 import { HttpForwarder } from './http-forwarder.js';
+import { MemberCalls } from './member-calls.js';
 import { ConnectionPool } from './member-connections.js';
 import type { HttpSenders } from './member-urls.js';
 import { type KnownPeers, Membership } from './membership.js';
 import { ProxyApi, SELF_PATH } from './proxy-api.js';
+import { type ListKeys, proxyRenderAuthorizer } from './render-authorizer.js';
 import type { SavedPeers } from './saved-peers.js';
 
 export interface ProxyOptions {
-  readonly peers: KnownPeers;
+  /** Where to ask for the members, or their client URLs, which then never change. */
+  readonly peers: KnownPeers | { readonly clientUrls: readonly string[] };
   /** Whether to reject all writes. */
   readonly readOnly: boolean;
   /** The allowed origins and host names of HTTP requests. */
@@ -36,13 +44,20 @@ export interface ProxyOptions {
   /** How often the member list is refreshed. */
   readonly refreshMs: number;
   readonly timeouts: HttpTimeouts;
+  /** For the JSON gateway and the renderer. */
+  readonly limits?: Partial<ApiLimits>;
+  readonly versions: ApiVersions;
+  /** The token with which the web page may change keys and preview changes although there are no users. */
+  readonly pageToken?: string | undefined;
 }
 
 export interface ProxyDeps extends HttpSenders {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
-  readonly saved: Pick<SavedPeers, 'write'>;
+  readonly saved?: Pick<SavedPeers, 'write'>;
+  readonly listKeys: ListKeys;
+  readonly page: () => Promise<PageFiles>;
   /** For https:// client URLs of members. */
   readonly tls: (() => Promise<PeerTls>) | undefined;
   /** For this proxy's own https:// URLs. */
@@ -63,7 +78,8 @@ export class ClusterProxy {
   readonly #loopDetector: LoopDetector;
   readonly #endpoints: Endpoints;
   readonly #connections: ConnectionPool;
-  readonly #membership: Membership;
+  readonly #membership: Membership | undefined;
+  readonly #calls: MemberCalls;
   readonly #grpc: GrpcForwarder;
   readonly #http: HttpForwarder;
   readonly #options: ProxyOptions;
@@ -77,15 +93,18 @@ export class ClusterProxy {
     this.#options = options;
     this.#loopDetector = new LoopDetector(random);
     this.#endpoints = new Endpoints(failureWaitMs, { clock, random, log });
-    this.#membership = new Membership(peers, this.#endpoints, refreshMs, {
-      ...deps,
-      log,
-      isSelf: (url, signal) => this.#isSelf(url, signal),
-    });
+    if ('clientUrls' in peers) {
+      this.#endpoints.replace(peers.clientUrls);
+      this.#endpoints.markInitialized();
+    } else {
+      const isSelf = (url: string, signal: AbortSignal) => this.#isSelf(url, signal);
+      this.#membership = new Membership(peers, this.#endpoints, refreshMs, { ...deps, log, isSelf });
+    }
     const dialTimeoutMs = timeouts.dialMs || NO_LIMIT_MS;
     this.#connections = new ConnectionPool(this.#endpoints, { clock, tls, dialTimeoutMs });
     const dropped = registerProxyMetrics(this.registry, this.#endpoints);
     const common = { endpoints: this.#endpoints, loopDetector: this.#loopDetector, clock, readOnly };
+    this.#calls = new MemberCalls({ ...common, connections: this.#connections });
     this.#grpc = new GrpcForwarder({
       ...common,
       connections: this.#connections,
@@ -105,22 +124,27 @@ export class ClusterProxy {
     suggestion: string,
     render: RenderControl | undefined,
   ): Promise<BoundAddress[]> {
-    const { clock, log, listenerTls: tls } = this.#deps;
+    const { clock, log, listenerTls: tls, listKeys, page } = this.#deps;
+    const { readOnly, hasStoreCredentials, browsers, adminGroup, versions, pageToken } = this.#options;
+    const calls = this.#calls;
     if (render !== undefined) registerRenderMetrics(this.registry, render, clock);
     const api = new ProxyApi({
       render,
       registry: this.registry,
       grpc: this.#grpc,
       http: this.#http.serve,
-      browsers: this.#options.browsers,
-      hasStoreCredentials: this.#options.hasStoreCredentials,
-      adminGroup: this.#options.adminGroup,
-      authentication: new ClusterAuthentication({
-        connections: this.#connections,
-        loopDetector: this.#loopDetector,
-        clock,
-      }),
-      webPageUrls: this.#options.readOnly ? () => this.#endpoints.available : undefined,
+      forwarding: forwardingServices({ calls, readOnly, clock, log }),
+      // Whoever may change nothing in the cluster has no say about this host's files either.
+      authorizer: readOnly
+        ? localRenderAuthorizer(hasStoreCredentials)
+        : proxyRenderAuthorizer({ calls, listKeys, hasStoreCredentials, clock }),
+      authentication: new ClusterAuthentication(calls, clock),
+      limits: { ...DEFAULT_API_LIMITS, ...this.#options.limits },
+      browsers,
+      adminGroup,
+      versions,
+      page,
+      pageToken,
       self: () => ({ endpoints: this.#endpoints.available, name: this.#loopDetector.name }),
       clock,
       log,
@@ -130,12 +154,13 @@ export class ClusterProxy {
     const bound = [];
     for (const url of urls) bound.push(await api.listen(url, suggestion));
     // The ports must be open first, to detect a client URL that leads to one of them. Requests wait for the result.
-    void this.#membership.refresh();
+    void this.#membership?.refresh();
     return bound;
   }
 
   async close(): Promise<void> {
-    await this.#membership.close();
+    await this.#membership?.close();
+    this.#calls.close();
     this.#grpc.close();
     this.#http.close();
     await this.#api?.close();

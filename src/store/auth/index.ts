@@ -17,6 +17,7 @@ export { type Bcrypt, MAX_BCRYPT_COST, MIN_BCRYPT_COST } from './bcrypt.js';
 export { ROOT, type UserChange } from './changes.js';
 export { importJwtTokens } from './lazy.js';
 export { Passwords } from './passwords.js';
+export { KeyPermissions } from './permissions.js';
 export { getRole } from './rows.js';
 export { SimpleTokens } from './simple-tokens.js';
 export { AuthState } from './state.js';

@@ -41,6 +41,8 @@ export interface Caller {
    * which the caller is rejected while authentication is disabled.
    */
   readonly restriction?: string | undefined;
+  /** The user to whom the client says that its token belongs; not yet verified. Only a proxy needs it. */
+  readonly claimedUser?: string | undefined;
   /** The token from the link that --demo prints, as the web page presents it; not yet verified. */
   readonly pageToken?: string | undefined;
   /** The client's Unix user ID, if it runs on this host and the ID can be determined. */

@@ -1,3 +1,5 @@
+import { USER_HEADER } from '../../lib/index.js';
+
 /** The gRPC status codes that the page handles specially. */
 export const GRPC_CODE = { cancelled: 1, notFound: 5, permissionDenied: 7, unavailable: 14 } as const;
 
@@ -14,7 +16,7 @@ export class RpcError extends Error {
 const TIMEOUT_MS = 10_000;
 /** The time of the host that serves this page, minus the browser's. */
 let clockOffsetMs = 0;
-let token = '';
+let userHeaders: Readonly<Record<string, string>> | undefined;
 let anonymousHeaders: Readonly<Record<string, string>> = {};
 
 /** Returns the current Unix time in milliseconds by the serving host's clock. */
@@ -27,8 +29,9 @@ export function setAnonymousHeaders(headers: typeof anonymousHeaders): void {
   anonymousHeaders = headers;
 }
 
-export function setAuthToken(value: string): void {
-  token = value;
+/** Sets who is signed in; undefined for nobody. */
+export function setUser(login: { readonly user: string; readonly token: string } | undefined): void {
+  userHeaders = login && { authorization: login.token, [USER_HEADER]: encodeURIComponent(login.user) };
 }
 
 /**
@@ -41,7 +44,7 @@ export async function post(path: string, body: string, signal: AbortSignal): Pro
   try {
     response = await fetch(`/v3${path}`, {
       method: 'POST',
-      headers: token === '' ? anonymousHeaders : { authorization: token },
+      headers: userHeaders ?? anonymousHeaders,
       body,
       signal,
     });

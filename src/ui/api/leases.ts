@@ -1,5 +1,9 @@
 import { type ByteString, type KeyRange, mapConcurrently } from '../../lib/index.js';
-import type { LeaseTimeToLiveResponse, RangeResponse } from '../../proto/generated/etcd_rpc.js';
+import type {
+  LeaseTimeToLiveResponse,
+  RangeResponse,
+  StatusResponse,
+} from '../../proto/generated/etcd_rpc.js';
 import { fromBase64 } from '../model/bytes.js';
 import { call, toNumber } from './gateway.js';
 import { rangeRequest } from './kv.js';
@@ -35,9 +39,11 @@ export async function fetchLeases(ranges: readonly KeyRange[]): Promise<LeaseLis
   const keysByLease = new Map<string, Set<ByteString>>();
   let remaining = MAX_SEARCHED_KEYS;
   let isTruncated = false;
+  // From 3.7 on, etcd omits the leases along with the values.
+  const keysOnly = /^3\.[0-6]\./.test((await call<StatusResponse>('/maintenance/status')).version ?? '');
   for (const range of ranges) {
     // A limit of 0 would be no limit.
-    const request = { ...rangeRequest(range), keys_only: true, limit: remaining + 1 };
+    const request = { ...rangeRequest(range), keys_only: keysOnly, limit: remaining + 1 };
     const { kvs = [] } = await call<RangeResponse>('/kv/range', request);
     for (const { key, lease } of kvs.slice(0, remaining))
       if (lease !== undefined)

@@ -13,7 +13,7 @@ import {
   READ_ONLY_ACCESS,
 } from '../model/access.js';
 import { fromBase64 } from '../model/bytes.js';
-import { call, type GatewayJson, GRPC_CODE, RpcError, setAnonymousHeaders, setAuthToken } from './gateway.js';
+import { call, type GatewayJson, GRPC_CODE, RpcError, setAnonymousHeaders, setUser } from './gateway.js';
 import { pageTokenHeader, verifyPageToken } from './page-token.js';
 
 export interface Session {
@@ -46,7 +46,7 @@ function readStoredToken(): StoredToken | undefined {
 
 export function signOut(): void {
   sessionStorage.removeItem(STORAGE_KEY);
-  setAuthToken('');
+  setUser(undefined);
 }
 
 /** @throws {RpcError} If the user name or the password is wrong. */
@@ -59,9 +59,9 @@ export async function signIn(user: string, password: string): Promise<void> {
 export async function fetchSession(): Promise<Session> {
   const stored = readStoredToken();
   const user = stored?.user;
-  setAuthToken(stored?.token ?? '');
+  setUser(stored);
   setAnonymousHeaders(pageTokenHeader());
-  // While authentication is on, only root may call this method, so its result also tells whether the user is root.
+  // While authentication is on, only root may call this method, except in etcd 3.7.
   const authStatus = call<AuthStatusResponse>('/auth/status');
   authStatus.catch(() => {});
   const pageToken = verifyPageToken();
@@ -77,7 +77,7 @@ export async function fetchSession(): Promise<Session> {
   }
   try {
     const { enabled = false } = await authStatus;
-    if (enabled) return { isAuthEnabled: true, user: user ?? '', access: FULL_ACCESS };
+    if (enabled) return { isAuthEnabled: true, user: user ?? '', access: await fetchAccess(user) };
     const state = await pageToken;
     if (state === 'valid') return { isAuthEnabled: false, user: undefined, access: FULL_ACCESS };
     const readOnlyReason = state === 'invalid' ? 'needs link' : 'needs users';
@@ -94,6 +94,7 @@ export async function fetchSession(): Promise<Session> {
 async function fetchAccess(user: string | undefined): Promise<Access> {
   if (user === undefined) return accessFromPermissions([]);
   const { roles = [] } = await call<AuthUserGetResponse>('/auth/user/get', { name: user });
+  if (roles.includes('root')) return FULL_ACCESS;
   const responses = await Promise.all(
     roles.map((role) => call<AuthRoleGetResponse>('/auth/role/get', { role })),
   );

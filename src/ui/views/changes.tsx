@@ -59,7 +59,7 @@ export function LoadOlderButton({ load }: { readonly load: () => Promise<boolean
   return (
     <p class="value">
       {isEnd.value ? (
-        <span class="muted">There are no older changes, or they were compacted.</span>
+        <span class="muted">No older changes are available.</span>
       ) : (
         <button type="button" class="text" onClick={() => run()}>
           Older changes

@@ -90,7 +90,7 @@ describe.skipIf(!peers('etcd'))('export and apply against a real etcd', () => {
     const args = ['app: {a: 1, b: 2, c: 3}', '--prefix=/app', '--prune'] as const;
     const review =
       '~ /app/b  "1" → "2"\n+ /app/c  "3"\n- /app/old  "1"\n\n' +
-      'nothing was checked: this server renders no files; to check them, use the endpoint of a host that does\n';
+      'nothing was checked: this server renders no files; to check them, use the endpoint of a host that does: a member, or a host with --proxy on\n';
     const counts = '1 added, 1 changed, 1 deleted, 1 unchanged\n';
     expect((await apply(...args, '--dry-run')).stdout).toBe(
       `${review}dry run, nothing was written: ${counts}`,

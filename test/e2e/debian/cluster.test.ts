@@ -1,3 +1,4 @@
+import { dirname } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
   BootedHost,
@@ -7,12 +8,14 @@ import {
   SUITES,
 } from '../../support/booted-host.js';
 import { eventually } from '../../support/daemon.js';
+import { peer } from '../../support/peers.js';
 import { Page } from '../operations/lan.js';
 import { addReadmeExample, expectServed } from './readme-example.js';
 
 const clusters = new Page('how-to/cluster.md');
 const addHost = new Page('how-to/add-a-host.md');
 const installation = new Page('how-to/install.md');
+const externalEtcd = new Page('how-to/external-etcd.md');
 const backup = new Page('how-to/backup.md');
 const SNAPSHOT = '/var/backups/confetd/2026-12-17.db';
 const TIMEOUT = { timeout: 300_000 };
@@ -27,9 +30,9 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %
   let d: BootedHost;
 
   /** Boots a host as in the documentation, with the package and the README's example. */
-  async function install(name: string): Promise<BootedHost> {
+  async function install(name: string, mounts = {}): Promise<BootedHost> {
     const address = `10.0.0.${'abcd'.indexOf(name) + 1}`;
-    const booting = BootedHost.boot({ name, suite, link: { network, address } });
+    const booting = BootedHost.boot({ name, suite, mounts, link: { network, address } });
     booted.push(booting);
     const host = await booting;
     await host.install();
@@ -107,18 +110,21 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %
     const listeners = async (unit: string) =>
       await c.sh(`pid=$(systemctl show --value --property MainPID ${unit})
         ps -o user= -p $pid; ss -Hltnp | awk "/pid=$pid,/ { print \\$4 }" | sort`);
-    expect(await listeners('confetd-render')).toBe('root\n127.0.0.1:2389\n');
-    expect(await listeners('confetd-store')).toBe(
-      'confetd\n10.0.0.3:2379\n10.0.0.3:2380\n127.0.0.1:2379\n[::1]:2379\n',
-    );
+    expect(await listeners('confetd-render')).toBe('root\n127.0.0.1:2379\n127.0.0.1:2389\n[::1]:2379\n');
+    expect(await listeners('confetd-store')).toBe('confetd\n10.0.0.3:2379\n10.0.0.3:2380\n');
     expect((await c.run('systemctl restart confetd')).stderr).toContain('masked');
     expect(await c.sh('systemctl show --value --property MainPID confetd')).toBe('0\n');
 
     await expect.poll(() => c.sh('confetctl fleet status')).toMatch(/^up to date +c /m);
     const output = await c.sh(installation.block('ask the renderer').replace('/web/', '/second/'));
-    expect(output).toMatch(/^c +up to date/m);
+    expect(output).toContain('checked on c: 1 passed');
     expect(output).toMatch(/^up to date +\/etc\/nginx\/nginx\.conf/m);
     await expectServed(c, 'second');
+    for (const endpoint of ['127.0.0.1:2379', '127.0.0.1:2389']) {
+      const refused = await c.run(`confetctl --endpoints ${endpoint} put --check /services/bad/a 'banana;'`);
+      expect([refused.code, refused.stderr]).toEqual([1, expect.stringContaining('nothing was written')]);
+    }
+    expect(await c.sh('curl -sS localhost:2379/ui')).toContain('<html');
   });
 
   test('a fourth host becomes a proxy', async () => {
@@ -174,4 +180,21 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %
     await a.sh('confetctl --user root:secret put /services/second/a 127.0.0.1:8001');
     await expectServed(b, 'second');
   });
+
+  test.skipIf(peer('etcd') === undefined)(
+    'with --etcd, a new host renders from etcd, and checks values',
+    async () => {
+      await b.stop();
+      d = await install('d', { '/opt/etcd': dirname(peer('etcd') ?? '') });
+      const urls = '--listen-client-urls http://10.0.0.4:2379 --advertise-client-urls http://10.0.0.4:2379';
+      await d.sh(`systemd-run --unit etcd /opt/etcd/etcd --data-dir /var/lib/etcd ${urls}`);
+      await d.sh(externalEtcd.block('set up a host'));
+      await eventually(() => d.sh('confetctl put --check --wait /services/web/a 127.0.0.1:8001'));
+      await expectServed(d, 'web');
+      expect(await d.sh('etcdctl --endpoints 10.0.0.4:2379 get /services/web/a')).toContain('8001');
+      expect((await d.run('runuser -u nobody -- confetctl get /services/web/a')).stderr).toContain(
+        'confetd-admin',
+      );
+    },
+  );
 });

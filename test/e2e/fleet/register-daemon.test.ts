@@ -13,6 +13,7 @@ import {
   spawnConfetd,
   writeFiles,
 } from '../../support/daemon.js';
+import { eachStore } from '../../support/stores.js';
 
 let web: Server;
 let port: number;
@@ -55,22 +56,25 @@ test('a member registers its services, also with authentication, and follows cha
   await daemon.stop();
 });
 
-test('a daemon without a member registers through its store, and the key survives its restart', async () => {
-  const store = await Daemon.start({ args: ['--no-render'] });
-  const directory = scratch();
-  writeFiles(directory, { 'conf.d/web.toml': register('/services/web/a', '60s'), 'templates/.keep': '' });
-  const args = ['--backend', 'etcdv3', '--node', store.url, '--confdir', directory, '--state-dir', directory];
-  const watch = spawnConfetctl(['--endpoints', store.endpoint, 'watch', '/services/web/a']);
-  const first = spawnConfetd(args, { cwd: directory });
-  await watch.printed('PUT\n');
-  expect(await first.end('SIGTERM')).toMatchObject({ code: 0 });
-  const second = spawnConfetd(args, { cwd: directory });
-  await watch.until(() => watch.stdout.split('PUT\n').length === 3, 'the second registration');
-  await second.end('SIGTERM');
-  expect(watch.stdout).not.toContain('DELETE');
-  await watch.end('SIGTERM');
-  await store.stop();
-});
+test.each(eachStore())(
+  'a daemon without a member registers in $name, and the key survives its restart',
+  async ({ start }) => {
+    const store = await start();
+    const directory = scratch();
+    writeFiles(directory, { 'conf.d/web.toml': register('/services/web/a', '60s'), 'templates/.keep': '' });
+    const args = [...store.backendFlags, '--confdir', directory, '--state-dir', directory];
+    const watch = spawnConfetctl(['--endpoints', store.endpoint, 'watch', '/services/web/a']);
+    const first = spawnConfetd(args, { cwd: directory });
+    await watch.printed('PUT\n');
+    expect(await first.end('SIGTERM')).toMatchObject({ code: 0 });
+    const second = spawnConfetd(args, { cwd: directory });
+    await watch.until(() => watch.stdout.split('PUT\n').length === 3, 'the second registration');
+    await second.end('SIGTERM');
+    expect(watch.stdout).not.toContain('DELETE');
+    await watch.end('SIGTERM');
+    await store.stop();
+  },
+);
 
 test(
   'each member and a proxy register their host’s service, and only a dead host’s key disappears',
@@ -120,23 +124,26 @@ test('warns if the backend doesn’t support registration', async () => {
   await daemon.end('SIGTERM');
 });
 
-test('a supervised service is deregistered when the daemon stops or the service crashes', async () => {
-  const store = await Daemon.start({ args: ['--no-render'] });
-  const directory = scratch();
-  writeFiles(directory, { 'conf.d/web.toml': register('/services/web/a', '60s'), 'templates/.keep': '' });
-  const args = ['--backend', 'etcdv3', '--node', store.url, '--confdir', directory, '--state-dir', directory];
-  const command = ['sh', '-c', 'while [ ! -e crash ]; do sleep 0.1; done; exit 7'];
-  const start = () => spawnConfetd([...args, '--', ...command], { cwd: directory });
-  const get = async () => (await store.confetctl('get', '--print-value-only', '/services/web/a')).stdout;
-  const registered = () => eventually(async () => expect(await get()).not.toBe(''));
-  const first = start();
-  await registered();
-  await first.end('SIGTERM');
-  expect(await get()).toBe('');
-  const second = start();
-  await registered();
-  writeFiles(directory, { crash: '' });
-  expect(await second.exited).toMatchObject({ code: 7 });
-  expect(await get()).toBe('');
-  await store.stop();
-});
+test.each(eachStore())(
+  'a supervised service is deregistered in $name when the daemon stops or the service crashes',
+  async (kind) => {
+    const store = await kind.start();
+    const directory = scratch();
+    writeFiles(directory, { 'conf.d/web.toml': register('/services/web/a', '60s'), 'templates/.keep': '' });
+    const args = [...store.backendFlags, '--confdir', directory, '--state-dir', directory];
+    const command = ['sh', '-c', 'while [ ! -e crash ]; do sleep 0.1; done; exit 7'];
+    const start = () => spawnConfetd([...args, '--', ...command], { cwd: directory });
+    const get = async () => (await store.confetctl('get', '--print-value-only', '/services/web/a')).stdout;
+    const registered = () => eventually(async () => expect(await get()).not.toBe(''));
+    const first = start();
+    await registered();
+    await first.end('SIGTERM');
+    expect(await get()).toBe('');
+    const second = start();
+    await registered();
+    writeFiles(directory, { crash: '' });
+    expect(await second.exited).toMatchObject({ code: 7 });
+    expect(await get()).toBe('');
+    await store.stop();
+  },
+);

@@ -1,30 +1,41 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { writeFiles } from '../../support/daemon.js';
+import { EtcdCluster } from '../../support/etcd-cluster.js';
 import { peers } from '../../support/peers.js';
+import { eachStore } from '../../support/stores.js';
 import { Reader } from './reader.js';
 
-test.skipIf(!peers('nginx'))('good keys are stored, and nginx refuses bad ones in both steps', async () => {
-  const reader = await Reader.open('git', [8080]);
-  const read = (name: string) => readFileSync(join(reader.directory, name), 'utf8');
-  const [pullRequest, merge] = [reader.block('pull request'), reader.block('merge')];
-  expect(await reader.run(pullRequest)).toMatchObject({ code: 0 });
-  await reader.startDaemon();
-  expect(await reader.run(merge)).toMatchObject({
-    code: 0,
-    stdout: expect.stringMatching(/checked on \S+: 1 passed/),
-  });
-  expect(read('nginx.conf')).toContain('keepalive_timeout 65s;');
-
-  writeFiles(reader.directory, { 'keys.yaml': read('keys.yaml').replace('65s', 'banana') });
-  for (const commands of [pullRequest, merge]) {
-    const { code, stdout, stderr } = await reader.run(commands);
-    expect([code, stdout + stderr]).toEqual([
-      1,
-      expect.stringContaining('"keepalive_timeout" directive invalid value'),
+test.skipIf(!peers('nginx')).each(eachStore())(
+  'good keys are stored in $name, and nginx refuses bad ones in both steps',
+  { timeout: 120_000 },
+  async ({ etcd }) => {
+    const reader = await Reader.open('git', [8080]);
+    const read = (name: string) => readFileSync(join(reader.directory, name), 'utf8');
+    const [pullRequest, merge] = [reader.block('pull request'), reader.block('merge')];
+    expect(await reader.run(pullRequest)).toMatchObject({ code: 0 });
+    const cluster = etcd === undefined ? undefined : await EtcdCluster.start(3, etcd);
+    onTestFinished(() => cluster?.stop());
+    await reader.startDaemon([
+      ...reader.inline('confetd --').split(' ').slice(1),
+      ...(cluster?.proxyFlags ?? []),
     ]);
-  }
-  await reader.run(reader.inline('confetctl export'));
-  expect(read('keys.yaml')).toContain('keepalive: "65s"');
-});
+    expect(await reader.run(merge)).toMatchObject({
+      code: 0,
+      stdout: expect.stringMatching(/checked on \S+: 1 passed/),
+    });
+    expect(read('nginx.conf')).toContain('keepalive_timeout 65s;');
+
+    writeFiles(reader.directory, { 'keys.yaml': read('keys.yaml').replace('65s', 'banana') });
+    for (const commands of [pullRequest, merge]) {
+      const { code, stdout, stderr } = await reader.run(commands);
+      expect([code, stdout + stderr]).toEqual([
+        1,
+        expect.stringContaining('"keepalive_timeout" directive invalid value'),
+      ]);
+    }
+    await reader.run(reader.inline('confetctl export'));
+    expect(read('keys.yaml')).toContain('keepalive: "65s"');
+  },
+);

@@ -87,7 +87,7 @@ test('a daemon without a member serves its renderer, and nothing else', async ()
     await expect(negative).rejects.toMatchObject({ code: 'invalid_argument' });
     await expect(client.put({ key: Buffer.from('a') })).rejects.toMatchObject({ code: 'unimplemented' });
     const page = await fetch(`http://127.0.0.1:${port}/`, { headers: { accept: 'text/html' } });
-    expect(await page.text()).toContain('that one has a web page with all hosts: http://h:2379/ui\n');
+    expect(await page.text()).toContain('so does that one: http://h:2379/ui\n');
     const healthy = await fetch(`http://127.0.0.1:${port}/health`);
     expect([healthy.status, await healthy.json()]).toEqual([200, { health: 'true' }]);
     const scraped = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();

@@ -16,7 +16,7 @@ const MAX_CALL_MS = 600_000;
 const EARLY_RETURN_TOLERANCE_MS = 5_000;
 
 export const NO_RENDERER =
-  'this server renders no files: it is etcd, or confetd with --no-render; use `confetctl fleet status`, or --endpoints with the address of a renderer (127.0.0.1:2389 for confetd-render.service)';
+  'this server renders no files: it is etcd, or confetd with --no-render; use `confetctl fleet status`, or --endpoints with the address of a host that renders, such as one with --proxy on';
 
 /** Awaits a call to the renderer, and explains the error if the server has no renderer. */
 export function callRenderer<T>(call: Promise<T>): Promise<T> {

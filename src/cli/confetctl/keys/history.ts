@@ -1,14 +1,21 @@
 import type { Client } from '../../../client/index.js';
 import { flag } from '../../../lib/flags/index.js';
+import { ConfetdError, codeOf } from '../../../lib/index.js';
+import type { Clock } from '../../../lib/io/index.js';
 import { authorText, type NamedAuthor } from '../../../lib/text/index.js';
 import {
   type ChangeOrigin,
   ChangesRequest,
-  type ChangesResponse,
   HistoryService,
   type KeyChange,
   KeyChange_Kind,
 } from '../../../proto/generated/history.js';
+import {
+  type EtcdReader,
+  MAX_SEARCHED_REVISIONS,
+  type SearchedChanges,
+  searchChanges,
+} from '../../../proto/index.js';
 import { EXIT, ExitError } from '../../exit-error.js';
 import { hexId } from '../../output/columns.js';
 import { jsonLine } from '../../output/json-line.js';
@@ -17,12 +24,11 @@ import { asLines, goQuote, hexBytes } from '../../output/text.js';
 import { excerpts, quotedIfNeeded } from '../../output/value-change.js';
 import { keyRange, onlyArgument, utf8 } from '../arguments.js';
 import { command } from '../command.js';
-import { ifImplemented } from '../request.js';
 
 export const history = command({
   synopsis: '[flags] <key>',
   description:
-    'The newest change comes first, with its old and new value. The author is a user, or anonymous if authentication was off, or a member that expired a lease. Changes are kept until they are compacted.',
+    'The newest change comes first, with its old and new value. The author is a user, or anonymous if authentication was off, or a member that expired a lease. Changes are kept until they are compacted. etcd records neither authors nor times.',
   flags: {
     prefix: flag.boolean('all keys that begin with <key>'),
     rev: flag.integer('newest revision to show; 0 means the current one', { min: 0 }),
@@ -47,10 +53,11 @@ export const history = command({
     const options = { hex, withKeys: prefix };
     const changes: KeyChange[] = [];
     let count = 0;
-    let end: HistoryEnd = { more: false, compactRevision: 0 };
-    for await (const page of readHistory(await invocation.client(), request, limit)) {
+    let end: HistoryEnd = { more: false, compactRevision: 0, unsearchedRevision: 0 };
+    for await (const page of readHistory(await invocation.client(), invocation.deps.clock, request, limit)) {
       count += page.changes.length;
-      end = { more: page.next !== undefined, compactRevision: page.compactRevision };
+      const { next, compactRevision, unsearchedRevision = 0 } = page;
+      end = { more: next !== undefined, compactRevision, unsearchedRevision };
       if (format === 'simple') await invocation.print(changeLines(page.changes, options));
       else for (const change of page.changes) changes.push(change);
     }
@@ -63,13 +70,17 @@ export const history = command({
 /** Reads the history page by page, up to `limit` changes; 0 means no limit. */
 async function* readHistory(
   client: Client,
+  clock: Clock,
   request: ChangesRequest,
   limit: number,
-): AsyncGenerator<ChangesResponse, void, undefined> {
+): AsyncGenerator<SearchedChanges, void, undefined> {
   let count = 0;
   for (let next = request.next; ; ) {
     const pageRequest = { ...request, next, limit: limit && limit - count };
-    const page = await ifImplemented(client.call(HistoryService.changes, pageRequest, 'read'), NO_HISTORY);
+    const page = await client.call(HistoryService.changes, pageRequest, 'read').catch((error: unknown) => {
+      if (codeOf(error) !== 'unimplemented') throw error;
+      return searchChanges(etcdReader(client, clock), pageRequest);
+    });
     yield page;
     next = page.next;
     count += page.changes.length;
@@ -77,8 +88,26 @@ async function* readHistory(
   }
 }
 
-const NO_HISTORY =
-  'this server records no authors of changes: it is etcd; `watch --rev` shows its past changes';
+function etcdReader(client: Client, clock: Clock): EtcdReader {
+  return {
+    clock,
+    version: () => client.version(),
+    range: (request) => client.range(request),
+    watch: (request, { receive, fail }) =>
+      client.watch(
+        { ...request, prevKv: true },
+        {
+          events: async (response) => receive(response),
+          progress: receive,
+          lost: (reason) => fail(new ConfetdError('unavailable', reason)),
+          ended: (end) =>
+            end.kind === 'replaced'
+              ? fail(new ConfetdError('unavailable', end.reason))
+              : receive(end.response),
+        },
+      ),
+  };
+}
 
 interface ChangeOptions {
   readonly hex: boolean;
@@ -91,6 +120,8 @@ interface HistoryEnd {
   readonly more: boolean;
   /** 0 if nothing was compacted. */
   readonly compactRevision: number;
+  /** See {@link SearchedChanges}; 0 if everything was searched. */
+  readonly unsearchedRevision: number;
 }
 
 const TITLES = ['revision', 'time', 'author', 'key', 'change'];
@@ -114,7 +145,10 @@ function changesTable(changes: readonly KeyChange[], options: ChangeOptions): st
 }
 
 /** Keys and values are in base64, as in the output of `get`. */
-function changesJson(changes: readonly KeyChange[], { more, compactRevision }: HistoryEnd): string {
+function changesJson(
+  changes: readonly KeyChange[],
+  { more, compactRevision, unsearchedRevision }: HistoryEnd,
+): string {
   const json = {
     changes: changes.map(({ kind, key, revision, value, previousValue, origin }) => ({
       revision,
@@ -135,6 +169,7 @@ function changesJson(changes: readonly KeyChange[], { more, compactRevision }: H
     })),
     more,
     compact_revision: compactRevision,
+    unsearched_revision: unsearchedRevision || undefined,
   };
   return jsonLine(json);
 }
@@ -146,8 +181,12 @@ const CHANGE_TYPES: Readonly<Record<number, string>> = {
 };
 
 /** Explains why the output has no older changes. Empty if it shows the whole history. */
-function historyFooter(count: number, { more, compactRevision }: HistoryEnd): string {
+function historyFooter(count: number, { more, compactRevision, unsearchedRevision }: HistoryEnd): string {
   if (more) return 'there are older changes: --limit 0 shows all\n';
+  if (unsearchedRevision > 0) {
+    const bound = `only its last ${MAX_SEARCHED_REVISIONS} revisions are, and from version 3.5.13 on`;
+    return `etcd was not searched up to revision ${unsearchedRevision} (${bound}): \`watch --rev\` shows older changes\n`;
+  }
   if (compactRevision > 0) return `older changes were compacted at revision ${compactRevision}\n`;
   return count === 0 ? 'no changes\n' : '';
 }

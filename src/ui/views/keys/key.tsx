@@ -283,7 +283,7 @@ function KeyHistory({ name, revision, startEdit }: KeyHistoryProps) {
       {cursor.value !== undefined ? (
         <LoadOlderButton load={load} />
       ) : (
-        firstPage.compactRevision > 0 && <p class="value muted">Older changes were compacted.</p>
+        firstPage.compactRevision > 0 && <p class="value muted">Older changes aren’t available.</p>
       )}
     </div>
   );

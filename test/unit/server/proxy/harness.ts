@@ -7,6 +7,7 @@ import type { HttpRequest, SendHttp } from '../../../../src/lib/io/http.js';
 import type { Log } from '../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { NodeRandom } from '../../../../src/lib/node/random.js';
+import { apiVersions } from '../../../../src/server/methods/versions.js';
 import { ClusterProxy, type ProxyOptions } from '../../../../src/server/proxy/proxy.js';
 import { ManualClock } from '../../render/engine/rig.js';
 
@@ -55,6 +56,7 @@ export class ProxyHarness {
         failureWaitMs: 5_000,
         refreshMs: 30_000,
         timeouts: { dialMs: 1_000, readMs: 0, writeMs: 5_000 },
+        versions: apiVersions('3.6.17'),
         ...options,
       },
       {
@@ -64,6 +66,8 @@ export class ProxyHarness {
         send: send ?? this.members,
         saved: { write: async () => undefined },
         tls: undefined,
+        listKeys: async () => [],
+        page: async () => new Map(),
       },
     );
   }

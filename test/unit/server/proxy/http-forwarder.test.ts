@@ -12,7 +12,6 @@ import type { ConfetdError } from '../../../../src/lib/errors.js';
 import { httpClient } from '../../../../src/lib/node/http.js';
 import { responseHeaders } from '../../../../src/server/proxy/headers.js';
 import type { ProxyOptions } from '../../../../src/server/proxy/proxy.js';
-import { postForChunks } from '../../../support/http-chunks.js';
 import { FakeHttpMember, ProxyHarness } from './harness.js';
 
 const running: { stop(): Promise<void> }[] = [];
@@ -337,10 +336,6 @@ test('a read-only proxy forwards only reads', async () => {
     expect(rejected.status).toBe(501);
     expect(await rejected.text()).toContain('this proxy is read-only (--proxy readonly)');
   }
-  // The web page reads with POST requests.
-  expect(await (await fetch(`${harness.url}/ui`)).text()).toContain(
-    `Open the web page on a member: ${url}/ui`,
-  );
 });
 
 test('requests that concern this host are served by the proxy', async () => {
@@ -352,19 +347,3 @@ test('requests that concern this host are served by the proxy', async () => {
   expect(await read('/metrics')).toContain('\nconfetd_proxy_members{state="available"} 1\n');
   expect(await read('/health')).toBe('member');
 });
-
-test.each(['/v3/watch', '/v3beta/election/observe'])(
-  'sends each message of %s as one chunk',
-  async (path) => {
-    const messages = ['{"a":1}\n', '{"b":2}\n', `{"c":"${'c'.repeat(500_000)}"}\n`, '{"error":{}}'];
-    const { url } = await member((_request, response) => {
-      const body = messages.join('');
-      response.write(body.slice(0, 3));
-      response.end(body.slice(3));
-    });
-    const harness = await proxy([url]);
-    const chunks = await postForChunks(`${harness.url}${path}`, {}, messages.length);
-    expect(chunks.map(({ length }) => length)).toEqual(messages.map(({ length }) => length));
-    expect(chunks).toEqual(messages);
-  },
-);

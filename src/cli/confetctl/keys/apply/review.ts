@@ -120,7 +120,8 @@ async function check(
   }
 }
 
-const NO_FILES = 'this server renders no files; to check them, use the endpoint of a host that does';
+const NO_FILES =
+  'this server renders no files; to check them, use the endpoint of a host that does: a member, or a host with --proxy on';
 
 /** Returns the keys that a sensitive file or hook of any host may read; `''`, every key, if that is unknown. */
 async function maskedSubtrees(

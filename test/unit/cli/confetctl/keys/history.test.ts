@@ -115,11 +115,3 @@ test('JSON output has the complete values', async () => {
     compact_revision: 3,
   });
 });
-
-test('explains that etcd records no authors', async () => {
-  const server = await serve([]);
-  const { stderr, exitCode } = await confetctl(['history', '/a', '--endpoints', server.endpoint]);
-  server.stop();
-  expect(exitCode).toBe(1);
-  expect(stderr).toMatch(/^Error: this server records no authors of changes: it is etcd; .*\n$/);
-});
