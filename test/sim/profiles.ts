@@ -18,6 +18,8 @@ export interface Profile {
   readonly v2Clients: number;
   /** Hosts that change a service one after another. */
   readonly hosts: number;
+  /** They report to the cluster, and each change of their keys is waited for. */
+  readonly waitsForHosts: boolean;
   /** Duration of the faults; afterwards everything is repaired. */
   readonly faultMs: number;
   /** Average interval between two faults. */
@@ -67,6 +69,7 @@ const BASE: Profile = {
   leaseClients: 1,
   v2Clients: 0,
   hosts: 0,
+  waitsForHosts: false,
   faultMs: 20_000,
   faultEveryMs: 1_500,
   faults: {},
@@ -304,6 +307,8 @@ const ROLLOUTS: Profile = {
   tuning: LARGE,
 };
 
+const WAITS: Profile = { ...ROLLOUTS, name: 'waits', hosts: 4, waitsForHosts: true, faultMs: 120_000 };
+
 /** Only on demand, too: with other faults, a member could be restarted or resumed while all are meant to be paused. */
 const STALLS: readonly Profile[] = [1, 3].map((members) => ({
   ...BASE,
@@ -347,7 +352,7 @@ export function randomProfile(prng: Prng): Profile {
 }
 
 export function profileNamed(name: string): Profile {
-  const all = [...PROFILES, ROLLOUTS, ...STALLS, ...REPLACEMENTS];
+  const all = [...PROFILES, ROLLOUTS, WAITS, ...STALLS, ...REPLACEMENTS];
   const profile = all.find((candidate) => candidate.name === name);
   if (profile === undefined)
     throw new Error(

@@ -93,11 +93,11 @@ describe('a whole cluster under virtual time', () => {
     TIMEOUT_MS,
   );
 
-  test(
-    `${ROLLOUTS} seeds of rollouts violate no invariant`,
-    async () => {
+  test.each(['rollouts', 'waits'])(
+    `${ROLLOUTS} seeds of %s on a fleet of hosts violate no invariant`,
+    async (profile) => {
       const seeds = ['--seeds', String(ROLLOUTS), '--from', String(FROM)];
-      const { output, failed } = await simulate('--profile', 'rollouts', ...seeds);
+      const { output, failed } = await simulate('--profile', profile, ...seeds);
       expect(failed, output).toBe(false);
     },
     TIMEOUT_MS,

@@ -3,10 +3,12 @@ import type { Prng } from '../../../src/lib/prng.js';
 import type { RequestOp } from '../../../src/proto/generated/etcd_rpc.js';
 import type { MemoryFiles } from '../../unit/render/engine/memory-files.js';
 import { RolloutCheck } from '../check/rollout-check.js';
+import { WaitCheck } from '../check/wait-check.js';
 import { deleteOp, deleteRequest, putOp, putRequest } from '../clients/requests.js';
 import { RpcClient } from '../clients/rpc-client.js';
 import type { World } from '../world.js';
 import { DIRECTORY, RenderingHost } from './host.js';
+import { waitForHosts } from './waiter.js';
 
 /** The second key exists only at times. */
 const KEYS = [`${DIRECTORY}/1`, `${DIRECTORY}/2`] as const;
@@ -18,6 +20,10 @@ const TEMPLATE_PROBABILITY = 0.2;
 /** The time in which a template reaches all hosts. */
 const DEPLOY_MS = 10_000;
 const FAULT_MS = 3_000;
+/** With fewer faults, enough waits succeed. */
+const FAULT_WITH_WAITS_MS = 10_000;
+/** With waits, one host joins within this time. */
+const JOIN_MS = 60_000;
 /** Longer than the lease of a rollout slot. */
 const MAX_OUTAGE_MS = 30_000;
 /** About the number of file and service operations in one change. */
@@ -33,6 +39,7 @@ export class Fleet {
   readonly #prng: Prng;
   readonly #rpc: RpcClient;
   readonly #check: RolloutCheck;
+  readonly #waitCheck: WaitCheck | undefined;
   readonly #hosts: readonly RenderingHost[];
   readonly #backups = new Map<RenderingHost, MemoryFiles>();
   #count = 0;
@@ -47,19 +54,26 @@ export class Fleet {
       { clock, violations, model: history.model },
       { directory: DIRECTORY, parallel },
     );
+    const waitCheck = profile.waitsForHosts
+      ? new WaitCheck(violations, history.model, (revision) => this.#check.valuesAt(revision))
+      : undefined;
+    this.#waitCheck = waitCheck;
     this.#hosts = Array.from({ length: profile.hosts }, (_, at) => {
       const rate = 1 + (this.#prng.float() * 2 - 1) * profile.drift;
       const wallOffsetMs = (this.#prng.float() - 0.5) * 86_400_000;
       const name = `h${at + 1}`;
       const time = { rate, wallOffsetMs };
-      return new RenderingHost(world, this.#check, { name, number: at + 1, parallel, time });
+      return new RenderingHost(world, this.#check, { name, number: at + 1, parallel, time, waitCheck });
     });
   }
 
   /** Changes the keys and injects faults into the hosts until the faults end. */
   async run(): Promise<void> {
     await this.#putWithRetry('first');
-    for (const host of this.#hosts) host.start();
+    for (const [at, host] of this.#hosts.entries())
+      if (at === 0 && this.#waitCheck !== undefined)
+        this.#world.clock.schedule(this.#prng.float() * JOIN_MS, () => host.start());
+      else host.start();
     await Promise.all([this.#change(), this.#injectFaults()]);
   }
 
@@ -69,8 +83,14 @@ export class Fleet {
       await sleep(clock, this.#prng.float() * 2 * CHANGE_MS);
       if (!this.#world.faulty) return;
       if (this.#prng.chance(TEMPLATE_PROBABILITY)) this.#deploy();
-      else await this.#write(this.#randomChange());
+      else void this.#wait(await this.#write(this.#randomChange()));
     }
+  }
+
+  /** Returns false if a wait has failed. */
+  async #wait(revision: number | undefined): Promise<boolean> {
+    if (revision === undefined || this.#waitCheck === undefined) return true;
+    return await waitForHosts(this.#world, this.#waitCheck, this.#hosts, { revision, keys: KEYS });
   }
 
   #deploy(): void {
@@ -91,8 +111,8 @@ export class Fleet {
     return [putOp(putRequest(first, value)), deleteOp(deleteRequest(second))];
   }
 
-  /** Returns whether the change is certain to be stored. */
-  async #write(success: readonly RequestOp[]): Promise<boolean> {
+  /** Returns the revision if the change is certain to be stored. */
+  async #write(success: readonly RequestOp[]): Promise<number | undefined> {
     const machine = this.#world.anyMachine(this.#prng);
     const request = { compare: [], success: [...success], failure: [] };
     const reply = await this.#rpc.call(machine, PUT_MS, async (member) => member.txn(request));
@@ -102,7 +122,7 @@ export class Fleet {
         : `without ${KEYS[1]}`,
     );
     this.#world.trace.add('ops', `${changes.join(', ')} at ${machine.name}: ${reply.kind}`);
-    return reply.kind === 'ok';
+    return reply.kind === 'ok' ? reply.response.header?.revision : undefined;
   }
 
   #anyHost(): RenderingHost {
@@ -110,8 +130,9 @@ export class Fleet {
   }
 
   async #injectFaults(): Promise<void> {
+    const meanMs = this.#waitCheck === undefined ? FAULT_MS : FAULT_WITH_WAITS_MS;
     while (this.#world.faulty) {
-      await sleep(this.#world.clock, -Math.log(1 - this.#prng.float()) * FAULT_MS);
+      await sleep(this.#world.clock, -Math.log(1 - this.#prng.float()) * meanMs);
       if (this.#world.faulty) this.#injectFault(this.#anyHost());
     }
   }
@@ -179,6 +200,9 @@ export class Fleet {
       }
       await sleep(clock, POLL_MS);
     }
+    // A late write, or an election, may still fail one wait.
+    if (!(await this.#wait(history.model.head)) && !(await this.#wait(history.model.head)))
+      violations.add('a wait succeeds without faults', `all hosts have ${value()}`);
     for (const host of this.#hosts) host.retire();
   }
 
@@ -187,7 +211,7 @@ export class Fleet {
     const [first, second] = KEYS;
     for (;;) {
       const put = putOp(putRequest(first, `${name}${++this.#count}`));
-      if (await this.#write([put, deleteOp(deleteRequest(second))])) return;
+      if ((await this.#write([put, deleteOp(deleteRequest(second))])) !== undefined) return;
       await sleep(this.#world.clock, PUT_MS);
     }
   }

@@ -1,5 +1,8 @@
+import { HostReporter } from '../../../src/fleet/hosts/reporter.js';
 import { Session } from '../../../src/fleet/queue/session.js';
 import { ProcessLeases } from '../../../src/fleet/registration/process-leases.js';
+import { requestHandlers } from '../../../src/fleet/requests/handlers.js';
+import { type Handlers, Responder, type ResponderDeps } from '../../../src/fleet/requests/responder.js';
 import { SlotCoordinator } from '../../../src/fleet/rollout/slot-coordinator.js';
 import { sleep } from '../../../src/lib/io/clock.js';
 import type { Log } from '../../../src/lib/io/log.js';
@@ -14,6 +17,7 @@ import { resource } from '../../unit/render/engine/rig.js';
 import { SimulatedService, SPEC } from '../../unit/render/engine/simulated-service.js';
 import { WordEngine } from '../../unit/render/engine/word-engine.js';
 import type { RolloutCheck } from '../check/rollout-check.js';
+import type { WaitCheck } from '../check/wait-check.js';
 import { ProcessClock, type ProcessTime } from '../process-clock.js';
 import type { World } from '../world.js';
 import { ClusterApi } from './api.js';
@@ -29,6 +33,8 @@ const HEALTHY_FOR_MS = 2_000;
 /** After a rollback, the service's health is checked only once. */
 const ROLLBACK_MS = 200;
 const STOP_MS = 5_000;
+/** Short enough that hosts expire while they are down. */
+const REPORT_TTL_MS = 40_000;
 const MAX_DOWN_MS = 60_000;
 
 export interface HostOptions {
@@ -37,6 +43,8 @@ export interface HostOptions {
   readonly number: number;
   readonly parallel: number;
   readonly time: ProcessTime;
+  /** If set, the host reports to the cluster, and answers waits. */
+  readonly waitCheck: WaitCheck | undefined;
 }
 
 interface Incarnation {
@@ -45,6 +53,7 @@ interface Incarnation {
   readonly renderer: Renderer;
   readonly slots: SlotCoordinator;
   readonly session: Session;
+  readonly presence: { readonly reporter: HostReporter; readonly responder: Responder } | undefined;
 }
 
 /**
@@ -64,6 +73,8 @@ export class RenderingHost {
   #incarnations = 0;
   /** The last renderer that has read conf.d. */
   #configured: Renderer | undefined;
+  /** The last content that the service has accepted. */
+  #loaded: string | undefined;
   #isRetired = false;
 
   constructor(world: World, check: RolloutCheck, options: HostOptions) {
@@ -75,6 +86,9 @@ export class RenderingHost {
     this.deploy(this.#version);
     this.#service.endsWhenBad = true;
     this.#service.refuses = ({ web = '' }) => web.includes('!all') || web.includes(`!${this.label}`);
+    this.#service.onTaken = () => {
+      this.#loaded = this.#service.running?.web;
+    };
     const apply = this.#service.apply.bind(this.#service);
     this.#service.apply = async (change, signal) => {
       this.#onApply(change);
@@ -91,6 +105,11 @@ export class RenderingHost {
 
   get file(): string | undefined {
     return this.#files.text(FILE);
+  }
+
+  /** That of the running process, if the host reports. */
+  get reporter(): HostReporter | undefined {
+    return this.#incarnation?.presence?.reporter;
   }
 
   /** Whether the service runs with the file in place. */
@@ -141,13 +160,40 @@ export class RenderingHost {
       },
     };
     const source = new KeySource(DIRECTORY, api, process);
-    const options = { templates: '/c/templates', stateDirectory: '/state', intervalMs: 0 };
+    const options = {
+      templates: '/c/templates',
+      stateDirectory: '/state',
+      intervalMs: 0,
+      onEvent: () => presence?.reporter.changed(),
+    };
     const renderer = new Renderer(source, this.#ports(process, observedSlots), options);
-    this.#incarnation = { process, api, renderer, slots, session };
+    const presence: Incarnation['presence'] = this.#announce(renderer, ports);
+    this.#incarnation = { process, api, renderer, slots, session, presence };
     void this.#files.crashed.then(() => {
       if (this.#incarnation?.process === process) this.kill();
     });
     process.enter(() => void this.#boot(renderer));
+  }
+
+  #announce(renderer: Renderer, ports: Omit<ResponderDeps, 'name'> & { readonly leases: ProcessLeases }) {
+    const { name, waitCheck } = this.#options;
+    if (waitCheck === undefined) return undefined;
+    const status = () => renderer.checkHealth().then(() => renderer.status());
+    const reporter = new HostReporter({ name, version: 'sim', ttlMs: REPORT_TTL_MS }, { ...ports, status });
+    const handlers = requestHandlers({
+      status,
+      wait: (...args) => renderer.checkHealth().then(() => renderer.wait(...args)),
+      accept: (dest) => renderer.accept(dest),
+    });
+    const wait: Handlers['wait'] = async (request, revision, signal) => {
+      const answer = await handlers.wait(request, revision, signal);
+      if (answer === undefined) return undefined;
+      this.#trace(`answers for revision ${request.revision}: ${JSON.stringify(answer)}`);
+      waitCheck.answered(revision, name, answer, { file: this.file, loaded: this.#loaded });
+      return answer;
+    };
+    const responder = new Responder({ ...handlers, wait }, { ...ports, name: () => reporter.reportedAs });
+    return { reporter, responder };
   }
 
   async #boot(renderer: Renderer): Promise<void> {
@@ -269,6 +315,7 @@ export class RenderingHost {
     this.#files = files;
     const contents = { web: this.file ?? '' };
     this.#service.running = this.#service.refuses(contents) ? undefined : contents;
+    this.#loaded = this.#service.running?.web;
   }
 
   /** Simulates SIGTERM. */
@@ -279,6 +326,8 @@ export class RenderingHost {
     const shutDown = async (): Promise<void> => {
       await incarnation.renderer.shutdown(STOP_MS);
       this.#check.interrupted(this.label);
+      incarnation.presence?.responder.close();
+      await incarnation.presence?.reporter.close();
       await incarnation.slots.close();
       await incarnation.session.close();
       if (this.#incarnation === incarnation) this.kill();

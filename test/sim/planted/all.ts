@@ -19,6 +19,7 @@ import {
 } from './raft.js';
 import { RENDERER_BUGS } from './renderer.js';
 import { exemptNewHosts, hideRolloutFailure, releaseSlotEarly, renderStaleKeys } from './rollouts.js';
+import { answerWithoutWaiting } from './waits.js';
 import { progressBeforeStart, progressOvertakesEvents } from './watches.js';
 
 /** Bugs that lose data or reloads, or that change too many hosts. The simulator must find each of them. */
@@ -45,6 +46,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   releaseSlotEarly,
   renderStaleKeys,
   hideRolloutFailure,
+  answerWithoutWaiting,
   exemptNewHosts,
   ...RENDERER_BUGS,
 ];

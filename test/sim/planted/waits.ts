@@ -1,0 +1,12 @@
+import { RenderWaitResponse } from '../../../src/proto/generated/render.js';
+import { Renderer } from '../../../src/render/engine/renderer.js';
+import { wrap } from '../wrap.js';
+import type { PlantedBug } from './planted-bug.js';
+
+/** A host answers a wait as soon as it has no problem to report, as if its last status were its answer. */
+export const answerWithoutWaiting: PlantedBug = {
+  name: 'answer the fleet without waiting',
+  profile: 'waits',
+  seeds: 3,
+  plant: () => wrap(Renderer.prototype, 'wait', () => async () => RenderWaitResponse.fromPartial({})),
+};
