@@ -2,6 +2,7 @@
 
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { Client } from '../../../src/client/client.js';
+import { NO_DETAILS } from '../../../src/fleet/hosts/details.js';
 import { clientApi } from '../../../src/fleet/records/api.js';
 import { ProcessLeases } from '../../../src/fleet/registration/process-leases.js';
 import type { FleetAnswer } from '../../../src/fleet/requests/records.js';
@@ -96,6 +97,22 @@ test('a host that does not answer is named within 80 columns, also with a timeou
     long: [],
   });
   expect(stdout).toMatch(/^web-17\S+\n {4}no answer/);
+});
+
+test('a host that does not answer is explained by its last report', async () => {
+  await startHosts({ a: undefined });
+  const { lease = 0n } = (await client.range({ key: Buffer.from('/_confetd/alive/a') })).kvs[0] ?? {};
+  const records = {
+    details: { ...NO_DETAILS, errors: ['permission denied\nfor /web'], hash: 'h' },
+    hosts: { state: 'failed', revision: 1, version: '1', digest: 'd', details: 'h' },
+  };
+  for (const [kind, record] of Object.entries(records))
+    await client.put({
+      key: Buffer.from(`/_confetd/${kind}/a`),
+      value: Buffer.from(JSON.stringify(record)),
+      lease,
+    });
+  expect((await put('--timeout', '1ms')).stdout).toBe('OK\na  no answer; last report: permission denied\n');
 });
 
 test('a revision that the store has never had is not waited for', async () => {

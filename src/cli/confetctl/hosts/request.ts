@@ -2,19 +2,14 @@
 
 import type { Client } from '../../../client/index.js';
 import {
-  ALIVE_PREFIX,
   askHosts,
   checkMayAsk,
   clientApi,
   type FleetRequest,
-  HOSTS_PREFIX,
   isHostPattern,
-  listHosts,
   type Replies,
   type RequestKind,
   requestPrefix,
-  toEntry,
-  withPrefix,
 } from '../../../fleet/index.js';
 import { codeOf, formatDuration, messageOf, RESERVED_DIRECTORY } from '../../../lib/index.js';
 import { plural, printableLine, truncatedList } from '../../../lib/text/index.js';
@@ -23,21 +18,11 @@ import { failure } from '../../exit-error.js';
 import { labeled } from '../../output/layout.js';
 import { abbreviateList, formatElapsed } from '../../progress.js';
 import { badArguments, type Invocation } from '../command.js';
-import { NO_HOSTS, printIgnored } from './reports.js';
+import { NO_HOSTS, printIgnored, readHosts } from './reports.js';
 
 /** With more hosts than this, those with the same result share a line. */
 const MAX_HOST_LINES = 10;
 const MAX_NAMED_HOSTS = 10;
-
-/** The names of the hosts that the store has records of. Fails with an explanation if the user may not read them. */
-async function knownHosts(client: Client, kind: RequestKind): Promise<readonly string[]> {
-  const responses = await Promise.all(
-    [ALIVE_PREFIX, HOSTS_PREFIX].map((prefix) => client.range(withPrefix(prefix))),
-  ).catch((error: unknown) => {
-    throw codeOf(error) === 'permission_denied' ? failure(denial(kind)) : error;
-  });
-  return listHosts(responses.flatMap(({ kvs }) => kvs.map(toEntry))).hosts.map(({ name }) => name);
-}
 
 function denial(kind: RequestKind): string {
   return `this user needs permission to read ${RESERVED_DIRECTORY} and to write ${requestPrefix(kind)}, both with --prefix`;
@@ -58,7 +43,7 @@ export async function prepareRequest(
 ): Promise<KnownFleet> {
   if (!isHostPattern(pattern))
     throw badArguments(`--hosts ${JSON.stringify(pattern)}: expected globs such as 'web-*,!web-3'`);
-  const hosts = await knownHosts(client, kind);
+  const hosts = (await readHosts(client)).hosts.map(({ name }) => name);
   const { members } = await client.memberList(false);
   const isAlone = hosts.length === 0 && members.length === 1 && (await rendersFiles(client));
   if (!isAlone) await checkMayAsk(clientApi(client), kind).catch(explainUnsent(kind, hosts));

@@ -3,7 +3,9 @@ import {
   type FleetAnswer,
   type FleetRequest,
   type Host,
+  type HostDetails,
   type Replies,
+  readDetails,
   unreadByAll,
 } from '../../../fleet/index.js';
 import { flag } from '../../../lib/flags/index.js';
@@ -18,7 +20,7 @@ import { type Change, describeUnread, enforceContract, waitRequestOf } from '../
 import { badArguments, command, type Invocation } from '../command.js';
 import { HOSTS_FLAG } from '../keys/wait-flags.js';
 import { type Report, withReport } from '../report.js';
-import { NO_HOSTS } from './reports.js';
+import { NO_HOSTS, reader } from './reports.js';
 import {
   groupByMessage,
   hostLines,
@@ -33,6 +35,8 @@ import {
 
 /** Bounds the problems, and the warnings, that are printed for all hosts together. */
 const MAX_MESSAGES = 20;
+/** How much is read to explain why hosts haven't answered. */
+const DETAILS_LIMIT = { records: 20, bytes: 200_000 };
 
 export const fleetWait = command({
   synopsis: '[REVISION] [--confdir DIR] [--hosts GLOBS] [--timeout 60s] [--strict]',
@@ -87,10 +91,16 @@ export async function awaitHosts(
   const replies = await sendRequest(invocation, fleet, 'wait', request, timeoutMs);
   const { answered, silent, uncounted } = replies;
   const revision = request.revision ?? replies.revision - 1;
+  const late = { hosts: silent.filter(({ presence }) => presence === 'running'), revision: 0 };
+  const details = await readDetails(reader(client), late, DETAILS_LIMIT).catch(() => undefined);
   const { compare } = new Intl.Collator('en', { numeric: true });
   const results = [
     ...answered.map(({ name, answer }) => ({ name, ...describeAnswer(answer), answer })),
-    ...silent.map((host) => ({ name: host.name, ...describeSilence(host, request), answer: undefined })),
+    ...silent.map((host) => ({
+      name: host.name,
+      ...describeSilence(host, details?.of(host), request),
+      answer: undefined,
+    })),
   ].sort((a, b) => compare(a.name, b.name));
   const unread = change && silent.length === 0 ? findUnread(change, request, replies) : undefined;
 
@@ -138,11 +148,19 @@ function describeAnswer({ state, findings = [], problems: [first] = [] }: FleetA
   return { state, message: isUnconfirmed ? 'written, but a service is stopped or unverified' : 'up to date' };
 }
 
-function describeSilence({ presence, summary }: Host, { digest }: FleetRequest<'wait'>): HostResult {
+function describeSilence(
+  { presence, summary }: Host,
+  details: HostDetails | undefined,
+  { digest }: FleetRequest<'wait'>,
+): HostResult {
   if (presence === 'offline') return { state: 'offline', message: OFFLINE_TEXT };
   if (digest !== undefined && summary !== undefined && summary.digest !== digest)
     return { state: 'pending', message: `pending: has the configuration ${summary.digest}, not ${digest}` };
-  return { state: 'pending', message: NO_ANSWER_TEXT };
+  const hooks = details?.hooks.map(({ name, ...hook }) => ({ dest: name, ...hook })) ?? [];
+  const pending = [...(details?.files ?? []), ...hooks].find(({ state }) => state === 'pending');
+  const reason = pending === undefined ? details?.errors[0] : `${pending.dest}: ${pending.reason.message}`;
+  const message = reason === undefined ? NO_ANSWER_TEXT : `no answer; last report: ${reason.split('\n')[0]}`;
+  return { state: 'pending', message };
 }
 
 /** A key is unread only if no host reads it. */
