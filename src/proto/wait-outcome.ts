@@ -33,15 +33,23 @@ export function outcomeOfRevision(
   response: RenderWaitResponse,
   { resources, hooks, configErrors }: RenderStatusResponse,
 ): WaitOutcome {
-  const failed = resources.filter((file) => lacksRevision(file, revision));
+  const awaited = new Map(response.problems.map((problem) => [problem.dest, problem]));
+  // While a later change is pending, the status doesn't show that the file has never got this revision.
+  const failed = resources.filter(
+    (file) =>
+      lacksRevision(file, revision) || (awaited.has(file.dest) && stateName(file.status) !== 'up_to_date'),
+  );
   // An error in a template is also the reason of each file that is rendered from it.
   const reported = new Set(failed.filter(isMisconfigured).map(({ configError }) => configError));
   const problems = [
-    ...failed.map(({ dest, status }) => ({
-      dest,
-      state: status?.state ?? Status_State.FAILED,
-      reason: status?.reason,
-    })),
+    ...failed.map(
+      ({ dest, status }) =>
+        (stateName(status) === 'pending' ? awaited.get(dest) : undefined) ?? {
+          dest,
+          state: status?.state ?? Status_State.FAILED,
+          reason: status?.reason,
+        },
+    ),
     ...[...response.problems, ...response.notices].filter(({ dest }) =>
       hooks.some(({ name }) => name === dest),
     ),

@@ -12,6 +12,7 @@ import {
   answerPrefix,
   type FleetAnswer,
   type FleetRequest,
+  isCurrentAnswer,
   type RequestKind,
   requestPrefix,
   SCHEMAS,
@@ -87,11 +88,10 @@ export async function askHosts<Kind extends RequestKind>(
   const key = requestPrefix(kind) + lease.toString(16);
   const put = putOp({ key: bytesOf(key), value: bytesOf(JSON.stringify(request)), lease });
   const revision = (await api.txn({ compare: [], success: [put], failure: [] })).header?.revision ?? 0;
+  const open = { key, revision, lease };
   const isPossible = !('revision' in request && (request.revision ?? 0) >= revision);
-  const replies = isPossible
-    ? await new Collector(kind, { key, revision }, request.hosts, deps).run(options)
-    : undefined;
-  const wasOpen = await withdraw(api, { key, revision }, lease);
+  const replies = isPossible ? await new Collector(kind, open, request.hosts, deps).run(options) : undefined;
+  const wasOpen = await withdraw(api, open);
   if (!isPossible)
     throw new ConfetdError(
       'failed_precondition',
@@ -110,6 +110,7 @@ export async function askHosts<Kind extends RequestKind>(
 interface OpenRequest {
   readonly key: string;
   readonly revision: number;
+  readonly lease: bigint;
 }
 
 function randomLease(random: Random): bigint {
@@ -117,13 +118,13 @@ function randomLease(random: Random): bigint {
 }
 
 /** Deletes a request. Returns whether it still existed, or undefined if the store doesn't say. */
-async function withdraw(api: FleetApi, request: OpenRequest, lease: bigint): Promise<boolean | undefined> {
+async function withdraw(api: FleetApi, request: OpenRequest): Promise<boolean | undefined> {
   const key = bytesOf(request.key);
   const response = await api
     .txn({ compare: [modifiedAt(key, request.revision)], success: [deleteOp({ key })], failure: [] })
     .catch(() => undefined);
   // A user who may not write the answers can't revoke their lease, and they expire instead.
-  if (response?.succeeded === true) await api.leaseRevoke({ ID: lease }).catch(() => undefined);
+  if (response?.succeeded === true) await api.leaseRevoke({ ID: request.lease }).catch(() => undefined);
   return response?.succeeded;
 }
 
@@ -209,9 +210,19 @@ class Collector<Kind extends RequestKind> {
     return silent.reduce((latest, host) => Math.max(latest, untilMs(host)), 0);
   }
 
+  #answerOf(host: string): FleetAnswer<Kind> | IgnoredRecord | undefined {
+    const { answers, alive } = this.#copies;
+    const { revision, lease } = this.#request;
+    const entry = answers.entries.get(answerPrefix(revision) + host);
+    if (entry === undefined) return undefined;
+    if (entry.lease !== lease) return new IgnoredRecord(entry.key, 'it belongs to another request');
+    if (!isCurrentAnswer(entry, alive.entries.get(ALIVE_PREFIX + host))) return undefined;
+    return parseRecord(SCHEMAS[this.#kind].answer, entry);
+  }
+
   #replies(members: readonly string[]): Replies<Kind> {
     const { answers, alive, summaries } = this.#copies;
-    const { revision } = this.#request;
+    const { revision, lease } = this.#request;
     const nowMs = this.#deps.clock.monotonicMs();
     const list = listHosts([...alive.entries.values(), ...summaries.entries.values()]);
     const hosts = new Map(list.hosts.map((host) => [host.name, host]));
@@ -227,12 +238,13 @@ class Collector<Kind extends RequestKind> {
     const ignored = [...list.ignored];
     const prefix = answerPrefix(revision);
     // The answer of a host that has just started may arrive before its other records.
-    const answering = [...answers.entries.keys()].map((key) => key.slice(prefix.length));
+    const answering = [...answers.entries.values()].flatMap((one) =>
+      one.lease === lease ? one.key.slice(prefix.length) : [],
+    );
     const seen = new Set([...hosts.keys(), ...this.#offlineSince.keys(), ...answering]);
     const expected = members.some((name) => seen.has(name)) ? members : [];
     for (const name of new Set([...seen, ...expected])) {
-      const entry = answers.entries.get(prefix + name);
-      const answer = entry && parseRecord(SCHEMAS[this.#kind].answer, entry);
+      const answer = this.#answerOf(name);
       if (answer instanceof IgnoredRecord) ignored.push(answer);
       const host = hosts.get(name);
       if (!this.#isSelected(name)) uncounted.push({ name, why: 'excluded' });

@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import { RESERVED_DIRECTORY } from '../../lib/index.js';
 import { FINDINGS, MAX_WAIT_KEYS } from '../../proto/index.js';
+import type { Entry } from '../records/api.js';
 import { RevisionSchema } from '../records/parse.js';
 import { isHostPattern } from './host-pattern.js';
 
@@ -15,6 +16,17 @@ export function requestPrefix(kind: RequestKind): string {
 /** `answers/REVISION/HOST` is a host's answer to the request that was written at that revision. */
 export function answerPrefix(revision: number): string {
   return `${ANSWERS_PREFIX}${revision}/`;
+}
+
+/**
+ * Whether an answer is that of the process which has the host's name now. One from before the `alive` key was written
+ * may be that of another host of the same name.
+ */
+export function isCurrentAnswer(
+  answer: Pick<Entry, 'modRevision'>,
+  alive: Pick<Entry, 'modRevision'> | undefined,
+): boolean {
+  return answer.modRevision > (alive?.modRevision ?? 0);
 }
 
 /** Selects the hosts that are to answer; see `hostMatcher`. */

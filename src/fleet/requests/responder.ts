@@ -14,6 +14,7 @@ import {
   answerPrefix,
   type FleetAnswer,
   type FleetRequest,
+  isCurrentAnswer,
   REQUESTS_PREFIX,
   type RequestKind,
   requestPrefix,
@@ -114,7 +115,7 @@ export class Responder {
     let answeredAs = '';
     /** Returns whether the answer is stored. */
     const answerAs = async (host: string): Promise<boolean> => {
-      // An earlier process, or this one before an interruption, may have carried out the request.
+      // This process may have carried out the request before an interruption.
       if (!isBegun && (await this.#hasAnswered(entry, host))) return true;
       isBegun = true;
       answer ??= await request.handle(signal);
@@ -122,6 +123,7 @@ export class Responder {
     };
     for (let attempt = 0; !signal.aborted; attempt++) {
       const host = name();
+      if (host === '') answeredAs = '';
       try {
         if (host !== '' && host !== answeredAs && isSelected(host) && (await answerAs(host)))
           answeredAs = host;
@@ -133,8 +135,9 @@ export class Responder {
     }
   }
 
-  async #hasAnswered({ modRevision }: Entry, host: string): Promise<boolean> {
-    return (await this.#read(answerPrefix(modRevision) + host)) !== undefined;
+  async #hasAnswered({ lease, modRevision }: Entry, host: string): Promise<boolean> {
+    const answer = await this.#read(answerPrefix(modRevision) + host);
+    return answer?.lease === lease && isCurrentAnswer(answer, await this.#read(ALIVE_PREFIX + host));
   }
 
   #parse(entry: Entry) {

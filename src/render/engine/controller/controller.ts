@@ -173,8 +173,9 @@ export class Controller {
 
   /** From a change to its render there is no timer, unless `wait` is set. */
   onKeysChanged(keys: KeysChanged): void {
-    const { names, range } = keys;
+    const { names, range, isOtherHistory } = keys;
     if (names === undefined) {
+      if (isOtherHistory) for (const file of this.files) file.onOtherHistory();
       this.markDirty([...this.files], { trigger: 'keys', range }, this.#seemingCurrent([...this.files]));
       return;
     }

@@ -102,6 +102,10 @@ export class FileHistory {
     return [...changes.keys.map(changeText), ...(more > 0 ? [`${more} more`] : [])].join(', ');
   }
 
+  forgetFailedCause(): void {
+    this.#failedCause = undefined;
+  }
+
   /** `failedCause`: the changes that weren't applied, if that is known from something else than the cause. */
   record(entry: NewEntry, cause: RenderCause | undefined, failedCause = cause): void {
     const [last, ...before] = this.#entries;

@@ -265,6 +265,14 @@ export class ManagedFile {
     return true;
   }
 
+  /** Forgets the revisions that it has seen, which can't be compared with those of a restored store or another one. */
+  onOtherHistory(): void {
+    this.#matchedRevision = 0;
+    this.#changedRevision = 0;
+    this.#written = undefined;
+    this.history.forgetFailedCause();
+  }
+
   /** Begins a reconcile, and returns everything that has accumulated. */
   take(): Dirty {
     const dirty = this.#dirty ?? {};

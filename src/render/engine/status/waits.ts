@@ -275,6 +275,9 @@ export class Waits {
     const change = progress?.readers.change ?? this.#changeOf(request);
     const affected = progress?.readers.files.filter(progress.readers.isAffected) ?? [];
     const done = affected.filter((file) => !this.#isPending(file, revision));
+    const judged = request.includesEarlier
+      ? [...this.#controller.files].filter((file) => !this.#isPending(file, revision))
+      : done;
     const committedAtMs = this.#commitOf(revision)?.committedAtMs;
     const since = (atMs = 0): number => (committedAtMs === undefined ? 0 : Math.max(0, atMs - committedAtMs));
     return {
@@ -289,7 +292,7 @@ export class Waits {
       unread: !timedOut && affected.length === 0,
       unreadKeys: timedOut ? [] : this.#unreadOf(keys, affected),
       affected: new Set(affected),
-      problems: done.flatMap((file) => {
+      problems: judged.flatMap((file) => {
         const reason = this.#problemOf(file, revision);
         return reason === undefined ? [] : { dest: file.dest, reason };
       }),

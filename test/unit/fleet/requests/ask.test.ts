@@ -195,6 +195,17 @@ test('a host that has answered under a temporary name answers again when it gets
   expect(names(await clock.until(asked))).toEqual(['a up_to_date', 'a~2 up_to_date']);
 });
 
+test('a host that takes a name over does not inherit its answer', async () => {
+  const { clock, start, ask } = await fleet();
+  const first = await start('a');
+  const second = await start('a~2', () => sleep(clock, 20_000).then(() => ({ state: 'failed' })));
+  const asked = ask({ hosts: 'a' });
+  await clock.advance(1_000);
+  await first.stop();
+  await second.rename('a');
+  expect(names(await clock.until(asked))).toContain('a failed');
+});
+
 test('fails if the request is lost, as in a restore', async () => {
   const { clock, member, start, ask, keys, never } = await fleet();
   await start('a', never);
@@ -230,7 +241,7 @@ test('copied and malformed records are ignored with a warning', async () => {
   await clock.until(member.put(put('/_confetd/requests/wait/bad', '{"hosts":"["}', 7n)));
   await clock.until(member.put(put('/_confetd/requests/newer/1', '{}', 7n)));
   await clock.until(member.put(put('/_confetd/alive/ghost', 'id')));
-  await clock.until(member.put(put(`/_confetd/answers/${member.revision + 2}/a`, '{}')));
+  await clock.until(member.put(put(`/_confetd/answers/${member.revision + 2}/a`, JSON.stringify(DONE))));
   const replies = await clock.until(ask());
   expect(names(replies)).toEqual(['a silent, running']);
   expect(replies.ignored.map(({ key }) => key.split('/')[2])).toEqual(['alive', 'answers']);
