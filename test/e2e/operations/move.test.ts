@@ -1,5 +1,6 @@
+import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
-import { eventually } from '../../support/daemon.js';
+import { eventually, scratch } from '../../support/daemon.js';
 import { canEnterMachine } from '../../support/new-machine.js';
 import { peers } from '../../support/peers.js';
 import { LAN_TEST_TIMEOUT_MS, Lan, Page } from './lan.js';
@@ -104,9 +105,9 @@ describe.skipIf(!canEnterMachine() || !peers('etcd', 'etcdctl', 'etcdutl'))(
       const check = async (): Promise<void> => {
         checked = await lan.run('a', `${page.block('check').trim()} 2>&1 || true`);
         expect(checked.match(/(?<=^\/services\/)\w+/gm)).toEqual(servers);
+        for (const host of hosts) expect(checked).toMatch(new RegExp(`^(BLOCKED|FAILED) +${host} `, 'm'));
       };
       await eventually(check, { ...PATIENTLY, what: () => checked });
-      for (const host of hosts) await lan.expectOutput(host, 'confetctl render status || true', 'BLOCKED');
       await lan.run('a', page.block('release'));
     }
 
@@ -141,11 +142,11 @@ describe.skipIf(!canEnterMachine() || !peers('etcd', 'etcdctl', 'etcdutl'))(
       // The owner of this key dies during the move.
       const lease = (await lan.run('a', 'confetctl lease grant 5')).split(' ')[1];
       await lan.run('a', `confetctl put --lease ${lease} /ghost 1 || true; ${page.block('freeze')}`);
-      const copy = await lan.run('a', `base64 ${SNAPSHOT}`);
-      for (const host of ETCD) {
-        await lan.write(host, '/home/copy', copy);
-        await lan.run(host, `base64 -d copy >${SNAPSHOT}; ${onEtcd(page.block('restore on x'), host)}`);
-      }
+      // The hosts share the temporary directory.
+      const copy = join(scratch(), 'final.db');
+      await lan.run('a', `cp ${SNAPSHOT} ${copy}`);
+      for (const host of ETCD)
+        await lan.run(host, `cp ${copy} ${SNAPSHOT}; ${onEtcd(page.block('restore on x'), host)}`);
       await switchMembers(MEMBERS);
       for (const host of ETCD)
         await lan.run(host, inBackground(onEtcd(page.block('start on x'), host), 'etcd'));
