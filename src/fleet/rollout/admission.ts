@@ -124,7 +124,15 @@ export class Admission {
       step = decide({ ...situation, revision });
       if (step.is === 'Begin') {
         const { observedRevision, previous } = request;
-        const attempt = { revision, observedRevision, templates, definitions, edits, previous };
+        const attempt = {
+          revision,
+          observedRevision,
+          templates,
+          definitions,
+          edits,
+          previous,
+          wasStopped: !canTest,
+        };
         return this.#begin(step, view, request, { ...tester, canTest, attempt });
       }
     }

@@ -83,7 +83,7 @@ function whileRejected(situation: Situation, tester: Tester): Step {
   const { phase, rejected } = record;
   const { host } = tester;
   if (self !== undefined && isSameTester(self, tester))
-    return request.canTest
+    return request.canTest || (phase.state === 'halted' && phase.failure.wasStopped)
       ? inQueue(situation, 0)
       : stop(situation, host, "the service is stopped, so it can't test the change: start it");
   const hasFailed =

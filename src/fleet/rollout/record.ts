@@ -23,6 +23,8 @@ const FailureSchema = v.object({
   dests: TextsSchema,
   /** They weren't rolled back, so they have to pass in a slot: matching the keys isn't enough. */
   isInPlace: v.boolean(),
+  /** The service was stopped, so only a check has failed, and passing that is enough. */
+  wasStopped: v.optional(v.boolean()),
 });
 
 const PhaseSchema = v.variant('state', [
@@ -65,6 +67,7 @@ const AttemptSchema = v.object({
   definitions: TextsSchema,
   edits: TextsSchema,
   previous: v.optional(ContentSchema),
+  wasStopped: v.optional(v.boolean()),
 });
 
 /** The change that a host has begun in its slot. `revision` is the rollout's; see `SlotRequest` for the others. */

@@ -17,7 +17,9 @@ export function afterOutcome(
   if (outcome.type === 'failed' && attempt !== undefined) return afterFailure(record, self, attempt, outcome);
   if (outcome.type === 'unchanged' || (outcome.type === 'failed' && !outcome.isInPlace)) return record;
   if (phase.state === 'halted') {
-    const failure = { ...phase.failure, isInPlace: outcome.type !== 'passed' };
+    const isEnough =
+      outcome.type === 'passed' || (outcome.type === 'untested' && phase.failure.wasStopped === true);
+    const failure = { ...phase.failure, isInPlace: !isEnough };
     return isSameTester(failure, self) ? { ...record, phase: { ...phase, failure } } : record;
   }
   if (outcome.type !== 'passed' || attempt === undefined) return record;
@@ -35,7 +37,7 @@ export function afterOutcome(
 export function afterRecovery(record: RolloutRecord, self: Tester, report: RolloutReport): RolloutRecord {
   const { phase } = record;
   if (phase.state !== 'halted' || !isSameTester(phase.failure, self)) return record;
-  const { dests, isInPlace, revision } = phase.failure;
+  const { dests, isInPlace, revision, wasStopped } = phase.failure;
   const isBehind = report.behind.some((dest) => dests.length === 0 || dests.includes(dest));
   if (isInPlace || isBehind || report.revision < revision) return record;
   const digests = new Set([...report.templates, ...report.definitions]);
@@ -45,24 +47,26 @@ export function afterRecovery(record: RolloutRecord, self: Tester, report: Rollo
     revision: Math.max(record.revision, report.revision),
     templates: report.templates,
     edits: record.edits.filter((digest) => digests.has(digest)),
-    phase: { state: 'running' },
+    phase: { state: wasStopped ? 'testing' : 'running' },
   };
 }
 
 function afterFailure(
   record: RolloutRecord,
   self: Tester,
-  { observedRevision: revision, templates, definitions, edits, previous }: Attempt,
+  { observedRevision: revision, templates, definitions, edits, previous, wasStopped }: Attempt,
   outcome: Extract<SlotOutcome, { type: 'failed' }>,
 ): RolloutRecord {
   const { phase } = record;
   const before = phase.state === 'halted' ? phase.failure : undefined;
-  // Nothing says which of them is at fault, or whether the keys only fail with one of them.
-  const digests = union(record.rejected?.digests ?? [], [...templates, ...definitions]);
   const { host, service } = before ?? self;
-  const next = { ...record, rejected: { host, service, digests } };
-  // Other hosts may have been in their slots when the rollout was halted.
-  if (phase.state === 'aborted' || (before !== undefined && !isSameTester(before, self))) return next;
+  const rejecting = (digests: readonly string[]): RolloutRecord => ({
+    ...record,
+    rejected: { host, service, digests: union(record.rejected?.digests ?? [], digests) },
+  });
+  // This host was in its slot when the rollout was halted. Another one can't clear what only this one has.
+  if (phase.state === 'aborted' || (before !== undefined && !isSameTester(before, self)))
+    return rejecting(edits);
   const dests = [...new Set([...(before?.dests ?? []), ...outcome.dests])];
   const failure: Failure = {
     host,
@@ -71,9 +75,11 @@ function afterFailure(
     revision,
     dests: dests.length > MAX_DESTS || before?.dests.length === 0 ? [] : dests,
     isInPlace: outcome.isInPlace || before?.isInPlace === true,
+    wasStopped: wasStopped === true && before?.wasStopped !== false,
   };
   return {
-    ...next,
+    // Nothing says which of them is at fault, or whether the keys only fail with one of them.
+    ...rejecting([...templates, ...definitions]),
     edits: union(record.edits, edits),
     good: before === undefined ? (previous ?? record.good) : record.good,
     phase: { state: 'halted', failure },

@@ -1,15 +1,16 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { run } from '../../support/child.js';
-import { claimPort, Daemon, scratch, spawnConfetd, waitForFile, writeFiles } from '../../support/daemon.js';
+import { claimPort, scratch, spawnConfetd, waitForFile, writeFiles } from '../../support/daemon.js';
 import { peers } from '../../support/peers.js';
+import { eachStore, type Store } from '../../support/stores.js';
 import { Reader } from './reader.js';
 
-const POLL = { timeout: 20_000 };
+const POLL = { timeout: 60_000 };
 
 /** Starts a host with the page's resource and an nginx of its own, which is unhealthy if the backend is `wrong`. */
-async function startHost(name: string, resource: string, store: Daemon): Promise<() => string | undefined> {
+async function startHost(name: string, resource: string, store: Store): Promise<() => string | undefined> {
   const [directory, port] = [scratch(), await claimPort()];
   const config = join(directory, 'nginx.conf');
   writeFiles(directory, {
@@ -18,19 +19,22 @@ async function startHost(name: string, resource: string, store: Daemon): Promise
       .replace('"nginx"', `{ name = "nginx", config = "${config}", options = "-p ${directory}" }`)
       .replace(':8080/health"', `:${port}/health", timeout = "1s"`)
       .replace('"10s"', '"100ms"'),
+    // All hosts have the same template.
     'templates/nginx.conf.tmpl': `# {{getv "/web/backend"}}
-pid ${directory}/nginx.pid;
-error_log ${directory}/error.log;
+pid {{getenv "HOST_DIRECTORY"}}/nginx.pid;
+error_log {{getenv "HOST_DIRECTORY"}}/error.log;
 events {}
 http {
   access_log off;
   client_body_temp_path tmp; proxy_temp_path tmp; fastcgi_temp_path tmp; uwsgi_temp_path tmp; scgi_temp_path tmp;
-  server { listen 127.0.0.1:${port}; return {{if eq (getv "/web/backend") "wrong"}}502{{else}}200{{end}}; }
+  server { listen 127.0.0.1:{{getenv "HOST_PORT"}}; return {{if eq (getv "/web/backend") "wrong"}}502{{else}}200{{end}}; }
 }
 `,
   });
-  const flags = ['--node', store.url, '--name', name, '--confdir', directory, '--state-dir', scratch()];
-  const daemon = spawnConfetd(['--backend', 'etcdv3', ...flags]);
+  const flags = ['--name', name, '--confdir', directory, '--state-dir', scratch()];
+  const daemon = spawnConfetd([...store.backendFlags, ...flags], {
+    env: { HOST_DIRECTORY: directory, HOST_PORT: String(port) },
+  });
   const nginx = (...args: string[]) => run('nginx', ['-p', directory, '-c', config, ...args]);
   onTestFinished(async () => {
     await daemon.end('SIGTERM');
@@ -41,12 +45,12 @@ http {
   return () => /^# (.*)/.exec(readFileSync(config, 'utf8'))?.[1];
 }
 
-test.skipIf(!peers('nginx'))(
-  'a wrong value halts at one host, and the right one reaches all',
-  { timeout: 90_000 },
-  async () => {
+describe.skipIf(!peers('nginx')).each(eachStore())('on $name', ({ start }) => {
+  test('a wrong value halts at one host and reaches no new one, and the right one reaches all', {
+    timeout: 180_000,
+  }, async () => {
     const reader = await Reader.open('rollout');
-    const store = await Daemon.start({ args: ['--no-render'] });
+    const store = await start();
     onTestFinished(async () => void (await store.stop()));
     const type = (command: string) => reader.run(command, { ETCDCTL_ENDPOINTS: store.endpoint });
     const control = (action: string) => type(reader.inline(`confetctl rollout ${action}`));
@@ -61,14 +65,22 @@ test.skipIf(!peers('nginx'))(
 
     await store.confetctl('put', '/web/backend', 'wrong');
     await expect.poll(status, POLL).toMatch(/^nginx +rev \d+ +HALTED\n +[ab]: /);
-    expect(backends()).toEqual(['first', 'first']);
+    hosts.push(await startHost('c', resource, store));
+    expect(backends()).toEqual(['first', 'first', 'first']);
 
     expect(await type(reader.block('change'))).toMatchObject({ code: 0 });
-    expect(backends()).toEqual(['127.0.0.1:8001', '127.0.0.1:8001']);
+    expect(backends()).toEqual(hosts.map(() => '127.0.0.1:8001'));
 
     expect((await control('pause')).stdout).toContain('paused');
     expect((await control('resume')).stdout).toContain('running');
     expect((await control('abort')).stdout).toContain('HALTED');
     expect((await control('now')).stdout).toContain('all hosts at once');
-  },
-);
+
+    await store.confetctl('put', '/_confetd/rollouts/nginx', '{"revision":1000000}');
+    expect((await store.confetctl('rollout', 'status')).stderr).toContain(
+      'warning: /_confetd/rollouts/nginx is ignored',
+    );
+    expect(await store.confetctl('rollout', 'resume', 'nginx')).toMatchObject({ exitCode: 0 });
+    expect(await store.confetctl('rollout', 'status')).toMatchObject({ stderr: '' });
+  });
+});

@@ -210,7 +210,18 @@ describe('a host whose service is stopped', () => {
     expect(fleet.files()).toEqual(['2', '2', '2']);
   });
 
-  test('doesn’t end its own halt', async () => {
+  test('ends a halt that its own check has caused by passing that check', async () => {
+    const resources = [resource('x', { ...WEB, verifyCmd: 'verify' })];
+    const fleet = await renderingFleet(ABC, { resources, isStopped: true });
+    const { rig } = fleet.host('a');
+    rig.onRun = () => (rig.out('x')?.includes('bad') ? 1 : 0);
+    await fleet.change({ '/x': 'bad' });
+    expect(fleet.states()).toEqual(['failed', 'blocked', 'blocked']);
+    await fleet.change({ '/x': '2' });
+    expect(fleet.files()).toEqual(['2', '2', '2']);
+  });
+
+  test('doesn’t end a halt that its service has caused', async () => {
     const fleet = await halted();
     fleet.host('a').rig.service.status = 'is stopped';
     await fleet.change({ '/more': '2' });

@@ -114,6 +114,18 @@ test('a stopped host doesn’t take a free slot while the change is being tested
   expect(await clock.until(stopped)).toMatchObject({ status: 'blocked' });
 });
 
+test('a second host that has failed goes on after the first one’s recovery, although its templates differ', async () => {
+  const { clock, change, start } = await fleet(2);
+  const [a, b] = [start('a', 1), start('b', 2)];
+  const own = { templates: ['t2'], definitions: ['d2'] };
+  await clock.until(Promise.all([a.ask(), b.ask(own)]));
+  for (const host of [a, b]) await clock.until(host.release(FAILED));
+  await change();
+  await a.acquire();
+  await clock.until(a.release(PASSED));
+  expect(await b.acquire(own)).toEqual(GRANTED);
+});
+
 test('two services of one host have separate turns, and separate halts', async () => {
   const { clock, start, rollout } = await fleet();
   const a = start('a', 1);
