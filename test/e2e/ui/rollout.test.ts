@@ -67,7 +67,8 @@ describe.skipIf(CHROMIUM === undefined || peer('nginx') === undefined)('during a
       await expect
         .poll(() => page.getByRole('link', { name: 'nginx.conf pending' }).count(), POLL_OPTIONS)
         .toBeGreaterThan(1);
-      await expect.poll(() => change('/flags/a'), POLL_OPTIONS).toContain('flags.json on 3 hosts');
+      // A host that has a pending file reports only every 10 s.
+      await expect.poll(() => change('/flags/a'), { timeout: 60_000 }).toContain('flags.json on 3 hosts');
       expect(await page.getByRole('link', { name: 'flags.json up to date' }).count()).toBe(3);
       expect(await change('/web/connections')).toContain('nginx.conf on 0 of 3 hosts');
       await expectAccessible(page, 'rollout');

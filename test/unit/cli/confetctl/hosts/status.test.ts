@@ -46,8 +46,8 @@ async function fleet(hosts: readonly FakeHost[]) {
 
   const handler =
     <Request, Response>(handle: (request: Request) => Promise<Response>) =>
-    ({ request }: { readonly request: Request }, done: sendUnaryData<Response>): void =>
-      void run(() => handle(request)).then((response) => done(null, response), done);
+    ({ request }: { readonly request: Request }, respond: sendUnaryData<Response>): void =>
+      void run(() => handle(request)).then((response) => respond(null, response), respond);
   const kv: UntypedServiceImplementation = {
     range: handler((request: RangeRequest) => api.range(request)),
     txn: handler(async (request: TxnRequest) => {
