@@ -37,9 +37,11 @@ export const WATCHED_RANGES: readonly KeyRange[] = [ALIVE_PREFIX, HOSTS_PREFIX, 
 /** The page shows no more problems than these details have. */
 const DETAILS_LIMIT = { records: 30, bytes: 500_000 };
 
+type RecordEntry = Omit<Entry, 'createRevision'>;
+
 /** A copy of the records of the fleet, for one connection. */
 export class FleetRecords {
-  #entries = new Map<string, Entry>();
+  #entries = new Map<string, RecordEntry>();
   readonly #details = SharedRecords.details();
   readonly #resources = SharedRecords.resources();
 
@@ -84,6 +86,6 @@ const readKeys: ReadKeys = async (keys) => {
   return ranges.flatMap(({ pairs }) => pairs.map(toEntry));
 };
 
-function toEntry({ key, value, ...metadata }: KeyValue): Entry {
-  return { ...metadata, key: decodeUtf8(key) ?? '', value: decodeUtf8(value) ?? '' };
+function toEntry({ key, value, lease, modRevision }: KeyValue): RecordEntry {
+  return { key: decodeUtf8(key) ?? '', value: decodeUtf8(value) ?? '', lease: BigInt(lease), modRevision };
 }

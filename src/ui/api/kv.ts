@@ -8,9 +8,8 @@ import { call, type GatewayJson, toNumber } from './gateway.js';
 export interface KeyValue {
   readonly key: ByteString;
   readonly value: ByteString;
-  /** 0 if it has none. */
-  readonly lease: bigint;
-  readonly createRevision: number;
+  /** The ID of its lease in decimal; '0' if it has none. */
+  readonly lease: string;
   readonly modRevision: number;
 }
 
@@ -90,8 +89,7 @@ export function toKeyValue(pair: GatewayJson<etcd.KeyValue>): KeyValue {
   return {
     key: fromBase64(pair.key),
     value: fromBase64(pair.value),
-    lease: BigInt(pair.lease ?? 0),
-    createRevision: toNumber(pair.create_revision),
+    lease: pair.lease ?? '0',
     modRevision: toNumber(pair.mod_revision),
   };
 }
