@@ -149,7 +149,7 @@ const programs = await build({
         { name: 'pem', test: /src\/lib\/node\/pem\.ts$/, priority: 2 },
         // Daemons need these without the client.
         { name: 'tls-options', test: /src\/client\/tls-options\.ts$/, priority: 2 },
-        { name: 'protocol', test: /src\/proto\/generated\/etcd_rpc\.ts$/, priority: 2 },
+        { name: 'protocol', test: /src\/proto\/(generated\/etcd_rpc|alarms)\.ts$/, priority: 2 },
         { name: 'client', test: /src\/(client\/client|cli\/output\/simple)\.ts$/, priority: 1 },
       ],
     },

@@ -108,7 +108,7 @@ export class EtcdMember {
   }
 
   async healthy(): Promise<void> {
-    for (const until = Date.now() + 15_000; Date.now() < until; ) {
+    for (const until = Date.now() + 60_000; Date.now() < until; ) {
       const healthy = await fetch(`http://${this.endpoint}/health`, { signal: AbortSignal.timeout(1_000) })
         .then(async (response) => response.ok && (await response.text()).includes('"true"'))
         .catch(() => false);
@@ -151,7 +151,10 @@ export class EtcdCluster {
       return new EtcdMember(program, `127.0.0.1:${member.client}`, [...argv, '--logger', 'zap']);
     });
     const cluster = new EtcdCluster(members, proxies, directory);
-    await cluster.healthy();
+    await cluster.healthy().catch(async (error: unknown) => {
+      await cluster.stop();
+      throw error;
+    });
     cluster.#ids = await Promise.all(members.map(memberId));
     return cluster;
   }

@@ -164,6 +164,7 @@ export class MemberCalls {
           connection.lastReceivedMs < startMs && clock.monotonicMs() - startMs >= UNRESPONSIVE_MS;
         if (isUnresponsive || Number(status['grpc-status']) === Status.UNAVAILABLE)
           endpoints.deprioritize(connection.url);
+        if (call.readableEnded && call.writableEnded) return;
         requests.unpipe(call);
         call.close(constants.NGHTTP2_CANCEL);
         call.destroy();

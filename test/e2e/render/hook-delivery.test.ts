@@ -4,8 +4,8 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { Cluster } from '../../support/cluster.js';
 import { confetctl } from '../../support/confetctl.js';
 import { Daemon, eventually, scratch, spawnConfetd, waitForFile, writeFiles } from '../../support/daemon.js';
-import { startEtcd } from '../../support/etcd.js';
-import { peer } from '../../support/peers.js';
+import { startEtcdProgram } from '../../support/etcd.js';
+import { eachEtcd } from '../../support/stores.js';
 
 /**
  * A configuration directory with a hook on /h. It logs one line per event or gap, fails while the file `broken` exists,
@@ -77,10 +77,10 @@ test('after kill -9, a hook on the embedded store gets what it had failed on, or
   await daemon.stop();
 });
 
-describe.skipIf(peer('etcd') === undefined)('with etcd', () => {
+describe.each(eachEtcd())('with $name', ({ etcd: program = '' }) => {
   test('after kill -9, a hook gets what was changed meanwhile, or is told why it can’t', async () => {
     const { directory, path, logUntil } = hookDirectory();
-    const etcd = await startEtcd();
+    const etcd = await startEtcdProgram(program);
     onTestFinished(() => etcd.stop());
     const args = ['--backend', 'etcdv3', '--node', etcd.endpoint, '--watch', '--confdir', directory];
     const start = () => spawnConfetd([...args, '--state-dir', path('state')], { cwd: directory });
@@ -111,7 +111,7 @@ describe.skipIf(peer('etcd') === undefined)('with etcd', () => {
 
   test('once = "cluster": three hosts deliver each change once', async () => {
     const { directory, path } = hookDirectory('once = "cluster"\n');
-    const etcd = await startEtcd();
+    const etcd = await startEtcdProgram(program);
     onTestFinished(() => etcd.stop());
     const args = ['--backend', 'etcdv3', '--node', etcd.endpoint, '--watch', '--confdir', directory];
     const daemons = ['a', 'b', 'c'].map((name) =>

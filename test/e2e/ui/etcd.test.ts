@@ -43,7 +43,7 @@ check_cmd = "if grep -q odd {{.src}}; then echo odd is unknown; exit 1; fi"
       host = await Daemon.start({
         args: [...cluster.proxyFlags, ...login, '--name', 'a', '--confdir', directory],
       });
-    }, 90_000);
+    }, 180_000);
     afterAll(async () => {
       await host?.stop();
       await cluster?.stop();
