@@ -130,7 +130,7 @@ class QueueEntry {
     else if (delayMs > 0) await sleep(clock, delayMs, this.#signal);
     else if (this.#isWanted) {
       const range = slotsOf(prefix);
-      const slots = await api.range(RangeRequest.fromPartial({ ...range, keysOnly: true }));
+      const slots = await api.range(RangeRequest.fromPartial(range));
       if (slots.kvs.some((slot) => slot.lease === 0n)) await this.#deleteUnleased(range, slots.kvs);
       else if (slots.kvs.length >= parallel) await this.#changed(range, headerOf(slots), lease.ended);
       else if (this.#isWanted) return await this.#claim(slots.kvs, headerOf(slots).revision);
@@ -140,7 +140,8 @@ class QueueEntry {
 
   /** Puts the key unless it is there, and finds the entry ahead of it. */
   async #join(lease: SessionLease): Promise<{ header: ResponseHeader; predecessor: KeyValue | undefined }> {
-    const read = rangeOp({ ...this.#ahead, limit: 1, keysOnly: true });
+    // Not `keysOnly`, with which etcd 3.7 omits the lease.
+    const read = rangeOp({ ...this.#ahead, limit: 1 });
     const wasUnanswered = this.#isPutUnanswered && this.#lease === lease;
     this.#lease = lease;
     this.#isPutUnanswered = true;
@@ -229,7 +230,7 @@ class QueueEntry {
   /** Such keys would never expire, and skipping them would make every step read them all. */
   async #deleteUnleased(range: ByteRange, known?: readonly KeyValue[]): Promise<void> {
     const { api } = this.#deps;
-    const request = RangeRequest.fromPartial({ ...range, limit: MAX_DELETIONS, keysOnly: true });
+    const request = RangeRequest.fromPartial({ ...range, limit: MAX_DELETIONS });
     const kvs = known ?? (await api.range(request)).kvs;
     const unleased = kvs.filter(({ lease }) => lease === 0n).slice(0, MAX_DELETIONS);
     const keys = unleased.map(({ key }) => onlyKey(key));

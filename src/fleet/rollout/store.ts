@@ -55,7 +55,7 @@ export class RolloutStore {
     const ranges = [
       singleKey(this.key),
       slotsOf(this.queue),
-      { ...waitingOf(this.queue), limit: 1, keysOnly: true },
+      { ...waitingOf(this.queue), limit: 1 },
       singleKey(ALIVE_PREFIX + host),
     ];
     const { header, responses } = await api.txn({ compare: [], success: ranges.map(rangeOp), failure: [] });

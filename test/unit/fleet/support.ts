@@ -2,7 +2,13 @@ import type { FleetApi } from '../../../src/fleet/records/api.js';
 import { ConfetdError } from '../../../src/lib/errors.js';
 import { Prng } from '../../../src/lib/prng.js';
 import { memberKeys } from '../../../src/main/adapters/member-keys.js';
+import type { RangeRequest, RangeResponse } from '../../../src/proto/generated/etcd_rpc.js';
 import { started } from '../store/member/single-member.js';
+
+/** etcd 3.7 answers `keysOnly` from its index, which has no leases. */
+function asInEtcd37({ keysOnly }: RangeRequest, response: RangeResponse): RangeResponse {
+  return keysOnly ? { ...response, kvs: response.kvs.map((kv) => ({ ...kv, lease: 0n })) } : response;
+}
 
 /** One process's connection to the store, which counts its traffic and can be cut. */
 export class Connection {
@@ -22,8 +28,17 @@ export class Connection {
         return await call(request);
       };
     this.api = {
-      range: counted((request) => store.range(request)),
-      txn: counted((request) => store.txn(request)),
+      range: counted(async (request) => asInEtcd37(request, await store.range(request))),
+      txn: counted(async (request) => {
+        const result = await store.txn(request);
+        const requests = result.succeeded ? request.success : request.failure;
+        for (const [index, { response }] of result.responses.entries()) {
+          const asked = requests[index]?.request;
+          if (asked?.$case === 'requestRange' && response?.$case === 'responseRange')
+            response.value = asInEtcd37(asked.value, response.value);
+        }
+        return result;
+      }),
       leaseGrant: counted((request) => store.leaseGrant(request)),
       leaseRevoke: counted((request) => store.leaseRevoke(request)),
       leaseKeepAlive: counted((id) => store.leaseKeepAlive(id)),
