@@ -4,6 +4,7 @@ import { etcdVersion } from '../test/support/peers.js';
 import { failures } from './cluster/failures.js';
 import { puts } from './cluster/puts.js';
 import { root, selected } from './distributions.js';
+import { fleet } from './fleet/fleet.js';
 import { footprint, shortRunsAgainstNode } from './footprint/footprint.js';
 import { writePage } from './page/page.js';
 import type { PartName } from './page/sections.js';
@@ -42,6 +43,7 @@ const PARTS: Readonly<Record<PartName, Scenario>> = {
   million,
   render,
   scale,
+  fleet,
   cluster: puts,
   failures,
 };

@@ -3,11 +3,11 @@ import { ConfetdError, storeOrigin } from '../../lib/index.js';
 import { type Log, withTimeout } from '../../lib/io/index.js';
 import { printable } from '../../lib/text/index.js';
 import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
+import { modifiedAt, putOp } from '../../proto/index.js';
 import type { SourcePosition } from '../../render/backends/index.js';
 import type { HookCoordinator, HookLock, LockRequest, SharedPosition } from '../../render/hooks/index.js';
 import { HOOK_LOCKS_PREFIX, HOOK_POSITIONS_PREFIX } from '../keys.js';
 import type { QueueDeps, Slot } from '../queue/queue.js';
-import { notPutAfter, putOp } from '../queue/txn.js';
 import { type Entry, singleKey, toEntry } from '../records/api.js';
 import { follow } from '../records/follow.js';
 import { IgnoredRecord } from '../records/parse.js';
@@ -55,15 +55,15 @@ export class StoreHookCoordinator implements HookCoordinator {
 
   async advance(id: string, position: SourcePosition): Promise<void> {
     const { origin, revision } = position;
-    const range = singleKey(HOOK_POSITIONS_PREFIX + id);
+    const key = Buffer.from(HOOK_POSITIONS_PREFIX + id);
     for (let attempt = 0; attempt < MAX_ADVANCE_ATTEMPTS; attempt++) {
       const { record, modRevision } = await this.#read(id);
       if (record?.origin === origin && record.revision >= revision) return;
       const host = this.#claims.get(id)?.slot === undefined ? (record?.host ?? '') : this.#hostName();
       const value = JSON.stringify({ origin, revision, host } satisfies PositionRecord);
       const { succeeded } = await this.#deps.api.txn({
-        compare: [notPutAfter(range, modRevision)],
-        success: [putOp(range.key, value, 0n)],
+        compare: [modifiedAt(key, modRevision)],
+        success: [putOp({ key, value: Buffer.from(value) })],
         failure: [],
       });
       if (succeeded) return;

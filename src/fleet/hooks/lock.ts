@@ -1,9 +1,9 @@
 import { sleep, type Timer } from '../../lib/io/index.js';
 import { printable } from '../../lib/text/index.js';
+import { deleteOp, modifiedAt } from '../../proto/index.js';
 import type { LockRequest } from '../../render/hooks/index.js';
 import { slotKey } from '../queue/keys.js';
 import { acquireSlot, type QueueDeps, type Slot } from '../queue/queue.js';
-import { deleteOp, notPutAfter } from '../queue/txn.js';
 import { type Entry, singleKey } from '../records/api.js';
 import { follow } from '../records/follow.js';
 import type { IgnoredRecord } from '../records/parse.js';
@@ -75,7 +75,11 @@ async function awaitRelease(
   let newHolder: string | undefined;
   let abandoned: Timer | undefined;
   const remove = ({ modRevision }: Entry): void => {
-    const request = { compare: [notPutAfter(range, modRevision)], success: [deleteOp(range)], failure: [] };
+    const request = {
+      compare: [modifiedAt(range.key, modRevision)],
+      success: [deleteOp(range)],
+      failure: [],
+    };
     deps.api.txn(request).catch(onError);
   };
   const update = (entries: ReadonlyMap<string, Entry>, changes: unknown): void => {

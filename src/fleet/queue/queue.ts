@@ -2,11 +2,12 @@ import { type Backoff, backoffMs, ConfetdError, codeOf } from '../../lib/index.j
 import { sleep } from '../../lib/io/index.js';
 import type { KeyValue } from '../../proto/generated/etcd_kv.js';
 import { RangeRequest, type ResponseHeader } from '../../proto/generated/etcd_rpc.js';
+import { deleteOp, putOp, rangeOp } from '../../proto/index.js';
 import { type ByteRange, type Entry, type FleetApi, singleKey, toEntry } from '../records/api.js';
 import { IgnoredRecord, NO_LEASE_REASON } from '../records/parse.js';
 import { aheadOf, slotKey, slotsOf, waitingKey, waitingOf } from './keys.js';
 import type { Session, SessionDeps, SessionLease } from './session.js';
-import { deleteOp, hasLease, notPutAfter, putOp, rangeOp } from './txn.js';
+import { hasLease, notPutAfter } from './txn.js';
 
 export interface QueueDeps extends SessionDeps {
   readonly session: Session;
@@ -148,7 +149,7 @@ class QueueEntry {
     const response = await this.#deps.api.txn({
       compare: [hasLease(onlyKey(this.#key), lease.id)],
       success: [read],
-      failure: [read, putOp(this.#key, this.#request.value, lease.id)],
+      failure: [read, putOp({ key: this.#key, value: Buffer.from(this.#request.value), lease: lease.id })],
     });
     this.#isPutUnanswered = wasUnanswered;
     const first = response.responses[0]?.response;
@@ -175,7 +176,10 @@ class QueueEntry {
           // This keeps the limit even if a restore has changed the meaning of the revision.
           notPutAfter(singleKey(key), 0),
         ],
-        success: [deleteOp(onlyKey(this.#key)), putOp(Buffer.from(key), value, lease)],
+        success: [
+          deleteOp(onlyKey(this.#key)),
+          putOp({ key: Buffer.from(key), value: Buffer.from(value), lease }),
+        ],
         failure: [],
       });
       if (succeeded) {

@@ -2,10 +2,6 @@ import {
   type Compare,
   Compare_CompareResult,
   Compare_CompareTarget,
-  DeleteRangeRequest,
-  PutRequest,
-  RangeRequest,
-  type RequestOp,
 } from '../../proto/generated/etcd_rpc.js';
 import type { ByteRange } from '../records/api.js';
 
@@ -31,17 +27,4 @@ export function hasLease({ key, rangeEnd }: ByteRange, lease: bigint): Compare {
     target: Compare_CompareTarget.Lease,
     targetUnion,
   };
-}
-
-export function putOp(key: Buffer, value: string, lease: bigint): RequestOp {
-  const request = PutRequest.fromPartial({ key, value: Buffer.from(value), lease });
-  return { request: { $case: 'requestPut', value: request } };
-}
-
-export function deleteOp(range: ByteRange): RequestOp {
-  return { request: { $case: 'requestDeleteRange', value: DeleteRangeRequest.fromPartial(range) } };
-}
-
-export function rangeOp(request: Partial<RangeRequest>): RequestOp {
-  return { request: { $case: 'requestRange', value: RangeRequest.fromPartial(request) } };
 }

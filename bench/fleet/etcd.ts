@@ -1,0 +1,97 @@
+import { Client } from '../../src/client/client.js';
+import { NodeClock } from '../../src/lib/node/clock.js';
+import { NodeRandom } from '../../src/lib/node/index.js';
+import { Server } from '../servers.js';
+import { sleep } from '../timeout.js';
+
+/** Longer than a host delays a report of a finished change. */
+const QUIET_MS = 3_000;
+const TIMEOUT_MS = 15 * 60_000;
+
+/** What etcd has counted since its start. */
+export interface Traffic {
+  /** The gRPC messages that it has received. */
+  readonly requests: number;
+  /** The changes of keys that it has sent to watchers. */
+  readonly events: number;
+}
+
+export function connect(endpoint: string): Client {
+  return new Client({
+    endpoints: [endpoint],
+    clock: new NodeClock(),
+    random: new NodeRandom(),
+    dialTimeoutMs: 30_000,
+    requestTimeoutMs: 30_000,
+  });
+}
+
+/** Polls a condition. */
+export async function until(what: string, isMet: () => boolean | Promise<boolean>): Promise<void> {
+  for (const deadline = performance.now() + TIMEOUT_MS; !(await isMet()); await sleep(500))
+    if (performance.now() > deadline) throw new Error(`${what}: not within ${TIMEOUT_MS / 1_000} s`);
+}
+
+/** A new etcd, and its counters. They are read over HTTP, which they don't count. */
+export class MeasuredEtcd {
+  readonly server: Server;
+  readonly client: Client;
+
+  private constructor(server: Server) {
+    this.server = server;
+    this.client = connect(server.endpoint);
+  }
+
+  static async start(): Promise<MeasuredEtcd> {
+    return new MeasuredEtcd(await Server.start('etcd'));
+  }
+
+  /** Returns the revision. */
+  async put(key: string, value: string): Promise<number> {
+    const { header } = await this.client.put({ key: Buffer.from(key), value: Buffer.from(value) });
+    return header?.revision ?? 0;
+  }
+
+  async count(prefix: string): Promise<number> {
+    const range = { key: Buffer.from(prefix), rangeEnd: Buffer.from(`${prefix}~`), countOnly: true };
+    return (await this.client.range(range)).count;
+  }
+
+  async traffic(): Promise<Traffic> {
+    const [requests = 0, events = 0] = await this.#metrics(
+      'grpc_server_msg_received_total',
+      'etcd_debugging_mvcc_events_total',
+    );
+    return { requests, events };
+  }
+
+  /** The pages of its database that are in use, in bytes. */
+  async size(): Promise<number> {
+    return (await this.#metrics('etcd_mvcc_db_total_size_in_use_in_bytes'))[0] ?? 0;
+  }
+
+  /** Resolves when nobody has written for a while. */
+  async quiet(): Promise<void> {
+    let last = { revision: -1, atMs: 0 };
+    await until('the end of all writes', async () => {
+      const [revision = 0] = await this.#metrics('etcd_debugging_mvcc_current_revision');
+      if (revision !== last.revision) last = { revision, atMs: performance.now() };
+      return performance.now() - last.atMs > QUIET_MS;
+    });
+  }
+
+  async remove(): Promise<void> {
+    this.client.close();
+    await this.server.remove();
+  }
+
+  /** The sum of each metric over its labels. */
+  async #metrics(...names: readonly string[]): Promise<readonly number[]> {
+    const text = await (await fetch(`http://${this.server.endpoint}/metrics`)).text();
+    return names.map((name) => {
+      const samples = [...text.matchAll(new RegExp(`^${name}(?:\\{.*\\})? (\\S+)$`, 'gm'))];
+      if (samples.length === 0) throw new Error(`this etcd has no metric ${name}`);
+      return samples.reduce((sum, [, value]) => sum + Number(value), 0);
+    });
+  }
+}

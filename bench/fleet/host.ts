@@ -1,0 +1,179 @@
+import { FleetHooks } from '../../src/fleet/daemon/hooks.js';
+import { FleetReports } from '../../src/fleet/daemon/reports.js';
+import { FleetRequests } from '../../src/fleet/daemon/requests.js';
+import { FleetSlots } from '../../src/fleet/daemon/rollout-slots.js';
+import { type FleetDeps, FleetStore } from '../../src/fleet/daemon/store.js';
+import { ALIVE_PREFIX } from '../../src/fleet/keys.js';
+import { Session } from '../../src/fleet/queue/session.js';
+import { clientApi, type FleetApi } from '../../src/fleet/records/api.js';
+import { ProcessLeases } from '../../src/fleet/registration/process-leases.js';
+import { registrationStore } from '../../src/fleet/registration/store.js';
+import { silentLog as log } from '../../src/lib/io/log.js';
+import { NodeClock, NodeRandom } from '../../src/lib/node/index.js';
+import type { RangeResponse } from '../../src/proto/generated/etcd_rpc.js';
+import type { RenderStatusResponse } from '../../src/proto/generated/render.js';
+import { EtcdV3Source } from '../../src/render/backends/etcdv3/source.js';
+import { Renderer } from '../../src/render/engine/renderer.js';
+import { HookSet } from '../../src/render/hooks/hook-set.js';
+import { Rig, resource } from '../../test/unit/render/engine/rig.js';
+import { SPEC } from '../../test/unit/render/engine/simulated-service.js';
+import { hook } from '../../test/unit/render/hooks/rig.js';
+import { sleep } from '../timeout.js';
+import { connect } from './etcd.js';
+
+const HOOK_MS = 50;
+const LEASE_SECONDS = 86_400;
+const clock = new NodeClock();
+const random = new NodeRandom();
+
+/** Gives a part of the fleet the API and the leases of one host, instead of those of the process. */
+class HostStore extends FleetStore {
+  readonly #deps: FleetDeps;
+
+  constructor(deps: FleetDeps) {
+    super({ member: undefined, source: { type: 'env' }, clock, log });
+    this.#deps = deps;
+  }
+
+  override get unsupportedBackend(): undefined {
+    return undefined;
+  }
+
+  override open(): Promise<FleetDeps> {
+    return Promise.resolve(this.#deps);
+  }
+}
+
+/**
+ * A host with its own connection, and the real renderer, hooks and parts of the fleet. Its disk, its service and its
+ * commands are simulated. The file `app` has the key /app, `web` has /web and a rollout, and a cluster hook has /hook.
+ */
+export class SimulatedHost {
+  /**
+   * The requests that a host also sends while nothing changes: it renews its leases, and checks that its keys exist.
+   * They are counted but not sent, because those of 1,000 hosts would expire leases on a busy machine.
+   */
+  heartbeats = 0;
+  hookRuns = 0;
+  readonly #rig: Rig;
+  readonly #renderer: Renderer;
+  readonly #hooks: HookSet;
+  readonly #reports: FleetReports;
+  readonly #requests: FleetRequests;
+  #sites: RenderStatusResponse['resources'] = [];
+
+  constructor(index: number, endpoint: string) {
+    const name = `web${index + 1}`;
+    const client = connect(endpoint);
+    const api = this.#withoutRenewals(clientApi(client));
+    const leases = new ProcessLeases({ pid: 1, host: index + 1, isRunning: () => true }, 0);
+    const base = { api, leases, clock, random };
+    const deps = { ...base, store: registrationStore(api), session: new Session(base) };
+    const common = { name: () => name, store: new HostStore(deps), clock, log };
+    const source = new EtcdV3Source({ client, endpoints: [endpoint], clock, random });
+    const changed = (): void => this.#reports.changed();
+    const render = {
+      status: async () => this.#status(),
+      wait: (...args: Parameters<Renderer['wait']>) => this.#renderer.wait(...args),
+      accept: (dest: string) => this.#renderer.accept(dest),
+    };
+    this.#rig = new Rig({ deps: { clock, random, log } });
+    this.#renderer = new Renderer(
+      source,
+      { ...this.#rig.deps, slots: new FleetSlots(common) },
+      { templates: '/c/templates', stateDirectory: '/state', intervalMs: 0, onEvent: changed },
+    );
+    this.#hooks = new HookSet({
+      ...common,
+      source,
+      coordinator: new FleetHooks(common),
+      stateFiles: { readText: async () => undefined, saveText: async () => undefined },
+      onChange: changed,
+      run: async () => {
+        this.hookRuns++;
+        await sleep(HOOK_MS);
+        return { ok: true, exit: { type: 'exited', code: 0 }, output: '', durationMs: HOOK_MS };
+      },
+    });
+    const store = new HostStore({ ...deps, api: this.#withoutChecks(api) });
+    const report = { name, version: '0.1.0', ttlMs: 3_600_000, member: undefined };
+    this.#reports = new FleetReports({ ...report, store, render, log });
+    this.#requests = new FleetRequests({ ...common, name: () => this.#reports.reportedAs, render });
+  }
+
+  async start(): Promise<void> {
+    const rollout = { name: 'web', parallel: 1, healthyForMs: 0 };
+    const resources = [
+      resource('app', { subtrees: ['/app'] }),
+      resource('web', { subtrees: ['/web'], service: SPEC, rollout }),
+    ];
+    this.#rig.template('app', '$/app').template('web', '$/web');
+    await this.#renderer.start();
+    await this.#renderer.setGeneration({ resources, hooks: [], registers: [], problems: [] });
+    await this.#hooks.setHooks([hook('hook', ['/hook'], { once: 'cluster' })]);
+    await this.#requests.start();
+  }
+
+  has(file: string, content: string): boolean {
+    return this.#rig.out(file) === content;
+  }
+
+  hasDelivered(revision: number): boolean {
+    return this.#hooks.reports().every(({ deliveredRevision }) => deliveredRevision >= revision);
+  }
+
+  /** Adds the items of a `for_each` to the status that is reported. They aren't rendered. */
+  reportFiles(count: number): void {
+    const { resources } = this.#renderer.status();
+    this.#sites = sites(resources, count - resources.length);
+    this.#reports.changed();
+  }
+
+  #status(): RenderStatusResponse {
+    const status = this.#renderer.status();
+    return { ...status, resources: [...status.resources, ...this.#sites] };
+  }
+
+  /** Leases outlast the measurement, so their renewals needn't be sent. */
+  #withoutRenewals(api: FleetApi): FleetApi {
+    return {
+      ...api,
+      leaseGrant: ({ ID }) => api.leaseGrant({ ID, TTL: LEASE_SECONDS }),
+      leaseKeepAlive: async () => {
+        this.heartbeats++;
+        return LEASE_SECONDS;
+      },
+    };
+  }
+
+  /** Answers the reporter's checks that its keys still exist, which they do. */
+  #withoutChecks(api: FleetApi): FleetApi {
+    let alive: RangeResponse | undefined;
+    return {
+      ...api,
+      range: async (request) => {
+        if (!request.key.toString().startsWith(ALIVE_PREFIX)) return await api.range(request);
+        if (alive?.kvs[0] === undefined) alive = await api.range(request);
+        else this.heartbeats++;
+        return alive;
+      },
+      txn: async (request) => {
+        if (request.success.length > 0) return await api.txn(request);
+        this.heartbeats++;
+        return { header: undefined, succeeded: true, responses: [] };
+      },
+    };
+  }
+}
+
+let sharedSites: RenderStatusResponse['resources'] | undefined;
+
+/** Copies of the first file, which all hosts of the process share. */
+function sites([file]: RenderStatusResponse['resources'], count: number): RenderStatusResponse['resources'] {
+  if (file === undefined) throw new Error('the host has no file');
+  sharedSites ??= Array.from({ length: count }, (_, index) => {
+    const site = `site${String(index).padStart(4, '0')}.example.com`;
+    return { ...file, name: `sites:${site}`, dest: `/etc/nginx/sites/${site}`, subtrees: [`/sites/${site}`] };
+  });
+  return sharedSites;
+}
