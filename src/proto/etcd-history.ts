@@ -54,10 +54,12 @@ interface Found {
 /**
  * Reads one page of changes, the newest first. They have no origin, and the end of a lease is a deletion. The versions
  * of a single key are followed back to its creation; anything else is found only in the last
- * {@link MAX_SEARCHED_REVISIONS}. Rejects with etcd's errors.
+ * {@link MAX_SEARCHED_REVISIONS}. Watches are costly, so a page may end although there is no further change: when it is
+ * full, at the creation of a single key, or, on the first page of a missing key, after one window. Rejects with etcd's
+ * errors.
  */
 export async function searchChanges(etcd: EtcdReader, request: ChangesRequest): Promise<SearchedChanges> {
-  const { key, revision, serializable, next } = request;
+  const { key, rangeEnd, revision, serializable, next } = request;
   const { header } = await etcd.range({ key, revision: next ? 0 : revision, serializable, countOnly: true });
   const current = header?.revision ?? 0;
   const compactRevision = await findCompaction(etcd, key);
@@ -66,28 +68,38 @@ export async function searchChanges(etcd: EtcdReader, request: ChangesRequest): 
   const limit = Math.min(request.limit || MAX_PAGE_CHANGES, MAX_PAGE_CHANGES);
   const changes: KeyChange[] = [];
   const page = { header, changes, compactRevision };
-  let [last, bytes] = [before, 0];
+  let [last, bytes, hasWatched] = [before, 0, false];
   for (;;) {
     const step = await search.next();
     if (step.done) return { ...page, next: undefined, unsearchedRevision: step.value };
-    if (changes.length === limit || bytes > MAX_PAGE_BYTES) return { ...page, next: last };
+    const isFull = changes.length === limit || bytes > MAX_PAGE_BYTES;
+    if ('watchBefore' in step.value) {
+      const isEnough = rangeEnd.length === 0 && (changes.length > 0 || (hasWatched && next === undefined));
+      if (isFull || isEnough) return { ...page, next: step.value.watchBefore };
+      hasWatched = true;
+      continue;
+    }
+    if (isFull) return { ...page, next: last };
     changes.push(step.value.change);
     bytes += bytesOf(step.value);
     last = step.value.position;
   }
 }
 
-/** Returns the revision up to which nothing was searched; 0 if the search has reached the start of the history. */
+/**
+ * Yields the changes, and announces each watch before it is opened. Returns the revision up to which nothing was
+ * searched; 0 if the search has reached `since` or the start of the history.
+ */
 async function* changesBefore(
   etcd: EtcdReader,
-  range: Pick<ChangesRequest, 'key' | 'rangeEnd'>,
+  range: Pick<ChangesRequest, 'key' | 'rangeEnd' | 'since'>,
   start: ChangeCursor,
   { current, compacted }: { readonly current: number; readonly compacted: number },
-): AsyncGenerator<Found, number, undefined> {
-  const { key, rangeEnd } = range;
+): AsyncGenerator<Found | { readonly watchBefore: ChangeCursor }, number, undefined> {
+  const { key, rangeEnd, since } = range;
   const read = async (revision: number) => (await etcd.range({ key, revision, serializable: true })).kvs[0];
   // Revision 1 is the empty store.
-  const oldest = Math.max(compacted, 1);
+  const oldest = Math.max(compacted, since, 1);
   let horizon: number | undefined;
   let before = start;
   for (let window = FIRST_WINDOW; ; window *= 10) {
@@ -103,6 +115,7 @@ async function* changesBefore(
     if (newest(before) <= oldest) return 0;
     horizon ??= UNRELIABLE_PROGRESS.test(await etcd.version()) ? current : current - MAX_SEARCHED_REVISIONS;
     if (newest(before) <= horizon) return newest(before);
+    yield { watchBefore: before };
     const from = Math.max(oldest, horizon, newest(before) - window) + 1;
     const { found, isComplete } = await watchWindow(etcd, range, from, before);
     yield* found.toReversed();

@@ -236,8 +236,9 @@ class LiveConnection {
       fetchMemberStatus(),
       call<MemberListResponse>('/cluster/member/list'),
       fetchRenderStatus().catch((error: unknown) => {
-        // A member with --no-render doesn't have this path.
-        if (error instanceof RpcError && error.code === GRPC_CODE.notFound) return undefined;
+        // A member with --no-render doesn't have this path, and --proxy-restrict-render may deny it.
+        const code = error instanceof RpcError ? error.code : undefined;
+        if (code === GRPC_CODE.notFound || code === GRPC_CODE.permissionDenied) return undefined;
         throw error;
       }),
       eventCount > 0 ? recent.read(eventCount) : undefined,

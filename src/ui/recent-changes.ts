@@ -13,6 +13,8 @@ export class RecentChanges {
   readonly #ranges: readonly KeyRange[];
   #changes: readonly Change[] = [];
   #capacity = PAGE_SIZE;
+  /** The revision up to which the changes were read. */
+  #revision = 0;
 
   constructor(readable: readonly KeyRange[]) {
     this.#ranges = readable.flatMap(withoutReserved);
@@ -24,9 +26,9 @@ export class RecentChanges {
 
   /** Fetches the changes since the last call. `eventCount` estimates their number, which sizes the first request. */
   async read(eventCount: number): Promise<void> {
-    const since = this.#changes[0]?.revision ?? 0;
-    const count = this.#capacity;
-    const { changes } = await fetchRevisions(this.#ranges, { since, upTo: 0, count, expected: eventCount });
+    const query = { since: this.#revision, upTo: 0, count: this.#capacity, expected: eventCount };
+    const { changes, upTo } = await fetchRevisions(this.#ranges, query);
+    this.#revision = upTo;
     this.#changes = newestRevisions([...changes, ...this.#changes], this.#capacity);
   }
 
@@ -82,35 +84,54 @@ interface Fetched {
   readonly changes: readonly Change[];
   /** Whether these are all changes after `since`. */
   readonly isComplete: boolean;
+  /** The newest revision that was searched. */
+  readonly upTo: number;
 }
 
+/**
+ * A search costs most where it finds nothing. So the last range, which usually has the keys, is read first, and limits
+ * the search of the others.
+ */
 async function fetchRevisions(ranges: readonly KeyRange[], query: Query): Promise<Fetched> {
-  const results = await Promise.all(ranges.map((range) => fetchRange(range, query)));
+  const [first, ...others] = ranges.toReversed();
+  if (first === undefined) return { changes: [], isComplete: true, upTo: query.upTo };
+  const found = await fetchRange(first, query);
+  const { upTo } = found;
+  // If the result is incomplete anyway, older revisions than its last one aren't needed.
+  const last = found.isComplete ? undefined : groupByRevision(found.changes)[query.count - 1];
+  const rest = { ...query, upTo, since: last === undefined ? query.since : last[0].revision - 1 };
+  const results = [
+    found,
+    ...(await Promise.all(others.map((range) => fetchRange(range, rest)))),
+  ].toReversed();
   return {
+    upTo,
     changes: results.flatMap(({ changes }) => changes),
     isComplete: results.every(({ isComplete }) => isComplete),
   };
 }
 
 /** Of a revision with very many changes, such as the deletion of a directory, keeps one more than can be reverted. */
-async function fetchRange(range: KeyRange, { since, upTo, count, expected }: Query): Promise<Fetched> {
+async function fetchRange(range: KeyRange, query: Query): Promise<Fetched> {
+  const { since, count, expected } = query;
+  let { upTo } = query;
   const changes: Change[] = [];
   const sizes = new Map<number, number>();
   let isComplete = true;
   // One more change shows that the last revision is complete.
   let next = { limit: Math.min(expected, count) + 1, cursor: undefined as object | undefined, upTo };
   for (;;) {
-    const page = await fetchHistory(range, next.limit, next.cursor, next.upTo);
+    const page = await fetchHistory(range, next.limit, { cursor: next.cursor, revision: next.upTo, since });
+    upTo ||= page.revision;
     isComplete &&= page.compactRevision <= since;
     for (const change of page.changes) {
-      if (change.revision <= since) return { changes, isComplete };
       const size = sizes.get(change.revision) ?? 0;
-      if (size === 0 && sizes.size === count) return { changes, isComplete: false };
+      if (size === 0 && sizes.size === count) return { changes, isComplete: false, upTo };
       sizes.set(change.revision, size + 1);
       if (size <= MAX_TXN_KEYS) changes.push(change);
       isComplete &&= size < MAX_TXN_KEYS;
     }
-    if (page.cursor === undefined) return { changes, isComplete };
+    if (page.cursor === undefined) return { changes, isComplete, upTo };
     const limit = Math.min(4 * next.limit, MAX_LIMIT);
     const last = page.changes.at(-1)?.revision ?? 0;
     const skipsRest = (sizes.get(last) ?? 0) > MAX_TXN_KEYS;

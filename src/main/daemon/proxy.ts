@@ -171,6 +171,7 @@ async function createProxyServer(
       browsers: browsers.clients,
       hasStoreCredentials: logsIn(flags),
       adminGroup,
+      restrictsRender: flags['proxy-restrict-render'],
       failureWaitMs: flags['proxy-failure-wait'],
       refreshMs: flags['proxy-refresh-interval'],
       timeouts: {

@@ -101,6 +101,9 @@ export const DAEMON_FLAGS = {
   'admin-group': flag.string(
     'while authentication is disabled, serve only these accounts of this host: root, confetd’s own, and the members of this group',
   ),
+  'proxy-restrict-render': flag.boolean(
+    'apply --admin-group to this host’s files and checks even with authentication, so that the cluster can’t admit another local account',
+  ),
   'root-password-file': flag.string('reset the password of the user root to the one in this file'),
   'no-render': flag.boolean('only run the store, without rendering'),
   'watch-files': flag.boolean('reload conf.d and templates when they change', { default: true }),

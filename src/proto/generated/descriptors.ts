@@ -514,6 +514,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"limit","number":4,"type":"int64"},
     {"name":"serializable","number":5,"type":"bool"},
     {"name":"next","number":6,"type":"message","typeName":"confetdpb.ChangeCursor"},
+    {"name":"since","number":7,"type":"int64"},
   ],
   "confetdpb.ChangesResponse": [
     {"name":"header","number":1,"type":"message","typeName":"etcdserverpb.ResponseHeader"},

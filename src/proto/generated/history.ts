@@ -26,7 +26,11 @@ export interface ChangesRequest {
   /** Read from this member's state, without confirming with the leader that it is current. */
   serializable: boolean;
   /** The `next` of the previous response, to continue after it. `revision` is ignored then. */
-  next: ChangeCursor | undefined;
+  next:
+    | ChangeCursor
+    | undefined;
+  /** Only changes after this revision. It shortens the search, so send it with every page if you know one. */
+  since: number;
 }
 
 export interface ChangesResponse {
@@ -35,7 +39,7 @@ export interface ChangesResponse {
     | undefined;
   /** May be empty although there are more. */
   changes: KeyChange[];
-  /** Where to continue; absent: there are no more changes. */
+  /** Where to continue, although nothing may be found there; absent: there are no more changes. */
   next:
     | ChangeCursor
     | undefined;
@@ -95,6 +99,7 @@ function createBaseChangesRequest(): ChangesRequest {
     limit: 0,
     serializable: false,
     next: undefined,
+    since: 0,
   };
 }
 
@@ -117,6 +122,9 @@ export const ChangesRequest: MessageFns<ChangesRequest> = {
     }
     if (message.next !== undefined) {
       ChangeCursor.encode(message.next, writer.uint32(50).fork()).join();
+    }
+    if (message.since !== 0) {
+      writer.uint32(56).int64(message.since);
     }
     return writer;
   },
@@ -170,6 +178,12 @@ export const ChangesRequest: MessageFns<ChangesRequest> = {
             message.next = ChangeCursor.decode(reader, reader.uint32());
             continue;
           }
+          case 7: {
+            if (tag !== 56) throw wrongWireType(tag);
+
+            message.since = reader.int64Number();
+            continue;
+          }
         }
         reader.skip(tag);
       }
@@ -193,6 +207,7 @@ export const ChangesRequest: MessageFns<ChangesRequest> = {
     message.next = (object.next !== undefined && object.next !== null)
       ? ChangeCursor.fromPartial(object.next)
       : undefined;
+    message.since = object.since ?? 0;
     return message;
   },
 };

@@ -98,7 +98,7 @@ export function localRenderAuthorizer(hasStoreCredentials: boolean): RenderAutho
   const identify = async (caller: Caller): Promise<Principal> => {
     // A proxy admits callers outside --admin-group if its cluster has users, but the renderer doesn't know those users.
     denyIfRestricted(caller);
-    if (!isLoopback(caller.address) && caller.address !== UNIX_CLIENT) return ANONYMOUS;
+    if (!isOverLoopback(caller)) return ANONYMOUS;
     if (!hasStoreCredentials) return LOCAL_OPERATOR;
     return (await isRootOrOwnAccount(caller)) ? LOCAL_OPERATOR : ANONYMOUS;
   };
@@ -130,6 +130,11 @@ export function localRenderAuthorizer(hasStoreCredentials: boolean): RenderAutho
     // Without `hasStoreCredentials`, any account on this host is served, also one that may not read the files.
     isUser: () => false,
   };
+}
+
+/** Whether the caller has connected from a loopback address, or through a Unix socket. */
+export function isOverLoopback({ address }: Caller): boolean {
+  return isLoopback(address) || address === UNIX_CLIENT;
 }
 
 /** Whether the caller runs on this host as root or as the daemon's account, and so can read whatever the daemon can. */

@@ -43,10 +43,13 @@ export function checkRange(request: RangeRequest): void {
   }
 }
 
-export function checkChanges({ key, revision, limit, next }: ChangesRequest): void {
+export function checkChanges({ key, revision, since, limit, next }: ChangesRequest): void {
   if (key.length === 0) throw etcdError('emptyKey');
-  if ([revision, limit, next?.revision ?? 0, next?.sub ?? 0].some((value) => value < 0))
-    throw new ConfetdError('invalid_argument', 'confetd: revision, limit and next must not be negative');
+  if ([revision, since, limit, next?.revision ?? 0, next?.sub ?? 0].some((value) => value < 0))
+    throw new ConfetdError(
+      'invalid_argument',
+      'confetd: revision, since, limit and next must not be negative',
+    );
 }
 
 /** Throws `unimplemented` for a request that can't be served in key order; clients then fall back to Range. */

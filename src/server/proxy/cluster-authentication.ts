@@ -11,7 +11,10 @@ const PROBE_TIMEOUT_MS = 1_000;
 const REQUEST = RangeRequest.fromPartial({ key: Buffer.of(0), serializable: true, countOnly: true });
 
 /** Whether the cluster denies a read without credentials. Rejects if no member gives a conclusive response. */
-export async function probeAuthentication(calls: MemberCalls, signal: AbortSignal): Promise<boolean> {
+export async function probeAuthentication(
+  calls: Pick<MemberCalls, 'unary'>,
+  signal: AbortSignal,
+): Promise<boolean> {
   try {
     await calls.unary(KVService.range, REQUEST, ANONYMOUS_CALLER, signal);
     return false;

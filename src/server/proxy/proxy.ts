@@ -39,6 +39,8 @@ export interface ProxyOptions {
   readonly hasStoreCredentials: boolean;
   /** The Unix group whose members may connect from this host without authentication; by default, all accounts may. */
   readonly adminGroup?: AdminGroup | undefined;
+  /** Whether `adminGroup` guards the renderer even while the cluster has authentication enabled. */
+  readonly restrictsRender: boolean;
   /** How long a member that failed isn't used. */
   readonly failureWaitMs: number;
   /** How often the member list is refreshed. */
@@ -125,7 +127,8 @@ export class ClusterProxy {
     render: RenderControl | undefined,
   ): Promise<BoundAddress[]> {
     const { clock, log, listenerTls: tls, listKeys, page } = this.#deps;
-    const { readOnly, hasStoreCredentials, browsers, adminGroup, versions, pageToken } = this.#options;
+    const { readOnly, hasStoreCredentials, restrictsRender, browsers, adminGroup, versions, pageToken } =
+      this.#options;
     const calls = this.#calls;
     if (render !== undefined) registerRenderMetrics(this.registry, render, clock);
     const api = new ProxyApi({
@@ -137,7 +140,7 @@ export class ClusterProxy {
       // Whoever may change nothing in the cluster has no say about this host's files either.
       authorizer: readOnly
         ? localRenderAuthorizer(hasStoreCredentials)
-        : proxyRenderAuthorizer({ calls, listKeys, hasStoreCredentials, clock }),
+        : proxyRenderAuthorizer({ calls, listKeys, hasStoreCredentials, restrictsRender, clock }),
       authentication: new ClusterAuthentication(calls, clock),
       limits: { ...DEFAULT_API_LIMITS, ...this.#options.limits },
       browsers,

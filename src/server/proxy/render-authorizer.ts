@@ -15,6 +15,7 @@ import type { Permission } from '../../proto/generated/etcd_auth.js';
 import { AuthService } from '../../proto/generated/etcd_rpc.js';
 import { ANONYMOUS, type Caller, KeyPermissions, type Principal, ROOT } from '../../store/auth/index.js';
 import {
+  isOverLoopback,
   isRootOrOwnAccount,
   localRenderAuthorizer,
   type RenderAuthorizer,
@@ -30,10 +31,12 @@ import type { MemberCalls } from './member-calls.js';
 export type ListKeys = (range: KeyRange, limit: number) => Promise<readonly Buffer[]>;
 
 export interface ProxyAuthorizerDeps {
-  readonly calls: MemberCalls;
+  readonly calls: Pick<MemberCalls, 'unary'>;
   readonly listKeys: ListKeys;
   /** For {@link localRenderAuthorizer}. */
   readonly hasStoreCredentials: boolean;
+  /** Whether accounts outside --admin-group are denied, whatever the cluster says about them. */
+  readonly restrictsRender: boolean;
   readonly clock: Clock;
 }
 
@@ -42,13 +45,15 @@ const CLUSTER_TIMEOUT_MS = 4_000;
 const MAX_LISTED_RANGES = 256;
 const MAX_LISTED_KEYS = 1_000;
 const CONCURRENCY = 8;
+const RESTRICTED =
+  'confetd: this host serves its files and checks only to root and the members of its --admin-group, even with a user: use sudo, or have root add your account to that group';
 
 /** For `local` and `unreachable`, the cluster has said nothing about the caller. */
 type Identity = 'local' | 'unreachable' | { readonly user: string; readonly rules: RenderRules };
 
 /**
  * Authorizes as a member does, by asking the cluster about the caller for each request. Root and the daemon's account
- * need no user on this host. While the cluster doesn't respond, {@link localRenderAuthorizer} decides.
+ * need no user over loopback. While the cluster doesn't respond, {@link localRenderAuthorizer} decides.
  */
 export function proxyRenderAuthorizer(deps: ProxyAuthorizerDeps): RenderAuthorizer {
   const local = localRenderAuthorizer(deps.hasStoreCredentials);
@@ -83,7 +88,9 @@ export function proxyRenderAuthorizer(deps: ProxyAuthorizerDeps): RenderAuthoriz
 async function identify(caller: Caller, deps: ProxyAuthorizerDeps): Promise<Identity> {
   const hasToken = caller.credentials.token !== '';
   if (!hasToken) denyIfRestricted(caller);
-  if (!hasToken && (await isRootOrOwnAccount(caller))) return 'local';
+  if (deps.restrictsRender && caller.restriction !== undefined)
+    throw new ConfetdError('permission_denied', RESTRICTED);
+  if (!hasToken && isOverLoopback(caller) && (await isRootOrOwnAccount(caller))) return 'local';
   const abort = new AbortController();
   const timer = deps.clock.schedule(CLUSTER_TIMEOUT_MS, () => abort.abort());
   try {

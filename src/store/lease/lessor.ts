@@ -44,8 +44,8 @@ interface Lease {
   readonly id: bigint;
   readonly ttl: number;
   /**
-   * Clock.monotonicMs() at which the lease expires; Infinity on a member that isn't the leader, which never expires
-   * leases.
+   * Clock.monotonicMs() at which the lease expires; Infinity while this member expires no leases; see {@link
+   * Lessor.demote}.
    */
   deadlineMs: number;
   /** Whether {@link Lessor.extend} has moved the deadline since the TTL was last restarted. */
@@ -195,7 +195,7 @@ export class Lessor {
     return [...this.#leases.keys()].filter((id) => !isV2TtlLease(id)).sort((a, b) => (a < b ? -1 : 1));
   }
 
-  /** This member became the leader: restarts the full TTL of every lease. */
+  /** This member became the leader, or its store is no longer frozen: restarts the full TTL of every lease. */
   promote(): void {
     this.#primary = true;
     this.#deadlines.clear();
@@ -221,7 +221,7 @@ export class Lessor {
     }
   }
 
-  /** This member is no longer the leader, so it expires no leases. */
+  /** This member is no longer the leader, or its store is frozen, so it expires no leases. */
   demote(): void {
     this.#primary = false;
     this.#deadlines.clear();

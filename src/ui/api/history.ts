@@ -26,22 +26,28 @@ export interface HistoryPage {
   readonly cursor: object | undefined;
   /** Changes up to this revision were compacted; 0 if none were. */
   readonly compactRevision: number;
+  /** The store's revision when the page was read. */
+  readonly revision: number;
 }
 
 /**
  * Fetches up to `limit` changes of a range, newest first. Starts at `cursor` if given, otherwise at `revision` (0 for
- * the current one).
+ * the current one), and ends after `since`.
  */
 export async function fetchHistory(
   range: KeyRange,
   limit: number,
-  cursor?: object,
-  revision = 0,
+  {
+    cursor,
+    revision = 0,
+    since = 0,
+  }: { cursor?: object | undefined; revision?: number; since?: number } = {},
 ): Promise<HistoryPage> {
   const request = {
     ...rangeRequest(range),
     limit,
     revision,
+    since,
     ...(cursor === undefined ? {} : { next: cursor }),
   };
   const response = await call<ChangesResponse>('/history/changes', request);
@@ -49,6 +55,7 @@ export async function fetchHistory(
     changes: (response.changes ?? []).map(toChange),
     cursor: response.next,
     compactRevision: toNumber(response.compact_revision),
+    revision: toNumber(response.header?.revision),
   };
 }
 

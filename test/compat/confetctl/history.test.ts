@@ -82,17 +82,32 @@ describe.each(eachStore({ cheap: true }))('the history on $name', ({ start, isEt
     expect(revisions).toEqual(Array.from({ length: OTHERS }, (_, at) => LAST - 1 - at));
   });
 
-  test('is served to the web page by a proxy, in pages that may end within a revision', async () => {
+  async function pages(request: object): Promise<readonly string[]> {
     const found: string[] = [];
     let next: object | undefined;
     do {
-      const body = JSON.stringify({ key: btoa('/h/'), range_end: btoa('/h0'), limit: 2, next });
+      const body = JSON.stringify({ ...request, limit: 2, next });
       const response = await fetch(`${proxy.url}/v3/history/changes`, { method: 'POST', body });
       const page = (await response.json()) as Listed;
       found.push(...lines(page));
       next = page.next;
     } while (next !== undefined);
-    expect(found).toEqual(ALL);
+    return found;
+  }
+
+  test('is served to the web page by a proxy, in pages that may end within a revision', async () => {
+    expect(await pages({ key: btoa('/h/'), range_end: btoa('/h0') })).toEqual(ALL);
+  });
+
+  test.each([3, 4, 5, 6, LAST])('has only the changes after revision %d, on request', async (since) => {
+    for (const [key, end] of [
+      ['/h/', '/h0'],
+      ['/h/a', ''],
+      ['/h/b', ''],
+    ] as const)
+      expect(await pages({ key: btoa(key), range_end: btoa(end), since }), key).toEqual(
+        ALL.filter((line) => line.includes(key) && parseInt(line, 10) > since),
+      );
   });
 
   test('ends at the compaction, to which keys can still be rolled back', async () => {

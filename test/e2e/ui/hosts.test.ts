@@ -74,7 +74,7 @@ describe.skipIf(CHROMIUM === undefined)('the page of a single member', () => {
       expect(await page.locator('.changes tbody tr:not(.open)').count()).toBeLessThanOrEqual(rows);
       await older.click();
     }
-    await page.getByText('There are no older changes').waitFor();
+    await page.getByText('No older changes are available').waitFor();
   });
 
   test('keeps its content while the connection is lost, and reconnects when the daemon is back', async () => {

@@ -115,7 +115,7 @@ interface ChangeOptions {
   readonly withKeys: boolean;
 }
 
-/** Whether there are older changes than those that were read. */
+/** Whether there may be older changes than those that were read. */
 interface HistoryEnd {
   readonly more: boolean;
   /** 0 if nothing was compacted. */
@@ -182,7 +182,7 @@ const CHANGE_TYPES: Readonly<Record<number, string>> = {
 
 /** Explains why the output has no older changes. Empty if it shows the whole history. */
 function historyFooter(count: number, { more, compactRevision, unsearchedRevision }: HistoryEnd): string {
-  if (more) return 'there are older changes: --limit 0 shows all\n';
+  if (more) return 'there may be older changes: --limit 0 shows all\n';
   if (unsearchedRevision > 0) {
     const bound = `only its last ${MAX_SEARCHED_REVISIONS} revisions are, and from version 3.5.13 on`;
     return `etcd was not searched up to revision ${unsearchedRevision} (${bound}): \`watch --rev\` shows older changes\n`;

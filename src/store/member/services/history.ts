@@ -18,9 +18,11 @@ import { revisionHeader } from '../apply/convert.js';
 
 /** Reads one page of the changes of a key or a range. Rejects like {@link Store.range}. */
 export async function readKeyHistory(store: Store, request: ChangesRequest): Promise<ChangesResponse> {
-  const { key, rangeEnd, revision, next, limit } = request;
+  const { key, rangeEnd, revision, next, limit, since } = request;
   store.checkRevision(revision);
   const compacted = store.compactedRevision;
+  // The search ends at `since` as it does at a compaction.
+  const source = { rows: store.tables, compacted: Math.max(compacted, Math.min(since, store.revision)) };
   const query = {
     key: toByteString(key),
     end: toByteString(rangeEnd),
@@ -28,7 +30,7 @@ export async function readKeyHistory(store: Store, request: ChangesRequest): Pro
     limit,
   };
   return await store.withReadView(function* (view: ReadView): Sliced<ChangesResponse> {
-    const page = yield* readChanges({ rows: store.tables, compacted }, query, view.budget);
+    const page = yield* readChanges(source, query, view.budget);
     const members = view.table('members');
     return {
       header: revisionHeader(view.revision),

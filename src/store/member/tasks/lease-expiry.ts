@@ -1,7 +1,9 @@
 import type { Log } from '../../../lib/io/index.js';
+import { FROZEN_ALARM } from '../../../proto/index.js';
 import type { LeaseClock, Lessor } from '../../lease/index.js';
 import { isV2TtlLease } from '../../mvcc/index.js';
 import type { RawNode } from '../../raft/index.js';
+import type { Alarms } from '../apply/alarms.js';
 import type { BackgroundTask, MemberEvent } from '../consensus/events.js';
 import type { Proposer } from '../consensus/proposer.js';
 import type { RaftLoop } from '../consensus/raft-loop.js';
@@ -22,6 +24,7 @@ export interface LeaseExpiryDeps {
   readonly options: { readonly electionMs: number };
   readonly log: Log;
   readonly raft: Pick<RawNode, 'status'>;
+  readonly alarms: Pick<Alarms, 'isRaised'>;
   readonly lessor: Pick<Lessor, 'demote' | 'expired' | 'extend' | 'promote' | 'timeToNextExpiryMs'>;
   readonly leaseClock: Pick<LeaseClock, 'idleUntil' | 'recordProgress'>;
   readonly loop: Pick<RaftLoop, 'appliedIndex' | 'hasQuorumSince'>;
@@ -29,13 +32,15 @@ export interface LeaseExpiryDeps {
 }
 
 /**
- * Revokes expired leases while this member is the leader. The clock by which leases expire runs only while the leader
- * can accept renewals.
+ * Revokes expired leases while this member is the leader and the store isn't frozen. The clock by which leases expire
+ * runs only while the leader can accept renewals.
  */
 export class LeaseExpiry implements BackgroundTask {
   readonly #deps: LeaseExpiryDeps;
   readonly #revoking = new Set<bigint>();
   #isLeader = false;
+  /** Whether the lessor is promoted, so that its leases have deadlines. */
+  #isExpiring = false;
   #nextCheckMs = 0;
   /** The last tick at which this member made progress as the leader, and its log at that time. */
   #progress = { atMs: 0, appliedIndex: 0, lastIndex: 0 };
@@ -45,34 +50,41 @@ export class LeaseExpiry implements BackgroundTask {
   }
 
   nextTickMs(nowMs: number): number {
+    if (this.#isExpiring !== this.#shouldExpire()) return nowMs;
     return nowMs + MAX_IDLE_FRACTION * this.#deps.lessor.timeToNextExpiryMs();
   }
 
   onEvent(event: MemberEvent): void {
     if (event.type === 'leader') {
       const isLeader = event.state.leader === this.#deps.self;
-      if (isLeader !== this.#isLeader) this.#leadershipChanged(isLeader);
+      // The time as a follower doesn't count as a stall.
+      if (isLeader && !this.#isLeader) this.#deps.leaseClock.recordProgress();
+      this.#isLeader = isLeader;
+      this.#updateLessor();
     } else if (event.type === 'idle') {
       this.#deps.leaseClock.idleUntil(event.untilMs);
     } else if (event.type === 'resume') {
       this.#recordProgress();
     } else if (event.type === 'tick' && this.#isLeader) {
       this.#checkProgress(event.nowMs);
+      this.#updateLessor();
       if (event.nowMs < this.#nextCheckMs) return;
       this.#nextCheckMs = event.nowMs + INTERVAL_MS;
       this.#revokeExpired();
     }
   }
 
-  #leadershipChanged(isLeader: boolean): void {
-    this.#isLeader = isLeader;
-    // A new leader doesn't know how much time was left on its predecessor's clock, so each lease gets its full TTL
-    // again.
-    if (isLeader) {
-      // The time as a follower doesn't count as a stall.
-      this.#deps.leaseClock.recordProgress();
-      this.#deps.lessor.promote();
-    } else this.#deps.lessor.demote();
+  #shouldExpire(): boolean {
+    return this.#isLeader && !this.#deps.alarms.isRaised(FROZEN_ALARM);
+  }
+
+  #updateLessor(): void {
+    if (this.#isExpiring === this.#shouldExpire()) return;
+    this.#isExpiring = !this.#isExpiring;
+    // Each lease gets its full TTL again: a new leader doesn't know how much time was left on its predecessor's clock,
+    // and the owners may have been unable to reach a frozen store.
+    if (this.#isExpiring) this.#deps.lessor.promote();
+    else this.#deps.lessor.demote();
   }
 
   /**

@@ -1,7 +1,7 @@
 import { useSignal } from '@preact/signals';
 import type { ByteString } from '../../../lib/index.js';
 import { inKeyRanges } from '../../../render/backends/index.js';
-import { type Change, fetchHistory } from '../../api/history.js';
+import { type Change, fetchHistory, type HistoryPage } from '../../api/history.js';
 import { type KeyValue, readRange } from '../../api/kv.js';
 import { isSensitive, setMasked } from '../../masking.js';
 import { decodeUtf8, displayLine, displayMultiline, encodeUtf8, isEditable } from '../../model/bytes.js';
@@ -253,18 +253,19 @@ interface KeyHistoryProps {
 function KeyHistory({ name, revision, startEdit }: KeyHistoryProps) {
   const range = { key: name, end: '' };
   const older = useSignal<readonly Change[]>([]);
-  const cursor = useSignal<object | undefined>(undefined);
+  const lastPage = useSignal<HistoryPage | undefined>(undefined);
   const { value: firstPage, error } = useAsync(async () => {
     const page = await fetchHistory(range, PAGE_SIZE);
     older.value = [];
-    cursor.value = page.cursor;
+    lastPage.value = page;
     return page;
   }, [revision]);
   if (firstPage === undefined) return error === '' ? null : <p class="failed">{error}</p>;
+  const { cursor, compactRevision } = lastPage.value ?? firstPage;
   const load = async () => {
-    const page = await fetchHistory(range, PAGE_SIZE, cursor.value);
+    const page = await fetchHistory(range, PAGE_SIZE, { cursor });
     older.value = [...older.value, ...page.changes];
-    cursor.value = page.cursor;
+    lastPage.value = page;
     return true;
   };
   return (
@@ -280,10 +281,10 @@ function KeyHistory({ name, revision, startEdit }: KeyHistoryProps) {
           )
         }
       />
-      {cursor.value !== undefined ? (
+      {cursor !== undefined ? (
         <LoadOlderButton load={load} />
       ) : (
-        firstPage.compactRevision > 0 && <p class="value muted">Older changes aren’t available.</p>
+        compactRevision > 0 && <p class="value muted">Older changes aren’t available.</p>
       )}
     </div>
   );

@@ -53,6 +53,7 @@ export class ProxyHarness {
         peers: { peerUrls: ['http://peer:2380'], initial: [] },
         readOnly: false,
         hasStoreCredentials: false,
+        restrictsRender: false,
         failureWaitMs: 5_000,
         refreshMs: 30_000,
         timeouts: { dialMs: 1_000, readMs: 0, writeMs: 5_000 },

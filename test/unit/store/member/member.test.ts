@@ -303,6 +303,19 @@ test('a frozen store refuses changes and expires no lease, also after a restart,
   expect([await textAt(clock, member, 'a'), member.revision]).toEqual(['leased', 2]);
   expect(member.status().errors).toEqual(['memberID:0 alarm:FROZEN ']);
   await clock.until(member.alarm({ ...alarm, action: AlarmRequest_AlarmAction.Deactivate }));
-  await clock.advance(5_000);
+  await clock.advance(4_000);
+  expect(await textAt(clock, member, 'a')).toBe('leased');
+  await clock.advance(2_000);
   expect(await textAt(clock, member, 'a')).toBeUndefined();
+});
+
+test('a frozen store renews a lease whose owner has missed its TTL', async () => {
+  const { clock, member } = await started();
+  const { ID } = await clock.until(member.leaseGrant({ ID: 0n, TTL: 5 }));
+  const alarm = { memberID: 0n, alarm: FROZEN_ALARM, action: AlarmRequest_AlarmAction.Activate };
+  await clock.until(member.alarm(alarm));
+  const { appliedIndex } = member.status();
+  await clock.advance(20_000);
+  expect(await clock.until(member.leaseKeepAlive(ID))).toBe(5);
+  expect(member.status().appliedIndex).toBe(appliedIndex);
 });

@@ -128,7 +128,10 @@ async function maskedSubtrees(
   client: Client,
   hosts: readonly HostWithResources[] | undefined,
 ): Promise<readonly string[]> {
-  const local = await client.renderStatus().catch(undefinedFor('unimplemented'));
+  const local = await client
+    .renderStatus()
+    .catch(undefinedFor('unimplemented'))
+    .catch(undefinedFor('permission_denied'));
   if (hosts === undefined && (local === undefined || (await client.memberList()).members.length > 1))
     return [''];
   return [...new Set([...(local?.sensitiveSubtrees ?? []), ...sensitiveSubtrees(hosts ?? [])])];

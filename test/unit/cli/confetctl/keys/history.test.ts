@@ -68,7 +68,7 @@ test('reads page after page, up to the limit', async () => {
   expect(stdout.split('\n')).toEqual([
     '8  2026-12-23 03:12:07  anonymous through m1  /a  created: "new"',
     '7  2026-12-23 03:12:07  anonymous through m1  /a  created: "new"',
-    'there are older changes: --limit 0 shows all',
+    'there may be older changes: --limit 0 shows all',
     '',
   ]);
   expect(requests).toMatchObject([

@@ -1,0 +1,84 @@
+import { chmodSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { run } from '../../support/child.js';
+import { scratch, writeFiles } from '../../support/daemon.js';
+
+const CERTIFICATES = [
+  'ca.crt',
+  'server.crt',
+  'server.key',
+  'peer.crt',
+  'peer.key',
+  'client.crt',
+  'client.key',
+];
+const ETCD = ['--etcd', 'http://10.0.0.4:2379'];
+const STUBS = {
+  'bin/id': 'echo 0',
+  'bin/install': 'for last; do :; done; [ "$1" = -d ] || touch "$last"',
+  'bin/confetctl': 'case "$*" in *restore*bad.db) exit 1 ;; esac',
+  'bin/systemctl': `case "$*" in
+    *is-enabled*) exit 1 ;;
+    *SubState*) echo running ;;
+    show*) echo 0 ;;
+    start*) cp settings started ;;
+  esac`,
+  'claim-data': '',
+};
+
+/** The script, with its files in a scratch directory, and stubs for the programs that need root. */
+function host(settings = '') {
+  const cwd = scratch();
+  const script = readFileSync('packaging/confetd-setup', 'utf8')
+    .replace(/^(data|certs|settings)=.*/gm, '$1=./$1')
+    .replaceAll(/\/run\/systemd\/system|\/run(?=\/confetd-setup)|\/usr\/lib\/confetd\/packaging/g, '.');
+  writeFiles(cwd, {
+    script,
+    settings,
+    'certs/confetd.yml': '',
+    ...Object.fromEntries(['confetd.yml', ...CERTIFICATES].map((name) => [`a/${name}`, ''])),
+    ...Object.fromEntries(Object.entries(STUBS).map(([name, text]) => [name, `#!/bin/sh\n${text}\n`])),
+  });
+  for (const name of Object.keys(STUBS)) chmodSync(join(cwd, name), 0o755);
+  const env = { PATH: `${cwd}/bin:${process.env.PATH}` };
+  return {
+    setUp: (...args: readonly string[]) => run('sh', ['script', ...args], { cwd, env }),
+    /** The settings with which the unit was last started. */
+    started: () => readFileSync(join(cwd, 'started'), 'utf8'),
+  };
+}
+
+describe.skipIf(process.platform !== 'linux')('confetd-setup', () => {
+  test.each([
+    ['--restore good.db', ''],
+    ['a', 'CONFETD_CONFIG_FILE=./certs/confetd.yml\n'],
+    ['--proxy a', 'CONFETD_CONFIG_FILE=./certs/confetd.yml\nETCD_PROXY=on\n'],
+  ])('%s leaves etcd', async (args, expected) => {
+    const { setUp, started } = host('CONFETD_NAME=a\n');
+    await setUp(...ETCD);
+    expect(await setUp(...args.split(' '))).toMatchObject({ code: 0 });
+    expect(started()).toBe(`CONFETD_NAME=a\n${expected}`);
+  });
+
+  test('a host stays with etcd if nothing is restored, and without arguments', async () => {
+    const { setUp, started } = host();
+    await setUp(...ETCD);
+    const before = started();
+    expect((await setUp('--restore', 'bad.db')).stderr).toContain('nothing was restored');
+    expect(started()).toBe(before);
+    expect(await setUp()).toMatchObject({ code: 0 });
+    expect(started()).toBe(before);
+  });
+
+  test('other layers are kept, and must include the embedded store', async () => {
+    const layers = 'CONFETD_BACKEND="embedded,vault"\nCONFETD_NODE=https://vault:8200\n';
+    const { setUp, started } = host(layers);
+    await setUp('--restore', 'good.db');
+    expect(started()).toBe(layers);
+    expect(await host('CONFETD_BACKEND=etcdv3,env\n').setUp('a')).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('CONFETD_BACKEND'),
+    });
+  });
+});
