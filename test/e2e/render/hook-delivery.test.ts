@@ -117,9 +117,10 @@ describe.each(eachEtcd())('with $name', ({ etcd: program = '' }) => {
     const daemons = ['a', 'b', 'c'].map((name) =>
       spawnConfetd([...args, '--name', name, '--state-dir', path(name)], { cwd: directory }),
     );
-    await eventually(async () =>
-      expect((await ctl(etcd.endpoint, 'fleet', 'status')).match(/1 hook/g)).toHaveLength(3),
-    );
+    await eventually(async () => {
+      const { stdout } = await confetctl(['--endpoints', etcd.endpoint, 'fleet', 'status']);
+      expect(stdout.match(/1 hook/g)).toHaveLength(3);
+    });
     await Promise.all(['a', 'b', 'c'].map((name) => saved(path(name))));
     const keys = Array.from({ length: 10 }, (_, at) => `/h/${at}`);
     for (const key of keys) await put(etcd.endpoint, key);
