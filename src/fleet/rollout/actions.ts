@@ -3,6 +3,8 @@ import { inCluster, type RolloutRecord } from './record.js';
 
 export type RolloutAction = 'pause' | 'resume' | 'abort' | 'now';
 
+const UNTESTED = { state: 'running', passed: [] } as const;
+
 /** Returns the record after an operator's action. `store` is from the header of the response that had the rollout. */
 export function afterAction(
   { record: stored, changing, waiting }: Rollout,
@@ -11,20 +13,21 @@ export function afterAction(
 ): RolloutRecord {
   const { revision } = store;
   const before = inCluster(stored, store.clusterId.toString(16));
+  const { templates, definitions, phase } = before;
   const state = rolloutState(before);
   // The last change has reached the running hosts, so the action is about the next one, or about one that no host has begun.
   const isOver = (state === 'running' || state === 'open') && changing.length + waiting.length === 0;
-  const record = isOver ? { ...before, edits: [], good: { revision, templates: before.templates } } : before;
+  const record = isOver ? { ...before, edits: [], good: { revision, templates, definitions } } : before;
   switch (action) {
     case 'pause':
-      return { ...record, isPaused: true, ...(state === 'open' && { phase: { state: 'running' } }) };
+      return { ...record, isPaused: true, ...(state === 'open' && { phase: UNTESTED }) };
     case 'abort':
       return { ...record, isPaused: false, phase: { state: 'aborted' } };
     case 'resume': {
-      const phase = { state: record.phase.state === 'testing' ? 'testing' : 'running' } as const;
-      return { ...record, isPaused: false, rejected: undefined, phase };
+      const goesOn = phase.state === 'testing' || phase.state === 'running';
+      return { ...record, isPaused: false, rejected: [], phase: goesOn ? phase : UNTESTED };
     }
     case 'now':
-      return { ...record, revision, isPaused: false, rejected: undefined, phase: { state: 'open' } };
+      return { ...record, revision, isPaused: false, rejected: [], phase: { state: 'open' } };
   }
 }

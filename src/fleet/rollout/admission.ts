@@ -1,4 +1,4 @@
-import { codeOf, messageOf } from '../../lib/index.js';
+import { codeOf, messageOf, RESERVED_DIRECTORY } from '../../lib/index.js';
 import type { Timer } from '../../lib/io/index.js';
 import type { SlotDecision, SlotRequest } from '../../render/index.js';
 import { PERMISSION_HINT } from '../keys.js';
@@ -71,7 +71,9 @@ export class Admission {
   async acquire(request: SlotRequest, host: string): Promise<SlotDecision> {
     this.#patience?.cancel();
     const decision = await this.#decide(request, host).catch((error: unknown) =>
-      this.retry(problemOf(error)),
+      request.isReadOnly && codeOf(error) === 'permission_denied'
+        ? this.#grantUnread(request)
+        : this.retry(problemOf(error)),
     );
     if (decision.status === 'granted') this.leave();
     else this.#expectRequest(decision.retryMs);
@@ -149,6 +151,13 @@ export class Admission {
         : { status: 'pending', reason, ...denial };
     if (recheckMs === undefined) this.#last = { request: id, events, decision };
     return decision;
+  }
+
+  /** The user of such a run needs no other key of the fleet, so a missing permission doesn't stop it. */
+  #grantUnread({ rollout }: SlotRequest): SlotDecision {
+    const message = `the files are rendered even if the rollout of ${rollout} is halted: to find that out, this host's user needs the permission read ${RESERVED_DIRECTORY} --prefix`;
+    this.#store.warn({ key: this.#store.key, message });
+    return { status: 'granted' };
   }
 
   #waitFor(content: string, round: number): Wait {

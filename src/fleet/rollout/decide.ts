@@ -1,6 +1,13 @@
 /** Decides what a host does with a change. `docs/decisions/0032-the-records-of-the-fleet.md` has the reasons. */
 import type { RolloutStop, SlotRequest } from '../../render/index.js';
-import { type Candidate, isSameTester, type RolloutRecord, type Tester } from './record.js';
+import {
+  type Candidate,
+  isCovered,
+  isSameTester,
+  isSubset,
+  type RolloutRecord,
+  type Tester,
+} from './record.js';
 
 /** Hosts that a change reaches within this time are admitted in the order of their names. */
 const GATHER_MS = 1_000;
@@ -66,15 +73,13 @@ export function decide(situation: Situation): Step {
   const tester = phase.state === 'halted' ? phase.failure : rejecterOf(situation);
   if (tester !== undefined) return whileRejected(situation, tester);
   if (phase.state === 'open' && isHurried(situation)) return { is: 'Proceed' };
-  return request.isInUse ? inQueue(situation, GATHER_MS) : asNewHost(situation);
+  return request.isInUse && !request.isReadOnly ? inQueue(situation, GATHER_MS) : asNewHost(situation);
 }
 
 /** The host that has to pass a template or a definition of the request before any other may use it. */
-function rejecterOf({
-  request: { templates, definitions },
-  record: { rejected },
-}: Situation): Tester | undefined {
-  return rejected && overlaps([...templates, ...definitions], rejected.digests) ? rejected : undefined;
+function rejecterOf({ request: { templates, definitions }, self, record }: Situation): Tester | undefined {
+  const testers = record.rejected.filter(({ digests }) => overlaps([...templates, ...definitions], digests));
+  return testers.find((tester) => self === undefined || !isSameTester(tester, self)) ?? testers[0];
 }
 
 /** Only `tester` may change. The others are pending while it may yet pass their content, so that a wait doesn't fail too early. */
@@ -82,14 +87,17 @@ function whileRejected(situation: Situation, tester: Tester): Step {
   const { request, self, record, holders, asked } = situation;
   const { phase, rejected } = record;
   const { host } = tester;
-  if (self !== undefined && isSameTester(self, tester))
+  if (self !== undefined && isSameTester(self, tester) && !request.isReadOnly)
     return request.canTest || (phase.state === 'halted' && phase.failure.wasStopped)
       ? inQueue(situation, 0)
       : stop(situation, host, "the service is stopped, so it can't test the change: start it");
   const hasFailed =
     phase.state === 'halted' &&
     request.revision <= phase.failure.revision &&
-    isSubset(request.edits, rejected?.digests ?? []);
+    isSubset(
+      request.edits,
+      rejected.flatMap(({ digests }) => digests),
+    );
   const graceMs = RETRY_GRACE_MS + request.spreadMs - asked.agoMs;
   if (!hasFailed && (graceMs > 0 || holders.some((holder) => isSameTester(holder, tester)))) {
     const reason = `waits until ${host}, where the rollout of ${request.rollout} has failed, has tested the change`;
@@ -121,15 +129,22 @@ function stop(situation: Situation, host: string | undefined, advice: string): S
 }
 
 /** The revision that a new host may render with the templates that it has. */
-function goodRevisionOf({ request, record }: Situation): number | undefined {
-  const hasPassed = record.phase.state === 'running' && !record.isPaused;
-  const good = hasPassed ? record : record.good;
-  const unproven = hasPassed ? (record.rejected?.digests ?? []) : record.edits;
-  const isUsable =
-    request.isNew &&
-    isSubset(request.templates, good?.templates ?? []) &&
-    !overlaps(request.definitions, unproven);
-  return isUsable ? good?.revision : undefined;
+function goodRevisionOf(situation: Situation): number | undefined {
+  const { request, record } = situation;
+  const { good, revision } = record;
+  if (!request.isNew) return undefined;
+  if (!record.isPaused && hasPassed({ ...situation, revision })) return revision;
+  return good && isCovered(request, good) ? good.revision : undefined;
+}
+
+/** Whether a host like this one has passed these keys. Other hosts may not even read those that have changed for it. */
+function hasPassed({ request, record, revision }: Situation): boolean {
+  const { phase } = record;
+  return (
+    phase.state === 'running' &&
+    revision === record.revision &&
+    phase.passed.some((digests) => isCovered(request, digests))
+  );
 }
 
 /** Whether `rollout now` was meant for this change: the host was waiting with it, or other hosts were. */
@@ -138,34 +153,27 @@ function isHurried({ request: { edits, hasKeyChange }, record, round, revision, 
   return revision === record.revision && (asked.round < round || isKnown);
 }
 
-/** A new host needs no slot, but doesn't take a change that other hosts are about to test. */
+/** A new host needs no slot, and a read-only run gets none. Neither takes a change that other hosts are about to test. */
 function asNewHost(situation: Situation): Step {
-  const { request, record, revision, isBusy } = situation;
-  // Hosts may have different templates, which only matters if the change is one of templates.
-  const hasPassed =
-    record.phase.state === 'running' &&
-    revision === record.revision &&
-    (record.edits.length === 0 || isSubset(request.templates, record.templates));
-  if (!isBusy || hasPassed) return { is: 'Proceed' };
+  const { request, isBusy } = situation;
+  if (!isBusy || hasPassed(situation)) return { is: 'Proceed' };
   const reason = `waits until another host has tested the change in the rollout of ${request.rollout}`;
   return { is: 'Wait', reason, recheckMs: VERDICT_POLL_MS, goodRevision: goodRevisionOf(situation) };
 }
 
 function inQueue(situation: Situation, gatherMs: number): Step {
-  const { request, record, round, revision, holders, place, asked } = situation;
+  const { request, round, revision, holders, place, asked } = situation;
   const { canTest } = request;
   const delayMs = canTest ? gatherMs : Math.max(gatherMs, STOPPED_DELAY_MS + request.spreadMs - asked.agoMs);
   if (place?.canTest !== canTest) return { is: 'Join', round, delayMs };
   if (place.slot === 'none') return { is: 'Stay' };
   if (place.slot === 'expiring') return { is: 'Join', round: place.round, delayMs: 0 };
-  const hasPassed =
-    record.phase.state === 'running' && revision === record.revision && isSubset(request.edits, record.edits);
   // Stopped hosts are the last of their round, so in the current round no host that can test is behind them.
   const isLast =
     place.round === round &&
     asked.agoMs >= STOPPED_DELAY_MS + request.spreadMs &&
     holders.every((holder) => !holder.canTest);
-  if (!canTest && !hasPassed && !isLast) return { is: 'Join', round, delayMs };
+  if (!canTest && !hasPassed(situation) && !isLast) return { is: 'Join', round, delayMs };
   // Two changes of keys never overlap.
   if (holders.some(({ attempt }) => attempt !== undefined && attempt.revision !== revision))
     return { is: 'Stay', recheckMs: SLOT_POLL_MS };
@@ -177,7 +185,7 @@ function recordAtBegin(
   { request, record, revision }: Situation,
   isFirstOfRound: boolean,
 ): RolloutRecord | undefined {
-  const { templates, edits, previous } = request;
+  const { templates, definitions, edits, previous } = request;
   const { state } = record.phase;
   if (state === 'halted') return revision > record.revision ? { ...record, revision } : undefined;
   const isNewChange =
@@ -187,15 +195,11 @@ function recordAtBegin(
     ...record,
     revision,
     templates,
+    definitions,
     edits,
     good: previous ?? record.good,
     phase: { state: 'testing' },
   };
-}
-
-function isSubset(some: readonly string[], all: readonly string[]): boolean {
-  const known = new Set(all);
-  return some.every((one) => known.has(one));
 }
 
 function overlaps(some: readonly string[], others: readonly string[]): boolean {

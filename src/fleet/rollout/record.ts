@@ -11,7 +11,8 @@ export function queuePrefix(rollout: string): string {
 }
 
 const TextsSchema = v.pipe(v.array(v.string()), v.readonly());
-const ContentSchema = v.object({ revision: RevisionSchema, templates: TextsSchema });
+const DigestsSchema = v.object({ templates: TextsSchema, definitions: TextsSchema });
+const ContentSchema = v.object({ revision: RevisionSchema, ...DigestsSchema.entries });
 const TesterEntries = { host: v.string(), service: v.string() };
 
 const FailureSchema = v.object({
@@ -30,11 +31,15 @@ const FailureSchema = v.object({
 const PhaseSchema = v.variant('state', [
   /**
    * - `testing`: no host has passed the change yet.
-   * - `running`: one has. Nothing records the end, because a host that was down may still need the change.
    * - `open`: an operator has let all hosts apply it at once.
    * - `aborted`: an operator has halted it.
    */
-  v.object({ state: v.picklist(['testing', 'running', 'open', 'aborted']) }),
+  v.object({ state: v.picklist(['testing', 'open', 'aborted']) }),
+  /**
+   * A host has passed it, or an operator has resumed. Nothing records the end, because a host that was down may still
+   * need the change. `passed` has the templates and definitions of the first few kinds of host that have passed it.
+   */
+  v.object({ state: v.literal('running'), passed: v.pipe(v.array(DigestsSchema), v.readonly()) }),
   /** It has failed on a host. Only that one may change. */
   v.object({ state: v.literal('halted'), failure: FailureSchema }),
 ]);
@@ -48,8 +53,8 @@ const RecordSchema = v.object({
   edits: TextsSchema,
   /** What was in place before it: on the host where it has failed, or else on the one that began it. */
   good: v.optional(ContentSchema),
-  /** Templates and definitions that have failed, and that `host` hasn't passed since. They outlast the halt. */
-  rejected: v.optional(v.object({ ...TesterEntries, digests: TextsSchema })),
+  /** Templates and definitions that have failed, each with the one host that has to pass it. They outlast the halt. */
+  rejected: v.pipe(v.array(v.object({ ...TesterEntries, digests: TextsSchema })), v.readonly()),
   phase: PhaseSchema,
   /** No host may change until an operator resumes, whatever becomes of the phase. */
   isPaused: v.boolean(),
@@ -58,13 +63,13 @@ const RecordSchema = v.object({
 /** The state of a rollout. Every waiting host watches it, so it is written a few times per change, and not per host. */
 export type RolloutRecord = Readonly<v.InferOutput<typeof RecordSchema>>;
 export type Failure = Readonly<v.InferOutput<typeof FailureSchema>>;
+export type Digests = Readonly<v.InferOutput<typeof DigestsSchema>>;
 /** A service on a host. */
 export type Tester = Pick<Failure, 'host' | 'service'>;
 
 const AttemptSchema = v.object({
   ...ContentSchema.entries,
   observedRevision: RevisionSchema,
-  definitions: TextsSchema,
   edits: TextsSchema,
   previous: v.optional(ContentSchema),
   wasStopped: v.optional(v.boolean()),
@@ -84,7 +89,16 @@ export type Candidate = Readonly<v.InferOutput<typeof CandidateSchema>>;
 
 /** The record of a rollout that has none. */
 export function blankRecord(cluster: string): RolloutRecord {
-  return { cluster, revision: 0, templates: [], edits: [], phase: { state: 'testing' }, isPaused: false };
+  return {
+    cluster,
+    revision: 0,
+    templates: [],
+    definitions: [],
+    edits: [],
+    rejected: [],
+    phase: { state: 'testing' },
+    isPaused: false,
+  };
 }
 
 export function parseRollout(
@@ -113,6 +127,16 @@ export function parseCandidate(entry: Omit<Entry, 'createRevision'>): Candidate 
   return entry.lease === 0n
     ? new IgnoredRecord(entry.key, NO_LEASE_REASON)
     : parseRecord(CandidateSchema, entry);
+}
+
+/** Whether a host has only templates and definitions of `known`, so that what holds for those holds for it too. */
+export function isCovered({ templates, definitions }: Digests, known: Digests): boolean {
+  return isSubset(templates, known.templates) && isSubset(definitions, known.definitions);
+}
+
+export function isSubset(some: readonly string[], all: readonly string[]): boolean {
+  const known = new Set(all);
+  return some.every((one) => known.has(one));
 }
 
 export function isSameTester(one: Tester, other: Tester): boolean {

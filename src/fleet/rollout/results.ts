@@ -1,10 +1,21 @@
 /** How what has happened on a host changes the record: a failure halts the rollout, and only that host's recovery ends the halt. */
 import type { RolloutReport, SlotOutcome } from '../../render/index.js';
-import { type Attempt, type Failure, isSameTester, type RolloutRecord, type Tester } from './record.js';
+import {
+  type Attempt,
+  type Digests,
+  type Failure,
+  isCovered,
+  isSameTester,
+  type RolloutRecord,
+  type Tester,
+} from './record.js';
 
 const MAX_REASON_LENGTH = 1_000;
 const MAX_DESTS = 32;
 const MAX_DIGESTS = 1_024;
+const MAX_TESTERS = 8;
+/** Each kind of host that passes a change writes the record, and hosts may all have different templates. */
+const MAX_PASSED = 8;
 
 /** Returns the record after the end of a slot. There is no `attempt` if the host needed none, or if it expired during a restart. */
 export function afterOutcome(
@@ -24,30 +35,39 @@ export function afterOutcome(
   }
   if (outcome.type !== 'passed' || attempt === undefined) return record;
   const next = withoutRejected(record, self, attempt);
-  const { revision, templates, edits } = attempt;
-  return phase.state === 'testing' && revision === record.revision
-    ? { ...next, templates, edits, phase: { state: 'running' } }
-    : next;
+  const { revision, templates, definitions, edits } = attempt;
+  const own = { templates, definitions };
+  if (revision !== record.revision) return next;
+  if (phase.state === 'testing')
+    return { ...next, ...own, edits, phase: { state: 'running', passed: [own] } };
+  const isNews =
+    phase.state === 'running' &&
+    phase.passed.length < MAX_PASSED &&
+    !phase.passed.some((digests) => isCovered(own, digests));
+  return isNews ? { ...next, phase: { ...phase, passed: [...phase.passed, own] } } : next;
 }
 
 /**
  * Ends a halt if the files that have failed are up to date on this host: they have passed with new content, or the change
  * was undone. The success of another file shows nothing, because a host applies new changes without the failed ones.
+ * The halt lasts while another change waits there, since the fault may only have moved to another file.
  */
 export function afterRecovery(record: RolloutRecord, self: Tester, report: RolloutReport): RolloutRecord {
   const { phase } = record;
   if (phase.state !== 'halted' || !isSameTester(phase.failure, self)) return record;
   const { dests, isInPlace, revision, wasStopped } = phase.failure;
   const isBehind = report.behind.some((dest) => dests.length === 0 || dests.includes(dest));
-  if (isInPlace || isBehind || report.revision < revision) return record;
-  const digests = new Set([...report.templates, ...report.definitions]);
+  if (isInPlace || isBehind || report.isWaiting || report.revision < revision) return record;
+  const own = { templates: report.templates, definitions: report.definitions };
+  const digests = new Set([...own.templates, ...own.definitions]);
+  const isTested = !wasStopped && report.behind.length === 0;
   return {
     ...withoutRejected(record, self, report),
     // A host that lags behind may still have the keys that have failed.
     revision: Math.max(record.revision, report.revision),
-    templates: report.templates,
+    ...own,
     edits: record.edits.filter((digest) => digests.has(digest)),
-    phase: { state: wasStopped ? 'testing' : 'running' },
+    phase: isTested ? { state: 'running', passed: [own] } : { state: 'testing' },
   };
 }
 
@@ -59,14 +79,10 @@ function afterFailure(
 ): RolloutRecord {
   const { phase } = record;
   const before = phase.state === 'halted' ? phase.failure : undefined;
-  const { host, service } = before ?? self;
-  const rejecting = (digests: readonly string[]): RolloutRecord => ({
-    ...record,
-    rejected: { host, service, digests: union(record.rejected?.digests ?? [], digests) },
-  });
-  // This host was in its slot when the rollout was halted. Another one can't clear what only this one has.
+  // This host was in its slot when the rollout was halted, so the keys, which the first one tests, are the likely cause.
   if (phase.state === 'aborted' || (before !== undefined && !isSameTester(before, self)))
-    return rejecting(edits);
+    return withRejected(record, self, edits);
+  const { host, service } = self;
   const dests = [...new Set([...(before?.dests ?? []), ...outcome.dests])];
   const failure: Failure = {
     host,
@@ -79,24 +95,37 @@ function afterFailure(
   };
   return {
     // Nothing says which of them is at fault, or whether the keys only fail with one of them.
-    ...rejecting([...templates, ...definitions]),
+    ...withRejected(record, self, [...templates, ...definitions]),
     edits: union(record.edits, edits),
     good: before === undefined ? (previous ?? record.good) : record.good,
     phase: { state: 'halted', failure },
   };
 }
 
+/** Those that another host has rejected stay that one's, or each could wait for the other. */
+function withRejected(record: RolloutRecord, self: Tester, failed: readonly string[]): RolloutRecord {
+  const { host, service } = self;
+  const others = record.rejected.filter((tester) => !isSameTester(tester, self));
+  const taken = new Set(others.flatMap(({ digests }) => digests));
+  const earlier = record.rejected.find((tester) => isSameTester(tester, self))?.digests ?? [];
+  const digests = union(earlier, failed).filter((digest) => !taken.has(digest));
+  const rejected = digests.length === 0 ? others : [...others, { host, service, digests }];
+  return { ...record, rejected: rejected.slice(-MAX_TESTERS) };
+}
+
 /** What the host that has rejected them works with now is no longer rejected. What it has replaced stays so. */
 function withoutRejected(
   record: RolloutRecord,
   self: Tester,
-  { templates, definitions }: Pick<Attempt, 'templates' | 'definitions'>,
+  { templates, definitions }: Digests,
 ): RolloutRecord {
-  const { rejected } = record;
-  if (rejected === undefined || !isSameTester(rejected, self)) return record;
   const working = new Set([...templates, ...definitions]);
-  const digests = rejected.digests.filter((digest) => !working.has(digest));
-  return { ...record, rejected: digests.length === 0 ? undefined : { ...rejected, digests } };
+  const rejected = record.rejected.flatMap((tester) => {
+    if (!isSameTester(tester, self)) return tester;
+    const digests = tester.digests.filter((digest) => !working.has(digest));
+    return digests.length === 0 ? [] : { ...tester, digests };
+  });
+  return { ...record, rejected };
 }
 
 function union(earlier: readonly string[], later: readonly string[]): readonly string[] {

@@ -99,7 +99,7 @@ export class RolloutStore {
     return this.#commit(view, record, compare, [put]);
   }
 
-  warn({ key, message }: IgnoredRecord): void {
+  warn({ key, message }: Pick<IgnoredRecord, 'key' | 'message'>): void {
     if (message !== this.#lastWarning) this.#deps.log.warn({ key }, message);
     this.#lastWarning = message;
   }

@@ -3,7 +3,7 @@ import { OnetimeProgress } from '../../cli/index.js';
 import { givenEnvironment } from '../../lib/index.js';
 import { NodeClock } from '../../lib/node/index.js';
 import type { Source } from '../../render/backends/index.js';
-import { combinedSubtrees } from '../../render/backends/index.js';
+import { combinedSubtrees, storeOf } from '../../render/backends/index.js';
 import type { Generation, Resource } from '../../render/confdir/index.js';
 import { load, logProblems } from '../../render/confdir/index.js';
 import type { OnceFile, OnceResult, OnceSettings } from '../../render/index.js';
@@ -12,6 +12,7 @@ import { type Config, confdirOptions, renderOptions } from '../flags/config.js';
 import { logSource, onetimeSourceSpec } from '../flags/source-spec.js';
 import { execAtExit } from './exec.js';
 import { commandLog } from './log.js';
+import type { openRollouts } from './onetime-rollouts.js';
 import { abortOnSignals, abortOnTimeout, openCommandSource, waitForSrvNodes } from './source.js';
 
 /**
@@ -51,11 +52,15 @@ async function renderAll(config: Config): Promise<number> {
   const abort = new AbortController();
   const timeout = abortOnTimeout(abort, clock, flags.timeout);
   const removeSignalListeners = abortOnSignals(abort);
+  let rollouts: Awaited<ReturnType<typeof openRollouts>> | undefined;
   try {
     progress.loading(spec);
     const prefetched = prefetch(source, generation, abort.signal, () => timeout.cancel());
     const { renderOnce, depsFor, terminal } = await import('./onetime-renderer.js');
-    const deps = await depsFor(generation.resources, clock, log);
+    const store = storeOf(spec);
+    if (store.type === 'etcdv3' && generation.resources.some(({ rollout }) => rollout !== undefined))
+      rollouts = await (await import('./onetime-rollouts.js')).openRollouts(store, clock, log);
+    const deps = { ...(await depsFor(generation.resources, clock, log)), slots: rollouts?.slots };
     const settings: OnceSettings = {
       templates: resolve(flags.confdir, 'templates'),
       stateDirectory: flags['state-dir'] === '' ? undefined : resolve(flags['state-dir']),
@@ -80,7 +85,7 @@ async function renderAll(config: Config): Promise<number> {
     timeout.cancel();
     removeSignalListeners();
     progress.done();
-    await source.close();
+    await Promise.all([source.close(), rollouts?.close()]);
   }
 }
 

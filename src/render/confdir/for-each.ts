@@ -87,6 +87,7 @@ export function instantiate(resource: Resource, key: string): Resource | undefin
     minEntries: 0,
     forEach: undefined,
     item,
+    pattern: resource.forEach,
   };
 }
 

@@ -122,6 +122,8 @@ export interface Resource extends ReloadSettings {
   readonly forEach: ForEach | undefined;
   /** The `for_each` item for which this resource was created. */
   readonly item: Item | undefined;
+  /** The `for_each` that has matched that item. */
+  readonly pattern?: ForEach | undefined;
   /** Whether the item has been removed, so that its file must be deleted as well. */
   readonly absent: boolean;
 }

@@ -29,7 +29,7 @@ export interface RenderDeps {
   readonly resolver: Resolver;
   readonly run: RunCommand;
   readonly services: Services;
-  /** Undefined if other hosts can't be asked, as in a one-shot run: rollouts then have no effect. */
+  /** Undefined if other hosts can't be asked: rollouts then have no effect. */
   readonly slots?: RolloutSlots | undefined;
   /**
    * Runs the verify commands of files as if they were in place, without a change to the host. Undefined if nothing is

@@ -6,6 +6,7 @@ import { type Assembly, assemble } from './assembly.js';
 import { Templates } from './config/templates.js';
 import { Controller } from './controller/controller.js';
 import { groupKeyOf } from './controller/members.js';
+import { isWaiting } from './controller/slot-request.js';
 import { type OrderedFile, orderOf } from './core/order.js';
 import { reasonOfFile, type StateName, stateOf } from './core/status.js';
 import type { RenderDeps } from './deps.js';
@@ -46,7 +47,10 @@ export interface OnceFile {
 }
 
 export interface OnceResult {
-  /** Whether all files are up to date, and with `strict`, without a warning. */
+  /**
+   * Whether all files are up to date, and with `strict`, without a warning. Without `strict`, it is enough that a file has
+   * the last good revision of its rollout.
+   */
   readonly ok: boolean;
   readonly revision: number;
   readonly files: readonly OnceFile[];
@@ -144,11 +148,14 @@ async function run(
   );
   for (const { dest, warning } of fatal)
     log.error({ dest }, `--strict: ${dest}: ${describeReason(warning, dest)}`);
+  const excused = new Set(
+    managed.filter((file) => reportRollout(file, controller, parts)).map(({ dest }) => dest),
+  );
   const hasProblems =
     expanded.errors.length + fatal.length > 0 ||
     (expanded.warnings.length > 0 && isFailure('warning', { strict }));
   return {
-    ok: !hasProblems && files.every(({ state }) => state === 'UpToDate'),
+    ok: !hasProblems && files.every(({ state, dest }) => state === 'UpToDate' || excused.has(dest)),
     revision: snapshot.revision,
     files,
   };
@@ -208,6 +215,20 @@ function orderedFile(resource: Resource): OrderedFile {
       !resource.rollbackOnReloadFailure &&
       resource.reloadSplayMs === 0,
   };
+}
+
+/** Logs what has become of a file that its rollout holds back. Returns whether the run succeeds despite that. */
+function reportRollout(file: ManagedFile, controller: Controller, { log, options }: Assembly): boolean {
+  const { dest, deferral } = file;
+  const rollout = controller.groupOf(file)?.rollout;
+  if (rollout?.settings === undefined || !isWaiting(file)) return false;
+  const revision = rollout.goodRevision;
+  const isExcused = revision !== undefined && !options.strict;
+  const state = revision === undefined ? "isn't up to date" : `stays at the last good revision, ${revision}`;
+  // The reason of a blocked file has been logged.
+  const reason = deferral === undefined ? '' : ` (${describeReason(deferral, dest)})`;
+  log[isExcused ? 'warn' : 'error']({ dest }, `${dest} ${state}${reason}: see \`confetctl rollout status\``);
+  return isExcused;
 }
 
 function summarize(file: ManagedFile, schedule: Schedule): OnceFile {

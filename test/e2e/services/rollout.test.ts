@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -159,6 +160,16 @@ rollout = { parallel = 1, healthy_for = "${HEALTHY_FOR_MS}ms" }
         },
         { timeoutMs: 30_000, what: output },
       );
+
+      // The init container of a new pod.
+      const [directory, pod] = [hosts.get(third)?.directory ?? '', scratch()];
+      for (const file of ['templates/nginx.tmpl', 'conf.d/nginx.toml'])
+        writeFiles(pod, { [file]: readFileSync(`${directory}/${file}`, 'utf8').replaceAll(directory, pod) });
+      const node = `http://${cluster.members[0]?.endpoint}`;
+      const init = spawnConfetd(['--backend', 'etcdv3', '--node', node, '--onetime', '--confdir', pod]);
+      expect(await init.exited, init.output).toMatchObject({ code: 0 });
+      expect(init.output).toContain('nginx.conf stays at the last good revision');
+      expect(readFileSync(`${pod}/nginx.conf`, 'utf8')).toContain(`127.0.0.1:${old.port}/`);
 
       await ctl('rollback', '/web', '--revision', String(before.header.revision));
       expect(await ctl('fleet', 'wait')).toMatchObject({ exitCode: 0 });

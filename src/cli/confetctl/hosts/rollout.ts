@@ -92,9 +92,9 @@ function describeActivity({ record, changing, waiting }: Rollout): string {
 function describeHalt({ name, record }: Rollout): string {
   const halt = haltOf(record);
   if (halt !== undefined) return halt.host === '' ? halt.reason : `${halt.host}: ${halt.reason}`;
-  return record.rejected === undefined
+  return record.rejected.length === 0
     ? ''
-    : `hosts are blocked if they have a template or a definition that was replaced on ${record.rejected.host} after a failure; \`confetctl rollout resume ${name}\` ends that`;
+    : `hosts are blocked if they have a template or a definition that was replaced on ${record.rejected.map(({ host }) => host).join(', ')} after a failure; \`confetctl rollout resume ${name}\` ends that`;
 }
 
 function formatJson(rollouts: readonly Rollout[]): string {

@@ -67,6 +67,8 @@ export class Expansion {
   #parents = new Map<string, Parent>();
   /** The last known items, by the name of the resource. */
   readonly #lastItems = new Map<string, ReadonlySet<string>>();
+  /** By the same names: see {@link changedRevision}. */
+  readonly #changedRevisions = new Map<string, number>();
   /** The resources whose last item was seen being deleted, and which allow that. */
   readonly #emptied = new WeakSet<Resource>();
   #claims = new Claims([]);
@@ -87,7 +89,8 @@ export class Expansion {
     this.#declared = resources;
     this.invalidate();
     const names = new Set(resources.map(({ name }) => name));
-    for (const name of this.#lastItems.keys()) if (!names.has(name)) this.#lastItems.delete(name);
+    for (const byName of [this.#lastItems, this.#changedRevisions])
+      for (const name of byName.keys()) if (!names.has(name)) byName.delete(name);
   }
 
   /** The resources with a `for_each`. */
@@ -110,6 +113,11 @@ export class Expansion {
     return this.#parentOf(dest)?.orphans.has(dest) === true;
   }
 
+  /** The revision at which a resource was last seen to get or lose an item; 0 if it wasn't. */
+  changedRevision(name: string): number {
+    return this.#changedRevisions.get(name) ?? 0;
+  }
+
   /** Follows keys that have just changed in the mirror. Returns whether they add or remove items. */
   onChange(names: ReadonlySet<string>): boolean {
     let isChanged = false;
@@ -117,6 +125,7 @@ export class Expansion {
       const hadItems = matches !== undefined && matches.items.size > 0;
       if (matches?.onChange(names) !== true) continue;
       isChanged = true;
+      this.#changedRevisions.set(resource.name, this.#deps.mirror.revision);
       if (matches.items.size > 0) this.#emptied.delete(resource);
       else if (hadItems && resource.forEach?.mayBeEmptied === true) this.#emptied.add(resource);
     }

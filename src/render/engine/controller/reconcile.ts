@@ -358,7 +358,8 @@ export class Reconcile {
       const replacements = this.#replacementsOf(work);
       const { service, spec } = this.#reloader(replacements);
       const keys = this.#snapshot?.keys;
-      return spec && keys && { replacements, keys, spec, health: (await service.health()).status };
+      const health = this.#deps.options.syncOnly ? 'stopped' : (await service.health()).status;
+      return spec && keys && { replacements, keys, spec, health };
     });
   }
 

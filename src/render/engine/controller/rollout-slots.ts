@@ -20,7 +20,7 @@ export interface Digests {
 }
 
 /** What a service's files were rendered from. */
-export interface Content extends Pick<Digests, 'templates'> {
+export interface Content extends Digests {
   readonly revision: number;
 }
 
@@ -42,6 +42,11 @@ export interface SlotRequest extends RolloutMember, Digests {
   readonly edits: readonly string[];
   /** Of the files in place; undefined if confetd hasn't rendered them from this store, or if the service has crashed. */
   readonly previous: Content | undefined;
+  /**
+   * The run can't show that the service stays healthy, because it is a one-shot or has `--sync-only`. It is treated like a
+   * new host that isn't in use, writes no key, and sends no report.
+   */
+  readonly isReadOnly: boolean;
   /** confetd has applied no file of the service yet. */
   readonly isNew: boolean;
   /** False for a new host whose service is stopped or has no files, and so can't be harmed. */

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type Log, unlessAborted } from '../../../lib/io/index.js';
-import type { Resource, Rollout } from '../../confdir/index.js';
+import type { Rollout } from '../../confdir/index.js';
+import type { Expansion } from '../config/expansion.js';
 import type { Reason } from '../core/reasons.js';
 import type { Reload } from '../core/reload.js';
 import type { Event } from '../core/state.js';
@@ -8,6 +9,7 @@ import { stateOf } from '../core/status.js';
 import { destsOf, type Result } from '../core/types.js';
 import type { RenderDeps } from '../deps.js';
 import type { ManagedFile } from '../file/managed-file.js';
+import type { Mode, RenderOptions } from '../options.js';
 import { describeReason } from '../status/messages.js';
 import type { FileReport } from '../status/reports.js';
 import { type EarlierKeys, type EarlierKeysDeps, loadEarlierKeys } from './earlier-keys.js';
@@ -24,7 +26,9 @@ import {
 
 export interface GroupRolloutDeps extends EarlierKeysDeps, Pick<RenderDeps, 'slots'> {
   readonly log: Log;
-  readonly expansion: { readonly parents: readonly Resource[] };
+  readonly expansion: Pick<Expansion, 'parents' | 'changedRevision'>;
+  readonly mode: Mode;
+  readonly options: Pick<RenderOptions, 'syncOnly'>;
 }
 
 /** What the running reconcile is to the rollout. */
@@ -52,6 +56,7 @@ export class GroupRollout {
   #earlier: { readonly keys: EarlierKeys; readonly digests: Digests } | undefined;
   /** When the last good revision was last tried, and why that has failed. */
   #lastEarlier: { readonly atMs: number; readonly problem: string | undefined } | undefined;
+  #goodRevision: number | undefined;
 
   constructor(key: string, members: Members, deps: GroupRolloutDeps) {
     this.#key = key;
@@ -62,6 +67,16 @@ export class GroupRollout {
   /** Undefined if the group takes part in none, or if other hosts can't be asked. */
   get settings(): Rollout | undefined {
     return this.#deps.slots && this.#members.resources.find(({ rollout }) => rollout !== undefined)?.rollout;
+  }
+
+  /** The last good revision, if this process has brought all files to it. */
+  get goodRevision(): number | undefined {
+    return this.#goodRevision;
+  }
+
+  /** See `SlotRequest.isReadOnly`. */
+  get #isReadOnly(): boolean {
+    return this.#deps.mode !== 'daemon' || this.#deps.options.syncOnly;
   }
 
   /** Whether the results of the reconcile have to be final, so that it can't leave a watch to the background. */
@@ -88,25 +103,37 @@ export class GroupRollout {
       return undefined;
     const { snapshot, files } = earlier.keys;
     this.#turn = { is: 'Earlier', revision: snapshot.keys.revision };
-    return { snapshot, files: files.filter((file) => this.#members.get(file.dest) === file) };
+    // A file in place that matches the current keys has nothing to go back from.
+    const isCurrent = ({ finished, reason, deferral }: ManagedFile): boolean =>
+      finished !== undefined && (reason ?? deferral) === undefined;
+    const isNeeded = (file: ManagedFile): boolean =>
+      this.#members.get(file.dest) === file && !isCurrent(file);
+    return { snapshot, files: files.filter(isNeeded) };
   }
 
   /** The effect of Admitting. `plan` is only called if the rollout has to be asked. */
   async admit(plan: () => Promise<PlannedChange | undefined>): Promise<Event> {
-    const { clock, slots, stopping } = this.#deps;
+    const { clock, slots, stopping, expansion, mode } = this.#deps;
     const { settings } = this;
     const change = settings === undefined || this.isEarlier ? undefined : await plan();
     if (settings === undefined || slots === undefined || change === undefined) return NO_DEADLINE;
 
     const rollout = settings.name;
     const files = change.replacements.map(({ file }) => file);
-    const request = { ...slotRequest(settings, this.#members, change), service: this.#key };
+    const isReadOnly = this.#isReadOnly;
+    const request = {
+      ...slotRequest(settings, this.#members, change, expansion),
+      service: this.#key,
+      isReadOnly,
+      // A one-shot run can't wait, so it gets the last good revision whatever an earlier run has left.
+      ...(mode !== 'daemon' && { isNew: this.#goodRevision === undefined }),
+    };
     const deadlineMs = clock.monotonicMs() + swapWithinMs(this.#members.resources);
     this.#turn = { is: 'Asking', files };
     const decision = await unlessAborted(slots.acquire(request), stopping);
     if (decision !== undefined && decision.status !== 'granted') return this.#deny(decision, request);
     this.#turn = { is: 'Changing', rollout, dests: new Set(destsOf(files)) };
-    return { type: 'Admitted', deadlineMs };
+    return isReadOnly ? NO_DEADLINE : { type: 'Admitted', deadlineMs };
   }
 
   /** The journal of an earlier process has these changes, so that process may have had a slot. */
@@ -133,7 +160,7 @@ export class GroupRollout {
     this.#turn = NONE;
     const hasNews = revision !== undefined && turn.is !== 'Earlier';
     const rollout = turn.is === 'Ended' ? turn.rollout : hasNews ? this.settings?.name : undefined;
-    if (rollout === undefined) return;
+    if (rollout === undefined || this.#isReadOnly) return;
     const members = [...this.#members];
     const written = new Set(files.flatMap(({ file, result }) => (result.type === 'written' ? file : [])));
     const isBehind = (file: ManagedFile): boolean =>
@@ -178,6 +205,7 @@ export class GroupRollout {
 
   #onEarlierEnded(revision: number, results: readonly Result[]): void {
     const { clock, log } = this.#deps;
+    if (results.length > 0 && results.every((result) => !('reason' in result))) this.#goodRevision = revision;
     for (const result of results) {
       const { dest } = result;
       const reason = 'reason' in result ? result.reason : undefined;

@@ -3,6 +3,7 @@ import { hash } from 'node:crypto';
 import type { Mirror } from '../../backends/index.js';
 import type { Resource, Rollout } from '../../confdir/index.js';
 import type { Health, ServiceSpec } from '../../service/index.js';
+import type { Expansion } from '../config/expansion.js';
 import type { Reason, Warning } from '../core/reasons.js';
 import type { FileVersion } from '../core/record.js';
 import type { Reload } from '../core/reload.js';
@@ -28,6 +29,9 @@ export interface PlannedChange {
   readonly health: Health['status'];
 }
 
+/** The revision of the newest change of a key that a file was rendered from. Deletions before the start aren't known. */
+type NewestChange = (file: ManagedFile) => number;
+
 /** How long after the request the files may still be swapped. Later, another host may get the slot too early. */
 export function swapWithinMs(resources: readonly Resource[]): number {
   return STAGING_MS + Math.max(...resources.map(({ checkTimeoutMs }) => checkTimeoutMs));
@@ -37,10 +41,18 @@ export function slotRequest(
   { name, parallel, healthyForMs }: Rollout,
   members: Members,
   { replacements, keys, spec, health }: PlannedChange,
-): Omit<SlotRequest, 'service'> {
+  expansion: Pick<Expansion, 'changedRevision'>,
+): Omit<SlotRequest, 'service' | 'isReadOnly'> {
   const { resources } = members;
   const files = replacements.map(({ file }) => file);
-  const subtrees = [...new Set(files.flatMap(({ resource }) => resource.subtrees))];
+  // Whether an item exists depends on keys that its file may not read.
+  const roots = files.filter(comesOrGoes).flatMap(({ resource }) => resource.pattern?.root ?? []);
+  const subtrees = [...new Set([...files.flatMap(({ resource }) => resource.subtrees), ...roots])];
+  const newestChange: NewestChange = (file) => {
+    const ofItems = comesOrGoes(file) ? expansion.changedRevision(file.resource.item?.of ?? '') : 0;
+    const { renderer, changedRevision } = file;
+    return Math.max(renderer.dependencies?.newest ?? 0, changedRevision, Math.min(ofItems, keys.revision));
+  };
   const longest = (ms: (resource: Resource) => number): number => Math.max(...resources.map(ms));
   const activationMs = spec.reloadTimeoutMs + spec.proofTimeoutMs + 2 * (spec.probe?.timeoutMs ?? 0);
   const isNew = !members.hasApplied();
@@ -55,7 +67,7 @@ export function slotRequest(
     hasKeyChange: files.some((file) => newestChange(file) > (file.record.value.applied?.revision ?? 0)),
     ...digestsOf(members),
     edits: editsOf(files, members),
-    previous: health === 'crashed' ? undefined : previousContent(replacements, members, keys),
+    previous: health === 'crashed' ? undefined : previousContent(replacements, members, keys, newestChange),
     isNew,
     isInUse: !isNew || (canTest && replacements.some(({ observed }) => observed.file !== undefined)),
     canTest,
@@ -116,7 +128,7 @@ function editsOf(files: readonly ManagedFile[], members: Members): readonly stri
     const { resource, definition } = file;
     const { applied } = file.record.value;
     // An item that comes or goes is a change of keys.
-    if (resource.absent || (!applied?.sha256 && established.has(resource.item?.of ?? ''))) continue;
+    if (resource.absent || (comesOrGoes(file) && established.has(resource.item?.of ?? ''))) continue;
     if (applied?.template !== definition.templateDigest) templates.push(definition.templateDigest);
     if (applied === undefined || settingsOf(file, applied) !== settingsOf(file))
       settings.push(settingsOf(file));
@@ -124,10 +136,19 @@ function editsOf(files: readonly ManagedFile[], members: Members): readonly stri
   return [...unique(templates), ...unique(settings).map(digestOf)];
 }
 
-/** The settings of a version, by default of the current one. The keys of items are left out, since each has its own. */
+/** Whether the file is that of an item which has just been added or deleted. */
+function comesOrGoes({ resource: { item, absent }, record }: ManagedFile): boolean {
+  return item !== undefined && (absent || !record.value.applied?.sha256);
+}
+
+/** The settings of a version, by default of the current one. All items of a `for_each` have the same. */
 function settingsOf({ resource }: ManagedFile, version?: Pick<FileVersion, 'scope' | 'attributes'>): string {
-  const { scope = scopeOf(resource), attributes = attributesOf(resource) } = version ?? {};
-  return `${resource.item?.of ?? scope} ${attributes}`;
+  const { src, prefix, pattern } = resource;
+  const current = scopeOf(resource);
+  const { scope = current, attributes = attributesOf(resource) } = version ?? {};
+  if (pattern === undefined) return `${scope} ${attributes}`;
+  // A version has the keys of its own item, so an earlier `for_each` isn't known.
+  return scope === current ? JSON.stringify([src, prefix, pattern.glob, pattern.subtrees, attributes]) : '';
 }
 
 /** The revision is the newest one that is known to lack the change, because old ones are compacted first. */
@@ -135,6 +156,7 @@ function previousContent(
   replacements: readonly Replacement[],
   members: Members,
   keys: Mirror,
+  newestChange: NewestChange,
 ): Content | undefined {
   const versions = [...members].flatMap(({ record }) => record.value.applied ?? []);
   if (versions.length === 0 || versions.some(({ origin }) => origin !== keys.origin)) return undefined;
@@ -153,16 +175,16 @@ function previousContent(
       newest > (applied?.revision ?? 0) ? Math.min(lastApplied, newest - 1) : lastApplied,
     );
   };
+  const settings = [...members].flatMap((file) => {
+    const { applied } = file.record.value;
+    return applied === undefined ? [] : settingsOf(file, applied);
+  });
   const behind = [...members].filter((file) => dirtyFrom.has(file) || isWaiting(file));
   return {
     revision: behind.reduce((oldest, file) => Math.min(oldest, matchedRevision(file)), keys.revision),
     templates: unique(versions.map(({ template }) => template)),
+    definitions: unique(settings).map(digestOf),
   };
-}
-
-/** The revision of the newest change of a key that the file was rendered from. Deletions before the start aren't known. */
-function newestChange({ renderer, changedRevision }: ManagedFile): number {
-  return Math.max(renderer.dependencies?.newest ?? 0, changedRevision);
 }
 
 /** Counts the keys as the store does, which compares the numbers: it knows nothing of other layers or of clean names. */

@@ -179,8 +179,9 @@ function leaveFailed(group: Group, work: Work, retries: Group['retries'], at: Si
 }
 
 function prepare(group: Group, work: Work, at: Moment): Group {
-  if (work.policy.reload === 'now') return enter(group, { is: 'Preparing', work });
-  return stage(group, work, Number.POSITIVE_INFINITY, at);
+  const { reload } = work.policy;
+  if (reload === 'never') return stage(group, work, Number.POSITIVE_INFINITY, at);
+  return enter(group, { is: reload === 'now' ? 'Preparing' : 'Admitting', work });
 }
 
 function onPrepared(

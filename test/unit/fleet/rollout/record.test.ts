@@ -11,7 +11,7 @@ const failure = { host: 'a', service: 's', reason: '', revision: 5, dests: [], i
 const HALTED: RolloutRecord = {
   ...blankRecord('1'),
   revision: 5,
-  good: { revision: 4, templates: [] },
+  good: { revision: 4, templates: [], definitions: [] },
   phase: { state: 'halted', failure },
 };
 const parse = (value: string) => parseRollout({ key: 'web', value, modRevision: 6 });
@@ -23,7 +23,7 @@ test('unknown fields are dropped', () => {
 test.each([
   { revision: '5' },
   { revision: 6 },
-  { good: { revision: 6, templates: [] } },
+  { good: { revision: 6, templates: [], definitions: [] } },
   { phase: { state: 'halted', failure: { ...failure, revision: 6 } } },
   { phase: { state: 'halted' } },
   { phase: { state: 'done' } },

@@ -6,6 +6,7 @@ import { CompactionRequest, RangeRequest } from '../../../../src/proto/generated
 import { deleteOp, putOp } from '../../../../src/proto/operations.js';
 import type { History } from '../../../../src/render/backends/source.js';
 import type { Resource } from '../../../../src/render/confdir/types.js';
+import { renderOnce } from '../../../../src/render/engine/onetime.js';
 import { ManualSource, Rig, resource } from '../../render/engine/rig.js';
 import { SPEC } from '../../render/engine/simulated-service.js';
 import { bytes } from '../../store/member/single-member.js';
@@ -25,6 +26,7 @@ export interface HostOptions {
   readonly templates?: Readonly<Record<string, string>>;
   readonly resources?: readonly Resource[];
   readonly isStopped?: boolean;
+  readonly syncOnly?: boolean;
 }
 
 /**
@@ -67,7 +69,7 @@ export async function renderingFleet(names: readonly string[], common: HostOptio
 
     /** `earlier` is the process that this one follows after a restart. */
     constructor(name: string, options: HostOptions, earlier?: Host) {
-      const { templates = TEMPLATES, resources = RESOURCES, isStopped = false } = options;
+      const { templates = TEMPLATES, resources = RESOURCES, isStopped = false, syncOnly = false } = options;
       const log = { ...silentLog, warn: (_fields: object, message: string) => void warnings.push(message) };
       this.#machine = earlier
         ? { ...earlier.#machine, pid: earlier.#machine.pid + 1 }
@@ -75,7 +77,13 @@ export async function renderingFleet(names: readonly string[], common: HostOptio
       this.#process = coordinator(this.connection.api, clock, { ...this.#machine, log });
       this.#resources = earlier ? earlier.#resources : resources;
       const kept = earlier && { files: earlier.rig.files.reboot('all'), service: earlier.rig.service };
-      this.rig = new Rig({ source: this.source, slots: this.#process.slots, deps: { clock }, ...kept });
+      this.rig = new Rig({
+        source: this.source,
+        slots: this.#process.slots,
+        deps: { clock },
+        options: { syncOnly },
+        ...kept,
+      });
       if (earlier !== undefined) return;
       for (const [file, text] of Object.entries(templates)) this.rig.template(file, text);
       const { service } = this.rig;
@@ -91,6 +99,14 @@ export async function renderingFleet(names: readonly string[], common: HostOptio
     async start(): Promise<void> {
       this.catchUp();
       await this.rig.start(...this.#resources);
+    }
+
+    /** A one-shot run, with the state directory that the daemon then gets. */
+    runOnce(strict = false) {
+      this.catchUp();
+      const { signal } = new AbortController();
+      const settings = { templates: '/c/templates', stateDirectory: '/state', options: { strict }, signal };
+      return clock.until(renderOnce(this.#resources, this.source, this.rig.deps, settings));
     }
 
     async stop(): Promise<void> {
@@ -125,16 +141,22 @@ export async function renderingFleet(names: readonly string[], common: HostOptio
       if (host === undefined) throw new Error(`no host ${name}`);
       return host;
     },
+    /** A host whose daemon hasn't started. */
+    unstarted: (name: string, options: HostOptions = {}) => new Host(name, { ...common, ...options }),
     async add(name: string, options: HostOptions = {}, earlier?: Host): Promise<Rig> {
       const host = new Host(name, { ...common, ...options }, earlier);
       hosts.set(name, host);
       await clock.until(host.start());
       return host.rig;
     },
-    async restart(name: string, meanwhile?: () => Promise<unknown>): Promise<void> {
+    async restart(
+      name: string,
+      meanwhile?: () => Promise<unknown>,
+      options: HostOptions = {},
+    ): Promise<void> {
       await clock.until(fleet.host(name).stop());
       await meanwhile?.();
-      await fleet.add(name, {}, fleet.host(name));
+      await fleet.add(name, options, fleet.host(name));
     },
     /** Writes keys in one revision, where null deletes, and returns it. */
     async put(keys: Keys): Promise<number> {

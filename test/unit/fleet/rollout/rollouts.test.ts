@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { blankRecord, ROLLOUTS_PREFIX } from '../../../../src/fleet/rollout/record.js';
+import { watchedSubtrees } from '../../../../src/render/confdir/index.js';
 import { resource } from '../../render/engine/rig.js';
 import { HEALTHY_FOR_MS, renderingFleet, WEB } from './rendering-fleet.js';
 
@@ -7,6 +8,20 @@ const ABC = ['a', 'b', 'c'];
 const UP_TO_DATE = ABC.map(() => 'up_to_date');
 const GOOD = { x: '$/x ?/more' };
 const BAD = { x: 'bad $/x' };
+
+const FOR_EACH = { glob: '/sites/*', root: '/sites', subtrees: ['/sites/{{name}}'], prune: true };
+
+/** Hosts with a file for each site. */
+function sites(template: string, subtrees = FOR_EACH.subtrees) {
+  const forEach = { ...FOR_EACH, subtrees };
+  const site = resource('site', {
+    ...WEB,
+    dest: '/out/{{name}}',
+    subtrees: watchedSubtrees(forEach),
+    forEach,
+  });
+  return { templates: { site: template }, resources: [site] };
+}
 
 /** A fleet in which the value `bad` has failed on a. */
 async function halted(names = ABC) {
@@ -149,6 +164,71 @@ describe('a value that has halted the rollout', () => {
   });
 });
 
+test('a halt lasts while the host where it has failed waits with the change that replaces it', async () => {
+  const fleet = await halted();
+  await fleet.put({ '/x': '1', '/y': 'bad' });
+  await fleet.clock.advance(100);
+  expect(await fleet.state()).toBe('halted');
+  expect((await fleet.add('d')).out('y')).toBe('1');
+  await fleet.finish();
+  expect(new Set(fleet.triedBy('bad'))).toEqual(new Set(['a']));
+});
+
+test('the `keys` of a for_each that have halted the rollout reach no further host while they are undone', async () => {
+  const [good, bad] = [sites('#NAME */wrong'), sites('#NAME */wrong', ['/sites/{{name}}', '/wrong'])];
+  const fleet = await renderingFleet(ABC, good);
+  await fleet.change({ '/wrong': 'bad' });
+  for (const name of ABC) await fleet.host(name).deploy({}, bad.resources);
+  for (const name of ABC) fleet.host(name).source.sendSnapshot();
+  await fleet.finish();
+  await fleet.host('a').deploy({}, good.resources);
+  fleet.host('a').source.sendSnapshot();
+  await fleet.finish();
+  expect(await fleet.state()).toBe('running');
+  expect(new Set(fleet.triedBy('bad'))).toEqual(new Set(['a']));
+});
+
+describe('a run that takes no slot', () => {
+  test('renders the last good revision once, and the daemon that follows is blocked', async () => {
+    const fleet = await halted();
+    const pod = fleet.unstarted('d', { isStopped: true });
+    for (const strict of [false, false, true]) {
+      expect(await pod.runOnce(strict)).toMatchObject({ ok: !strict, files: [{ state: 'Blocked' }, {}] });
+      expect(pod.rig.out('x')).toBe('1 default');
+    }
+    await fleet.clock.until(pod.start());
+    expect([pod.rig.out('x'), pod.rig.status('x').state]).toEqual(['1 default', 'blocked']);
+  });
+
+  test('fails with the way out if it can’t render that', async () => {
+    const fleet = await halted();
+    await fleet.compact();
+    const pod = fleet.unstarted('d');
+    expect([(await pod.runOnce()).ok, pod.rig.out('x')]).toEqual([false, undefined]);
+    expect(pod.rig.log).toContainEqual(expect.stringContaining('undo or correct the change'));
+  });
+
+  test('renders the newest keys, and writes no key, if nothing has failed', async () => {
+    const fleet = await renderingFleet(ABC);
+    await fleet.change({ '/x': '2' });
+    const pod = fleet.unstarted('d');
+    const before = await fleet.put({ '/unread': '1' });
+    expect([(await pod.runOnce()).ok, pod.rig.out('x')]).toEqual([true, '2 default']);
+    expect(await fleet.put({ '/unread': '2' })).toBe(before + 1);
+  });
+
+  test('with --sync-only is blocked, also where the change has failed, and goes on after the halt', async () => {
+    const fleet = await halted();
+    await fleet.add('d', { syncOnly: true });
+    await fleet.restart('a', undefined, { syncOnly: true });
+    await fleet.finish();
+    expect([await fleet.state(), fleet.files()]).toEqual(['halted', ['1', '1', '1', '1']]);
+    await fleet.restart('a');
+    await fleet.change({ '/x': '2' });
+    expect(fleet.files()).toEqual(['2', '2', '2', '2']);
+  });
+});
+
 describe('a template that has halted the rollout', () => {
   test.each([
     ['undone', GOOD, '1'],
@@ -265,6 +345,22 @@ describe('a new host', () => {
     expect((await fleet.add('e', { isStopped: true })).out('x')).toBe('2 default');
   });
 
+  test.each([
+    ['keys', { resources: [resource('x', { ...WEB, prefix: '/db', subtrees: ['/db'] })], templates: GOOD }],
+    ['templates', { resources: [resource('x', WEB)], templates: { x: '$/db/x' } }],
+  ])('doesn’t take a change because a role with other %s has passed a later one', async (_what, role) => {
+    const fleet = await renderingFleet(['a'], { resources: [resource('x', WEB)] });
+    await fleet.put({ '/db/x': '1' });
+    await fleet.add('db1', role);
+    await fleet.put({ '/db/x': 'bad' });
+    await fleet.put({ '/x': '2' });
+    await fleet.clock.advance(1.75 * HEALTHY_FOR_MS);
+    expect(fleet.triedBy('x=')).toEqual(['db1', 'a', 'db1']);
+    await fleet.add('db2', { ...role, isStopped: true });
+    await fleet.finish();
+    expect(fleet.triedBy('bad')).toEqual(['db1']);
+  });
+
   test('is blocked if it has the template that has failed, and not if it has the good one', async () => {
     const fleet = await renderingFleet(ABC);
     await fleet.deploy(BAD);
@@ -369,6 +465,24 @@ describe('an operator', () => {
     await fleet.change({ '/x': 'bad' });
     expect(fleet.triedBy('bad')).toEqual(['a']);
   });
+
+  test.each([
+    ['comes', { '/sites/new': '1' }],
+    ['goes', { '/sites/two': null }],
+  ])(
+    'doesn’t hurry an item that %s after `now`, although its file reads none of its keys',
+    async (_how, keys) => {
+      const fleet = await renderingFleet(ABC, sites('#NAME $/x', ['/x']));
+      await fleet.put({ '/x': '2' });
+      await fleet.clock.advance(HEALTHY_FOR_MS);
+      await fleet.control('now');
+      await fleet.finish();
+      fleet.tried.length = 0;
+      await fleet.put(keys);
+      await fleet.clock.advance(HEALTHY_FOR_MS);
+      expect(fleet.triedBy('')).toEqual(['a']);
+    },
+  );
 
   test('aborts a change, which then doesn’t go on along with another one', async () => {
     const fleet = await renderingFleet(ABC);

@@ -3,6 +3,7 @@ import { ALIVE_PREFIX } from '../../../../src/fleet/keys.js';
 import type { FleetApi } from '../../../../src/fleet/records/api.js';
 import { ConfetdError } from '../../../../src/lib/errors.js';
 import { sleep } from '../../../../src/lib/io/clock.js';
+import { silentLog } from '../../../../src/lib/io/log.js';
 import type { SlotOutcome, SlotRequest } from '../../../../src/render/engine/controller/rollout-slots.js';
 import { put } from '../../store/member/single-member.js';
 import { fleetStore } from '../support.js';
@@ -124,6 +125,32 @@ test('a second host that has failed goes on after the first one’s recovery, al
   await a.acquire();
   await clock.until(a.release(PASSED));
   expect(await b.acquire(own)).toEqual(GRANTED);
+});
+
+test('a second host that has failed tests its own edits, and hosts that have them wait for that', async () => {
+  const { clock, change, start } = await fleet(2);
+  const [a, b, c] = [start('a', 1), start('b', 2), start('c', 3)];
+  const own = { templates: ['t2'], edits: ['t2'] };
+  await clock.until(Promise.all([a.ask(), b.ask(own)]));
+  for (const host of [a, b]) await clock.until(host.release(FAILED));
+  await change();
+  await a.acquire();
+  await clock.until(a.release(PASSED));
+  expect(await c.acquire(own)).toMatchObject({ reason: { host: 'b' } });
+  expect(await b.acquire(own)).toEqual(GRANTED);
+  await clock.until(b.release(PASSED));
+  await clock.advance(100);
+  expect(await c.acquire(own)).toEqual(GRANTED);
+});
+
+test('a run that takes no slot goes on with a warning if it may not read the record', async () => {
+  const { clock, api } = await fleetStore();
+  const warnings: string[] = [];
+  const log = { ...silentLog, warn: (_fields: object, message: string) => void warnings.push(message) };
+  const txn = () => Promise.reject(new ConfetdError('permission_denied', 'etcdserver: permission denied'));
+  const { slots } = coordinator({ ...api, txn }, clock, { name: 'a', host: 1, log });
+  expect(await clock.until(slots.acquire({ ...REQUEST, isReadOnly: true }))).toEqual(GRANTED);
+  expect(warnings).toEqual([expect.stringContaining('read /_confetd/ --prefix')]);
 });
 
 test('two services of one host have separate turns, and separate halts', async () => {

@@ -13,6 +13,7 @@ export const REQUEST: SlotRequest = {
   hasKeyChange: true,
   edits: [],
   previous: undefined,
+  isReadOnly: false,
   isNew: false,
   isInUse: true,
   canTest: true,

@@ -141,7 +141,8 @@ const TRANSITIONS: readonly (readonly [string, Phase, Event, string, boolean?])[
   ['begins', { is: 'Idle', ...NO_OUTCOME }, START, 'Planning()'],
 
   ['changes', PLANNING, planned([a, b]), 'Preparing(a,b)'],
-  ['changes that nothing reloads', PLANNING, planned([a], SILENT), 'Staging(a)'],
+  ['changes that nothing reloads', PLANNING, planned([a], { ...POLICY, reload: 'never' }), 'Staging(a)'],
+  ['changes with --sync-only', PLANNING, planned([a], SILENT), 'Admitting(a)'],
   ['no change', PLANNING, planned([{ dest: 'a', unit: 'a', type: 'unchanged' }]), 'Recording() a=unchanged'],
   ['only a due reload', PLANNING, planned([], POLICY), 'Reloading()', DUE],
   ['a due reload that would come too soon', PLANNING, planned([], JUST_RELOADED), 'Recording()', DUE],
