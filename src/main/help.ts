@@ -57,7 +57,7 @@ export const FLAG_SYNTAX = `A flag can be written as -x or --x. It can also be s
 
 const FLAG_HEADINGS: Headings = {
   Rendering:
-    /^(confdir|config-file|prefix.*|onetime|interval|watch|watch-files|debounce|batch-interval|strict|sync-only|failure-mode|.*-cmd-timeout|render-timeout|max-output-bytes|keep-stage-file|accept-source|state-dir|report|reveal|color|diff-context|demo|no-render|shutdown-timeout)$/,
+    /^(confdir|config-file|prefix.*|onetime|interval|watch|watch-files|debounce|batch-interval|strict|sync-only|failure-mode|.*-cmd-timeout|render-timeout|max-output-bytes|keep-stage-file|accept-source|state-dir|report|report-ttl|reveal|color|diff-context|demo|no-render|shutdown-timeout)$/,
   Backend: /^(backend|node|scheme|srv-.*|file|filter|separator|timeout|dial-timeout|read-timeout|retry-.*)$/,
   'Logging in to the backend':
     /^(client-(cert|key|ca-keys|insecure)|basic-auth|username|password|auth-(token|type)|.*-id|path)$/,

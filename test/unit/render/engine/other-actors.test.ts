@@ -81,7 +81,7 @@ it('a reload_cmd that touches its files runs once for each change', async () => 
     for (const name of ['x', 'y']) rig.files.put(`/out/${name}`, rig.out(name) ?? '');
     return 0;
   };
-  await rig.start(...pair({ verifyCmd: 'verify' }));
+  await rig.start(...['x', 'y'].map((name) => resource(name, { reloadCmd: 'touch' })));
   await rig.advance(1);
   await rig.put({ '/a': '2' });
   await rig.renderer.resync();

@@ -41,6 +41,11 @@ async function apply({ check, sensitiveSubtrees = [], hidesReports }: Daemon, ..
     { request }: ServerUnaryCall<TxnRequest, TxnResponse>,
     callback: sendUnaryData<TxnResponse>,
   ) => {
+    const [first] = request.success;
+    const isReserved =
+      first?.request?.$case === 'requestRange' && first.request.value.key.includes('/_confetd/');
+    if (hidesReports && isReserved)
+      return callback({ code: status.PERMISSION_DENIED, details: 'confetd: no' });
     if (request.compare.length > 0) writes++;
     callback(null, TxnResponse.fromPartial({ header: { revision: 7 + writes }, succeeded: true }));
   };
