@@ -39,6 +39,9 @@ const NEEDS_RESTART: RestartRequired = {
   content: '',
 };
 
+/** Its random letters may spell any word. */
+const PEM_BLOCK = /-----BEGIN .*?-----END /gs;
+
 type Contents = Readonly<Record<string, string>>;
 
 /**
@@ -59,7 +62,7 @@ export class SimulatedService implements Service {
   status: 'runs' | 'is stopped' | 'shows nothing' | 'needs a restart' = 'runs';
   endsWhenBad = false;
   refuses = (contents: Contents): boolean =>
-    Object.values(contents).some((content) => content.includes('bad'));
+    Object.values(contents).some((content) => content.replace(PEM_BLOCK, '').includes('bad'));
   obstacleIn: (content: string) => string | undefined = () => undefined;
   /** Called while it reloads. */
   during: (signal: AbortSignal) => void | Promise<void> = () => {};
