@@ -55,7 +55,7 @@ export async function startReference(): Promise<Server & RealEtcd> {
 export function etcdctl(
   server: Server,
   args: readonly string[],
-  options: ChildOptions = {},
+  options: ChildOptions & { readonly timeoutMs?: number } = {},
 ): Promise<Result> {
   return run(peer('etcdctl') ?? 'etcdctl', ['--endpoints', server.endpoint, ...args], options);
 }

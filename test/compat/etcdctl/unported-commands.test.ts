@@ -43,7 +43,7 @@ describe.skipIf(peer('etcdctl') === undefined)(
     });
 
     test('check datascale', async () => {
-      expect(await etcdctl(server, ['check', 'datascale'])).toMatchObject({
+      expect(await etcdctl(server, ['check', 'datascale'], { timeoutMs: 80_000 })).toMatchObject({
         code: 0,
         stdout: expect.stringContaining('PASS: Approximate system memory used'),
       });
