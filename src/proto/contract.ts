@@ -44,8 +44,7 @@ export function isFailure(finding: Finding, { check = false, strict = false }: S
 }
 
 /** The findings that a warning of a file stands for if a change concerns that file. */
-export const CAVEATS = ['unconfirmed', 'unchecked', 'warned'] as const satisfies readonly Finding[];
-export type Caveat = (typeof CAVEATS)[number];
+type Caveat = Extract<Finding, 'unconfirmed' | 'unchecked' | 'warned'>;
 
 /** Undefined for a warning that doesn't put in doubt that the file's service runs with all of it. */
 export function caveatOf(warning: ReasonName): Caveat | undefined {

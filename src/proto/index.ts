@@ -8,8 +8,6 @@
 
 export { alarmName, FROZEN_ALARM } from './alarms.js';
 export {
-  CAVEATS,
-  type Caveat,
   caveatOf,
   FINDINGS,
   type Finding,

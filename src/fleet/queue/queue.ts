@@ -3,9 +3,9 @@ import { sleep } from '../../lib/io/index.js';
 import type { KeyValue } from '../../proto/generated/etcd_kv.js';
 import { RangeRequest, type ResponseHeader } from '../../proto/generated/etcd_rpc.js';
 import { deleteOp, putOp, rangeOp } from '../../proto/index.js';
-import { type ByteRange, type Entry, type FleetApi, singleKey, toEntry } from '../records/api.js';
+import { type ByteRange, singleKey, toEntry } from '../records/api.js';
 import { IgnoredRecord, NO_LEASE_REASON } from '../records/parse.js';
-import { aheadOf, slotKey, slotsOf, waitingKey, waitingOf } from './keys.js';
+import { aheadOf, slotKey, slotsOf, waitingKey } from './keys.js';
 import type { Session, SessionDeps, SessionLease } from './session.js';
 import { hasLease, notPutAfter } from './txn.js';
 
@@ -57,18 +57,6 @@ export function acquireSlot(
   signal: AbortSignal,
 ): Promise<Slot | undefined> {
   return new QueueEntry(request, deps, signal).run();
-}
-
-/** The slots that are held, and the number of waiting entries. */
-export async function readQueue(
-  api: Pick<FleetApi, 'range'>,
-  prefix: string,
-): Promise<{ readonly slots: readonly Entry[]; readonly waiting: number }> {
-  const [slots, waiting] = await Promise.all([
-    api.range(RangeRequest.fromPartial(slotsOf(prefix))),
-    api.range(RangeRequest.fromPartial({ ...waitingOf(prefix), countOnly: true })),
-  ]);
-  return { slots: slots.kvs.filter(({ lease }) => lease !== 0n).map(toEntry), waiting: waiting.count };
 }
 
 class QueueEntry {

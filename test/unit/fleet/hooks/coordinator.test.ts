@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { StoreHookCoordinator } from '../../../../src/fleet/hooks/coordinator.js';
-import { readQueue } from '../../../../src/fleet/queue/queue.js';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { put } from '../../store/member/single-member.js';
+import { readQueue } from '../queue/read-queue.js';
 import { queueDeps } from '../queue/support.js';
 import { fleetStore } from '../support.js';
 

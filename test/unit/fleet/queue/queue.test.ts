@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { waitingKey } from '../../../../src/fleet/queue/keys.js';
-import { acquireSlot, type QueueRequest, readQueue } from '../../../../src/fleet/queue/queue.js';
+import { acquireSlot, type QueueRequest } from '../../../../src/fleet/queue/queue.js';
 import { SESSION_TTL_SECONDS } from '../../../../src/fleet/queue/session.js';
 import { withPrefix } from '../../../../src/fleet/records/api.js';
 import { sleep } from '../../../../src/lib/io/index.js';
@@ -8,6 +8,7 @@ import { Prng } from '../../../../src/lib/prng.js';
 import { CompactionRequest, RangeRequest } from '../../../../src/proto/generated/etcd_rpc.js';
 import { put } from '../../store/member/single-member.js';
 import { fleetStore } from '../support.js';
+import { readQueue } from './read-queue.js';
 import { queueDeps } from './support.js';
 
 const prefix = '/q/';
