@@ -12,6 +12,7 @@ import { pollUntil } from './poll.js';
 import { BASELINE_ATTEMPTS, type ProbeResult, probe } from './probe.js';
 import { findMainProcess, findUnitProcess, type NotRunning, type ProcessLookup } from './process/find.js';
 import { describeUnresponsiveSystemd, findUnit, resetStartLimit, type Unit } from './process/systemd.js';
+import { processKey } from './process/tree.js';
 import { describeObservationError, prove, STOPPING } from './proof/prove.js';
 import type { ProofPoll, ProofStrategy } from './proof/strategy.js';
 import { type ReloadResult, reload, reloadByCommand } from './reload.js';
@@ -491,12 +492,23 @@ export class Attempt {
     const result = this.#result(status, reason, { output: `${output}${proof.output}`, notified: true });
     if (main === undefined) return this.#rejectedOrStopped(await this.#find(), result);
     state.lastMain = main;
-    // A service that has said that it rejects the files runs with the previous ones, so their rollback needs no reload.
-    if (refusal !== undefined) return { ...refusal, notified: proof.isRejectedOutright !== true };
+    if (refusal !== undefined) {
+      // If it has said that it rejects the files and has kept its workers, their rollback needs no reload. The
+      // rejection alone may be that of somebody else's reload, which has followed ours during the check.
+      const isUnchanged = proof.isRejectedOutright === true && (await this.#hasKeptWorkers(main));
+      return { ...refusal, notified: !isUnchanged };
+    }
     if (status === 'rejected' || signal.aborted) return result;
     const { unwatchedMs = 0 } = proof;
     const watched = unwatchedMs > 0 ? { ...result, watch: this.#watch(main, unwatchedMs, result) } : result;
     return this.#probe(await this.#correct(watched, main));
+  }
+
+  async #hasKeptWorkers({ pid }: ProcessInfo): Promise<boolean> {
+    const { spec, host } = this.#options;
+    if (!seesWorkers(spec)) return false;
+    const old = new Set(this.#childrenBeforeReload.map(processKey));
+    return (await host.processes.children(pid)).every((child) => old.has(processKey(child)));
   }
 
   /**

@@ -56,6 +56,8 @@ export interface Preparation {
    * isn't rate-limited.
    */
   readonly method: 'reload' | 'runtime';
+  /** Whether `apply` begins with a runtime update. The method is still `reload` if that is likely to fail. */
+  readonly triesUpdate?: boolean;
   /**
    * The load from workers that earlier reloads have left behind. From 1 on, further reloads should be delayed.
    * Undefined if the proof of the service sees no workers.

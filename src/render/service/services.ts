@@ -234,6 +234,7 @@ class ManagedService implements Service {
     ]);
     return {
       method: action.type === 'update' && !action.update.isLikelyToFail ? 'runtime' : 'reload',
+      triesUpdate: action.type === 'update',
       pressure,
       conflicts,
       unused: analysis.unused ?? new Set(),

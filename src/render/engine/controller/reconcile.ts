@@ -329,7 +329,7 @@ export class Reconcile {
     // A reload that is due loads other files as well, which the plan doesn't cover.
     this.#preparation =
       this.#group.dueReloads().length === 0 ? preparation : { ...preparation, defersCheck: false };
-    if (method === 'runtime') {
+    if (preparation.triesUpdate === true) {
       const generation = await this.#group.readGeneration();
       await refreshAll(
         replacements.map(({ file }) => file),
@@ -618,11 +618,9 @@ export class Reconcile {
       reload.isRuntimeUpdate ? undefined : reload.at,
     );
     await refreshAll(observed, this.#deps);
-    // Somebody else's reload has replaced the base of the update at the last moment.
+    // Somebody else's reload has replaced the base of the update at the last moment, or nothing has observed that base.
     const hasLostBase =
-      reload.isRuntimeUpdate &&
-      reload.result.status !== 'stopped' &&
-      (this.#baseGeneration ?? generation) !== generation;
+      reload.isRuntimeUpdate && reload.result.status !== 'stopped' && this.#baseGeneration !== generation;
     for (const [index, { dest, record, destination }] of observed.entries()) {
       const isNamed = index < files.length;
       if (!isNamed && (reload.isRuntimeUpdate || destination.disk === undefined)) continue;

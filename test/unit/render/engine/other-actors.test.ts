@@ -170,6 +170,16 @@ it('no runtime update follows if the service has loaded an edit during the check
   expect(rig.service.reloads).toBe(reloads + 1);
 });
 
+it('a runtime update that was not planned counts only after a reload, as nothing has observed its base', async () => {
+  const rig = await started();
+  const answers = [true, false];
+  rig.service.needsReload = async () => answers.shift() ?? true;
+  const { reloads } = rig.service;
+  await rig.put({ '/a': '2' });
+  await rig.advance(60_000);
+  expect([rig.service.reloads, await stateOf(rig, 'x')]).toEqual([reloads + 1, 'up_to_date']);
+});
+
 it('no runtime update follows a repeated reload during which the file was written', async () => {
   const rig = await started();
   rig.service.during = () => rig.files.put('/out/x', rig.out('x') ?? '');

@@ -104,7 +104,8 @@ export class SimulatedService implements Service {
     }
     const method = (await this.needsReload?.(files)) === false ? 'runtime' : 'reload';
     this.prepared = files;
-    return { method, pressure: this.pressure, conflicts, defersCheck: this.checks !== 'first' };
+    const defersCheck = this.checks !== 'first';
+    return { method, triesUpdate: method === 'runtime', pressure: this.pressure, conflicts, defersCheck };
   }
 
   async apply(change: ServiceChange, signal: AbortSignal): Promise<ServiceResult> {

@@ -90,6 +90,30 @@ describe('the plan of a change', () => {
     expect(result).toMatchObject({ status: passes ? 'active' : 'rejected', notified: true });
   });
 
+  test.each([
+    ['broken', false],
+    ['second', true],
+  ])(
+    'a rejection during a failed check counts only if the workers are the same (%s)',
+    async (text, notified) => {
+      const rejection = async () => ({ state: 'rejected', reason: 'it has logged an error' }) as const;
+      const service = createServices(host, (_spec, _host, inspector) => {
+        const driver = recipeDriver(host, inspector);
+        return {
+          ...driver,
+          analyze: async (...args) => ({ ...(await driver.analyze(...args)), isReloadSafe: true }),
+          proofStrategy: () => ({ captureBaseline: async () => rejection }),
+        };
+      })(spec);
+      const files = filesWith(text);
+      host.texts.set(CONFIG, text);
+      const check = () => new Promise<boolean>((resolve) => host.clock.schedule(100, () => resolve(false)));
+      const request = { files, purpose: 'change', checkMs: 0, check } as const;
+      const result = await host.finish(service.apply(request, new AbortController().signal));
+      expect(result).toMatchObject({ status: 'rejected', notified });
+    },
+  );
+
   test('says why it takes a reload', async () => {
     const { result } = await change('second', { reloadCause: 'line 3 has changed' });
     expect(steps(result)[0]).toBe('- update: it takes a reload: line 3 has changed');
