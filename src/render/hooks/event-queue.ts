@@ -1,4 +1,5 @@
-import type { Gap, HookBatch, HookEvent, HookInput } from './input.js';
+import { type HookEvent, mergeEvents } from './event.js';
+import type { Gap, HookBatch, HookInput } from './input.js';
 
 export interface QueueLimits {
   /**
@@ -93,12 +94,13 @@ export class EventQueue {
     this.#revision = input.revision;
   }
 
-  /** Keeps only the last event of each key, at its position. */
+  /** Keeps one event for each key, at the position of its last one. */
   #compact(): void {
     const last = new Map<string, HookEvent>();
     for (const event of this.#events) {
+      const older = last.get(event.key);
       last.delete(event.key);
-      last.set(event.key, event);
+      last.set(event.key, older === undefined ? event : mergeEvents(older, event));
     }
     const { maxEvents, maxBytes, maxKeys } = this.#limits;
     let bytes = [...last.values()].reduce((sum, event) => sum + estimateBytes(event), 0);
@@ -117,6 +119,6 @@ export class EventQueue {
 }
 
 /** Upper estimate: two bytes per UTF-16 code unit, plus the overhead of the event. */
-function estimateBytes({ key, value }: HookEvent): number {
-  return 2 * (key.length + value.length) + 100;
+function estimateBytes({ key, value, previous = '' }: HookEvent): number {
+  return 2 * (key.length + value.length + previous.length) + 100;
 }

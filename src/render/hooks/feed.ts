@@ -1,5 +1,4 @@
 import { RESERVED_DIRECTORY } from '../../lib/index.js';
-import { wellFormed } from '../../lib/text/index.js';
 import type { Change, ChangeBatch, Pair, Snapshot, SourceListener } from '../backends/index.js';
 import { cleanKey, inSubtrees, keyOfChange, revisionOfChange, withoutRevision } from '../backends/index.js';
 import type { Checkpoint } from './checkpoints.js';
@@ -162,8 +161,7 @@ export function toHookBatch(
   const relevant = batch.changes.filter((change) => isHookKey(subtrees, keyOfChange(change)));
   const events = relevant.map((change) => {
     const { key, value, modRevision } = change.type === 'put' ? change.pair : { ...change, value: '' };
-    // The events are written to standard input as JSON, which must be valid UTF-8.
-    return { type: change.type, key: wellFormed(key), value: wellFormed(value), modRevision };
+    return { type: change.type, key, value, modRevision };
   });
   return { revision: batch.revision, events };
 }

@@ -20,7 +20,8 @@ export {
   NO_COORDINATOR,
   type SharedPosition,
 } from './coordinator.js';
+export { changeOfPut, type HookEvent } from './event.js';
 export { type HookOutcome, HookSet } from './hook-set.js';
-export type { HookBatch, HookEvent } from './input.js';
+export type { HookBatch } from './input.js';
 export type { HookReport, HookRun, HookState } from './report.js';
 export { HookRunner } from './runner.js';

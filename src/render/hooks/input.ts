@@ -1,15 +1,6 @@
 import { fitsEnvironmentVariable } from '../../lib/subprocess/index.js';
-
-/** One change of one key, as hooks see it. */
-export interface HookEvent {
-  readonly type: 'put' | 'delete';
-  readonly key: string;
-  /** Empty for a delete. */
-  readonly value: string;
-  /** 0 if the source has no revisions per key. */
-  readonly modRevision: number;
-  readonly createRevision?: number;
-}
+import { hasLoneBytes } from '../../lib/text/index.js';
+import { eventJson, type HookEvent, v2Action } from './event.js';
 
 /** Changes may be missing from the events, up to and including `revision`. */
 export interface Gap {
@@ -75,9 +66,16 @@ export function hookEnvironment(input: HookInput): Record<string, string> {
   env.ETCD_WATCH_EVENT_TYPE = last.type === 'put' ? 'PUT' : 'DELETE';
   env.ETCD_WATCH_MODIFIED_INDEX = String(last.modRevision);
   env.ETCD_WATCH_REVISION = String(last.modRevision);
-  if (fitsEnvironmentVariable(last.key)) env.ETCD_WATCH_KEY = env.CONFETD_KEY = last.key;
-  if (fitsEnvironmentVariable(last.value)) env.ETCD_WATCH_VALUE = last.value;
+  if (fitsVariable(last.key)) env.ETCD_WATCH_KEY = env.CONFETD_KEY = last.key;
+  if (fitsVariable(last.value)) env.ETCD_WATCH_VALUE = last.value;
+  if (last.change !== undefined) env.CONFETD_CHANGE = last.change;
+  if (last.previous !== undefined && fitsVariable(last.previous)) env.CONFETD_PREVIOUS = last.previous;
   return env;
+}
+
+/** Node.js passes variables as UTF-8, which would replace any other byte. */
+function fitsVariable(text: string): boolean {
+  return fitsEnvironmentVariable(text) && !hasLoneBytes(text);
 }
 
 /**
@@ -85,14 +83,5 @@ export function hookEnvironment(input: HookInput): Record<string, string> {
  * times as long, so all of them together may not fit into memory.
  */
 export function* toJsonLines(input: HookInput): Iterable<string> {
-  for (const event of input.events) {
-    const { type, key, modRevision, createRevision } = event;
-    const value = type === 'put' ? event.value : undefined;
-    yield `${JSON.stringify({ type, action: v2Action(event), key, value, modRevision, createRevision })}\n`;
-  }
-}
-
-/** The action's name in the v2 API. */
-function v2Action({ type }: HookEvent): string {
-  return type === 'put' ? 'set' : 'delete';
+  for (const event of input.events) yield `${JSON.stringify(eventJson(event))}\n`;
 }

@@ -2,9 +2,10 @@ import { flag } from '../../../lib/flags/index.js';
 import { Mutex } from '../../../lib/index.js';
 import { silentLog } from '../../../lib/io/index.js';
 import { commandRunner, describeExit } from '../../../lib/subprocess/index.js';
+import { byteText } from '../../../lib/text/index.js';
 import { Event_EventType } from '../../../proto/generated/etcd_kv.js';
 import type { WatchResponse } from '../../../proto/generated/etcd_rpc.js';
-import { type HookBatch, type HookEvent, HookRunner } from '../../../render/hooks/index.js';
+import { changeOfPut, type HookBatch, type HookEvent, HookRunner } from '../../../render/hooks/index.js';
 import { EXIT, ExitError } from '../../exit-error.js';
 import { keyRange, utf8 } from '../arguments.js';
 import { badArguments, command } from '../command.js';
@@ -56,7 +57,7 @@ export const execWatch = command({
     const matches = (text: string): boolean =>
       !flags.recursive || text === key || text.startsWith(withTrailingSlash(key));
     const end = await client.watchUntil(
-      { ...range, startRevision: flags.rev },
+      { ...range, startRevision: flags.rev, prevKv: true },
       interrupted,
       async (response) => {
         runner.push(toBatch(response, matches));
@@ -78,12 +79,15 @@ function withTrailingSlash(key: string): string {
 }
 
 function toBatch(response: WatchResponse, matches: (key: string) => boolean): HookBatch {
-  const events = response.events.flatMap(({ type, kv }): HookEvent[] => {
-    if (kv === undefined || !matches(kv.key.toString('utf8'))) return [];
+  const events = response.events.flatMap(({ type, kv, prevKv }): HookEvent[] => {
+    if (kv === undefined || !matches(byteText(kv.key))) return [];
     const { modRevision, createRevision } = kv;
-    const key = kv.key.toString('utf8');
-    if (type === Event_EventType.DELETE) return [{ type: 'delete', key, value: '', modRevision }];
-    return [{ type: 'put', key, value: kv.value.toString('utf8'), modRevision, createRevision }];
+    const [key, value, previous] = [byteText(kv.key), byteText(kv.value), prevKv && byteText(prevKv.value)];
+    if (type === Event_EventType.DELETE) return [{ type: 'delete', key, value, previous, modRevision }];
+    // The previous value is missing if its revision has been compacted.
+    const isUnknown = previous === undefined && createRevision !== modRevision;
+    const change = isUnknown ? undefined : changeOfPut(value, previous);
+    return [{ type: 'put', change, key, value, previous, modRevision, createRevision }];
   });
   const revision = Math.max(0, ...response.events.map(({ kv }) => kv?.modRevision ?? 0));
   return { revision, events };

@@ -1,0 +1,59 @@
+import { bytesOf, hasLoneBytes } from '../../lib/text/index.js';
+
+/** One change of one key, as hooks see it. Keys and values are exact: see lib/text/byte-text.ts. */
+export interface HookEvent {
+  readonly type: 'put' | 'delete';
+  /**
+   * What has happened to the key: `created`, `changed` or `unchanged` for a put, `deleted` or `expired` for a delete.
+   * Undefined if the source doesn't reveal it.
+   */
+  readonly change?: 'created' | 'changed' | 'unchanged' | 'deleted' | 'expired' | undefined;
+  readonly key: string;
+  /** Empty for a delete. */
+  readonly value: string;
+  /** The value before the change; undefined if there was none, or if it is unknown. */
+  readonly previous?: string | undefined;
+  /** 0 if the source has no revisions per key. */
+  readonly modRevision: number;
+  readonly createRevision?: number;
+}
+
+/** What a put has done to a key that had the value `previous`, or didn't exist. */
+export function changeOfPut(value: string, previous: string | undefined): HookEvent['change'] {
+  if (previous === undefined) return 'created';
+  return previous === value ? 'unchanged' : 'changed';
+}
+
+/** Returns one event that stands for two of the same key: it leads from before the older one to after the newer one. */
+export function mergeEvents(older: HookEvent, newer: HookEvent): HookEvent {
+  const { previous } = older;
+  if (newer.type === 'delete') return { ...newer, previous };
+  const isKnown = previous !== undefined || older.change === 'created';
+  return { ...newer, previous, change: isKnown ? changeOfPut(newer.value, previous) : undefined };
+}
+
+/** The event for `JSON.stringify`. As in a file of keys, text that isn't UTF-8 is in `NAME_base64` instead of `NAME`. */
+export function eventJson(event: HookEvent): object {
+  const { type, change, key, value, previous, modRevision, createRevision } = event;
+  return {
+    type,
+    action: v2Action(event),
+    change,
+    ...textField('key', key),
+    ...textField('value', type === 'put' ? value : undefined),
+    ...textField('previous', previous),
+    modRevision,
+    createRevision,
+  };
+}
+
+/** The action's name in the v2 API. */
+export function v2Action({ type }: HookEvent): string {
+  return type === 'put' ? 'set' : 'delete';
+}
+
+function textField(name: string, text: string | undefined): object {
+  return text !== undefined && hasLoneBytes(text)
+    ? { [`${name}_base64`]: bytesOf(text).toString('base64') }
+    : { [name]: text };
+}
