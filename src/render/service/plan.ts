@@ -70,7 +70,9 @@ export async function planChange(
     restartable: files.flatMap(
       ({ dest, allowsRestart }) => (allowsRestart && settings.get(dest)?.state) || [],
     ),
-    update: isPlain ? analysis.update : undefined,
+    // The caller observes the base of an update only if one was planned before the swap.
+    update:
+      isPlain && (earlier === undefined || earlier.action.type === 'update') ? analysis.update : undefined,
     // A reload_cmd may do anything, such as a restart.
     isReloadSafe:
       isPlain && analysis.isReloadSafe === true && typeof spec.reload === 'object' && 'signal' in spec.reload,

@@ -95,14 +95,17 @@ export async function evaluateAll(
     }
 
     const updates: RecordUpdate[] = [{ dest, type: 'Found', version: desired.version, item: resource.item }];
-    const { applied, restartRequired } = record.value;
+    const { applied, loaded, restartRequired } = record.value;
     const isUnrecorded = applied?.sha256 !== desired.version.sha256 && !resource.absent && !options.syncOnly;
-    // Another host that mounts the same file system has written it, so the service here hasn't read it.
-    const isFromOtherHost = isUnrecorded && applied === undefined && established.has(resource.item?.of ?? '');
+    // Somebody has written it since it was last seen, or another host that mounts the same file system has. Nothing
+    // shows that the service here has read it.
+    const wasReplaced = loaded?.is === 'Known' && loaded.stat !== observed.version;
+    const isFromElsewhere =
+      isUnrecorded && applied === undefined && (wasReplaced || established.has(resource.item?.of ?? ''));
     const hasMoved = !resource.absent && hasNewService(resource, applied);
     // It has left the service that ignored it, and only a service can be asked what it runs with.
     const isIgnored = restartRequired !== undefined && resource.service === undefined;
-    if (isFromOtherHost || hasMoved || isIgnored) updates.push({ dest, type: 'Outdated' });
+    if (isFromElsewhere || hasMoved || isIgnored) updates.push({ dest, type: 'Outdated' });
     if (
       (isUnrecorded || (hasMoved && !options.syncOnly)) &&
       (resource.service ?? resource.verifyCmd) !== undefined

@@ -409,11 +409,12 @@ export class ReloadGroup {
     const swapped = [...results].flatMap(([file, { type }]) => {
       const entry = this.#transaction.entries.get(file.dest);
       if (entry === undefined) return [];
-      return {
-        entry,
-        isKept: type === 'written',
-        revision: taken.get(file)?.range?.from ?? entry.after.revision,
-      };
+      // The previous content of a file that was behind doesn't match the revisions since it has failed.
+      const revision =
+        file.reason === undefined
+          ? (taken.get(file)?.range?.from ?? entry.after.revision)
+          : file.matchedRevision + 1;
+      return { entry, isKept: type === 'written', revision };
     });
     this.watched.add(swapped, reloads);
   }

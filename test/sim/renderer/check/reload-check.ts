@@ -138,7 +138,8 @@ export class ReloadCheck {
   /** `isDrift`: somebody else has changed the file, or confetd is repairing that. */
   onWrite(file: ManagedFile, isDrift: boolean, isRollback: boolean): void {
     const name = file.treatment?.program.name;
-    if (file.mayLackReloads) file.load(file.text);
+    // An edit shows confetd nothing about what is loaded.
+    if (file.mayLackReloads) file.load(file.text, isDrift);
     const { untilMs = -1, hide } = this.#justEnded.get(file) ?? {};
     const nowMs = this.#world.clock.monotonicMs();
     if (nowMs <= untilMs) hide?.();

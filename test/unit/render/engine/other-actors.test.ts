@@ -384,6 +384,19 @@ describe('a file that is as desired, but has no record', () => {
     },
   );
 
+  it('is reloaded if confetd has seen another content, which somebody has replaced since', async () => {
+    const rig = left('2');
+    rig.files.put('/out/x', '1');
+    rig.files.put('/out/y', '1');
+    rig.service.on(rig.files).restart();
+    rig.onRun = () => 1;
+    await rig.start(...pair({ verifyCmd: 'verify' }));
+    rig.onRun = () => 0;
+    rig.files.put('/out/x', '2');
+    await rig.advance(60_000);
+    expect([rig.service.running?.x, rig.status('x').state]).toEqual(['2', 'up_to_date']);
+  });
+
   it('is checked only once by a daemon, which reloads nothing for it', async () => {
     const rig = left('1');
     rig.files.put('/out/y', '1');

@@ -79,6 +79,26 @@ describe('the plan of a change', () => {
     expect([result.status, result.notified, web.loaded]).toEqual(['rejected', true, 'first']);
   });
 
+  test('has no runtime update for a part of the files, if it had none for all of them', async () => {
+    const service = createServices(host, (_spec, _host, inspector) => {
+      const driver = recipeDriver(host, inspector);
+      return {
+        ...driver,
+        analyze: async (...args) => ({
+          ...(await driver.analyze(...args)),
+          ...(args[0].files.length === 1 && { update: update(true) }),
+        }),
+      };
+    })(spec);
+    const files = filesWith('second');
+    const other = { dest: '/etc/other.conf', before: undefined, after: Buffer.from('') };
+    const preparation = await host.finish(service.prepare([...files, other]));
+    host.texts.set(CONFIG, 'second');
+    const request = { files, purpose: 'change', checkMs: 0 } as const;
+    await host.finish(service.apply(request, new AbortController().signal, preparation));
+    expect(web.loaded).toBe('second');
+  });
+
   test('is made again for a resumed change, which is checked first', async () => {
     const { calls } = await change('second', { update: update(true) }, true, { isResumed: true });
     expect(calls).toEqual(['analyze', 'analyze', 'checked while it runs with first']);

@@ -70,6 +70,26 @@ describe('a change that comes while the service is watched after a reload', () =
     expect((await wait).errors).not.toEqual([]);
   });
 
+  it('fails those who wait for an earlier revision, which only the watched one had applied', async () => {
+    const rig = await started();
+    const rejected = await rig.put({ '/a': 'bad' });
+    await rig.put({ '/b': '2' });
+    const watches: ((reason: string | undefined) => void)[] = [];
+    rig.service.watches = watches;
+    rig.service.during = () => {
+      rig.service.during = () => {};
+      rig.source.put({ '/b': '3' });
+    };
+    await rig.put({ '/a': '2' });
+    watches.shift()?.('it exited');
+    await rig.advance(0);
+    await rig.renderer.idle();
+    rig.service.refuses = ({ x }) => x !== '1';
+    const wait = rig.wait(rejected, 1000);
+    for (let retries = 0; retries < 6; retries++) await rig.advance(200);
+    expect([rig.out('x'), (await wait).errors.length]).toEqual(['1', 1]);
+  });
+
   it('counts as a loop only after many in a row', async () => {
     const rig = await started();
     rig.service.watches = [];
