@@ -110,7 +110,7 @@ export class SimulatedHost {
     this.#rig.template('app', '$/app').template('web', '$/web');
     await this.#renderer.start();
     await this.#renderer.setGeneration({ resources, hooks: [], registers: [], problems: [] });
-    await this.#hooks.setHooks([hook('hook', ['/hook'], { once: 'cluster' })]);
+    await this.#hooks.setHooks([hook('hook', ['/hook'], { once: 'cluster', onUnchanged: 'run' })]);
     await this.#requests.start();
   }
 

@@ -6,6 +6,7 @@
  * - `backends/` supplies snapshots and changes of the keys, from confetd's own store or from another one.
  * - `template/` renders Go templates and Handlebars.
  * - `engine/` decides what to render, and stages, checks, swaps and verifies each file.
+ * - `guards/` tells lost keys from deleted ones, for files and hooks.
  * - `service/` reloads the service that reads a file, and verifies that it has loaded it.
  * - `hooks/` runs commands when keys change, and `preview/` renders without writing.
  *

@@ -17,7 +17,7 @@ export interface FleetProblem {
 
 type HostProblem = Pick<FleetProblem, 'state' | 'reason'> & Partial<FleetProblem>;
 
-/** Lists the errors, the failed hooks and the files that aren't up to date, grouping hosts that have the same problem. */
+/** Lists the errors, the failed or blocked hooks and the files that aren't up to date, grouping hosts that have the same problem. */
 export function groupProblems(
   hosts: readonly { readonly host: Pick<Host, 'name'>; readonly details: HostDetails | undefined }[],
 ): readonly FleetProblem[] {
@@ -36,7 +36,7 @@ function problemsOf({ errors, hooks, files }: HostDetails): readonly HostProblem
   return [
     ...errors.map((message) => ({ state: 'failed', reason: { code: 'Unspecified', message } }) as const),
     ...hooks
-      .filter(({ state }) => state === 'failed')
+      .filter(({ state }) => state === 'failed' || state === 'blocked')
       .map(({ name, state, reason }) => ({
         state,
         reason: { ...reason, message: `${name}: ${reason.message}` },

@@ -778,6 +778,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"failures","number":7,"type":"int64"},
     {"name":"gaps","number":8,"type":"int64"},
     {"name":"skipped","number":9,"type":"int64"},
+    {"name":"patterns","number":15,"type":"string","repeated":true},
   ],
   "confetdpb.RegistrationStatus": [
     {"name":"key","number":1,"type":"string"},

@@ -580,6 +580,8 @@ export interface HookStatus {
   failures: number;
   gaps: number;
   skipped: number;
+  /** If not empty, it gets only those keys of the subtrees that match one of these, or are below a match. */
+  patterns: string[];
 }
 
 export interface RegistrationStatus {
@@ -3901,6 +3903,7 @@ function createBaseHookStatus(): HookStatus {
     failures: 0,
     gaps: 0,
     skipped: 0,
+    patterns: [],
   };
 }
 
@@ -3932,6 +3935,9 @@ export const HookStatus: MessageFns<HookStatus> = {
     }
     if (message.skipped !== 0) {
       writer.uint32(72).int64(message.skipped);
+    }
+    for (const v of message.patterns) {
+      writer.uint32(122).string(v!);
     }
     return writer;
   },
@@ -4003,6 +4009,12 @@ export const HookStatus: MessageFns<HookStatus> = {
             message.skipped = reader.int64Number();
             continue;
           }
+          case 15: {
+            if (tag !== 122) throw wrongWireType(tag);
+
+            message.patterns.push(reader.string());
+            continue;
+          }
         }
         reader.skip(tag);
       }
@@ -4029,6 +4041,7 @@ export const HookStatus: MessageFns<HookStatus> = {
     message.failures = object.failures ?? 0;
     message.gaps = object.gaps ?? 0;
     message.skipped = object.skipped ?? 0;
+    message.patterns = object.patterns?.map((e) => e) || [];
     return message;
   },
 };

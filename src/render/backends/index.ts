@@ -23,7 +23,7 @@ export { formatKeysFile } from './file/format.js';
 export { MAX_STRICT_BYTES, parseKeysFile, TOO_LARGE } from './file/keys-file.js';
 export { flatten } from './flatten.js';
 export { consulVariables, vaultVariables } from './hashicorp-variables.js';
-export { withoutRevision, withStoreChanges } from './layered/stack.js';
+export { withStoreChanges } from './layered/stack.js';
 export { LocalRevisions } from './local-revisions.js';
 export { inByteOrder, isHiddenKey, Mirror } from './mirror.js';
 export {

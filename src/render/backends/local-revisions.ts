@@ -1,4 +1,4 @@
-import type { Change, Pair, Snapshot, Subtree } from './source.js';
+import type { Change, DeletionCause, Pair, Snapshot, Subtree } from './source.js';
 import { inSubtrees } from './subtree.js';
 
 /**
@@ -48,4 +48,18 @@ export class LocalRevisions {
     const pairs = subtrees === undefined ? all : all.filter(({ key }) => inSubtrees(subtrees, key));
     return { origin: this.#origin, revision: this.#revision, pairs };
   }
+}
+
+/** Returns `ChangeBatch.deletions` for some changes. */
+export function deletionsOf(
+  changes: readonly Change[],
+  causeOf: (key: string) => DeletionCause | undefined,
+): ReadonlyMap<string, DeletionCause> {
+  const causes = new Map<string, DeletionCause>();
+  for (const change of changes) {
+    if (change.type !== 'delete') continue;
+    const cause = causeOf(change.key);
+    if (cause !== undefined) causes.set(change.key, cause);
+  }
+  return causes;
 }

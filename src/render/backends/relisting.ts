@@ -1,9 +1,10 @@
 import { setMaxListeners } from 'node:events';
 import { ConfetdError, messageOf } from '../../lib/index.js';
 import { type Clock, sleep, withDeadline } from '../../lib/io/index.js';
-import { LocalRevisions } from './local-revisions.js';
+import { deletionsOf, LocalRevisions } from './local-revisions.js';
 import { READ_TIMEOUT_MS, type RetryDeps, retryDelayMs } from './polling.js';
 import {
+  type DeletionCause,
   type Snapshot,
   type Source,
   type SourceListener,
@@ -35,6 +36,8 @@ export interface Listing {
    * the store doesn't report changes. The caller aborts the signal when it no longer waits.
    */
   readonly changed: ((signal: AbortSignal) => Promise<void>) | undefined;
+  /** Why a key of this listing is missing from the next one; undefined if the store hasn't revealed that. */
+  readonly causeOfDeletion?: (key: string, next: Listing) => DeletionCause | undefined;
   /** The version of each subtree that was listed, if the store reports versions. */
   readonly versions?: ReadonlyMap<Subtree, StoreVersion>;
 }
@@ -112,8 +115,8 @@ export class RelistingSource implements Source {
     const { clock, random, intervalMs, watch, timing } = this.#options;
     const revisions = new LocalRevisions(localOrigin(this.#store));
     let reported: 'connected' | 'disconnected' | undefined;
-    /** The versions of the last listing, and the store's disconnects when it began; undefined after a failure. */
-    let last: { readonly versions: Listing['versions']; readonly disconnects: number } | undefined;
+    /** The last listing, and the store's disconnects when it began; undefined after a failure. */
+    let last: { readonly listing: Listing; readonly disconnects: number } | undefined;
     for (let failures = 0; !signal.aborted; ) {
       try {
         const { disconnects } = this.#store;
@@ -126,11 +129,12 @@ export class RelistingSource implements Source {
         const deleted = changes.flatMap((change) => (change.type === 'delete' ? [change.key] : []));
         const isContinuous =
           last?.disconnects === this.#store.disconnects &&
-          hasAdvanced(last.versions, listing.versions, deleted);
-        last = { versions: listing.versions, disconnects };
+          hasAdvanced(last.listing.versions, listing.versions, deleted);
+        const deletions = deletionsOf(changes, (key) => last?.listing.causeOfDeletion?.(key, listing));
+        last = { listing, disconnects };
         if (isFirst || (deleted.length > 0 && !isContinuous)) listener.snapshot(revisions.snapshot());
         else if (changes.length > 0) {
-          listener.changes({ revision: revisions.revision, changes, committedAtMs: undefined });
+          listener.changes({ revision: revisions.revision, changes, deletions, committedAtMs: undefined });
         }
         failures = 0;
         await untilChanged(listing, clock, intervalMs || Number.POSITIVE_INFINITY, signal).catch(

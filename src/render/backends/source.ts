@@ -57,6 +57,9 @@ export type Change =
   | { readonly type: 'put'; readonly pair: Pair }
   | { readonly type: 'delete'; readonly key: string; readonly modRevision: number };
 
+/** Why a key is gone: somebody has deleted it, or its lease or TTL has run out. */
+export type DeletionCause = 'deleted' | 'expired';
+
 /** Who created a revision, and when. */
 export interface ChangeOrigin {
   /** Undefined if unknown. */
@@ -75,6 +78,8 @@ export interface ChangeBatch {
   readonly changes: readonly Change[];
   /** The origin of each revision, if the source knows it. */
   readonly origins?: ReadonlyMap<number, ChangeOrigin>;
+  /** For a source without a history: why keys were deleted, as far as it has revealed that. */
+  readonly deletions?: ReadonlyMap<string, DeletionCause>;
   /** Clock.monotonicMs() at the newest commit in this batch, for measuring latencies; undefined if unknown. */
   readonly committedAtMs: number | undefined;
   /** Like {@link Snapshot.layers}, after these changes. */

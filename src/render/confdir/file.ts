@@ -1,5 +1,5 @@
 import { expandVariables } from './environment.js';
-import { joinKey, readPrefix, readSubtrees } from './keys.js';
+import { joinKey, readHookKeys, readPrefix } from './keys.js';
 import { environmentReader, readProbe } from './recipes/probe.js';
 import { type FileContext, readGroup, readResource, readSensitive } from './resource.js';
 import { Fields, openDocument } from './toml/fields.js';
@@ -75,7 +75,9 @@ function readTemplates(root: Fields, table: TomlTable, context: FileContext): (R
 
 /** Reads a `[[hook]]`. `number` counts these tables in the file, from 1. Returns undefined if it has no command. */
 function readHook(fields: Fields, number: number, context: FileContext): Hook | undefined {
-  const { prefix, subtrees } = readSubtrees(fields, context);
+  const keys = readHookKeys(fields, context);
+  const minEntries = fields.integer('min_entries', 0, Number.MAX_SAFE_INTEGER);
+  const onUnchanged = fields.choice('on_unchanged', ['skip', 'run']) ?? 'skip';
   const command = fields.command('command');
   fields.require('command', 'command = "…" under [[hook]]');
   const timeoutMs = fields.duration('timeout') ?? DEFAULT_HOOK_TIMEOUT_MS;
@@ -86,8 +88,9 @@ function readHook(fields: Fields, number: number, context: FileContext): Hook | 
   return {
     name: `${context.name}#${number}`,
     position: fields.position,
-    prefix,
-    subtrees,
+    ...keys,
+    minEntries,
+    onUnchanged,
     command,
     timeoutMs,
     sensitive,

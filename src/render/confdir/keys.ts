@@ -1,6 +1,8 @@
 import { posix } from 'node:path';
+import { compileGlob, messageOf } from '../../lib/index.js';
 import { type Environment, expandVariables } from './environment.js';
 import type { Fields } from './toml/fields.js';
+import type { Hook } from './types.js';
 
 export type PrefixMode = (typeof PREFIX_MODES)[number];
 export const PREFIX_MODES = ['replace', 'join'] as const;
@@ -28,20 +30,60 @@ export function readPrefix(fields: Fields, { prefix: global, prefixMode, env }: 
   return prefixMode === 'join' ? joinKey(global ?? '', own) : cleanPrefix(global ?? own);
 }
 
-/** Reads the prefix and `keys`, which templates and hooks have in common. */
-export function readSubtrees(
-  fields: Fields,
-  context: KeysContext,
-): { prefix: string; subtrees: readonly string[] } {
-  const { env, selection } = context;
+/** Makes an entry of `keys` a pattern, unless it is in a final `/*`. */
+const WILDCARD = /[*?[\\]/;
+/** What follows the directory in which a pattern searches. */
+const FROM_FIRST_WILDCARD = /(?:^|\/)[^/]*[*?[\\].*/;
+
+/** Reads the prefix and `keys` of a template. */
+export function readSubtrees(fields: Fields, context: KeysContext): Selection {
   const prefix = readPrefix(fields, context);
-  const keys = fields.strings('keys')?.flatMap((key) => expandVariables(fields, 'keys', key, env) ?? []) ?? [
-    '/',
-  ];
+  const keys = readKeys(fields, context);
+  // As in confd, the entry stays a name. One with `[` is likely to be meant as that.
+  for (const key of keys.filter((entry) => /[*?]/.test(entry))) {
+    const directory = JSON.stringify(key.replace(FROM_FIRST_WILDCARD, '') || '/');
+    fields.warning(
+      'keys',
+      `keys of a template takes no patterns, so ${JSON.stringify(key)} selects only a key of that name: write ${directory}, and use the pattern in gets or for_each`,
+    );
+  }
+  return select(prefix, keys, context);
+}
+
+/** Reads the prefix and `keys` of a hook, whose entries may be patterns. */
+export function readHookKeys(fields: Fields, context: KeysContext): Selection & Pick<Hook, 'patterns'> {
+  const prefix = readPrefix(fields, context);
+  const keys = readKeys(fields, context);
+  if (!keys.some((key) => WILDCARD.test(key))) return select(prefix, keys, context);
+  const patterns = keys.map((key) => {
+    const pattern = joinKey(prefix.replace(new RegExp(WILDCARD, 'g'), '\\$&'), key);
+    try {
+      compileGlob(pattern);
+    } catch (error) {
+      fields.error('keys', `keys: ${messageOf(error)}: write a backslash before a [ that is part of a name`);
+    }
+    const isText = context.selection !== 'paths' && !WILDCARD.test(key) && joinKey(prefix, key) !== prefix;
+    return isText ? `${pattern}*` : pattern || '/*';
+  });
+  const directories = keys.map((key) => key.replace(FROM_FIRST_WILDCARD, ''));
+  return { ...select(prefix, directories, context), patterns: [...new Set(patterns)] };
+}
+
+interface Selection {
+  readonly prefix: string;
+  readonly subtrees: readonly string[];
+}
+
+function readKeys(fields: Fields, { env }: KeysContext): readonly string[] {
+  const keys = fields.strings('keys')?.flatMap((key) => expandVariables(fields, 'keys', key, env) ?? []);
+  // confd's redis and zookeeper backends ignore the asterisk, and so does the file backend of its fork.
+  return keys?.map((key) => key.replace(/\/\*$/, '')) ?? ['/'];
+}
+
+function select(prefix: string, keys: readonly string[], { selection }: KeysContext): Selection {
   const normalize = selection === 'variables' ? variableKey : (key: string): string => key;
   const subtrees = keys.map((key) => {
-    // confd's redis and zookeeper backends ignore the asterisk, and so does the file backend of its fork.
-    const path = normalize(joinKey(prefix, key.replace(/\/\*$/, '')));
+    const path = normalize(joinKey(prefix, key));
     return path === '' || path === prefix || selection === 'paths' ? path : `${path}//`;
   });
   // No key from the environment begins with a prefix such as `/My_App`, so, as in confd, it isn't removed from the

@@ -230,7 +230,14 @@ export interface Hook {
   readonly name: string;
   readonly position: Position;
   readonly prefix: string;
+  /** What it follows. For an entry of `keys` that is a pattern, the directory before the first wildcard. */
   readonly subtrees: readonly string[];
+  /** If an entry of `keys` is a pattern: all entries as patterns, with the prefix. */
+  readonly patterns?: readonly string[] | undefined;
+  /** Deletions are held while there are fewer keys. With 0, keys that expire or vanish together aren't held either. */
+  readonly minEntries?: number | undefined;
+  /** What happens at a put of the value that a key already has; `skip` by default. */
+  readonly onUnchanged?: 'skip' | 'run' | undefined;
   readonly command: CommandSpec;
   readonly timeoutMs: number;
   /** Whether its output is kept out of the log. */

@@ -18,6 +18,7 @@ export class Backlog {
   /** Later events that the current run includes. */
   #included: HookInput | undefined;
   readonly #queue = new EventQueue();
+  #mayHaveLateEvents = false;
 
   get isEmpty(): boolean {
     return this.#oldest === undefined && this.#included === undefined && this.#queue.isEmpty;
@@ -38,7 +39,16 @@ export class Backlog {
     return this.#oldest !== undefined;
   }
 
+  /** Whether there are events that a guard has released, which the checkpoint has passed already. */
+  get hasLateEvents(): boolean {
+    this.#mayHaveLateEvents &&= [this.#oldest?.input, this.#included, this.#queue].some((part) =>
+      part?.events.some(({ isLate }) => isLate),
+    );
+    return this.#mayHaveLateEvents;
+  }
+
   add(batch: HookBatch): void {
+    this.#mayHaveLateEvents ||= batch.events.some(({ isLate }) => isLate);
     if (batch.events.length > 0 || batch.gap !== undefined) this.#queue.add(batch);
   }
 

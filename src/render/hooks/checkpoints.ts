@@ -5,10 +5,23 @@ import type { Log } from '../../lib/io/index.js';
 import { parseJson } from '../../lib/text/index.js';
 import type { SourcePosition } from '../backends/index.js';
 import type { Hook } from '../confdir/index.js';
+import { type HeldChange, HeldChangeSchema } from './held-changes.js';
+import type { Gap } from './input.js';
 
-/** A hook has received all changes of `subtrees` up to this position. */
+/** A hook has received all changes of `subtrees` up to this position, except for those that `guard` holds. */
 export interface Checkpoint extends SourcePosition {
   readonly subtrees: readonly string[];
+  readonly guard?: GuardState | undefined;
+}
+
+/** What the guards of a hook must remember across a restart. */
+export interface GuardState {
+  /** The entries of `keys` that have keys, as far as the hook knows. */
+  readonly populated: readonly string[];
+  readonly held: readonly HeldChange[];
+  readonly gap?: Gap['cause'] | undefined;
+  /** Set by `--accept-source`, not by the file. */
+  readonly isAccepted?: boolean;
 }
 
 /** What identifies a hook across edits of conf.d. */
@@ -23,8 +36,8 @@ export interface HookRecord extends HookIdentity {
   readonly checkpoint: Checkpoint;
 }
 
-export function identityOf({ name, command, subtrees }: Hook): HookIdentity {
-  return { name, command: digest(command), keys: digest(subtrees.toSorted()) };
+export function identityOf({ name, command, subtrees, patterns = subtrees }: Hook): HookIdentity {
+  return { name, command: digest(command), keys: digest(patterns.toSorted()) };
 }
 
 function digest(value: unknown): string {
@@ -83,6 +96,13 @@ const FileSchema = v.object({
         origin: v.string(),
         revision: v.pipe(v.number(), v.safeInteger(), v.minValue(0)),
         subtrees: v.array(v.string()),
+        guard: v.optional(
+          v.object({
+            populated: v.array(v.string()),
+            held: v.array(HeldChangeSchema),
+            gap: v.optional(v.picklist(['compacted', 'no_history', 'replaced'])),
+          }),
+        ),
       }),
     }),
   ),
@@ -104,13 +124,17 @@ export class CheckpointFile {
     this.#log = log;
   }
 
-  /** Resolves with `damaged` if there is a file that can't be used. */
-  async load(): Promise<readonly HookRecord[] | 'damaged'> {
+  /** Resolves with `damaged` if there is a file that can't be used. `isAccepted`: `--accept-source`. */
+  async load(isAccepted = false): Promise<readonly HookRecord[] | 'damaged'> {
     const text = await this.#stateFiles.readText(FILE_NAME).catch(() => '');
     if (text === undefined) return [];
     this.#saved = text;
     const parsed = v.safeParse(FileSchema, parseJson(text));
-    if (parsed.success) return parsed.output.hooks;
+    if (parsed.success)
+      return parsed.output.hooks.map(({ checkpoint: { guard, ...position }, ...identity }) => ({
+        ...identity,
+        checkpoint: { ...position, guard: guard && isAccepted ? { ...guard, isAccepted } : guard },
+      }));
     this.#log.warn({}, `${FILE_NAME} in the state directory can't be read: hooks may have missed changes`);
     return 'damaged';
   }

@@ -43,6 +43,10 @@ export class EventQueue {
     return this.#count === 0 && this.#gap === undefined;
   }
 
+  get events(): readonly HookEvent[] {
+    return this.#events;
+  }
+
   /** The number of changes that the events represent. */
   get count(): number {
     return this.#count;

@@ -16,6 +16,8 @@ export interface HookEvent {
   /** 0 if the source has no revisions per key. */
   readonly modRevision: number;
   readonly createRevision?: number;
+  /** A guard has held it back, so it comes after events of later revisions. */
+  readonly isLate?: boolean;
 }
 
 /** What a put has done to a key that had the value `previous`, or didn't exist. */

@@ -1,31 +1,28 @@
-import { RESERVED_DIRECTORY } from '../../lib/index.js';
-import type { Change, ChangeBatch, Pair, Snapshot, SourceListener } from '../backends/index.js';
-import { cleanKey, inSubtrees, keyOfChange, revisionOfChange, withoutRevision } from '../backends/index.js';
+import type { Change, ChangeBatch, Pair, Snapshot } from '../backends/index.js';
+import { inSubtrees, keyOfChange } from '../backends/index.js';
+import { hasHistory } from '../guards/index.js';
 import type { Checkpoint } from './checkpoints.js';
+import { changeOfPut, type HookEvent } from './event.js';
 import type { Gap, HookBatch } from './input.js';
+import { type HookKeys, isHookKey } from './keys.js';
 
 export interface HookFeedOptions {
-  readonly subtrees: readonly string[];
+  readonly keys: HookKeys;
   /** Undefined for a new hook, which starts at the present. */
   readonly start: Checkpoint | undefined;
   /** See `Source.canResume`. */
   readonly canResume: boolean;
-  /** Called whenever the checkpoint has moved, possibly without events. */
-  readonly onBatch: (batch: HookBatch) => void;
 }
-
-/** Identifies a state of a key: its revision, or its value if the source has no revisions. */
-type KeyVersion = number | string;
 
 /**
  * Converts the snapshots and changes of a subscription to the events of one hook: each change after its checkpoint, once
  * and in order. Where the source can't supply them, the feed reports a gap, with the changes that a snapshot reveals.
  */
-export class HookFeed implements Omit<SourceListener, 'connected' | 'disconnected'> {
+export class HookFeed {
   readonly #options: HookFeedOptions;
   #checkpoint: Checkpoint | undefined;
-  /** The version of each key; undefined before the first snapshot. */
-  #known: Map<string, KeyVersion> | undefined;
+  /** The pair of each key; undefined before the first snapshot. */
+  #known: Map<string, Pair> | undefined;
   /** The revision that the source has reached. A lagging member may be behind the checkpoint. */
   #sourceRevision = 0;
   /** The checkpoint's revision, if the last snapshot was older: either the member lags, or the store was restored. */
@@ -49,7 +46,7 @@ export class HookFeed implements Omit<SourceListener, 'connected' | 'disconnecte
     return this.#checkpoint;
   }
 
-  snapshot(snapshot: Snapshot): void {
+  snapshot(snapshot: Snapshot): HookBatch {
     const { origin, revision, pairs, layers } = snapshot;
     // The revisions of a store that was moved are valid in its successor.
     if (this.#checkpoint !== undefined && this.#checkpoint.origin === snapshot.predecessor)
@@ -60,108 +57,127 @@ export class HookFeed implements Omit<SourceListener, 'connected' | 'disconnecte
     const rewritten =
       known !== undefined && revision === this.#sourceRevision ? differences(snapshot, known, 0) : [];
     this.#seenUntil = previous?.revision ?? 0;
-    this.#known = new Map(pairs.map((pair) => [pair.key, versionOf(pair, layers)]));
+    this.#known = new Map(pairs.map((pair) => [pair.key, pair]));
     this.#sourceRevision = revision;
     this.#unconfirmed = 0;
     if (known === undefined) this.#startedAt = snapshot.currentRevision ?? revision;
 
-    if (previous === undefined) this.#restart(origin);
-    else if (!this.#options.canResume && known === undefined) this.#restart(origin, 'no_history');
-    else if (previous.origin !== origin) this.#restart(origin, 'replaced');
-    else if (!this.#options.canResume)
-      this.#emit(previous, revision, differences(snapshot, known, previous.revision));
-    else if (rewritten.length > 0 && layers === undefined) this.#restart(origin, 'replaced');
-    else if (revision > previous.revision)
-      this.#emit(previous, revision, differences(snapshot, known, previous.revision), 'compacted');
-    else {
-      this.#unconfirmed = previous.revision;
-      this.#emit(previous, previous.revision, rewritten.map(withoutRevision));
-    }
+    if (previous === undefined) return this.#restart(origin);
+    const { canResume } = this.#options;
+    if (!canResume && known === undefined) return this.#restart(origin, 'no_history');
+    if (previous.origin !== origin) return this.#restart(origin, 'replaced');
+    if (!canResume) return this.#advance(previous, revision, differences(snapshot, known, previous.revision));
+    if (rewritten.length > 0 && layers === undefined) return this.#restart(origin, 'replaced');
+    if (revision > previous.revision)
+      return this.#advance(previous, revision, differences(snapshot, known, previous.revision), 'compacted');
+    this.#unconfirmed = previous.revision;
+    const withoutRevisions = rewritten.map((event) => ({ ...event, modRevision: 0 }));
+    return this.#advance(previous, previous.revision, withoutRevisions);
   }
 
-  newest(revision: number): void {
-    if (this.#checkpoint !== undefined && revision < this.#unconfirmed)
-      this.#restart(this.#checkpoint.origin, 'replaced');
+  /** Returns a gap if the store turns out to be behind the checkpoint. */
+  newest(revision: number): HookBatch | undefined {
+    const isBehind = revision < this.#unconfirmed;
     this.#unconfirmed = 0;
+    return isBehind ? this.#checkpoint && this.#restart(this.#checkpoint.origin, 'replaced') : undefined;
   }
 
-  changes({ revision, changes, layers }: ChangeBatch): void {
-    for (const change of changes) {
-      if (change.type === 'put') this.#known?.set(change.pair.key, versionOf(change.pair, layers));
-      else this.#known?.delete(change.key);
-    }
-    this.#sourceRevision = revision;
-    const previous = this.#checkpoint;
-    if (previous === undefined) return;
-    if (this.#options.canResume) this.#emit(previous, Math.max(revision, previous.revision), changes);
-    else this.#emit(previous, revision, changes);
+  /** Returns undefined before the first snapshot. */
+  changes(batch: ChangeBatch): HookBatch | undefined {
+    const [known, previous] = [this.#known, this.#checkpoint];
+    if (known === undefined || previous === undefined) return undefined;
+    const events = batch.changes.map((change) => {
+      const before = known.get(keyOfChange(change));
+      if (change.type === 'put') {
+        known.set(change.pair.key, change.pair);
+        return putEvent(change.pair, before);
+      }
+      known.delete(change.key);
+      return {
+        ...deleteEvent(change, before),
+        change: causeOfDeletion(change, before, batch, previous.origin),
+      };
+    });
+    this.#sourceRevision = batch.revision;
+    const revision = this.#options.canResume ? Math.max(batch.revision, previous.revision) : batch.revision;
+    return this.#advance(previous, revision, events);
   }
 
   /** Continues from the source's revision, without regard to the checkpoint. */
-  #restart(origin: string, cause?: Gap['cause']): void {
+  #restart(origin: string, cause?: Gap['cause']): HookBatch {
     const revision = this.#sourceRevision;
     this.#startedAt = revision;
     this.#seenUntil = revision;
-    this.#emit({ origin, revision, subtrees: this.#options.subtrees }, revision, [], cause);
+    return this.#advance({ origin, revision, subtrees: this.#options.keys.subtrees }, revision, [], cause);
   }
 
-  #emit(previous: Checkpoint, revision: number, changes: readonly Change[], cause?: Gap['cause']): void {
-    const { subtrees, canResume, onBatch } = this.#options;
-    const isNew = (change: Change): boolean =>
-      revisionOfChange(change) === 0 ||
-      (revisionOfChange(change) > this.#seenUntil &&
-        (revisionOfChange(change) > this.#startedAt || inSubtrees(previous.subtrees, keyOfChange(change))));
-    const batch = toHookBatch({ revision, changes: canResume ? changes.filter(isNew) : changes }, subtrees);
+  #advance(
+    previous: Checkpoint,
+    revision: number,
+    all: readonly HookEvent[],
+    cause?: Gap['cause'],
+  ): HookBatch {
+    const { keys, canResume } = this.#options;
+    const isNew = ({ key, modRevision }: HookEvent): boolean =>
+      modRevision === 0 ||
+      (modRevision > this.#seenUntil &&
+        (modRevision > this.#startedAt || inSubtrees(previous.subtrees, key)));
+    const events = all.filter((event) => isHookKey(keys, event.key) && (!canResume || isNew(event)));
     this.#checkpoint = {
       origin: previous.origin,
       revision,
-      subtrees: revision < this.#startedAt ? previous.subtrees : subtrees,
+      subtrees: revision < this.#startedAt ? previous.subtrees : keys.subtrees,
     };
-    onBatch(cause === undefined ? batch : { ...batch, gap: { cause, revision } });
+    return cause === undefined ? { revision, events } : { revision, events, gap: { cause, revision } };
   }
 }
 
 /**
- * The changes that a snapshot reveals: against the known versions if there are any, otherwise against the revision
- * `since`, which reveals no deletions.
+ * The changes that a snapshot reveals: against the known pairs if there are any, otherwise against the revision `since`,
+ * which reveals neither deletions nor previous values.
  */
 function differences(
   { pairs, revision, layers }: Snapshot,
-  known: ReadonlyMap<string, KeyVersion> | undefined,
+  known: ReadonlyMap<string, Pair> | undefined,
   since: number,
-): readonly Change[] {
+): readonly HookEvent[] {
+  const isChanged = ({ key, value, modRevision }: Pair): boolean => {
+    if (known === undefined) return modRevision > since;
+    // With layers, a value that a deletion has uncovered has another revision in that change than in a snapshot.
+    const hasRevision = modRevision !== 0 && layers === undefined;
+    return hasRevision ? known.get(key)?.modRevision !== modRevision : known.get(key)?.value !== value;
+  };
+  const puts = pairs.filter(isChanged).sort((a, b) => a.modRevision - b.modRevision);
+  if (known === undefined) return puts.map((pair) => ({ ...putEvent(pair, undefined), change: undefined }));
   const present = new Set(pairs.map(({ key }) => key));
-  const puts = pairs
-    .filter((pair) =>
-      known === undefined ? pair.modRevision > since : known.get(pair.key) !== versionOf(pair, layers),
-    )
-    .sort((a, b) => a.modRevision - b.modRevision);
-  const deleted = [...(known?.keys() ?? [])].filter((key) => !present.has(key));
+  const deleted = [...known.values()].filter(({ key }) => !present.has(key));
   return [
-    ...puts.map((pair): Change => ({ type: 'put', pair })),
-    ...deleted.map((key): Change => ({ type: 'delete', key, modRevision: revision })),
+    ...puts.map((pair) => putEvent(pair, known.get(pair.key))),
+    ...deleted.map((pair) => deleteEvent({ key: pair.key, modRevision: revision }, pair)),
   ];
 }
 
-/** With layers, a value that a deletion has uncovered has another revision in that change than in a snapshot. */
-function versionOf({ modRevision, value }: Pair, layers: Snapshot['layers']): KeyVersion {
-  return modRevision === 0 || layers !== undefined ? value : modRevision;
+type Deletion = Omit<Extract<Change, { type: 'delete' }>, 'type'>;
+
+function putEvent({ key, value, modRevision }: Pair, before: Pair | undefined): HookEvent {
+  const previous = before?.value;
+  return { type: 'put', change: changeOfPut(value, previous), key, value, previous, modRevision };
 }
 
-/** Whether a hook gets the changes of a key. It never gets confetd's own keys, among which is its own position. */
-export function isHookKey(subtrees: readonly string[], key: string): boolean {
-  return inSubtrees(subtrees, key) && !cleanKey(key).startsWith(RESERVED_DIRECTORY);
+function deleteEvent({ key, modRevision }: Deletion, before: Pair | undefined): HookEvent {
+  return { type: 'delete', key, value: '', previous: before?.value, modRevision };
 }
 
-/** Converts a batch of the source for a hook: only the changes in the hook's subtrees. */
-export function toHookBatch(
-  batch: Pick<ChangeBatch, 'revision' | 'changes'>,
-  subtrees: readonly string[],
-): HookBatch {
-  const relevant = batch.changes.filter((change) => isHookKey(subtrees, keyOfChange(change)));
-  const events = relevant.map((change) => {
-    const { key, value, modRevision } = change.type === 'put' ? change.pair : { ...change, value: '' };
-    return { type: change.type, key, value, modRevision };
-  });
-  return { revision: batch.revision, events };
+function causeOfDeletion(
+  { key, modRevision }: Deletion,
+  before: Pair | undefined,
+  { deletions, origins }: ChangeBatch,
+  origin: string,
+): HookEvent['change'] {
+  if (modRevision === 0 || !hasHistory(origin)) return deletions?.get(key);
+  // A member deletes keys by itself only when they expire.
+  const isInternal = origins?.get(modRevision)?.changedBy?.isInternal;
+  if (isInternal !== undefined) return isInternal ? 'expired' : 'deleted';
+  // etcd's watch reports the end of a lease like any deletion.
+  return before !== undefined && before.lease === undefined ? 'deleted' : undefined;
 }

@@ -9,12 +9,14 @@ import {
   matchHooks,
   type StateFiles,
 } from './checkpoints.js';
-import { isHookKey } from './feed.js';
+import { isHookKey } from './keys.js';
 import type { HookReport } from './report.js';
 import { HookWorker, type HookWorkerDeps, sharedId, type WaitOutcome } from './worker.js';
 
 export interface HookSetDeps extends Omit<HookWorkerDeps, 'save'> {
   readonly stateFiles: StateFiles;
+  /** `--accept-source` */
+  readonly acceptsSource?: boolean | undefined;
 }
 
 /** See `RenderWaitRequest`. */
@@ -72,6 +74,13 @@ export class HookSet {
       .map(({ hook }) => hook.name);
   }
 
+  /** Delivers the changes that guards hold for a hook, or for all of them for ''. Returns their names. */
+  accept(name: string): readonly string[] {
+    return (this.#workers ?? [])
+      .filter(({ hook, guard }) => (name === '' || hook.name === name) && guard?.accept())
+      .map(({ hook }) => hook.name);
+  }
+
   /** See {@link HookWorker.skip}. */
   async skip(name: string): Promise<boolean> {
     return (await this.#find(name)?.skip()) ?? false;
@@ -89,9 +98,9 @@ export class HookSet {
     // Each worker listens to the signal.
     setMaxListeners(0, signal);
     const workers = await this.#mutex.run(async () => this.#workers ?? []);
-    const outcomes = workers.map(async (worker): Promise<readonly HookOutcome[]> => {
+    const outcomesOf = async (worker: HookWorker): Promise<readonly HookOutcome[]> => {
       if (keys.length > 0) {
-        if (!keys.some((key) => isHookKey(worker.hook.subtrees, key))) {
+        if (!keys.some((key) => isHookKey(worker.hook, key))) {
           const report = worker.report();
           return report.state.is === 'Failed' ? [{ outcome: 'failedEarlier', report }] : [];
         }
@@ -104,6 +113,11 @@ export class HookSet {
       const outcome = await worker.wait(revision, signal, includesEarlier ? undefined : since);
       const isUnrelated = outcome === 'delivered' && !worker.hasEventsIn(since, revision);
       return isUnrelated ? [] : [{ outcome, report: worker.report() }];
+    };
+    const outcomes = workers.map(async (worker): Promise<readonly HookOutcome[]> => {
+      const found = await outcomesOf(worker);
+      const isHeld = worker.guard?.holds(keys, includesEarlier ? 0 : since) === true;
+      return isHeld ? [{ outcome: 'failed', report: worker.report() }] : found;
     });
     return (await Promise.all(outcomes)).flat();
   }
@@ -121,7 +135,7 @@ export class HookSet {
   }
 
   async #restore(hooks: readonly Hook[]): Promise<readonly HookWorker[]> {
-    const records = await this.#file.load();
+    const records = await this.#file.load(this.#deps.acceptsSource);
     if (records === 'damaged') return hooks.map((hook) => this.#start(hook, LOST_CHECKPOINT));
     const matched = matchHooks(hooks, records);
     return hooks.map((hook) => this.#start(hook, matched.get(hook)?.checkpoint));

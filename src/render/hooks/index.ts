@@ -9,7 +9,8 @@
  * An operator may skip the events of a failed run, and with `once = "cluster"` a host discards those that another
  * one has delivered (`coordinator.ts`).
  *
- * Start with `worker.ts`, which delivers the events of one hook. `feed.ts` gets them from a source, `hook-set.ts` keeps
+ * Start with `worker.ts`, which delivers the events of one hook. `feed.ts` gets them from a source, `guarded-feed.ts`
+ * holds back the deletions of keys that may have been lost, `hook-set.ts` keeps
  * one worker for each hook, and `input.ts` defines what a command gets. `runner.ts` is the simpler loop of confetctl.
  */
 
@@ -21,7 +22,9 @@ export {
   type SharedPosition,
 } from './coordinator.js';
 export { changeOfPut, type HookEvent } from './event.js';
+export type { HookBlock } from './guarded-feed.js';
 export { type HookOutcome, HookSet } from './hook-set.js';
 export type { HookBatch } from './input.js';
+export { isHookKey } from './keys.js';
 export type { HookReport, HookRun, HookState } from './report.js';
 export { HookRunner } from './runner.js';

@@ -43,7 +43,15 @@ export function concatInputs(older: HookInput, newer: HookInput): HookInput {
 
 /** Returns the part of an input that comes after a revision; undefined if there is none. */
 export function inputAfter(input: HookInput, revision: number): HookInput | undefined {
-  const events = input.events.filter(({ modRevision }) => modRevision > revision);
+  // Another host may still hold what is late here. But it must not follow a later change of its key.
+  const delivered = new Set(
+    input.events
+      .filter(({ isLate, modRevision }) => !isLate && modRevision <= revision)
+      .map(({ key }) => key),
+  );
+  const events = input.events.filter(({ isLate, key, modRevision }) =>
+    isLate ? !delivered.has(key) : modRevision > revision,
+  );
   const gap = input.gap !== undefined && input.gap.revision > revision ? input.gap : undefined;
   if (events.length === 0 && gap === undefined) return undefined;
   return { ...input, events, gap, count: input.count - (input.events.length - events.length) };

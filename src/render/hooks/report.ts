@@ -1,5 +1,6 @@
 import type { CommandResult } from '../../lib/subprocess/index.js';
 import type { Hook } from '../confdir/index.js';
+import type { HookBlock } from './guarded-feed.js';
 import type { Gap } from './input.js';
 
 /** One finished run of a hook's command. */
@@ -29,6 +30,8 @@ export type HookState =
 export interface HookReport {
   readonly hook: Hook;
   readonly state: HookState;
+  /** Set while a guard holds changes back, whatever the hook does with the others. */
+  readonly block?: HookBlock | undefined;
   /** All changes up to this revision have been delivered or skipped. */
   readonly deliveredRevision: number;
   /** The revision of the newest event since the start; 0 if there was none. */

@@ -6,7 +6,7 @@ import type { Hook } from '../confdir/index.js';
 import { Backlog } from './backlog.js';
 import { type Checkpoint, identityOf } from './checkpoints.js';
 import type { HookCoordinator, SharedPosition } from './coordinator.js';
-import { HookFeed } from './feed.js';
+import { GuardedFeed } from './guarded-feed.js';
 import { type HookBatch, type HookInput, hookEnvironment, toJsonLines } from './input.js';
 import type { HookReport, HookRun, HookState } from './report.js';
 
@@ -74,7 +74,7 @@ export class HookWorker {
   readonly #done: Promise<void>;
   #hook: Hook;
   #checkpoint: Checkpoint | undefined;
-  #feed: HookFeed | undefined;
+  #feed: GuardedFeed | undefined;
   #subscription: SourceSubscription | undefined;
   #activity: HookState = { is: 'Starting' };
   #outage: { readonly error: string; readonly since: number } | undefined;
@@ -108,10 +108,16 @@ export class HookWorker {
     return this.#checkpoint;
   }
 
+  /** Undefined until the hook has subscribed. */
+  get guard(): Pick<GuardedFeed, 'accept' | 'holds'> | undefined {
+    return this.#feed;
+  }
+
   report(): HookReport {
     return {
       hook: this.#hook,
       state: this.#state(),
+      block: this.#feed?.block,
       deliveredRevision: this.#checkpoint?.revision ?? 0,
       wantedRevision: this.#newestEventRevision,
       backlog: this.#backlog.count,
@@ -124,6 +130,7 @@ export class HookWorker {
   update(hook: Hook): void {
     const isNewCommand = identityOf(hook).command !== identityOf(this.#hook).command;
     this.#hook = hook;
+    this.#feed?.refresh();
     if (isNewCommand) this.retry();
   }
 
@@ -192,6 +199,7 @@ export class HookWorker {
     if (this.#isAwaitingLock) await this.#endWait();
     await this.#done;
     await this.#subscription?.close();
+    this.#feed?.close();
     this.#idleSave?.cancel();
     this.#idlePublish?.cancel();
     this.#checkWaiters();
@@ -231,7 +239,7 @@ export class HookWorker {
       const own = this.#checkpoint;
       const isDelivered =
         own !== undefined && own.origin === this.#feed?.checkpoint?.origin && own.revision >= wanted;
-      if (isDelivered && this.#activity.is !== 'Starting') return 'delivered';
+      if (isDelivered && this.#activity.is !== 'Starting' && !this.#backlog.hasLateEvents) return 'delivered';
       if (this.#failure !== undefined && received >= wanted) {
         if (this.#failure.through >= Math.min(wanted, this.#newestEventRevision))
           return hasHistory && this.#newestEventRevision < revision ? 'failedEarlier' : 'failed';
@@ -306,17 +314,20 @@ export class HookWorker {
   }
 
   /** Subscribes from this host's checkpoint, or from the cluster's position if that is later. */
-  #subscribe(shared: SharedPosition | undefined): HookFeed {
+  #subscribe(shared: SharedPosition | undefined): GuardedFeed {
     const { source, clock, log } = this.#deps;
     const { subtrees } = this.#hook;
     const own = this.#checkpoint;
     if (shared !== undefined && supersedes(shared, own))
-      this.#checkpoint = { origin: shared.origin, revision: shared.revision, subtrees };
-    const feed = new HookFeed({
-      subtrees,
+      this.#checkpoint = { ...own, origin: shared.origin, revision: shared.revision, subtrees };
+    const feed = new GuardedFeed({
+      hook: () => this.#hook,
       start: this.#checkpoint,
-      canResume: source.canResume === true,
+      source,
+      clock,
+      log,
       onBatch: (batch) => this.#onBatch(batch),
+      onBlockChange: () => this.#notify(),
     });
     const setSourceError = (error: string | undefined): void => {
       const fields = { hook: this.#hook.name, source: source.name };

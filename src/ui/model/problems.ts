@@ -115,6 +115,8 @@ export function problemAdvice(problem: Problem): string {
   const hostList = formatList(hosts);
   if (reason.code === 'HookFailed')
     return `Its changes are kept. Correct its command on ${hostList}, or skip the changes that it fails on.`;
+  if (dests.length === 0 && badge === 'blocked')
+    return `The hook's changes are kept. Run confetctl render status on ${hostList} to see how to release them.`;
   if (dests.length === 0)
     return `Correct the configuration on ${hostList}. Until then, the last valid version stays in use.`;
   if (reason.code === 'Modified')
@@ -161,7 +163,11 @@ export function summarizeFleet(
   }
   const hooks = problems.filter(({ reason }) => reason.code === 'HookFailed');
   if (hooks.length > 0) parts.push(`a hook fails on ${describeHosts(hooks)}`);
-  const configErrors = problems.filter((problem) => problem.dests.length === 0 && !hooks.includes(problem));
+  const blockedHooks = problems.filter(({ dests, badge }) => dests.length === 0 && badge === 'blocked');
+  if (blockedHooks.length > 0) parts.push(`a hook is blocked on ${describeHosts(blockedHooks)}`);
+  const configErrors = problems.filter(
+    (problem) => problem.dests.length === 0 && ![...hooks, ...blockedHooks].includes(problem),
+  );
   if (configErrors.length > 0) parts.push(`the configuration has an error on ${describeHosts(configErrors)}`);
   const { length: unread } = running.filter(
     ({ host, details }) => details === undefined && !['up_to_date', 'pending'].includes(hostState(host)),

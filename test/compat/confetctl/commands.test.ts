@@ -186,6 +186,20 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl against a real etcd', () =
     expect(text.match(/^\[/gm)?.length).toBeLessThan(7);
   });
 
+  test('exec-watch sees what set writes, and get and del say that they mean another key', async () => {
+    const rev = String(Number(await currentRevision()) + 1);
+    const watch = start('exec-watch', 'mykey', '--rev', rev, '--', 'sh', '-c', 'cat');
+    await etcdctl('put', '/mykey', '1');
+    await watch.printed('"change":"created","key":"/mykey"');
+    await etcdctl('put', '/mykey', '1');
+    await watch.printed('"change":"unchanged","key":"/mykey","value":"1","previous":"1"');
+    watch.interrupt();
+    expect((await watch.result).exitCode).toBe(0);
+    const stderr = expect.stringContaining('"/mykey" exists, which is another key than "mykey"');
+    expect(await run('get', 'mykey')).toMatchObject({ exitCode: 0, stdout: '', stderr });
+    expect(await run('del', 'mykey')).toMatchObject({ exitCode: 0, stdout: '0\n', stderr });
+  });
+
   test('exec-watch --recursive watches only the directory, and a missing command is rejected', async () => {
     const rev = String(Number(await currentRevision()) + 1);
     const watch = start(

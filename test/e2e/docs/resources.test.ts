@@ -291,6 +291,7 @@ describe('defaults', () => {
     expect(rest.map(({ table, key, defaultValue }) => [`${table}.${key}`, defaultValue])).toEqual([
       ['template.prune', '`true`'],
       ['hook.prefix', '`""`'],
+      ['hook.on_unchanged', '`"skip"`'],
       ['hook.timeout', '`"60s"`'],
       ['hook.once', '`"host"`'],
       ['register.prefix', '`""`'],

@@ -186,7 +186,10 @@ describe.skipIf(!canEnterMachine() || !peers('etcd', 'etcdctl', 'etcdutl'))(
       await lan.run('a', 'kill $(cat m.pid)');
       for (const host of hosts) await lan.expectOutput(host, 'cat /etc/servers.conf', /^a b c d n #/);
       await lan.expectOutput('a', 'confetctl get /ghost', /^$/);
-      expect(await lan.run('a', 'confetctl fleet status')).not.toContain('~');
+      await eventually(
+        async () => expect(await lan.run('a', 'confetctl fleet status')).not.toContain('~'),
+        PATIENTLY,
+      );
     });
 
     test('into an etcd that has other keys, the registrations take their copies over', async () => {

@@ -86,6 +86,7 @@ function filesOf(instance: Instance, upstream: string, { crt, key }: KeyPair): R
 /** A hook that appends its input to `log`. If `log`.fail exists, it removes that file and fails instead. */
 const hook = (log: string, once: 'host' | 'cluster') => `[[hook]]
 keys = ["/web", "/nginx", "/haproxy", "/tls"]
+on_unchanged = "run"
 command = "if test -e ${log}.fail; then rm ${log}.fail; exit 1; fi; cat >> ${log}"
 once = "${once}"
 `;

@@ -1,7 +1,7 @@
 import { flag } from '../../../lib/flags/index.js';
 import { codeOf, formatDuration } from '../../../lib/index.js';
 import { printableLine } from '../../../lib/text/index.js';
-import { RenderService } from '../../../proto/generated/render.js';
+import { Reason_Code, RenderService } from '../../../proto/generated/render.js';
 import { onlyArgument } from '../arguments.js';
 import { badArguments, command, type Invocation } from '../command.js';
 import { HOSTS_FLAG } from '../keys/wait-flags.js';
@@ -18,9 +18,10 @@ export const renderAccept = command({
     'A file is blocked if the source is another cluster, is older than the file, or has none of its keys, or if it was edited by hand (on_drift = "report").\n' +
     'For a FILE whose certificate was refused, accepts that content only.\n' +
     `Also drops the keys that a file keeps because all of their leases have expired together.\n${FILE_HELP}\n` +
-    'For a HOOK that has failed, such as notify#1, skips the changes of its first failed run; later ones are delivered.',
+    'For a HOOK that has failed, such as notify#1, skips the changes of its first failed run; later ones are delivered.\n' +
+    'For a HOOK that is blocked because keys are missing, delivers their deletions.',
   flags: {
-    all: flag.boolean('every file that is blocked because of its source'),
+    all: flag.boolean('every file and hook that is blocked because of its source'),
     fleet: flag.boolean('on all hosts, also on those that have no port; FILE must be a full path'),
     hosts: HOSTS_FLAG,
   },
@@ -34,10 +35,15 @@ export const renderAccept = command({
       await (await import('../hosts/accept.js')).acceptOnHosts(invocation, dest, hosts);
       return;
     }
-    const hook = (await argumentHook(invocation))?.name;
+    const hook = await argumentHook(invocation);
     if (hook !== undefined) {
-      await callRenderer(invocation.call(RenderService.accept, { dest: hook }, 'write'));
-      await printEach(invocation, [hook], 'has skipped the changes of its first failed run');
+      await callRenderer(invocation.call(RenderService.accept, { dest: hook.name }, 'write'));
+      const code = hook.status?.reason?.code;
+      const isGuarded = code === Reason_Code.KEYS_MISSING || code === Reason_Code.TOO_FEW_KEYS;
+      const result = isGuarded
+        ? 'now gets the changes that were held back'
+        : 'has skipped the changes of its first failed run';
+      await printEach(invocation, [hook.name], result);
       return;
     }
     for (const dest of (await argumentDests(invocation, 'render accept')) ?? ALL_FILES) {

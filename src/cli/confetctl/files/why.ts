@@ -45,7 +45,7 @@ export const renderWhy = command({
     const hook = await argumentHook(invocation);
     if (hook !== undefined) {
       const format = textOrJson(invocation.globals['write-out'], hookText, (one) =>
-        jsonLine({ ...hookJson(one), subtrees: one.subtrees }),
+        jsonLine({ ...hookJson(one), subtrees: one.subtrees, patterns: one.patterns }),
       );
       await invocation.print(format(hook, invocation.deps.clock.wallMs()));
       return;
@@ -77,10 +77,10 @@ function diffLines({ diff }: RenderWhyResponse): string[] {
 }
 
 function hookText(hook: HookStatus, nowMs: number): string {
-  const { name, subtrees, backlog, runs, failures } = hook;
+  const { name, subtrees, patterns, backlog, runs, failures } = hook;
   return [
     ...stateLines(`hook ${name}`, { ...hook, running: undefined, reloadDue: false }, nowMs),
-    field('keys', subtrees.map((subtree) => subtree || '/').join(', ')),
+    field('keys', (patterns.length > 0 ? patterns : subtrees).map((entry) => entry || '/').join(', ')),
     ...(backlog > 0 ? [field('backlog', `${plural(backlog, 'change')} to deliver`)] : []),
     field('runs', `${runs} on this host since the renderer started, of which ${failures} failed`),
   ]

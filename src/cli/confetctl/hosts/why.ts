@@ -125,7 +125,8 @@ function describeOffline(names: readonly string[]): readonly string[] {
 function describeProblem(problem: FleetProblem, running: Explanation['running']): readonly string[] {
   const { dest, state, reason, hosts } = problem;
   const hostError = reason.code === 'HookFailed' ? 'a hook fails' : 'the configuration has an error';
-  const heading = dest === undefined ? hostError : `${dest} ${state === 'failed' ? state : `is ${state}`}`;
+  const subject = state === 'blocked' ? 'a hook is blocked' : hostError;
+  const heading = dest === undefined ? subject : `${dest} ${state === 'failed' ? state : `is ${state}`}`;
   const lines = reason.message.split('\n').map((line) => `    ${line}`);
   return [
     `${heading} on ${abbreviateList(hosts)}`,
@@ -139,9 +140,11 @@ function advice({ dest, state, reason, hosts }: FleetProblem, running: Explanati
   const [host = ''] = hosts;
   if (reason.code === 'HookFailed')
     return `to do: correct its command on ${abbreviateList(hosts)}, or skip the changes that it fails on`;
-  if (dest === undefined) return `to do: correct conf.d or the template on ${abbreviateList(hosts)}`;
+  if (dest === undefined && state !== 'blocked')
+    return `to do: correct conf.d or the template on ${abbreviateList(hosts)}`;
   if (state === 'pending') return PENDING_ADVICE;
-  if (state !== 'failed') return `to do: \`confetctl render status\` on ${host} says how to release it`;
+  if (dest === undefined || state !== 'failed')
+    return `to do: \`confetctl render status\` on ${host} says how to release it`;
   const others = running.filter((dests) => dests?.includes(dest) === false).length;
   if (others > 0)
     return `to do: ${others} other ${others === 1 ? 'host has' : 'hosts have'} no problem with it, so look at ${abbreviateList(hosts)}`;

@@ -6,6 +6,7 @@ import { goQuote } from '../../output/text.js';
 import { keyRange, RANGE_FLAGS, utf8 } from '../arguments.js';
 import { badArguments, command } from '../command.js';
 import { withReport } from '../report.js';
+import { warnOfOtherSpelling } from './other-spelling.js';
 import { prepareWait, validateWaitFlags, WAIT_FLAGS } from './wait-flags.js';
 
 /** As in etcdctl, the user gets time to cancel the deletion of a range, because a second argument is often a mistake. */
@@ -47,6 +48,8 @@ export const del = command({
     const client = await invocation.client();
     const waitFor = await prepareWait(invocation, flags);
     const response = await client.deleteRange(request);
+    if (response.deleted === 0 && request.rangeEnd.length === 0)
+      await warnOfOtherSpelling(client, request.key, deps);
     const revision = response.header?.revision ?? 0;
     const change = {
       revision,

@@ -9,6 +9,7 @@ import { changeOfPut, type HookBatch, type HookEvent, HookRunner } from '../../.
 import { EXIT, ExitError } from '../../exit-error.js';
 import { keyRange, utf8 } from '../arguments.js';
 import { badArguments, command } from '../command.js';
+import { withLeadingSlash } from './other-spelling.js';
 
 /** Maximum delay of a Node.js timer, about 25 days. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
@@ -18,7 +19,8 @@ export const execWatch = command({
   description:
     'Changes that arrive while the command runs are passed to its next run together. They are JSON lines on its\n' +
     'standard input; its environment holds the last one, unquoted: ETCD_WATCH_ACTION, ETCD_WATCH_KEY, ETCD_WATCH_VALUE,\n' +
-    'ETCD_WATCH_MODIFIED_INDEX, ETCD_WATCH_REVISION.',
+    'ETCD_WATCH_MODIFIED_INDEX, ETCD_WATCH_REVISION. A key without a leading slash is also watched with one,\n' +
+    'which is how `set` stores it.',
   flags: {
     prefix: flag.boolean('all keys that begin with <key>'),
     recursive: flag.boolean('the key and all keys under <key>/'),
@@ -52,19 +54,26 @@ export const execWatch = command({
         }
       },
     });
-    const range = keyRange(utf8(key), undefined, { prefix: flags.prefix || flags.recursive });
-    // With --recursive, which comes from etcdctl's v2 API, `/foo` is a directory and doesn't match `/foobar`.
-    const matches = (text: string): boolean =>
-      !flags.recursive || text === key || text.startsWith(withTrailingSlash(key));
-    const end = await client.watchUntil(
-      { ...range, startRevision: flags.rev, prevKv: true },
-      interrupted,
-      async (response) => {
+    const stop = new AbortController();
+    const follow = (name: Buffer, lost?: (reason: string) => void) => {
+      const range = keyRange(name, undefined, { prefix: flags.prefix || flags.recursive });
+      const path = byteText(name);
+      // With --recursive, which comes from etcdctl's v2 API, `/foo` is a directory and doesn't match `/foobar`.
+      const matches = (text: string): boolean =>
+        !flags.recursive || text === path || text.startsWith(withTrailingSlash(path));
+      const push = async (response: WatchResponse): Promise<boolean> => {
         runner.push(toBatch(response, matches));
         return false;
-      },
-      (reason) => void output.run(() => deps.stderr(`watch interrupted, retrying: ${reason}\n`)),
-    );
+      };
+      const signal = AbortSignal.any([interrupted, stop.signal]);
+      return client.watchUntil({ ...range, startRevision: flags.rev, prevKv: true }, signal, push, lost);
+    };
+    const warn = (message: string): void => void output.run(() => deps.stderr(`${message}\n`));
+    const ended = follow(utf8(key), (reason) => warn(`watch interrupted, retrying: ${reason}`));
+    const other = withLeadingSlash(utf8(key));
+    if (other !== undefined)
+      void follow(other).then((end) => end && warn(`warning: /${key} is not watched (${end.reason})`));
+    const end = await ended.finally(() => stop.abort());
     // When interrupted, the running command is killed; otherwise pending changes are still delivered.
     if (end === undefined) await runner.close();
     else await runner.idle();

@@ -7,6 +7,7 @@ import {
 import { EXIT, ExitError } from '../../exit-error.js';
 import { CONSISTENCY_FLAG, isLinearizable, keyRange, RANGE_FLAGS, utf8 } from '../arguments.js';
 import { badArguments, command } from '../command.js';
+import { warnOfOtherSpelling } from './other-spelling.js';
 
 /** Flags that are also valid for a get inside a transaction. */
 export const GET_FLAGS = {
@@ -87,6 +88,9 @@ export const get = command({
       throw badArguments('--count-only is only for `--write-out=fields`');
     const printer = await invocation.printer(valueOnly);
     const client = await invocation.client();
-    await invocation.print(printer.get(await client.range(request)));
+    const response = await client.range(request);
+    await invocation.print(printer.get(response));
+    if (response.count === 0 && request.rangeEnd.length === 0 && request.revision === 0)
+      await warnOfOtherSpelling(client, request.key, invocation.deps);
   },
 });

@@ -11,6 +11,7 @@ import { badArguments, command, type Invocation } from '../command.js';
 import type { CliDeps, CommandExit } from '../deps.js';
 import { readLines } from '../lines.js';
 import { parseTokens, tokenize } from '../tokenize.js';
+import { otherKeyWarning, withLeadingSlash } from './other-spelling.js';
 
 const WATCH_FLAGS = {
   prefix: flag.boolean('all keys that begin with <key>'),
@@ -50,11 +51,34 @@ export const watch = command({
       throw badArguments('bad number of arguments (found separator --, but no commands)');
     }
     const spec = parseWatchSpec(keys.length > 0 ? keys.map(utf8) : variables.map(utf8), exec, flags);
-    const end = await startWatch(await invocation.client(), spec, printer, deps).ended;
+    const client = await invocation.client();
+    const { ended } = startWatch(client, spec, printer, deps);
+    const stop = new AbortController();
+    if (keys.length === 1) void warnOfMissedChange(client, utf8(keys[0] ?? ''), flags, deps, stop.signal);
+    const end = await ended.finally(() => stop.abort());
     await printEnd(end, printer, deps);
     throw new ExitError(EXIT.interrupted, 'watch is canceled by the server');
   },
 });
+
+/** Warns at the first change of `/key` if `key` is watched. Never rejects: the user may have no permission for it. */
+async function warnOfMissedChange(
+  client: Client,
+  key: Buffer,
+  { prefix }: FlagValues<typeof WATCH_FLAGS>,
+  deps: CliDeps,
+  signal: AbortSignal,
+): Promise<void> {
+  const other = withLeadingSlash(key);
+  if (other === undefined) return;
+  const warn = async ({ events: [event] }: WatchResponse): Promise<boolean> => {
+    await deps.stderr(otherKeyWarning(key, event?.kv?.key ?? other, 'has changed'));
+    return true;
+  };
+  await client
+    .watchUntil({ ...keyRange(other, undefined, { prefix }), startRevision: 0 }, signal, warn)
+    .catch(() => undefined);
+}
 
 function parseWatchSpec(
   keys: readonly Buffer[],

@@ -86,11 +86,11 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
     origins: async () => (await session()).renderer.origins(),
     accept: async (dest) => {
       const { renderer, hooks } = await session();
-      if (!hooks.has(dest)) return await renderer.accept(dest);
-      if (await hooks.skip(dest)) return [dest];
+      if (!hooks.has(dest)) return [...(await renderer.accept(dest)), ...hooks.accept(dest)];
+      if ((await hooks.skip(dest)) || hooks.accept(dest).length > 0) return [dest];
       throw new ConfetdError(
         'failed_precondition',
-        `the hook ${dest} hasn't failed, so there is nothing to skip`,
+        `the hook ${dest} hasn't failed and isn't blocked, so there is nothing to skip`,
       );
     },
     retry: async (dest) => {
@@ -189,6 +189,7 @@ class RendererSession {
     this.hooks = new HookSet({
       ...deps,
       source,
+      acceptsSource: settings.options.acceptSource,
       stateFiles: new StateDirectory(deps.files, settings.stateDirectory, deps.log),
       coordinator: {
         position: (id) => main.call('hookPosition', id),

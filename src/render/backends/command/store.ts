@@ -56,6 +56,7 @@ export class CommandStore implements KeyStore {
       keys: new Map([...keys].filter(([key]) => inSubtrees(subtrees, key))),
       description: this.nodes,
       changed: undefined,
+      causeOfDeletion: () => 'deleted',
     };
   }
 

@@ -44,13 +44,17 @@ const BLOCKING_TIMEOUT_MS = 70_000;
 const MAX_PROBES = 16;
 
 /** The response to a recursive read. A value is in base64, or null if it is empty. */
-const KV_ENTRIES = v.array(lenient(v.object({ Key: v.string(), Value: lenient(v.string()) })));
+const KV_ENTRIES = v.array(
+  lenient(v.object({ Key: v.string(), Value: lenient(v.string()), Session: lenient(v.string()) })),
+);
 
 interface ConsulListing {
   readonly subtree: Subtree;
   readonly index: number;
   /** The values, by the keys' names in Consul. */
   readonly pairs: ReadonlyMap<string, string>;
+  /** The clean names of the keys that a session holds, and may delete when it ends. */
+  readonly locked: ReadonlySet<string>;
   readonly node: string;
   /** Whether keys were left out because of an ACL. Consul reports this since 1.11, but not to anonymous clients. */
   readonly isFiltered: boolean;
@@ -107,6 +111,9 @@ export class ConsulStore implements KeyStore {
     return {
       keys,
       versions,
+      // Consul doesn't say why a key is gone. Between two polls, a session may have acquired any key.
+      causeOfDeletion: (key) =>
+        watch && !listings.some(({ locked }) => locked.has(key)) ? 'deleted' : undefined,
       description: listings[0]?.node ?? this.nodes,
       changed: watch
         ? (cancel) => Promise.race(listings.map((listing) => this.#waitForChange(listing, cancel)))
@@ -142,8 +149,8 @@ export class ConsulStore implements KeyStore {
       );
     }
     if (status !== 200 && status !== 404) throw unexpectedStatus(response);
-    const pairs = status === 200 ? decodePairs(response) : new Map<string, string>();
-    return { subtree, index: consulIndex(response), pairs, node, isFiltered: isFiltered(response) };
+    const { pairs, locked } = decodePairs(status === 200 ? parseEntries(response) : []);
+    return { subtree, index: consulIndex(response), pairs, locked, node, isFiltered: isFiltered(response) };
   }
 
   /**
@@ -240,12 +247,19 @@ function unexpectedStatus({ node, status, text }: NodeResponse): Error {
   return status >= 500 ? new ConfetdError('unavailable', message) : new Error(message);
 }
 
-function decodePairs(response: NodeResponse): ReadonlyMap<string, string> {
+type Entry = NonNullable<v.InferOutput<typeof KV_ENTRIES>[number]>;
+
+function parseEntries(response: NodeResponse): readonly Entry[] {
   const entries = parseBody(KV_ENTRIES, response);
   if (entries === undefined) throw new Error(`${response.node} did not return a list of keys: is it consul?`);
-  return new Map(
-    entries
-      .filter((entry) => entry !== undefined)
-      .map(({ Key: key, Value: value = '' }) => [key, byteText(Buffer.from(value, 'base64'))]),
-  );
+  return entries.filter((entry) => entry !== undefined);
+}
+
+function decodePairs(entries: readonly Entry[]): Pick<ConsulListing, 'pairs' | 'locked'> {
+  return {
+    pairs: new Map(entries.map(({ Key, Value = '' }) => [Key, byteText(Buffer.from(Value, 'base64'))])),
+    locked: new Set(
+      entries.filter(({ Session }) => Session !== undefined).map(({ Key }) => cleanKey(`/${Key}`)),
+    ),
+  };
 }

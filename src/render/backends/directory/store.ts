@@ -48,6 +48,8 @@ export class DirectoryStore implements KeyStore {
         keys: new Map([...keys].filter(([key]) => inSubtrees(subtrees, key))),
         description: root,
         changed: watch && ((stop) => this.#untilChanged(watch, stop).finally(() => this.#end(watch))),
+        // A directory that was emptied as a whole, such as a volume that is being filled again, shows no intent.
+        causeOfDeletion: (_key, next) => (next.keys.size > 0 ? 'deleted' : undefined),
         versions: new Map([['', { id: `${dev}:${ino}` }]]),
       };
     } catch (error) {

@@ -10,8 +10,8 @@ import {
   parseBody,
 } from '../http-nodes.js';
 import type { KeyStore, Listing, StoreVersion } from '../relisting.js';
-import type { Subtree } from '../source.js';
-import { cleanKey } from '../subtree.js';
+import type { DeletionCause, Subtree } from '../source.js';
+import { cleanKey, inSubtree } from '../subtree.js';
 
 /** Error codes of the v2 API. */
 const KEY_NOT_FOUND = 100;
@@ -37,6 +37,15 @@ const V2_RESPONSE = v.object({
   errorCode: lenient(v.number()),
   message: lenient(v.string()),
 });
+
+/** The actions of a watch that remove a key or a directory. */
+const DELETIONS: ReadonlyMap<string | undefined, DeletionCause> = new Map([
+  ['delete', 'deleted'],
+  ['compareAndDelete', 'deleted'],
+  ['expire', 'expired'],
+]);
+
+type V2Event = Pick<v.InferOutput<typeof V2_RESPONSE>, 'action' | 'node'>;
 
 export interface EtcdV2Options {
   readonly http: HttpNodes;
@@ -82,13 +91,21 @@ export class EtcdV2Store implements KeyStore {
     }
     const missing = subtrees.filter((subtree) => !this.#existed.has(subtree));
     if (missing.length > 0) await this.#options.checkMissing(missing, signal);
+    /** A watch reports only the first change after a listing. */
+    let first: V2Event | undefined;
     return {
       keys: collectKeys(listings.flatMap(({ root }) => root ?? [])),
       versions: new Map(listings.map(({ subtree, version }) => [subtree, version])),
       description: `${listings[0]?.node ?? this.nodes} (v2 API)`,
       changed: watch
-        ? (cancel) => Promise.race(listings.map((listing) => this.#waitForChange(listing, cancel)))
+        ? async (cancel) => {
+            first = await Promise.race(listings.map((listing) => this.#waitForChange(listing, cancel)));
+          }
         : undefined,
+      causeOfDeletion: (key) =>
+        first?.node?.key !== undefined && inSubtree(first.node.key, key)
+          ? DELETIONS.get(first.action)
+          : undefined,
     };
   }
 
@@ -106,8 +123,8 @@ export class EtcdV2Store implements KeyStore {
     return { subtree, root, version: { id: String(id), index: Number(index) || 0 }, node: response.node };
   }
 
-  /** Resolves when the subtree may have changed. */
-  #waitForChange({ subtree, version }: SubtreeListing, signal: AbortSignal): Promise<void> {
+  /** Resolves when the subtree may have changed, with the event if there is one. */
+  #waitForChange({ subtree, version }: SubtreeListing, signal: AbortSignal): Promise<V2Event | undefined> {
     return withDeadline(this.#options.clock, WATCH_TIMEOUT_MS, signal, async (deadline) => {
       const query = `recursive=true&wait=true&waitIndex=${version.index + 1}`;
       try {
@@ -115,10 +132,12 @@ export class EtcdV2Store implements KeyStore {
         // The headers are sent at once, so the response of a server that shuts down has status 200 and no event.
         if (response.status === 200 && response.text.trim() === '')
           throw new Error(`${response.node} ended the watch`);
-        const { action, errorCode } = parseV2Response(response);
+        const { action, node, errorCode } = parseV2Response(response);
         if (action === undefined && errorCode !== EVENT_INDEX_CLEARED) throw this.#failure(subtree, response);
+        return { action, node };
       } catch (error) {
         if (!deadline.aborted) throw error;
+        return undefined;
       }
     });
   }

@@ -1,6 +1,6 @@
 import { ConfetdError, compileGlob, type Glob, Mutex, messageOf } from '../../../lib/index.js';
 import { type Clock, unlessAborted } from '../../../lib/io/index.js';
-import { LocalRevisions } from '../local-revisions.js';
+import { deletionsOf, LocalRevisions } from '../local-revisions.js';
 import type { Change, Snapshot, Source, SourceListener, SourceSubscription, Subtree } from '../source.js';
 import { inSubtrees, keyOfChange } from '../subtree.js';
 import { readKeys } from './read.js';
@@ -147,7 +147,13 @@ export class FileSource implements Source {
       return;
     }
     if (changes.length > 0) {
-      listener.changes({ revision: this.#revisions.revision, changes: relevant, committedAtMs: undefined });
+      const deletions = deletionsOf(relevant, () => 'deleted');
+      listener.changes({
+        revision: this.#revisions.revision,
+        changes: relevant,
+        deletions,
+        committedAtMs: undefined,
+      });
     }
   }
 }

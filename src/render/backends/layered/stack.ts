@@ -89,7 +89,7 @@ export function withStoreChanges(snapshot: Snapshot, changes: readonly Change[])
 }
 
 /** Marks a change as one of a layer beside the store. */
-export function withoutRevision(change: Change): Change {
+function withoutRevision(change: Change): Change {
   return change.type === 'put'
     ? { ...change, pair: { ...change.pair, modRevision: 0 } }
     : { ...change, modRevision: 0 };

@@ -27,6 +27,8 @@ export interface RedisSpec extends RelistOptions {
 
 const CONNECT_TIMEOUT_MS = 5_000;
 const PING_INTERVAL_MS = 5_000;
+/** The number of keys whose last notification is remembered. */
+const MAX_EVENTS = 10_000;
 /** A connection that receives nothing for this long, in spite of the pings, is considered dead. */
 const SOCKET_TIMEOUT_MS = 15_000;
 
@@ -38,6 +40,8 @@ export class RedisConnection {
   readonly node: string;
   /** Signals that a subscribed key may have changed; fails when a connection is lost. */
   readonly changes = new ChangeSignal();
+  /** The last notification for each of the keys that changed last, with the count of `changes` after it. */
+  readonly #events = new Map<string, { readonly event: string; readonly count: number }>();
   readonly #client: RedisClient;
   /** The same connection, but replies are returned as raw bytes. */
   readonly #bytes: ReturnType<typeof withBinaryReplies>;
@@ -80,10 +84,18 @@ export class RedisConnection {
     const subscriber = await this.#subscriber;
     for (const pattern of patterns) {
       if (this.#patterns.has(pattern)) continue;
-      await subscriber.pSubscribe(`__keyspace@${this.#database}__:${pattern}`, () => this.changes.notify());
+      await subscriber.pSubscribe(`__keyspace@${this.#database}__:${pattern}`, (event, channel) =>
+        this.#onEvent(channel.slice(channel.indexOf(':') + 1), event),
+      );
       this.#patterns.add(pattern);
     }
     return true;
+  }
+
+  /** The last notification for a key, such as `del` or `expired`, if it came after `changes` had this count. */
+  eventSince(count: number, name: string): string | undefined {
+    const last = this.#events.get(name);
+    return last !== undefined && last.count > count ? last.event : undefined;
   }
 
   /** Yields the matching names in batches; a name may occur more than once. */
@@ -126,6 +138,16 @@ export class RedisConnection {
     this.changes.fail(new Error('the connection was closed'));
     destroyClient(this.#client);
     this.#subscriber?.then(destroyClient, () => undefined);
+  }
+
+  #onEvent(name: string, event: string): void {
+    this.changes.notify();
+    this.#events.delete(name);
+    this.#events.set(name, { event, count: this.changes.count });
+    for (const oldest of this.#events.keys()) {
+      if (this.#events.size <= MAX_EVENTS) break;
+      this.#events.delete(oldest);
+    }
   }
 
   async #queryNotifications(): Promise<boolean> {

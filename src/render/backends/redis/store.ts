@@ -1,7 +1,7 @@
 import { ConfetdError, messageOf } from '../../../lib/index.js';
 import { withoutUserinfo } from '../../../lib/text/index.js';
 import type { KeyStore, Listing } from '../relisting.js';
-import type { Subtree } from '../source.js';
+import type { DeletionCause, Subtree } from '../source.js';
 import { cleanKey } from '../subtree.js';
 import type { TlsProvider } from '../tls.js';
 import { isStarting, orAborted, RedisConnection, type RedisSpec } from './connection.js';
@@ -9,6 +9,12 @@ import { isStarting, orAborted, RedisConnection, type RedisSpec } from './connec
 /** Number of keys that one SCAN step examines, and that are read at a time. */
 const SCAN_COUNT = 1_000;
 const MAX_KEYS = 5_000_000;
+/** The keyspace notifications that say why a key is gone. FLUSHALL sends none. */
+const DELETIONS: ReadonlyMap<string | undefined, DeletionCause> = new Map([
+  ['del', 'deleted'],
+  ['hdel', 'deleted'],
+  ['expired', 'expired'],
+]);
 
 /**
  * Redis as confd reads it: a string is a key, and a hash is a directory of its fields; other types are ignored. With a
@@ -83,6 +89,12 @@ export class RedisStore implements KeyStore {
     return {
       keys,
       description: connection.node + pollingSuffix,
+      causeOfDeletion: (key) => {
+        // The key may be a field of a hash.
+        const hash = key.slice(0, key.lastIndexOf('/'));
+        const eventOf = (name: string) => connection.eventSince(before, this.#toRedisKey(name));
+        return DELETIONS.get(eventOf(key) ?? eventOf(hash));
+      },
       changed: watched ? (cancel) => connection.changes.after(before, cancel) : undefined,
     };
   }

@@ -4,7 +4,8 @@
  */
 
 import { clusterOf } from '../../../lib/index.js';
-import { ENVIRONMENT, inSubtree } from '../../backends/index.js';
+import { inSubtree } from '../../backends/index.js';
+import { backendOf, hasHistory } from '../../guards/index.js';
 import type { EntryWarning, GuardReason, MissingKeys } from './reasons.js';
 
 type Objection<Code extends GuardReason['code']> = Extract<GuardReason, { code: Code }> | undefined;
@@ -71,17 +72,6 @@ export function sourceBehind(input: SourceInput): Objection<'SourceBehind'> {
 
 function isOlderThanFile({ file, source }: SourceInput): boolean {
   return hasHistory(file.origin) && file.origin === source.origin && source.revision < file.revision;
-}
-
-/** Whether a source's revisions continue from one process to the next, so that a lower one is older. */
-export function hasHistory(origin: string): boolean {
-  // A cluster's ID has no colon. The revisions of `file:…`, `redis:…` and the like start anew in each process.
-  return origin !== '' && origin !== ENVIRONMENT && !origin.includes(':');
-}
-
-/** The name of a source's backend; undefined for a store with a history. */
-export function backendOf(origin: string): string | undefined {
-  return hasHistory(origin) ? undefined : origin.split(':')[0];
 }
 
 export interface CountInput {

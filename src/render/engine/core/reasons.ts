@@ -37,11 +37,12 @@ export interface ReloadLoop {
 export type GuardReason =
   /** `until` is in Unix milliseconds. `all`: the pause is that of all files. */
   | { readonly code: 'Paused'; readonly until?: number | undefined; readonly all: boolean }
-  /** `min_entries` */
+  /** `min_entries`. `held` is set for a hook: the number of changes that are held back. */
   | {
       readonly code: 'TooFewKeys';
       readonly count: number;
       readonly minimum: number;
+      readonly held?: number;
       readonly keys: readonly string[];
     }
   /** `refuse_empty` */
@@ -80,6 +81,8 @@ export interface MissingKeys {
    * keys being deleted. `expired`: the `for_each` item is gone because all of its leases have expired.
    */
   readonly kind: 'emptyStore' | 'onlyOwnKeys' | 'emptyEntry' | 'emptyList' | 'vanished' | 'expired';
+  /** Set for a hook: the number of changes that are held back. */
+  readonly held?: number;
   /** The names concerned. */
   readonly keys: readonly string[];
 }

@@ -1,6 +1,7 @@
 import { ConfetdError } from '../../../lib/index.js';
 import { type Clock, isLogged, type Log } from '../../../lib/io/index.js';
 import type { Mirror } from '../../backends/index.js';
+import { countKeys } from '../../guards/index.js';
 import { isPem } from '../certificates/pem.js';
 import { validityOf } from '../certificates/problems.js';
 import type { Pauses } from '../controller/pauses.js';
@@ -24,7 +25,7 @@ import type { Activity } from '../status/events.js';
 import { skippedWarning } from '../status/skipped.js';
 import { isDrift } from './drift.js';
 import type { Stamp } from './file-renderer.js';
-import { countKeys, entriesRead, type KeyLookups } from './key-guard.js';
+import { entriesRead, type KeyLookups } from './key-guard.js';
 import { type KeySnapshot, keysOf, retainedKeys } from './snapshot.js';
 import { validate } from './validate.js';
 import { keyCountOf } from './visible-keys.js';

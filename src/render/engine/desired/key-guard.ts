@@ -1,19 +1,17 @@
-import {
-  ENVIRONMENT,
-  type History,
-  inSubtrees,
-  type LayerKeys,
-  Mirror,
-  outermostSubtrees,
-  textPrefix,
-  variableFor,
-} from '../../backends/index.js';
+import { ENVIRONMENT, type History, inSubtrees, Mirror, variableFor } from '../../backends/index.js';
 import type { Resource } from '../../confdir/index.js';
+import {
+  backendOf,
+  countKeys,
+  entryIn,
+  entryName,
+  hasHistory,
+  hasKeys,
+  populatedIn,
+} from '../../guards/index.js';
 import type { Dependencies, SkippedKey } from '../../template/index.js';
 import {
   absentKeys,
-  backendOf,
-  hasHistory,
   type KeyUse,
   keysMissing,
   overlaps,
@@ -136,10 +134,7 @@ export class KeyGuard {
       for (const subtree of populatedEntries(keys, resource)) this.#everPopulated.add(subtree);
     this.#epoch = keys.epoch;
     this.#warnings = this.#warningsOf(record, lookups, isEdited);
-    const populated = keys.layers.flatMap((layer) =>
-      read.filter((subtree) => hasKeys(layer, subtree)).map((subtree) => entryIn(layer, keys, subtree)),
-    );
-    return { ...this.#warnings, populated };
+    return { ...this.#warnings, populated: populatedIn(keys, read) };
   }
 
   /** Warns if a file is about to be replaced after the last of its keys, or of one entry of `keys`, was deleted. */
@@ -199,7 +194,7 @@ export class KeyGuard {
       if (lost.length === 0 || origin === ENVIRONMENT) continue;
       if (hasHistory(origin) && (await this.#existedAt(origin, lost, this.#upToDateAt || applied.revision)))
         continue;
-      return { origin, entries: lost.map((subtree) => (textPrefix(subtree) ?? subtree) || '/') };
+      return { origin, entries: lost.map(entryName) };
     }
     return undefined;
   }
@@ -285,17 +280,6 @@ export function entriesRead(lookups: KeyLookups): readonly string[] {
   });
 }
 
-/** Counts the keys in the subtrees, up to `limit`. */
-export function countKeys(keys: LayerKeys, subtrees: readonly string[], limit: number): number {
-  let count = 0;
-  for (const subtree of outermostSubtrees(subtrees)) {
-    if (count >= limit) break;
-    if (subtree !== '' && keys.get(subtree) !== undefined) count++;
-    keys.scan(subtree === '' ? '' : (textPrefix(subtree) ?? `${subtree}/`), () => ++count < limit);
-  }
-  return count;
-}
-
 /** The directories that the render has listed or searched, whether they exist or not. */
 function* listedDirectories({ resource, dependencies }: KeyLookups): Generator<string> {
   if (dependencies === undefined) return;
@@ -329,17 +313,8 @@ function emptyLists(
   return empty.slice(0, MAX_LISTS);
 }
 
-/** How a record names an entry of `keys` in one layer. The store's entries keep their names if layers are added. */
-function entryIn(layer: LayerKeys, keys: Mirror, subtree: string): string {
-  return layer.origin === keys.origin ? subtree : `${layer.origin} ${subtree}`;
-}
-
 function populatedEntries(keys: Mirror, { subtrees }: Resource): readonly string[] {
   return subtrees.filter((subtree) => hasKeys(keys, subtree));
-}
-
-function hasKeys(keys: LayerKeys, subtree: string): boolean {
-  return countKeys(keys, [subtree], 1) > 0;
 }
 
 /** Whether the template reads keys, and has found none of them. */

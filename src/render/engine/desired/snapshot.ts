@@ -1,5 +1,5 @@
 import { type Change, inSubtree, type Mirror } from '../../backends/index.js';
-import type { Outage } from '../core/lease-guard.js';
+import type { Outage } from '../../guards/index.js';
 import type { KeyLookups } from './key-guard.js';
 
 /** The keys at one revision, and the expired keys that files keep at that revision. It never changes. */

@@ -1,6 +1,6 @@
 import { type Mirror, outermostSubtrees, type Pair, textPrefix } from '../../backends/index.js';
 import type { Resource } from '../../confdir/index.js';
-import { hasHistory } from '../core/guards.js';
+import { hasHistory } from '../../guards/index.js';
 import type { FileVersion } from '../core/record.js';
 
 /** Keys are counted for each render, so the count stops here. */

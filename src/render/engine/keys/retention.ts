@@ -2,7 +2,7 @@ import * as v from 'valibot';
 import { Mutex, messageOf } from '../../../lib/index.js';
 import type { Clock, Log } from '../../../lib/io/index.js';
 import type { ChangeBatch, Snapshot } from '../../backends/index.js';
-import { type KeyReaders, LeaseGuard, type Outage } from '../core/lease-guard.js';
+import { type KeyReaders, LeaseGuard, type Outage } from '../../guards/index.js';
 import type { StateDirectory } from '../disk/state-directory.js';
 
 /** Name of the file in the state directory. */

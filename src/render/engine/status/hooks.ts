@@ -3,8 +3,15 @@ import type {
   RenderStatusResponse,
   RenderWaitResponse,
 } from '../../../proto/generated/render.js';
-import { inSubtrees } from '../../backends/index.js';
-import type { HookOutcome, HookReport, HookRun, HookState } from '../../hooks/index.js';
+import { backendOf } from '../../guards/index.js';
+import {
+  type HookBlock,
+  type HookOutcome,
+  type HookReport,
+  type HookRun,
+  type HookState,
+  isHookKey,
+} from '../../hooks/index.js';
 import type { Reason, Warning } from '../core/reasons.js';
 import { stateOf } from '../core/status.js';
 import { encodeReason, encodeState, encodeStatus } from './encode.js';
@@ -25,7 +32,7 @@ export function withHooks(files: RenderStatusResponse, reports: readonly HookRep
 function encodeHook(report: HookReport): HookStatus {
   const { hook, state, deliveredRevision, wantedRevision, backlog, lastRun, totals } = report;
   const status = {
-    reason: reasonOf(state),
+    reason: reasonOfHook(report),
     warnings: warningsOf(lastRun),
     appliedRevision: deliveredRevision,
     retryAt: state.is === 'Failed' ? state.retryAt : undefined,
@@ -35,6 +42,7 @@ function encodeHook(report: HookReport): HookStatus {
     name,
     status: encodeStatus(status, name),
     subtrees: [...subtrees],
+    patterns: [...(hook.patterns ?? [])],
     wantedRevision,
     backlog,
     ...totals,
@@ -47,8 +55,9 @@ export function withHookOutcomes(
   outcomes: readonly HookOutcome[],
 ): RenderWaitResponse {
   const problemsWith = (wanted: HookOutcome['outcome']) =>
-    outcomes.flatMap(({ outcome, report: { hook, state } }) => {
-      const reason = outcome === wanted ? reasonOf(state) : undefined;
+    outcomes.flatMap(({ outcome, report }) => {
+      const { hook } = report;
+      const reason = outcome === wanted ? reasonOfHook(report) : undefined;
       if (reason === undefined) return [];
       return [
         { dest: hook.name, state: encodeState(stateOf(reason)), reason: encodeReason(reason, hook.name) },
@@ -60,7 +69,7 @@ export function withHookOutcomes(
   return {
     ...files,
     unread: files.unread && readers.length === 0,
-    unreadKeys: files.unreadKeys.filter((key) => !readers.some(({ subtrees }) => inSubtrees(subtrees, key))),
+    unreadKeys: files.unreadKeys.filter((key) => !readers.some((hook) => isHookKey(hook, key))),
     timedOut: files.timedOut || outcomes.some(({ outcome }) => outcome === 'aborted'),
     problems: [...files.problems, ...problemsWith('failed')],
     notices: [...files.notices, ...problemsWith('failedEarlier')],
@@ -83,6 +92,23 @@ export function hookEvent({ hook: { name }, state }: HookReport, run: HookRun | 
       retryInMs: retryAt && retryAt - run.at,
     },
   };
+}
+
+/** A block takes precedence over runs for other keys, unless they fail. */
+function reasonOfHook({ hook, state, block }: HookReport): Reason | undefined {
+  const own = reasonOf(state);
+  return block === undefined || !['UpToDate', 'Pending'].includes(stateOf(own))
+    ? own
+    : reasonOfBlock(block, hook);
+}
+
+function reasonOfBlock(block: HookBlock, { minEntries = 0, subtrees, patterns }: HookReport['hook']): Reason {
+  if (block.kind === 'expiring')
+    return { code: 'HookWaiting', detail: 'a lease has ended, and others may follow' };
+  const { kind, paths, origin, held, count } = block;
+  return kind === 'tooFew'
+    ? { code: 'TooFewKeys', count, minimum: minEntries, keys: patterns ?? subtrees, held }
+    : { code: 'KeysMissing', kind, keys: paths, backend: backendOf(origin), held };
 }
 
 function reasonOf(state: HookState): Reason | undefined {

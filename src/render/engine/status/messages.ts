@@ -1,4 +1,5 @@
 import { describeExit, type Exit } from '../../../lib/subprocess/index.js';
+import { plural } from '../../../lib/text/index.js';
 import type {
   CertificateProblem,
   KeyProblem,
@@ -39,7 +40,7 @@ export function describeReason(reason: Reason | Warning, dest: string): string {
       return `paused${end}: confetctl render resume${reason.all ? '' : ` ${dest}`} ends it`;
     }
     case 'TooFewKeys':
-      return `${reason.count} of at least ${reason.minimum} entries (min_entries) under ${reason.keys.join(', ') || '/'}: ${dest} is left as it is`;
+      return `${reason.count} of at least ${reason.minimum} entries (min_entries) under ${reason.keys.join(', ') || '/'}: ${reason.held === undefined ? `${dest} is left as it is` : heldText(reason.held, dest)}`;
     case 'EmptyOutput':
       return `the text is empty (refuse_empty): ${dest} is left as it is`;
     case 'CertificateInvalid':
@@ -210,7 +211,7 @@ function certificateText(problem: CertificateProblem | KeyProblem): string {
 }
 
 function missingKeysText(
-  { kind, keys, backend }: Extract<Reason, { code: 'KeysMissing' }>,
+  { kind, keys, backend, held }: Extract<Reason, { code: 'KeysMissing' }>,
   dest: string,
 ): string {
   const accept = acceptAdvice(dest, backend);
@@ -226,10 +227,22 @@ function missingKeysText(
     case 'emptyList':
       return unknown(`its template finds no valid key in ${keys.join(', ')}`, 'one in each list');
     case 'expired':
+      if (held !== undefined) return `${outageText(keys)}: ${heldText(held, dest)}`;
       return `${outageText(keys)}: ${dest} isn't removed. If they are gone for good, run confetctl render accept ${dest}`;
-    case 'vanished':
-      return `its keys under ${keys.join(', ')} are gone, but weren't seen being deleted, so ${storeText(backend)} may have lost its data: ${dest} is kept until they are back. If they were deleted on purpose, ${accept}`;
+    case 'vanished': {
+      const kept = held === undefined ? `${dest} is kept until they are back` : heldText(held);
+      return `its keys under ${keys.join(', ')} are gone, but weren't seen being deleted, so ${storeText(backend)} may have lost its data: ${kept}. If they were deleted on purpose, ${accept}`;
+    }
   }
+}
+
+/** What a guard does for a hook. With its name, also how to end that. */
+function heldText(held: number, hook?: string): string {
+  const what =
+    held === 0 ? "it isn't told" : `${plural(held, 'change')} ${held === 1 ? 'is' : 'are'} held back`;
+  const advice =
+    hook === undefined ? '' : `. If they are gone for good, run confetctl render accept '${hook}'`;
+  return `${what} until the keys are back${advice}`;
 }
 
 function deletedKeysText({ keys, backend }: Extract<Warning, { code: 'KeysDeleted' }>, dest: string): string {

@@ -6,6 +6,25 @@ import { problems, root, template, useDirectory, write } from './temporary-confd
 useDirectory();
 
 describe('a hook', () => {
+  it('takes patterns in keys, and follows the directories in which they search', async () => {
+    await write('a.toml', '[[hook]]\ncommand = "c"\nprefix = "/p[1]"\nkeys = ["/s/*/cert", "b/*", "c?"]');
+    expect((await load(root)).hooks).toMatchObject([
+      {
+        subtrees: ['/p[1]/s', '/p[1]/b', '/p[1]'],
+        patterns: ['/p\\[1]/s/*/cert', '/p\\[1]/b', '/p\\[1]/c?'],
+      },
+    ]);
+  });
+
+  it('refuses a malformed pattern, and a template warns of any', async () => {
+    await write('a.toml', '[[hook]]\ncommand = "c"\nkeys = ["/s/["]');
+    await write('web.toml', template('keys = ["/s/*/cert"]'));
+    expect((await load(root)).problems).toMatchObject([
+      { severity: 'error', message: expect.stringContaining('syntax error in pattern') },
+      { severity: 'warning', message: expect.stringContaining('write "/s", and use the pattern in gets') },
+    ]);
+  });
+
   it('can be in a file of its own or next to a template', async () => {
     await write(
       'web.toml',

@@ -1,18 +1,25 @@
 import { expect, test } from 'vitest';
-import type { Pair } from '../../../../src/render/backends/source.js';
+import type { ChangeBatch, Pair, Snapshot } from '../../../../src/render/backends/source.js';
 import type { Checkpoint } from '../../../../src/render/hooks/checkpoints.js';
-import { HookFeed, toHookBatch } from '../../../../src/render/hooks/feed.js';
+import { HookFeed } from '../../../../src/render/hooks/feed.js';
+import type { HookBatch } from '../../../../src/render/hooks/input.js';
+import { isHookKey } from '../../../../src/render/hooks/keys.js';
 
 const pair = (key: string, value: string, modRevision: number): Pair => ({ key, value, modRevision });
 
 function setup(canResume: boolean, start?: Checkpoint) {
   const seen: string[] = [];
-  const feed = new HookFeed({
-    subtrees: ['/a'],
-    start,
-    canResume,
-    onBatch: ({ gap, events }) => seen.push(...(gap ? [gap.cause] : []), ...events.map(({ key }) => key)),
-  });
+  const inner = new HookFeed({ keys: { subtrees: ['/a'] }, start, canResume });
+  const record = (batch?: HookBatch) =>
+    seen.push(...(batch?.gap ? [batch.gap.cause] : []), ...(batch?.events ?? []).map(({ key }) => key));
+  const feed = {
+    snapshot: (snapshot: Snapshot) => record(inner.snapshot(snapshot)),
+    changes: (batch: ChangeBatch) => record(inner.changes(batch)),
+    newest: (revision: number) => record(inner.newest(revision)),
+    get checkpoint() {
+      return inner.checkpoint;
+    },
+  };
   const snapshot = (revision: number, ...pairs: Pair[]) => feed.snapshot({ origin: 'c', revision, pairs });
   const put = (key: string, revision: number) =>
     feed.changes({
@@ -67,24 +74,16 @@ test('a store that was restored to an earlier revision is a gap, and its next ch
   expect(seen).toEqual(['replaced', '/a/6']);
 });
 
-test('toHookBatch keeps only the changes in the hook’s subtrees', () => {
-  const changes = [
-    { type: 'put', pair: { key: '/a/x', value: '1', modRevision: 5 } },
-    { type: 'put', pair: { key: '/ab', value: '2', modRevision: 5 } },
-    { type: 'delete', key: '/a', modRevision: 6 },
-  ] as const;
-  expect(toHookBatch({ revision: 6, changes }, ['/a'])).toEqual({
-    revision: 6,
-    events: [
-      { type: 'put', key: '/a/x', value: '1', modRevision: 5 },
-      { type: 'delete', key: '/a', value: '', modRevision: 6 },
-    ],
-  });
-});
-
-test('a hook on all keys doesn’t get confetd’s own', () => {
-  const changes = [{ type: 'put', pair: pair('/_confetd/hooks/positions/a', '', 5) }] as const;
-  expect(toHookBatch({ revision: 5, changes }, ['']).events).toEqual([]);
+test.each([
+  [{ subtrees: ['/a'] }, ['/a', '/a/x', 'a/x'], ['/ab']],
+  [{ subtrees: [''] }, ['/a'], ['/_confetd/hooks/positions/a']],
+  [
+    { subtrees: ['/s'], patterns: ['/s/*/cert'] },
+    ['/s/a/cert', 's/a/cert/chain'],
+    ['/s/a', '/s/a/certs', '/s/a/b/cert'],
+  ],
+])('a hook with %j gets %j, but not %j', (keys, own, others) => {
+  expect([...own, ...others].filter((key) => isHookKey(keys, key))).toEqual(own);
 });
 
 test('other keys at the same revision are a gap: the store was restored', () => {

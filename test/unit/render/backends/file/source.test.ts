@@ -276,6 +276,7 @@ describe('a subscription to files', () => {
         { type: 'put', pair: { key: '/b', value: '3', modRevision: 2 } },
         { type: 'put', pair: { key: '/c', value: '4', modRevision: 2 } },
       ],
+      deletions: new Map(),
       committedAtMs: undefined,
     });
     expect(some.events[1]).toMatchObject({ revision: 2, changes: [] });

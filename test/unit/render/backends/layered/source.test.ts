@@ -4,6 +4,7 @@ import { LayeredSource } from '../../../../../src/render/backends/layered/source
 import { LayerStack, withStoreChanges } from '../../../../../src/render/backends/layered/stack.js';
 import type { Change, Source, SourceListener } from '../../../../../src/render/backends/source.js';
 import { HookFeed } from '../../../../../src/render/hooks/feed.js';
+import type { HookBatch } from '../../../../../src/render/hooks/input.js';
 import { withKeys } from '../../../../../src/render/preview/proposal.js';
 import { type ManualSource, sourceOf } from '../../engine/rig.js';
 
@@ -199,17 +200,16 @@ describe('a subscription', () => {
 it('a hook gets the changes of all layers once, and keeps the position of the store', () => {
   const [defaults, store] = [local({ '/a': '1', '/b': '1', '/s': 'default' }), sourceOf({ '/s': '1' }, 5)];
   const events: string[] = [];
-  const feed = new HookFeed({
-    subtrees: [''],
-    start: undefined,
-    canResume: true,
-    onBatch: (batch) =>
-      events.push(...batch.events.map(({ type, key }) => `${type} ${key}`), ...(batch.gap ? ['gap'] : [])),
-  });
+  const feed = new HookFeed({ keys: { subtrees: [''] }, start: undefined, canResume: true });
+  const record = (batch?: HookBatch) =>
+    events.push(
+      ...(batch?.events ?? []).map(({ type, key }) => `${type} ${key}`),
+      ...(batch?.gap ? ['gap'] : []),
+    );
   new LayeredSource([defaults, store], store).subscribe([''], {
-    snapshot: (snapshot) => feed.snapshot(snapshot),
-    changes: (batch) => feed.changes(batch),
-    newest: (revision) => feed.newest(revision),
+    snapshot: (snapshot) => record(feed.snapshot(snapshot)),
+    changes: (batch) => record(feed.changes(batch)),
+    newest: (revision) => record(feed.newest(revision)),
     connected() {},
     disconnected() {},
   });

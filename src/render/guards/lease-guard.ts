@@ -1,7 +1,6 @@
-import { compileGlob } from '../../../lib/index.js';
-import type { Change, ChangeBatch, Pair, PairLease, Snapshot } from '../../backends/index.js';
-import { cleanKey, isHiddenKey, keyOfChange } from '../../backends/index.js';
-import type { Dependencies } from '../../template/index.js';
+import { compileGlob } from '../../lib/index.js';
+import type { Change, ChangeBatch, Pair, PairLease, Snapshot } from '../backends/index.js';
+import { cleanKey, isHiddenKey, keyOfChange } from '../backends/index.js';
 
 /** All leased keys of a directory have expired within one TTL. The files in `dests` still see `pairs`. */
 export interface Outage {
@@ -13,11 +12,15 @@ export interface Outage {
   readonly dests: ReadonlySet<string>;
 }
 
-/** A file, and what its last render looked up. */
+/** A file and what its last render looked up, or a hook. */
 export interface KeyReader {
   readonly dest: string;
   readonly prefix: string;
-  readonly dependencies: Pick<Dependencies, 'directories' | 'patterns' | 'isAffectedBy'>;
+  readonly dependencies: {
+    readonly directories: Pick<ReadonlySet<string>, 'has'>;
+    readonly patterns: Iterable<string>;
+    isAffectedBy(key: string): boolean;
+  };
 }
 
 /** Returns the files among `dests`, or all, whose lookups are known. */
@@ -74,6 +77,10 @@ export class LeaseGuard {
   /** Never modified: it is another array after each change, and the same one otherwise. */
   get outages(): readonly Outage[] {
     return this.#outages;
+  }
+
+  get hasLeasedKeys(): boolean {
+    return this.#leased.size > 0;
   }
 
   /** Starts over. A snapshot doesn't show when or why keys have vanished, so it can only end outages. */

@@ -1,0 +1,32 @@
+// API 2 stores the key `foo` as `/foo`, whereas for API 3 these are two keys. Commands of both work without ETCDCTL_API,
+// so `set foo 1` and `get foo` would silently miss each other.
+
+import type { Client } from '../../../client/index.js';
+import { goQuote } from '../../output/text.js';
+import type { CliDeps } from '../deps.js';
+
+const SLASH = Buffer.from('/');
+
+/** The name under which `set` stores a key; undefined if that is the key itself. */
+export function withLeadingSlash(key: Buffer): Buffer | undefined {
+  return key.length === 0 || key[0] === SLASH[0] ? undefined : Buffer.concat([SLASH, key]);
+}
+
+export function otherKeyWarning(key: Buffer, other: Buffer, fact: string): string {
+  return `warning: ${goQuote(other)} ${fact}, which is another key than ${goQuote(key)}: set, update, mk and rm add a leading slash, whereas put, get, del and watch take a key as it is\n`;
+}
+
+/** For a command that hasn't found a key: warns if it exists with a leading slash added or removed. Never rejects. */
+export async function warnOfOtherSpelling(
+  client: Client,
+  key: Buffer,
+  deps: Pick<CliDeps, 'stderr'>,
+): Promise<void> {
+  const other = withLeadingSlash(key) ?? key.subarray(1);
+  if (other.length === 0) return;
+  // The user may have no permission to read it.
+  const found = await client
+    .range({ key: other, countOnly: true, serializable: true })
+    .catch(() => undefined);
+  if (found !== undefined && found.count > 0) await deps.stderr(otherKeyWarning(key, other, 'exists'));
+}

@@ -1,0 +1,50 @@
+import {
+  ENVIRONMENT,
+  type LayerKeys,
+  type Mirror,
+  outermostSubtrees,
+  textPrefix,
+} from '../backends/index.js';
+
+/** Whether a source's revisions continue from one process to the next, so that a lower one is older. */
+export function hasHistory(origin: string): boolean {
+  // A cluster's ID has no colon. The revisions of `file:…`, `redis:…` and the like start anew in each process.
+  return origin !== '' && origin !== ENVIRONMENT && !origin.includes(':');
+}
+
+/** The name of a source's backend; undefined for a store with a history. */
+export function backendOf(origin: string): string | undefined {
+  return hasHistory(origin) ? undefined : origin.split(':')[0];
+}
+
+/** Counts the keys in the subtrees, up to `limit`. */
+export function countKeys(keys: LayerKeys, subtrees: readonly string[], limit: number): number {
+  let count = 0;
+  for (const subtree of outermostSubtrees(subtrees)) {
+    if (count >= limit) break;
+    if (subtree !== '' && keys.get(subtree) !== undefined) count++;
+    keys.scan(subtree === '' ? '' : (textPrefix(subtree) ?? `${subtree}/`), () => ++count < limit);
+  }
+  return count;
+}
+
+export function hasKeys(keys: LayerKeys, subtree: string): boolean {
+  return countKeys(keys, [subtree], 1) > 0;
+}
+
+/** How a record names an entry of `keys` in one layer. The store's entries keep their names if layers are added. */
+export function entryIn(layer: LayerKeys, keys: Mirror, subtree: string): string {
+  return layer.origin === keys.origin ? subtree : `${layer.origin} ${subtree}`;
+}
+
+/** The entries of `keys` that have a key, in each layer, as {@link entryIn} names them. */
+export function populatedIn(keys: Mirror, subtrees: readonly string[]): readonly string[] {
+  return keys.layers.flatMap((layer) =>
+    subtrees.filter((subtree) => hasKeys(layer, subtree)).map((subtree) => entryIn(layer, keys, subtree)),
+  );
+}
+
+/** How a message names an entry of `keys`. */
+export function entryName(subtree: string): string {
+  return (textPrefix(subtree) ?? subtree) || '/';
+}

@@ -1,0 +1,15 @@
+import { compileGlob, RESERVED_DIRECTORY } from '../../lib/index.js';
+import { cleanKey, inSubtrees } from '../backends/index.js';
+import type { Hook } from '../confdir/index.js';
+
+export type HookKeys = Pick<Hook, 'subtrees' | 'patterns'>;
+
+/** Whether a hook gets the changes of a key. It never gets confetd's own keys, among which is its own position. */
+export function isHookKey({ subtrees, patterns }: HookKeys, key: string): boolean {
+  const name = cleanKey(key);
+  if (!inSubtrees(subtrees, name) || name.startsWith(RESERVED_DIRECTORY)) return false;
+  // Like any entry of `keys`, a pattern also selects everything below its matches.
+  const selects = (pattern: string): boolean =>
+    compileGlob(pattern).matches(name.split('/', pattern.split('/').length).join('/'));
+  return patterns?.some(selects) ?? true;
+}
