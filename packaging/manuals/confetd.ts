@@ -23,15 +23,27 @@ const TEMPLATE_WITHOUT_CONFD = section(
 const SUPERVISED_COMMAND = section(
   'A supervised command',
   paragraph(
-    'confetd can run a service as its child. Put the command after `--`, or into `[exec]` in confd.toml. It starts when every file is up to date, or is blocked but exists. When files change, it is signalled or restarted, at most once a second.',
+    'confetd can run a service as its child. Put the command after `--`, or into `[exec]` in confd.toml. It starts when every file is up to date, or is blocked but exists. If no keys arrive within `--timeout`, it starts with the files in place, provided that all exist and pass their checks.',
+  ),
+  paragraph(
+    'It is the service of all files that have neither `service` nor `reload_cmd`. When those change, it is signalled or restarted, at most once a second, and not with `--sync-only`. If it exits within a second of that, they are rolled back and it is started again. A signal proves no reload, so it leaves the files up to date with a warning.',
+  ),
+  paragraph(
+    'If standard input is a terminal, the command shares it, and gets Ctrl-C directly. Its descendants then take the place of its process group.',
   ),
   paragraph(
     'When either process exits, so does the other. confetd exits with the command’s exit code, or with 0 if the command dies of its `kill_signal`.',
   ),
   terms([
-    ['command', 'the command; required, unless given after `--`'],
-    ['reload_signal', 'sent when files have changed; `"none"` leaves the command alone; default: restart it'],
-    ['kill_signal', `ends the command; default ${EXEC_DEFAULTS.killSignal}`],
+    [
+      'command',
+      'the command; required, unless given after `--`. A text that only runs one program replaces its shell',
+    ],
+    [
+      'reload_signal',
+      'sent when files have changed: to the main process of a `service` that the command runs, or else to the command; `"none"` leaves the command alone; default: restart it',
+    ],
+    ['kill_signal', `sent to its process group to end it; default ${EXEC_DEFAULTS.killSignal}`],
     [
       'kill_timeout',
       `time until its process group gets SIGKILL; default ${formatDuration(EXEC_DEFAULTS.killTimeoutMs)}`,
@@ -61,7 +73,7 @@ const SIGNALS = section(
       'SIGTERM, SIGINT',
       'shuts down, and gives a running reload --shutdown-timeout. An interrupted reload stays due. A second signal ends confetd immediately',
     ],
-    [FORWARDED_SIGNALS.join(', '), 'forwarded to the supervised command'],
+    [FORWARDED_SIGNALS.join(', '), 'forwarded to the supervised command; SIGQUIT to its process group'],
   ]),
   paragraph('SIGUSR1 doesn’t open the inspector of Node.js: use `NODE_OPTIONS=--inspect`.'),
 );

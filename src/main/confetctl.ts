@@ -6,11 +6,17 @@ import { basename } from 'node:path';
 import { isatty } from 'node:tty';
 import type { CliDeps, CommandExit, Output } from '../cli/index.js';
 import { runConfetctl } from '../cli/index.js';
-import { givenEnvironment, systemCode } from '../lib/index.js';
+import { systemCode } from '../lib/index.js';
 import { importInitProcess, NodeClock, NodeRandom, nodeDns } from '../lib/node/index.js';
 import { importLinuxHost } from '../render/service/index.js';
 import { statusStream } from './adapters/status-stream.js';
 import { dropForeignVariables } from './own-environment.js';
+
+/** How etcdctl says why a program can't be run. */
+const GO_ERRORS: Readonly<Record<string, string>> = {
+  ENOENT: 'no such file or directory',
+  EACCES: 'permission denied',
+};
 
 const clock = new NodeClock();
 
@@ -33,7 +39,7 @@ const deps: CliDeps = {
   configDigest: async (confdir) =>
     (await import('../render/confdir/index.js')).requireConfigDigest(confdir, clock),
   serviceHost: async () => (await importLinuxHost()).linuxHost(clock),
-  services: async () => (await import('./adapters/service-deps.js')).serviceDeps,
+  services: async () => (await import('./adapters/service-deps.js')).loadServiceDeps(),
   execute,
   interruptSignal,
 };
@@ -66,18 +72,10 @@ async function execute(
   command: readonly string[],
   env: Readonly<Record<string, string>>,
 ): Promise<CommandExit> {
-  const { spawn } = await import('node:child_process');
-  const [program = '', ...args] = command;
-  return await new Promise((resolve) => {
-    const child = spawn(program, args, { stdio: 'inherit', env: { ...givenEnvironment(), ...env } });
-    child.once('error', (error) => {
-      const reason = systemCode(error) === 'ENOENT' ? 'no such file or directory' : error.message;
-      resolve({ failure: `fork/exec ${program}: ${reason}` });
-    });
-    child.once('exit', (code, signal) => {
-      resolve(code === null ? { signal: signal ?? 'unknown' } : { exitCode: code });
-    });
-  });
+  const exit = await (await import('../lib/subprocess/index.js')).runInForeground(command, env);
+  if (exit.failure === undefined) return exit;
+  const reason = GO_ERRORS[exit.code];
+  return { failure: reason === undefined ? exit.failure : `fork/exec ${command[0]}: ${reason}` };
 }
 
 function interruptSignal(): AbortSignal {

@@ -132,11 +132,11 @@ export class RunningCommand {
       streamFile: (path) => createReadStream(path),
       snapshots: async () => (await import('../../src/main/adapters/snapshot-files.js')).snapshotFiles,
       services: async () => {
-        const { serviceDeps } = await import('../../src/main/adapters/service-deps.js');
+        const { loadServiceDeps } = await import('../../src/main/adapters/service-deps.js');
         const onSignal = (listener: (signal: NodeJS.Signals) => void): void => {
           this.#signalled = listener;
         };
-        return { ...serviceDeps, onSignal };
+        return { ...(await loadServiceDeps()), onSignal };
       },
       configDigest: async (confdir) =>
         (await import('../../src/render/confdir/digest.js')).requireConfigDigest(confdir, new NodeClock()),

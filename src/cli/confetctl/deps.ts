@@ -1,6 +1,7 @@
 import type { HealthCheck, ProcessIdentity } from '../../fleet/index.js';
 import type { Clock, Dns, Random } from '../../lib/io/index.js';
-import type { Host, Probe, StartChild } from '../../render/service/index.js';
+import type { StartChild } from '../../lib/subprocess/index.js';
+import type { Host, Probe } from '../../render/service/index.js';
 import type { Output } from '../output/printer.js';
 import type { StatusStream } from '../progress.js';
 

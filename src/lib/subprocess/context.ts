@@ -1,6 +1,7 @@
 import { givenEnvironment } from '../masked-variables.js';
 import { shellQuote } from '../text/shell-quote.js';
 import { commandEnvironment, searchPath } from './environment.js';
+import { argvOf } from './shell.js';
 import type { CommandContext, CommandSpec, Credentials } from './types.js';
 
 /** Carries the script that sets the variables and the directory. Unlike arguments, it is hidden from other accounts. */
@@ -22,11 +23,7 @@ export function invocationOf(
   added: Readonly<Record<string, string>> | undefined,
   context: CommandContext | undefined,
 ): Invocation {
-  const args = context?.args ?? [];
-  const argv =
-    typeof spec === 'string'
-      ? ['/bin/sh', '-c', spec, ...(args.length > 0 ? ['/bin/sh', ...args] : [])]
-      : spec;
+  const argv = argvOf(spec, context?.args);
   if (context === undefined) return { argv, env: commandEnvironment(added) };
   const { credentials, variables, inheritsVariables, directory } = context;
   const PATH = searchPath(process.env.PATH);

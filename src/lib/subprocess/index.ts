@@ -1,13 +1,27 @@
 /**
- * Runs one command until it exits: a check, a reload or a hook. A run never rejects, keeps a bounded amount of output,
- * and kills the command's whole process group at a timeout. Start with run.ts.
+ * Runs the programs of users, all through execa (spawn.ts). A simple command that is given as text replaces its shell.
+ *
+ * - run.ts runs a command until it exits: a check, a reload or a hook. A run never rejects, keeps a bounded amount of
+ *   output, and kills the command's whole process group at a timeout.
+ * - child.ts starts a program that has this process's standard streams, such as the supervised command.
  */
 
+export {
+  type Child,
+  type ChildExit,
+  describeChildExit,
+  isEndedBy,
+  loadChildStarter,
+  runInForeground,
+  type StartChild,
+  shellExitCode,
+} from './child.js';
 export { dropPrivileges, invocationOf, isVariableName } from './context.js';
 export { commandEnvironment, fitsEnvironmentVariable, searchPath } from './environment.js';
 export { describeExit, type Exit } from './exit.js';
 export { killProcessGroup } from './process-group.js';
 export { commandRunner } from './run.js';
+export { loadSpawn } from './spawn.js';
 export {
   commandText,
   commandTitle,

@@ -6,18 +6,34 @@ import { type Clock, sleep } from '../io/clock.js';
 /** Delays between the checks of whether a process group has exited. */
 const POLL_BACKOFF: Backoff = { initialMs: 10, maxMs: 160 };
 
+/** Processes that are signalled together. */
+export interface ProcessSet {
+  signal(signal: NodeJS.Signals): void;
+  isRunning(): Promise<boolean>;
+}
+
+export function processGroup(leader: number): ProcessSet {
+  return { signal: (signal) => void signalGroup(leader, signal), isRunning: () => isRunning(leader) };
+}
+
 /**
  * Terminates a process group with SIGTERM, and with SIGKILL after `graceMs` if processes remain. Resolves when none of them
  * is running any more, or SIGKILL was sent.
  */
 export async function killProcessGroup(leader: number, graceMs: number, clock: Clock): Promise<void> {
-  const deadline = clock.monotonicMs() + graceMs;
   signalGroup(leader, 'SIGTERM');
+  await killAfter(processGroup(leader), graceMs, clock);
+}
+
+/** Waits for processes to exit, and sends SIGKILL if they haven't after `graceMs`. Resolves with whether it has. */
+export async function killAfter(processes: ProcessSet, graceMs: number, clock: Clock): Promise<boolean> {
+  const deadline = clock.monotonicMs() + graceMs;
   for (let polls = 0; clock.monotonicMs() < deadline; polls++) {
     await sleep(clock, Math.min(backoffMs(polls, POLL_BACKOFF), deadline - clock.monotonicMs()));
-    if (!(await isRunning(leader))) return;
+    if (!(await processes.isRunning())) return false;
   }
-  signalGroup(leader, 'SIGKILL');
+  processes.signal('SIGKILL');
+  return true;
 }
 
 /**

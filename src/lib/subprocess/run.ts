@@ -1,8 +1,4 @@
-import type { ChildProcess } from 'node:child_process';
-import { subscribe, unsubscribe } from 'node:diagnostics_channel';
-import { once } from 'node:events';
 import { Readable, type Writable } from 'node:stream';
-import type { Options } from 'execa';
 import { messageOf, systemCode } from '../errors.js';
 import { type Clock, unlessAborted, withTimeout } from '../io/clock.js';
 import { withChildStartLock } from '../node/child-start.js';
@@ -10,6 +6,7 @@ import { invocationOf } from './context.js';
 import type { Exit } from './exit.js';
 import { loadPipeCalls, OutputPipe } from './pipe.js';
 import { killProcessGroup } from './process-group.js';
+import { loadSpawn } from './spawn.js';
 import type { CommandOptions, CommandSpec, RunCommand } from './types.js';
 
 const MAX_OUTPUT_BYTES = 64 * 1024;
@@ -49,18 +46,15 @@ async function run(
   const [spawn, pipeCalls] = await Promise.all([loadSpawn(), loadPipeCalls()]);
   if (options.signal?.aborted === true) return { type: 'cancelled' };
   const { argv, env } = invocationOf(spec, options.env, options.context);
-  const [program = '', ...args] = argv;
   const pipe = new OutputPipe(pipeCalls, onOutput);
   let stdoutPipe: OutputPipe | undefined;
   try {
     const credentials = options.context?.credentials;
     if (credentials !== undefined) pipe.giveTo(credentials);
     const start = (stdout: number, stderr: number) =>
-      spawn(program, args, {
+      spawn(argv, {
         detached: true,
-        cleanup: false,
         env,
-        extendEnv: false,
         ...(options.uid !== undefined && { uid: options.uid }),
         ...(options.gid !== undefined && { gid: options.gid }),
         stdin: options.input === undefined ? 'ignore' : 'pipe',
@@ -125,40 +119,6 @@ function spawnFailure([program = '']: readonly string[], error: unknown): Exit {
   if (code === 'EACCES') return { type: 'notExecutable', program };
   if (code === 'E2BIG') return { type: 'tooLarge', program };
   return { type: 'notStarted', program, error: messageOf(error) };
-}
-
-/**
- * Starts a process. Its `pid` is undefined if that failed, and `failure` then resolves with the system's error. Throws for
- * invalid arguments.
- */
-type Spawn = (
-  program: string,
-  args: readonly string[],
-  options: Options,
-) => { readonly child: ChildProcess; readonly failure: () => Promise<unknown> };
-
-/** Loads execa on demand, because that takes 60 ms and many runs need no command. */
-async function loadSpawn(): Promise<Spawn> {
-  const { execa } = await import('execa');
-  return (program, args, options) => {
-    let created: ChildProcess | undefined;
-    const onCreated = (message: unknown): void => {
-      created = (message as { readonly process: ChildProcess }).process;
-    };
-    subscribe('child_process', onCreated);
-    try {
-      const child = execa(program, args, { ...options, reject: false });
-      return { child, failure: async () => (await child).cause };
-    } catch (error) {
-      if (created === undefined || created.pid !== undefined) throw error;
-      // If descriptors have run out, execa 9.6 throws a TypeError of its own and doesn't listen for the child's `error`
-      // event, which would crash this thread.
-      const event = once(created, 'error');
-      return { child: created, failure: async () => (await event)[0] };
-    } finally {
-      unsubscribe('child_process', onCreated);
-    }
-  };
 }
 
 /** Keeps the last bytes of a stream of chunks in bounded memory. */

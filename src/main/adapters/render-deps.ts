@@ -1,9 +1,17 @@
 import type { Clock, Log } from '../../lib/io/index.js';
 import type { RenderDeps } from '../../render/index.js';
-import { createServices, linuxHost } from '../../render/service/index.js';
+import { createServices, type Host, linuxHost, type Services } from '../../render/service/index.js';
 import { fileDeps } from './file-deps.js';
 
 /** The real implementations of the renderer's injected dependencies. */
 export function renderDeps(clock: Clock, log: Log): RenderDeps {
-  return { ...fileDeps(clock, log), services: createServices(linuxHost(clock)) };
+  return { ...fileDeps(clock, log), services: hostServices(clock) };
+}
+
+/** The services of this host. `command` says whether confetd runs one itself. */
+export function hostServices(
+  clock: Clock,
+  command: Pick<Host, 'startsCommand' | 'supervised'> = {},
+): Services {
+  return createServices({ ...linuxHost(clock), ...command });
 }

@@ -2,39 +2,35 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { RegisterDeps } from '../../cli/index.js';
 import { currentProcess, probeCheckFactory } from '../../fleet/index.js';
 import { NodeClock } from '../../lib/node/index.js';
+import { loadChildStarter } from '../../lib/subprocess/index.js';
 import type { ProcessInfo } from '../../render/service/index.js';
-import { childStarter, FORWARDED_SIGNALS, linuxProcesses } from '../../render/service/index.js';
+import { FORWARDED_SIGNALS, linuxProcesses } from '../../render/service/index.js';
 
 const SIGNALS = ['SIGTERM', 'SIGINT', 'SIGHUP', ...FORWARDED_SIGNALS] as const;
 
-const clock = new NodeClock();
-const start = childStarter(clock);
-
 /** The dependencies with which confetctl runs and checks a service on this machine. */
-export const serviceDeps: RegisterDeps = {
-  start(command) {
-    const child = start(command);
-    // The command runs in its own process group, so it would outlive this process. Only SIGKILL skips the listener.
-    const kill = (): void => void child.killProcessGroup(0);
-    process.on('exit', kill);
-    void child.exited.then(() => process.off('exit', kill));
-    return child;
-  },
-  check: probeCheckFactory(clock),
-  process: currentProcess(),
-  onSignal: (listener) => {
-    let hasSignal = false;
-    const forward = (signal: NodeJS.Signals): void => {
-      hasSignal = true;
-      listener(signal);
-    };
-    for (const signal of SIGNALS) process.on(signal, forward);
-    // After Ctrl-C, npx may exit before this process.
-    void npxExit().then(() => {
-      if (!hasSignal) forward('SIGTERM');
-    });
-  },
-};
+export async function loadServiceDeps(): Promise<RegisterDeps> {
+  const clock = new NodeClock();
+  return {
+    start: await loadChildStarter(clock),
+    check: probeCheckFactory(clock),
+    process: currentProcess(),
+    onSignal,
+  };
+}
+
+function onSignal(listener: (signal: NodeJS.Signals) => void): void {
+  let hasSignal = false;
+  const forward = (signal: NodeJS.Signals): void => {
+    hasSignal = true;
+    listener(signal);
+  };
+  for (const signal of SIGNALS) process.on(signal, forward);
+  // After Ctrl-C, npx may exit before this process.
+  void npxExit().then(() => {
+    if (!hasSignal) forward('SIGTERM');
+  });
+}
 
 const POLL_INTERVAL_MS = 1_000;
 /** npm names its process after its command line. */

@@ -8,9 +8,16 @@ import { fileDeps } from '../adapters/file-deps.js';
 export { renderOnce, terminal } from '../../render/index.js';
 
 /** Loads the code that reloads services, a fifth of the renderer, only if a resource has a service. */
-export async function depsFor(resources: readonly Resource[], clock: Clock, log: Log): Promise<RenderDeps> {
-  if (resources.some(({ service }) => service !== undefined))
-    return (await import('../adapters/render-deps.js')).renderDeps(clock, log);
+export async function depsFor(
+  resources: readonly Resource[],
+  startsCommand: boolean,
+  clock: Clock,
+  log: Log,
+): Promise<RenderDeps> {
+  if (resources.some(({ service }) => service !== undefined)) {
+    const { hostServices } = await import('../adapters/render-deps.js');
+    return { ...fileDeps(clock, log), services: hostServices(clock, { startsCommand }) };
+  }
   const services = (): never => {
     throw new ConfetdError('internal', 'no resource has a service');
   };

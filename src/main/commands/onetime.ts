@@ -60,11 +60,16 @@ async function renderAll(config: Config): Promise<number> {
     const store = storeOf(spec);
     if (store.type === 'etcdv3' && generation.resources.some(({ rollout }) => rollout !== undefined))
       rollouts = await (await import('./onetime-rollouts.js')).openRollouts(store, clock, log);
-    const deps = { ...(await depsFor(generation.resources, clock, log)), slots: rollouts?.slots };
+    const deps = { ...(await depsFor(generation.resources, hasCommand, clock, log)), slots: rollouts?.slots };
     const settings: OnceSettings = {
       templates: resolve(flags.confdir, 'templates'),
       stateDirectory: flags['state-dir'] === '' ? undefined : resolve(flags['state-dir']),
-      options: { ...renderOptions(flags), diffs: isTerminal, diffContext: flags['diff-context'] },
+      options: {
+        ...renderOptions(flags),
+        diffs: isTerminal,
+        diffContext: flags['diff-context'],
+        startsCommand: hasCommand,
+      },
       onEvent: terminal({ write, color, cwd: process.cwd() }),
       onActivity: progress.onActivity,
       lockTimeoutMs: flags.timeout,

@@ -42,7 +42,7 @@ async function runUntilStopped(mode: DaemonMode, context: DaemonContext): Promis
   try {
     const server = await startServer(mode, context);
     context.unit.setConflicts(() => server.conflicts());
-    renderer = context.flags['no-render'] ? undefined : createRenderer(server, context);
+    renderer = context.flags['no-render'] ? undefined : await createRenderer(server, context);
     if (context.flags['metrics-addr'] !== '' || metricsUrls(context.flags).length > 0)
       await (await import('./metrics.js')).serveMetrics(server, renderer, context);
     await waitUntilCaughtUp(server, context);

@@ -21,7 +21,7 @@ import { demoHint, pageHint } from './demo.js';
 import { localClientUrl } from './listeners.js';
 import { localAccessWarningListener } from './privilege-warnings.js';
 import type { DaemonServer } from './server.js';
-import { SupervisedCommand } from './supervised-command.js';
+import { createSupervisor } from './supervised-command.js';
 import { readyStatus } from './systemd.js';
 
 /**
@@ -29,19 +29,11 @@ import { readyStatus } from './systemd.js';
  * terminal, without starting it. The renderer is registered last, so it is closed first: a reload command that is still
  * running may need all the others.
  */
-export function createRenderer(server: DaemonServer, context: DaemonContext): RendererClient {
+export async function createRenderer(server: DaemonServer, context: DaemonContext): Promise<RendererClient> {
   const { config, flags, clock, log, lifecycle, isInteractive, progress, unit } = context;
   const { member } = server;
-  const command =
-    config.exec &&
-    lifecycle.add(
-      new SupervisedCommand(config.exec, {
-        clock,
-        log,
-        onExit: lifecycle.stop,
-        onStopped: lifecycle.replaceExitCode,
-      }),
-    );
+  const { exec } = config;
+  const supervised = exec && (await createSupervisor(exec, () => renderer.endOfReloads(), context));
   const { store, registrations, slots, hooks, reports, requests } = createFleetComponents(
     server,
     {
@@ -72,6 +64,8 @@ export function createRenderer(server: DaemonServer, context: DaemonContext): Re
     reportedAs: () => reports?.reportedAs ?? '',
     slots,
     hooks,
+    exec,
+    supervised,
     onExit: () => {
       reports?.changed();
       unit.changed();
@@ -79,7 +73,7 @@ export function createRenderer(server: DaemonServer, context: DaemonContext): Re
     onEvent: (event) => {
       show?.(event);
       warnIfOpen(event);
-      command?.onEvent(event);
+      if (event.type === 'complete') supervised?.start();
       reports?.changed();
       void requests?.start();
       unit.changed();

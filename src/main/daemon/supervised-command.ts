@@ -1,51 +1,38 @@
-import type { Clock, Log } from '../../lib/io/index.js';
-import { NodeRandom } from '../../lib/node/index.js';
-import type { RenderEvent } from '../../render/index.js';
-import type { ExecSettings } from '../../render/service/index.js';
-import { childStarter, FORWARDED_SIGNALS, Supervisor, shellExitCode } from '../../render/service/index.js';
+import { isatty } from 'node:tty';
+import { withTimeout } from '../../lib/io/index.js';
+import { isEndedBy, loadChildStarter, shellExitCode } from '../../lib/subprocess/index.js';
+import { type ExecSettings, FORWARDED_SIGNALS, Supervisor } from '../../render/service/index.js';
+import type { DaemonContext } from './context.js';
 
-export interface SupervisedCommandDeps {
-  readonly clock: Clock;
-  readonly log: Log;
-  /** Called if the command exits by itself. */
-  readonly onExit: (exitCode: number) => void;
-  /** Called if the daemon has stopped the command, unless that simply died of its `kill_signal`. */
-  readonly onStopped: (exitCode: number) => void;
-}
+/** Beyond its `kill_timeout`: how long a rollback may take to start a command again that has exited. */
+const MAX_ROLLBACK_MS = 60_000;
 
-/** Connects the command after `--`, or that of `[exec]`, to the renderer's events and to this process's signals. */
-export class SupervisedCommand {
-  readonly #supervisor: Supervisor;
-  readonly #killSignal: NodeJS.Signals;
-  readonly #onStopped: SupervisedCommandDeps['onStopped'];
-  readonly #kill = (): void => void this.#supervisor.kill();
-  readonly #forward = (signal: NodeJS.Signals): void => this.#supervisor.signal(signal);
-
-  constructor(settings: ExecSettings, { clock, log, onExit, onStopped }: SupervisedCommandDeps) {
-    this.#killSignal = settings.killSignal;
-    this.#onStopped = onStopped;
-    this.#supervisor = new Supervisor(settings, {
-      clock,
-      log,
-      random: new NodeRandom(),
-      start: childStarter(clock),
-    });
-    void this.#supervisor.exited.then((exit) => onExit(shellExitCode(exit)));
-    for (const signal of FORWARDED_SIGNALS) process.on(signal, this.#forward);
-    // The command runs in its own process group, so it would outlive this process. Only SIGKILL skips the listener.
-    process.on('exit', this.#kill);
-  }
-
-  onEvent({ type }: RenderEvent): void {
-    if (type === 'complete') this.#supervisor.start();
-    else if (type === 'applied' || type === 'pruned') this.#supervisor.changed();
-  }
-
-  /** Stops the command gracefully. */
-  async close(): Promise<void> {
-    const exit = await this.#supervisor.stop();
-    if (exit !== undefined && exit.signal !== this.#killSignal) this.#onStopped(shellExitCode(exit));
-    process.off('exit', this.#kill);
-    for (const signal of FORWARDED_SIGNALS) process.off(signal, this.#forward);
-  }
+/**
+ * Ties the command after `--`, or that of `[exec]`, to this process: to its signals, its shutdown and its exit code.
+ * `endOfReloads` is that of the renderer.
+ */
+export async function createSupervisor(
+  settings: ExecSettings,
+  endOfReloads: () => Promise<void>,
+  { clock, log, lifecycle }: DaemonContext,
+): Promise<Supervisor> {
+  const supervisor = new Supervisor(settings, {
+    log,
+    start: await loadChildStarter(clock, { sharesTerminal: isatty(0) }),
+    // A renderer that isn't running has no reloads.
+    endOfReloads: () =>
+      withTimeout(clock, settings.killTimeoutMs + MAX_ROLLBACK_MS, endOfReloads()).catch(() => {}),
+  });
+  void supervisor.exited.then((exit) => lifecycle.stop(shellExitCode(exit)));
+  const forward = (signal: NodeJS.Signals): void => void supervisor.signal(signal);
+  for (const signal of FORWARDED_SIGNALS) process.on(signal, forward);
+  lifecycle.add({
+    async close() {
+      const exit = await supervisor.stop();
+      if (exit !== undefined && !isEndedBy(settings.killSignal, exit))
+        lifecycle.replaceExitCode(shellExitCode(exit));
+      for (const signal of FORWARDED_SIGNALS) process.off(signal, forward);
+    },
+  });
+  return supervisor;
 }

@@ -87,7 +87,7 @@ export const DAEMON_FLAGS = {
     'exit at startup if conf.d or a template has a problem; with --onetime, any warning is a failure',
   ),
   timeout: flag.seconds(
-    'how long --onetime waits for the backend, and for another confetd that uses its files',
+    'how long --onetime waits for the backend, and for another confetd that uses its files; how long a supervised command waits for the keys',
     10,
     {
       // The name of this flag in the fork abtreece/confd.

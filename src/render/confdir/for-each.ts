@@ -59,7 +59,9 @@ export function itemNameError(
   key: string,
 ): string | undefined {
   const { dest, forEach, checkCmd, verifyCmd, reloadCmd, service } = resource;
-  const hasCommands = (checkCmd ?? verifyCmd ?? reloadCmd ?? service) !== undefined;
+  // The supervised command is never given the names of files.
+  const recipe = service?.isSupervised === true ? undefined : service;
+  const hasCommands = (checkCmd ?? verifyCmd ?? reloadCmd ?? recipe) !== undefined;
   const levels = forEach?.glob.split('/') ?? [''];
   // A level without wildcards is the operator's own text.
   const names = key.split('/').filter((part, index) => part !== levels[index] || /[*?[\\]/.test(part));

@@ -14,7 +14,7 @@
 
 export { CONFD_DIRECTORY, CONFETD_DIRECTORY, defaultDirectory } from './default-directory.js';
 export { configDigest, requireConfigDigest } from './digest.js';
-export { readExec } from './exec.js';
+export { readExec, withSupervisedCommand } from './exec.js';
 export { instantiate, itemNameError, watchedSubtrees } from './for-each.js';
 export { type KeyMatching, PREFIX_MODES } from './keys.js';
 export {

@@ -139,10 +139,11 @@ async function run(
   for (const file of managed) if (controller.isPruned(file)) await definitions.prune(file.dest);
 
   const files = managed.map((file) => summarize(file, controller.scheduleOf(file)));
-  const { strict } = parts.options;
+  const { strict, startsCommand } = parts.options;
   // `--sync-only` is the user's own choice here, so it doesn't count as a check that couldn't run.
   const fatal = managed.flatMap((file) =>
     [...file.warnings, ...changeWarnings(file, controller.scheduleOf(file).health, false)]
+      .filter(({ code }) => !(startsCommand && code === 'NotRunning'))
       .filter(({ code }) => isFailure(caveatOf(code) ?? 'warning', { strict }))
       .map((warning) => ({ dest: file.dest, warning })),
   );

@@ -13,6 +13,8 @@ export interface RenderOptions {
   readonly skipsUnavailable: boolean;
   /** Replaces files that are blocked because of their source. */
   readonly acceptSource: boolean;
+  /** A command starts once the files are there. Until then, it is no surprise that a service isn't running. */
+  readonly startsCommand: boolean;
 }
 
 export const DEFAULT_OPTIONS: RenderOptions = {
@@ -23,6 +25,7 @@ export const DEFAULT_OPTIONS: RenderOptions = {
   diffContext: 3,
   skipsUnavailable: false,
   acceptSource: false,
+  startsCommand: false,
 };
 
 /**

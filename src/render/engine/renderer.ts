@@ -20,6 +20,7 @@ import { Loader } from './config/loader.js';
 import { type ConfdCopy, SavedConfiguration } from './config/saved-configuration.js';
 import { Templates } from './config/templates.js';
 import { Controller } from './controller/controller.js';
+import { problemOfFilesInPlace } from './controller/last-good.js';
 import { groupKeyOf } from './controller/members.js';
 import type { ReloadGroup } from './controller/reload-group.js';
 import { TimerQueue } from './controller/timer-queue.js';
@@ -56,6 +57,8 @@ export interface RendererSettings {
   /** If false, a changed template is loaded only with the next generation, not before it is rendered. */
   readonly watchFiles?: boolean;
   readonly options?: Partial<RenderOptions>;
+  /** How long a supervised command waits for the keys, before it may start with the files in place. Undefined without one. */
+  readonly keysTimeoutMs?: number | undefined;
   /** Called for each event. Must not throw. */
   readonly onEvent?: (event: RenderEvent) => void;
 }
@@ -72,7 +75,7 @@ const JITTER = 0.1;
 /** Number of templates compiled in one iteration of the event loop, and of records written at the same time. */
 const CONCURRENCY = 16;
 /** The keys of the renderer's own timers. */
-const TIMERS = { resync: {}, poll: {}, templates: {}, pauses: {} };
+const TIMERS = { resync: {}, poll: {}, templates: {}, pauses: {}, keys: {} };
 
 /**
  * The renderer of a daemon. It connects the sources of change to the controller: the keys, conf.d, timers and the
@@ -186,6 +189,9 @@ export class Renderer {
     const { files, templates } = await this.#saved.load();
     this.#templates.restore(templates);
     this.#scheduleResync();
+    const { keysTimeoutMs } = this.#settings;
+    if (keysTimeoutMs !== undefined)
+      this.#after('keys', keysTimeoutMs, () => void this.#completeWithoutKeys());
     return files;
   }
 
@@ -227,6 +233,11 @@ export class Renderer {
   async idle(): Promise<void> {
     while (!this.#loader.isIdle || !this.#controller.isIdle || this.#poll !== undefined)
       await Promise.all([this.#loader.idle(), this.#controller.idle(), this.#poll]);
+  }
+
+  /** Resolves once the running reconciles of all services have ended. Later ones aren't waited for. */
+  async endOfReloads(): Promise<void> {
+    await Promise.all([...this.#controller.serviceGroups].map((group) => group.exclusively(async () => {})));
   }
 
   /** Looks at all destinations, so that later responses take edits into account. It repairs none: see {@link resync}. */
@@ -424,6 +435,30 @@ export class Renderer {
       this.#controller.onKeysChanged(event);
       this.#progress.update();
     }
+  }
+
+  /** Lets a supervised command start with the last good files if no keys have arrived. Tries again until one of both happens. */
+  async #completeWithoutKeys(reported?: string): Promise<void> {
+    const { log, reporter, expansion } = this.#parts;
+    const isNeeded = (): boolean =>
+      !this.#feed.loaded && !this.#loader.isEmpty && !this.#stopping.signal.aborted;
+    if (!isNeeded()) return;
+    await this.idle();
+    const problem =
+      this.#loader.generation === undefined
+        ? "conf.d hasn't been loaded"
+        : await problemOfFilesInPlace(this.#controller, expansion.parents, this.#parts);
+    if (!isNeeded()) return;
+    const { source } = this.#feed.state.fields;
+    const cause = `no keys have arrived from the source (${source}) within --timeout`;
+    if (problem === undefined) {
+      log.warn({ source }, `${cause}: the supervised command starts with the last good files`);
+      reporter.emit({ type: 'complete', revision: 0 });
+      return;
+    }
+    if (problem !== reported)
+      log.warn({ source }, `${cause}, and the supervised command waits for them: ${problem}`);
+    this.#after('keys', POLL_INTERVAL_MS, () => void this.#completeWithoutKeys(problem));
   }
 
   #currentKeys(): KeySnapshot {

@@ -325,8 +325,8 @@ export class Attempt {
     }
     // A restart can't be aborted, because nothing else would start the service.
     const restart = () => this.#start(poll, { unit, exitedPid: main.pid }, new AbortController().signal);
-    // systemd stops its units itself.
-    if (unit !== undefined) return restart();
+    // systemd stops its units itself, and so does the supervisor of the command.
+    if (unit !== undefined || (spec.reload === 'restart' && spec.isSupervised === true)) return restart();
     if (spec.reload === 'restart') await change.recordRestart?.();
     if (seesWorkers(spec)) this.#childrenBeforeReload = await host.processes.children(main.pid);
     const { ok, text, output, notified } = await this.#steps.record('reload', () => this.#sendReload(main));
@@ -450,7 +450,10 @@ export class Attempt {
       if (signal.aborted) return this.#result('unverified', STOPPING, { output, notified: true });
       state.hasCrashed = (await this.#find()).state === 'stopped';
       // A new file isn't rolled back merely because confetd has no way to start the service.
-      const canStart = unit !== undefined || (spec.startCmd !== undefined && !isInOtherContainer);
+      const canStart =
+        unit !== undefined ||
+        spec.isSupervised === true ||
+        (spec.startCmd !== undefined && !isInOtherContainer);
       const status = change.purpose === 'rollback' || canStart ? 'rejected' : 'stopped';
       return this.#result(status, reason, { output, notified: true });
     }

@@ -1,5 +1,6 @@
 import type { Clock, SendHttp } from '../../lib/io/index.js';
 import type { CommandContext, CommandSpec, Credentials, RunCommand } from '../../lib/subprocess/index.js';
+import type { SupervisedProgram } from './supervisor/program.js';
 
 /**
  * The operating system as services need it: processes, sockets, files and commands. Tests substitute a simulated host.
@@ -13,6 +14,10 @@ export interface Host {
   readonly sockets: Sockets;
   readonly files: HostFiles;
   readonly accounts: HostAccounts;
+  /** Whether confetd runs a command once the files are there, which may be any of the services. */
+  readonly startsCommand?: boolean;
+  /** That command, if confetd stays to supervise it. */
+  readonly supervised?: SupervisedProgram;
   /** Whether systemd manages the services of this host. */
   hasSystemd(): Promise<boolean>;
 }

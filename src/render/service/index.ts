@@ -11,8 +11,8 @@
  *
  * Start with `service.ts` and `types.ts`, then read `services.ts`, `plan.ts`, `activation.ts` and `attempt.ts` for a change, and `observer.ts` for
  * the time between changes. They reach the operating system through `host.ts`, which `linux/` implements. `check/` finds
- * the account, the variables and the arguments of a service, for every command that parses its files. `supervisor/` is
- * separate: it runs the child process of `[exec]`.
+ * the account, the variables and the arguments of a service, for every command that parses its files. `supervisor/` runs
+ * the command of `[exec]`, and makes it one more service.
  */
 
 export { UNIT_USER } from './check/context.js';
@@ -32,8 +32,8 @@ export { findMatches } from './regex-search.js';
 export { loadingOf } from './roles.js';
 export type { Preparation, Service, Services } from './service.js';
 export { createServices } from './services.js';
-export { type ChildExit, childStarter, type StartChild, shellExitCode } from './supervisor/child.js';
-export { EXEC_DEFAULTS, type ExecSettings } from './supervisor/settings.js';
+export type { SupervisedProgram } from './supervisor/program.js';
+export { EXEC_DEFAULTS, type ExecSettings, supervisedSpec } from './supervisor/settings.js';
 export { FORWARDED_SIGNALS, Supervisor } from './supervisor/supervisor.js';
 export type {
   CheckContext,

@@ -5,6 +5,7 @@ import { seesWorkers } from './old-workers.js';
 import { findMainProcess, type NotRunning, type ProcessLookup } from './process/find.js';
 import { findOwningUnit, findUnit } from './process/systemd.js';
 import { processKey } from './process/tree.js';
+import { isSupervised } from './supervisor/processes.js';
 import type { Health, ServiceSpec } from './types.js';
 
 /** Follows the main process of one service over time, to know its unit and whether it keeps crashing. */
@@ -15,6 +16,7 @@ export class ServiceObserver {
   /** The unit that ran the service when it was last seen, if the configuration doesn't name it. */
   #detectedUnit: string | undefined;
   #isInOtherContainer = false;
+  #isSupervised = false;
 
   constructor(host: Host, inspector: StartInspector) {
     this.#host = host;
@@ -31,8 +33,14 @@ export class ServiceObserver {
     return this.#isInOtherContainer;
   }
 
-  /** Fills in the detected unit, so that `start_cmd` doesn't start the service outside of it. */
+  /** Whether it belonged to the supervised command then. */
+  get isSupervised(): boolean {
+    return this.#isSupervised;
+  }
+
+  /** Fills in the detected unit, or the supervised command, so that `start_cmd` doesn't start the service outside of it. */
   withUnit(spec: ServiceSpec): ServiceSpec {
+    if (this.#isSupervised) return { ...spec, unit: undefined, isSupervised: true };
     return this.#detectedUnit === undefined
       ? spec
       : { ...spec, unit: this.#detectedUnit, isUnitAssumed: false };
@@ -103,6 +111,7 @@ export class ServiceObserver {
     const previous = this.#crashes.current;
     if (previous?.pid === main.pid && previous.started === main.started) return;
     await this.#inspector.remember(main);
+    if (host.supervised !== undefined) this.#isSupervised = await isSupervised(main, host);
     // A container with systemd is a host of its own. There, units have their own mounts, and so has each start of confetd.
     this.#isInOtherContainer =
       (await host.processes.isContained()) &&
@@ -118,6 +127,8 @@ export class ServiceObserver {
     // While the unit is down, the process runs outside of it.
     const restarts = unit?.state === 'inactive' || unit?.state === 'failed' ? undefined : unit?.restarts;
     this.#crashes.record({ process: main, startedAtMs, restarts }, isHandover);
+    // Other files restart the command too, and confetd exits if that crashes.
+    if (this.#isSupervised) this.#crashes.reset();
   }
 
   async #isAlive({ pid, started }: ProcessInfo): Promise<boolean> {

@@ -44,6 +44,7 @@ export async function canRestart(
   main: ProcessInfo,
   signal: AbortSignal,
 ): Promise<boolean> {
+  if (spec.isSupervised === true) return true;
   const unit = await findUnit(spec, host, signal);
   if (unit !== undefined) return unit.disabledAs !== 'masked';
   // The search for a service that is restarted doesn't guess.
@@ -119,7 +120,7 @@ async function runReload(
 }
 
 /** Waits for the process to handle the signal first: one that is still starting would be terminated by it. */
-async function sendSignal(
+export async function sendSignal(
   main: ProcessInfo,
   name: NodeJS.Signals,
   spec: ServiceSpec,

@@ -26,6 +26,8 @@ import { loadKey, planLoads } from './roles.js';
 import type { Preparation, Service, Services } from './service.js';
 import { findSocketUnits, withIgnoredPorts, withSocketUnits } from './socket-activation.js';
 import { StepRecorder } from './steps.js';
+import { SupervisedService } from './supervisor/service.js';
+import { SUPERVISED_COMMAND } from './supervisor/settings.js';
 import type {
   CheckContext,
   FileChange,
@@ -51,7 +53,18 @@ const NO_PROC = 'this host has no /proc, so confetd sees no processes';
 export function createServices(host: Host, driverOf: CreateDriver = createDriver): Services {
   const services = new Map<string, ManagedService>();
   const locks = new ServiceLocks();
+  const program = host.supervised;
+  let supervised: Service | undefined;
   return (spec) => {
+    if (spec.id === SUPERVISED_COMMAND && program !== undefined) {
+      supervised ??= new SupervisedService(spec, {
+        host,
+        program,
+        others: () => [...services.values()].map((service) => service.spec),
+        exclusively: (task) => locks.supervised.run(task),
+      });
+      return supervised;
+    }
     const service = services.get(spec.id) ?? new ManagedService(spec, host, locks, driverOf);
     services.set(spec.id, service);
     // The spec changes when conf.d is reloaded.
@@ -91,6 +104,10 @@ class ManagedService implements Service {
       oldWorkers: new OldWorkers(host.processes),
       reloadsInPlace: true,
     };
+  }
+
+  get spec(): ServiceSpec {
+    return this.#spec;
   }
 
   configure(spec: ServiceSpec): void {
@@ -158,7 +175,8 @@ class ManagedService implements Service {
   apply(change: ServiceChange, signal: AbortSignal, preparation?: Preparation): Promise<ServiceResult> {
     return this.#locks.run(this.#spec, async () => {
       this.#isApplying = true;
-      const result = await this.#apply(change, preparation, signal);
+      const apply = () => this.#apply(change, preparation, signal);
+      const result = await (this.#observer.isSupervised ? this.#locks.supervised.run(apply) : apply());
       this.#isApplying = false;
       this.#isRechecked = false;
       return result;
@@ -341,6 +359,8 @@ class ManagedService implements Service {
  * and `dnsmasq-hosts` do.
  */
 class ServiceLocks {
+  /** Also held for the services that the supervised command runs, since a restart of that ends all of them. */
+  readonly supervised = new Mutex();
   readonly #mutexes = new Map<string, Mutex>();
 
   run<T>({ pidFile, unit, id }: ServiceSpec, task: () => Promise<T>): Promise<T> {

@@ -10,6 +10,7 @@ import { pollUntil } from './poll.js';
 import { isWorker, runsProgram } from './process/search.js';
 import { findUnit, resetStartLimit, type Unit, unitsToStart } from './process/systemd.js';
 import { terminateProcesses } from './process/terminate.js';
+import type { SupervisedProgram } from './supervisor/program.js';
 import type { ServiceSpec } from './types.js';
 
 /** Time for orphaned workers to finish their requests. */
@@ -55,10 +56,15 @@ interface StartResult {
   readonly launched?: LaunchedCommand;
 }
 
-/** Starts a service that isn't running: through systemd, by waiting for its supervisor, or with its start command. */
+/**
+ * Starts a service that isn't running: through systemd or the supervised command, by waiting for its supervisor, or with
+ * its start command.
+ */
 export async function startService(task: StartTask, signal: AbortSignal): Promise<StartResult> {
   const { spec, host, unit, lastMain } = task;
   if (unit !== undefined) return startUnit(unit, task, signal);
+  if (spec.isSupervised === true && host.supervised !== undefined)
+    return restartCommand(host.supervised, task, signal);
   if (task.isInOtherContainer) return waitForContainer(task, signal);
   // If the orphans can't be terminated, the start command will report that the ports are in use.
   await terminateProcesses(await findOrphans(task), ORPHAN_GRACE_MS, host).catch(() => undefined);
@@ -77,6 +83,23 @@ export async function startService(task: StartTask, signal: AbortSignal): Promis
 export async function hasSupervisor(main: ProcessInfo | undefined, { processes }: Host): Promise<boolean> {
   const parent = await processes.find(main?.parent ?? 1);
   return parent !== undefined && (parent.pid !== 1 || SUPERVISORS.includes(parent.program));
+}
+
+async function restartCommand(
+  program: SupervisedProgram,
+  task: StartTask,
+  signal: AbortSignal,
+): Promise<StartResult> {
+  const { name, reloadTimeoutMs } = task.spec;
+  await program.restart();
+  const hasEnded = async (): Promise<boolean> => (await program.state()).is !== 'running';
+  const main = await waitForMain(task, reloadTimeoutMs, signal, hasEnded);
+  const text = 'the supervised command was restarted';
+  if (main !== undefined) return { ok: true, text: `${text}: process ${main.pid}`, output: '', main };
+  const state = await program.state();
+  const problem =
+    state.is === 'exited' ? state.reason : `no process of ${name} within ${formatSeconds(reloadTimeoutMs)}`;
+  return { ok: false, text: `${text}: ${problem}`, output: '' };
 }
 
 async function waitForContainer(task: StartTask, signal: AbortSignal): Promise<StartResult> {

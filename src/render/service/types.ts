@@ -38,6 +38,8 @@ export interface ServiceSpec {
    * PID file, it belongs to another instance.
    */
   readonly isUnitAssumed?: boolean;
+  /** Whether it is the supervised command, or runs below that. Restarting the command is then the only way to start it. */
+  readonly isSupervised?: boolean;
   /** The file to which the service writes its errors. */
   readonly logFile: string | undefined;
   /**

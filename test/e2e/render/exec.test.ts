@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { constants, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { Child } from '../../support/child.js';
 import {
   Daemon,
   eventually,
@@ -11,6 +12,7 @@ import {
   waitForFile,
   writeFiles,
 } from '../../support/daemon.js';
+import { CONFETD, inShell } from '../../support/programs.js';
 
 /**
  * Logs each signal in `said`, with the rendered file's content. Exits with the code in the file `code` once that
@@ -82,6 +84,27 @@ describe('a supervised command', () => {
     await daemon.confetctl('put', '/app/value', '2');
     await waitForFile(signalLog, (text) => text === 'start  1\nend 2\nstart  2\n');
     expect((await daemon.stop()).code).toBe(0);
+  });
+
+  test('that a change ends gets its previous file back, and the daemon keeps running', async () => {
+    const { directory, signalLog, args } = service();
+    const command = ['sh', '-c', 'read value < a.out; [ $value = 1 ] || exit 3; exec sh service.sh'];
+    const daemon = await Daemon.start({ cwd: directory, args: [...args, '--', ...command] });
+    await daemon.confetctl('put', '/app/value', '1');
+    await waitForFile(signalLog, (text) => text === 'start  1\n');
+    const { code, stderr } = await daemon.confetctl('put', '--wait', '/app/value', '2');
+    expect([code, stderr]).toEqual([1, expect.stringMatching(/previous one was restored.*exit 3/)]);
+    await waitForFile(signalLog, (text) => text === 'start  1\nend 2\nstart  1\n');
+    expect((await daemon.stop()).code).toBe(0);
+  });
+
+  test('can open the terminal', async () => {
+    const { directory, args } = service();
+    const line = `${inShell(CONFETD)} env ${args.join(' ')} -- sh -c 'echo "on the" terminal > /dev/tty'`;
+    const options = { cwd: directory, env: { APP_VALUE: '1' }, open: true };
+    const terminal = new Child('script', ['-qec', line, '/dev/null'], options);
+    expect(await terminal.exited, terminal.output).toEqual({ code: 0, signal: null });
+    expect(terminal.stdout).toContain('on the terminal');
   });
 
   test('that exits makes the daemon exit with the same code', async () => {

@@ -40,13 +40,15 @@ service = "sleeper"
 `,
     'conf.d/hook.toml': `[[hook]]\nkeys = ["/app"]\ncommand = "${LIST} hook"\n`,
   });
-  daemon = await Daemon.start({
-    cwd: DIRECTORY,
-    args: ['--confdir', DIRECTORY, '--', 'sh', '-c', `${LIST} supervised; exec sleep 300`],
+  daemon = await Daemon.start({ cwd: DIRECTORY, args: ['--confdir', DIRECTORY] });
+  // Beside a supervised command, the PID file would count as left over, and the service wouldn't be started.
+  const supervisor = await Daemon.start({
+    args: ['--confdir', scratch(), '--', 'sh', '-c', `${LIST} supervised; exec sleep 300`],
   });
   await waitForFile(join(DIRECTORY, 'supervised'), (text) => text !== '', {
-    what: () => daemon.process.output,
+    what: () => supervisor.process.output,
   });
+  await supervisor.stop();
   // Hooks run for changes after the start.
   for (let n = 0; n < 1_000 && !existsSync(join(DIRECTORY, 'hook')); n++)
     await daemon.confetctl('put', '/app/value', String(n));

@@ -1,4 +1,3 @@
-import { constants } from 'node:os';
 import {
   describeFailedRemoval,
   describeRegistration,
@@ -9,7 +8,13 @@ import {
 } from '../../../fleet/index.js';
 import { type FlagValues, flag } from '../../../lib/flags/index.js';
 import { type Clock, sleep, unlessAborted } from '../../../lib/io/index.js';
-import { type ChildExit, PROBE_ADDRESSES, type Probe, shellExitCode } from '../../../render/service/index.js';
+import {
+  type ChildExit,
+  describeChildExit,
+  isEndedBy,
+  shellExitCode,
+} from '../../../lib/subprocess/index.js';
+import { EXEC_DEFAULTS, PROBE_ADDRESSES, type Probe } from '../../../render/service/index.js';
 import { ExitError } from '../../exit-error.js';
 import { badArguments, command, type Invocation } from '../command.js';
 import type { CliDeps, RegisterDeps } from '../deps.js';
@@ -26,8 +31,6 @@ const FLAGS = {
 
 /** Timeout for removing the key. If the store doesn't respond, the key expires with its lease. */
 const REMOVAL_TIMEOUT_MS = 5_000;
-/** Grace period for processes that the command has left running. */
-const PROCESS_GROUP_GRACE_MS = 1_000;
 /**
  * The next two constants bound the timeout of a request. A renewal must leave time to try other endpoints before the
  * lease expires.
@@ -92,10 +95,11 @@ export const register = command({
     requests.forwardAll();
     if (signal !== undefined) child.signal(signal);
     const exit = await exited;
-    await child.killProcessGroup(PROCESS_GROUP_GRACE_MS);
-    // It counts as success if the forwarded signal has ended the command. Java and shells then exit with 128 + signal.
+    // Behind a start script, the server may still be finishing its requests.
+    if (await child.terminate(EXEC_DEFAULTS.killTimeoutMs))
+      report('processes of the command did not exit in time, and were killed');
     const exitCode = shellExitCode(exit);
-    const isStopped = signal !== undefined && exitCode === 128 + constants.signals[signal];
+    const isStopped = signal !== undefined && isEndedBy(signal, exit);
     if (exitCode !== 0 && !isStopped) throw new ExitError(exitCode, '');
   },
 });
@@ -119,10 +123,6 @@ function parseSettings(flags: FlagValues<typeof FLAGS>): { ttl: number; probe: P
   }
   const hasProbe = Object.values(targets).some((target) => target !== undefined);
   return { ttl: Math.ceil(ttl / 1_000), probe: hasProbe ? { ...targets, timeoutMs } : undefined };
-}
-
-function describeChildExit(exit: ChildExit): string {
-  return exit.failure ?? (exit.signal === undefined ? `exit ${exit.exitCode}` : `killed by ${exit.signal}`);
 }
 
 /** Timeout for the renderers to apply the removal; their reloads may be rate-limited. */

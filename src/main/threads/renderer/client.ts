@@ -12,6 +12,7 @@ import type {
 } from '../../../proto/generated/render.js';
 import { formatProblem } from '../../../render/confdir/index.js';
 import type { RenderSummary } from '../../../render/index.js';
+import type { ExecSettings } from '../../../render/service/index.js';
 import { CurrentTemplate } from '../../../render/template/index.js';
 import type { CheckRequest, RenderControl } from '../../../server/index.js';
 import { confdirOptions, renderOptions } from '../../flags/config.js';
@@ -33,6 +34,8 @@ const MAX_LOGGED_KEY_LENGTH = 256;
 export interface RendererClientOptions
   extends Omit<RendererConnectionOptions, 'onRegistrations' | 'onUnquarantined'> {
   readonly flags: DaemonFlags;
+  /** The settings of the `supervised` command. */
+  readonly exec?: ExecSettings | undefined;
   /** Undefined unless this daemon is a member or a proxy. */
   readonly dataDirectory: string | undefined;
   /** Whether this daemon is a member or a proxy, which must keep running if the renderer can't start. */
@@ -87,6 +90,7 @@ export class RendererClient implements RenderControl {
   readonly retry: RenderControl['retry'] = async (dest) =>
     await this.#requireConnection().call('retry', dest);
   readonly summary = async (): Promise<RenderSummary> => await this.#requireConnection().call('summary');
+  readonly endOfReloads = async (): Promise<void> => await this.#requireConnection().call('endOfReloads');
   /** Reads conf.d and the templates again. */
   readonly reload = async (): Promise<void> => await this.#requireConnection().call('reload');
 
@@ -209,7 +213,7 @@ export class RendererClient implements RenderControl {
   }
 
   #settings(): RendererSettings {
-    const { flags, dataDirectory, diffs, logLevel } = this.#options;
+    const { flags, exec, dataDirectory, diffs, logLevel } = this.#options;
     const defaultStateDirectory = dataDirectory && join(dataDirectory, 'render');
     return {
       confdir: resolve(flags.confdir),
@@ -219,7 +223,8 @@ export class RendererClient implements RenderControl {
       stateDirectory: flags['state-dir'] === '' ? defaultStateDirectory : resolve(flags['state-dir']),
       intervalMs: flags.interval,
       watchFiles: flags['watch-files'],
-      options: { ...renderOptions(flags), diffs },
+      options: { ...renderOptions(flags), diffs, startsCommand: exec !== undefined },
+      ...(exec && { exec, keysTimeoutMs: flags.timeout }),
       logLevel,
       source: sourceSpec(flags),
     };

@@ -5,6 +5,7 @@ import { FeedServer, RelayServer } from '../../../render/backends/index.js';
 import type { RegistrationSpec } from '../../../render/confdir/index.js';
 import { type HookCoordinator, NO_COORDINATOR } from '../../../render/hooks/index.js';
 import type { RenderEvent, RolloutSlots } from '../../../render/index.js';
+import type { SupervisedProgram } from '../../../render/service/index.js';
 import { Rpc, type RpcPort } from '../rpc.js';
 import type { MainThreadMethods, RendererMethods } from './protocol.js';
 
@@ -20,6 +21,7 @@ export interface RendererConnectionOptions {
   readonly slots?: RolloutSlots | undefined;
   /** Coordinates the hooks with `once = "cluster"`. If undefined, they don't run. */
   readonly hooks?: HookCoordinator | undefined;
+  readonly supervised?: SupervisedProgram | undefined;
   /** Called with the `[[register]]` tables whenever conf.d has been loaded. */
   readonly onRegistrations?: (specs: readonly RegistrationSpec[]) => void;
   /** Called when a template that was quarantined for crashing the thread may be rendered again. */
@@ -39,6 +41,7 @@ export class RendererConnection {
       clock,
       log,
       slots,
+      supervised,
       hooks = NO_COORDINATOR,
       clusterClient = () => Promise.reject(new ConfetdError('internal', 'there is no client for etcd')),
       onEvent,
@@ -55,6 +58,9 @@ export class RendererConnection {
       reportToRollout: async (report) => await slots?.report(report),
       feed: (request) => this.#feedServer?.receive(request),
       event: onEvent,
+      commandState: async () => (await supervised?.state()) ?? { is: 'stopped' },
+      restartCommand: async () => await supervised?.restart(),
+      signalCommand: async (signal) => await supervised?.signal(signal),
       hookPosition: (id) => hooks.position(id),
       advanceHook: (id, position) => hooks.advance(id, position),
       hookAdvanced: (id, after) => hooks.advanced(id, after),

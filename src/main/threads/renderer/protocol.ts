@@ -9,6 +9,7 @@ import type {
 import type { LoadOptions, Problem, RegistrationSpec } from '../../../render/confdir/index.js';
 import type { HookCoordinator } from '../../../render/hooks/index.js';
 import type { RenderEvent, RenderOptions, RenderSummary, RolloutSlots } from '../../../render/index.js';
+import type { ExecSettings, SupervisedProgram } from '../../../render/service/index.js';
 import type { QuarantineData } from '../../../render/template/index.js';
 import type { RenderControl } from '../../../server/index.js';
 
@@ -24,6 +25,9 @@ export interface RendererSettings extends Omit<LoadOptions, 'env'> {
   /** The lowest level that is logged. The thread filters its own entries, because each one costs a message. */
   readonly logLevel: LogLevel;
   readonly source: SourceSpec;
+  /** The supervised command, if there is one, and how long it waits for the keys. */
+  readonly exec?: ExecSettings;
+  readonly keysTimeoutMs?: number;
 }
 
 /** The methods of the renderer's thread, which the main thread calls. */
@@ -32,6 +36,8 @@ export interface RendererMethods extends Omit<RenderControl, 'preview' | 'check'
   start(settings: RendererSettings, quarantine?: QuarantineData): Promise<readonly Problem[]>;
   /** Unlike `status`, it examines no file and no service. */
   summary(): Promise<RenderSummary>;
+  /** Resolves once the reloads that are under way have ended, with their rollbacks. */
+  endOfReloads(): Promise<void>;
   /** Reads conf.d and the templates again, as on SIGHUP. */
   reload(): Promise<void>;
   /** Resolves when everything has stopped; a running reload command may take `reloadTimeoutMs`. */
@@ -50,6 +56,9 @@ export interface MainThreadMethods extends Pick<RolloutSlots, 'acquire'>, RelayM
   /** Asks the member to read or watch keys. */
   feed(request: FeedRequest): void;
   event(event: RenderEvent): void;
+  commandState: SupervisedProgram['state'];
+  restartCommand: SupervisedProgram['restart'];
+  signalCommand: SupervisedProgram['signal'];
   hookPosition: HookCoordinator['position'];
   advanceHook: HookCoordinator['advance'];
   hookAdvanced: HookCoordinator['advanced'];

@@ -17,11 +17,14 @@ import {
   resolveGeneration,
   watchConfdir,
   watchPaths,
+  withSupervisedCommand,
 } from '../../../render/confdir/index.js';
 import { HookSet } from '../../../render/hooks/index.js';
 import type { RenderDeps, RolloutSlots } from '../../../render/index.js';
 import { hookEvent, Renderer, StateDirectory, withHookOutcomes, withHooks } from '../../../render/index.js';
+import type { SupervisedProgram } from '../../../render/service/index.js';
 import { CurrentTemplate, Quarantine } from '../../../render/template/index.js';
+import { hostServices } from '../../adapters/render-deps.js';
 import { Rpc, type RpcPort } from '../rpc.js';
 import type { MainThreadMethods, RendererMethods, RendererSettings } from './protocol.js';
 
@@ -101,6 +104,7 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
     },
     pause: async (...args) => (await session()).renderer.pause(...args),
     resume: async (dest) => (await session()).renderer.resume(dest),
+    endOfReloads: async () => (await session()).renderer.endOfReloads(),
     reload: async () => (await session()).reload(),
     shutdown: async (reloadTimeoutMs) => (await session()).shutdown(reloadTimeoutMs),
   };
@@ -140,7 +144,13 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
       const unguarded = await deps.engine(...args);
       return unguarded && quarantine.guard(unguarded);
     };
-    const created = new RendererSession(settings, source, { ...deps, log, slots, engine }, rpc);
+    const supervised: SupervisedProgram = {
+      state: () => rpc.call('commandState'),
+      restart: () => rpc.call('restartCommand'),
+      signal: (signal) => rpc.call('signalCommand', signal),
+    };
+    const services = settings.exec ? hostServices(clock, { startsCommand: true, supervised }) : deps.services;
+    const created = new RendererSession(settings, source, { ...deps, log, slots, engine, services }, rpc);
     await created.start();
     return created;
   }
@@ -184,6 +194,7 @@ class RendererSession {
       intervalMs: settings.intervalMs,
       watchFiles: settings.watchFiles,
       options: settings.options,
+      keysTimeoutMs: settings.keysTimeoutMs,
       onEvent: (event) => main.notify('event', event),
     });
     this.hooks = new HookSet({
@@ -300,7 +311,7 @@ class RendererSession {
       'registrations',
       this.#generation.registers.map(({ position: _position, ...spec }) => spec),
     );
-    await this.renderer.setGeneration(this.#generation);
+    await this.renderer.setGeneration(withSupervisedCommand(this.#generation, this.#settings.exec));
   }
 
   async shutdown(reloadTimeoutMs: number): Promise<void> {

@@ -48,6 +48,17 @@ const cleaned = new WeakSet<ManagedFile>();
 /** Those whose interrupted change it has undone, until their reload is recorded as due. */
 const restored = new WeakSet<ManagedFile>();
 
+/** Locks a file. The first call also undoes a change of it that an earlier process has left without a journal. */
+export async function takeOver(
+  file: ManagedFile,
+  { locks, writer }: Pick<EvaluateDeps, 'locks' | 'writer'>,
+): Promise<void> {
+  await locks.lock(file.dest);
+  if (cleaned.has(file)) return;
+  cleaned.add(file);
+  if (await writer.recover(file.resource, file.record.value.applied?.sha256)) restored.add(file);
+}
+
 /** Never rejects. */
 export async function evaluateAll(
   taken: ReadonlyMap<ManagedFile, Dirty>,
@@ -116,16 +127,10 @@ export async function evaluateAll(
   };
 
   const evaluate = async (file: ManagedFile, dirty: Dirty): Promise<Finding> => {
-    const acquire = async (): Promise<void> => {
-      await locks.lock(file.dest);
-      if (cleaned.has(file)) return;
-      cleaned.add(file);
-      if (await writer.recover(file.resource, file.record.value.applied?.sha256)) restored.add(file);
-    };
     const evaluation = await evaluator.evaluate(file, {
       snapshot,
       hasKeyChange: dirty.cause !== undefined,
-      acquire,
+      acquire: () => takeOver(file, { locks, writer }),
     });
     all.updates.push(...evaluation.updates);
     if (evaluation.observed !== undefined) all.observed.add(file);

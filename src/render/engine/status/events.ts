@@ -101,13 +101,11 @@ export type RenderEvent =
   | { readonly type: 'hook'; readonly name: string; readonly run?: HookRunEvent | undefined }
   | { readonly type: 'source lost'; readonly source: string; readonly reason: string }
   | { readonly type: 'source back'; readonly source: string; readonly revision: number }
-  /** Files of one reload group are in use: swapped, verified, and the reload was attempted. */
-  | { readonly type: 'applied'; readonly dests: readonly string[] }
   /** A change that may affect a file has arrived. Not emitted again before `processed`. */
   | { readonly type: 'pending' }
   /** Every change up to this revision has been applied or has failed. Emitted after changes that may affect a file. */
   | { readonly type: 'processed'; readonly revision: number }
-  /** All files match the keys for the first time since startup, so services that need them can start. */
+  /** All files match the keys, or are the last good ones, so a supervised command can start. */
   | { readonly type: 'complete'; readonly revision: number }
   /** Every resource has been tried at least once since startup. */
   | {

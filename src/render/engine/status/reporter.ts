@@ -26,7 +26,7 @@ export interface ReporterDeps {
   readonly log: Log;
   readonly sensitivity: Pick<Sensitivity, 'isSensitive'>;
   readonly mode: Mode;
-  readonly options: Pick<RenderOptions, 'diffs' | 'diffContext'>;
+  readonly options: Pick<RenderOptions, 'diffs' | 'diffContext' | 'startsCommand'>;
   /** Neither may throw. */
   readonly onEvent?: ((event: RenderEvent) => void) | undefined;
   readonly onActivity?: ((activity: Activity) => void) | undefined;
@@ -39,12 +39,15 @@ export class Reporter {
   /** Why the last reload of each group has failed, if it has. */
   readonly #reloadFailures = new WeakMap<ReportedGroup, Reason | undefined>();
   readonly #reportedRestartRequired = new WeakSet<ManagedFile>();
+  #awaitsCommand: boolean;
 
   constructor(deps: ReporterDeps) {
     this.#deps = deps;
+    this.#awaitsCommand = deps.options.startsCommand;
   }
 
   emit(event: RenderEvent): void {
+    if (event.type === 'complete') this.#awaitsCommand = false;
     this.#deps.onEvent?.(event);
   }
 
@@ -179,7 +182,11 @@ export class Reporter {
       // A file that has only been recovered has yet to be compared with its keys.
       if (dirty !== undefined || !isFirst) this.#addToHistory(outcome, reason, beganAtMs, keys);
       if (service !== undefined && replacement !== undefined && swappedAtMs !== undefined)
-        this.onWritten(replacement, swappedAtMs, summaryOf(service, file));
+        this.onWritten(
+          replacement,
+          swappedAtMs,
+          this.#isBeforeStart(service) ? undefined : summaryOf(service, file),
+        );
       if (reason !== undefined) this.#reportProblem(outcome, reason, isNew, retryAtMs(file));
       // The reload was given up by an earlier process.
       else if (isFirst && file.isReloadExhausted)
@@ -191,15 +198,13 @@ export class Reporter {
     }
     if (unchanged.length > 0) this.emit({ type: 'unchanged', dests: unchanged });
     const isRetry = outcomes.every(({ dirty }) => dirty?.cause === undefined);
-    for (const reload of reloads) this.#reportReload(group, reload, isRetry);
+    for (const reload of reloads)
+      if (!this.#isBeforeStart(reload)) this.#reportReload(group, reload, isRetry);
+  }
 
-    // A file that somebody else has written counts once it has been reloaded.
-    const reloaded = new Set(reloads.flatMap(({ dests }) => dests));
-    const applied = outcomes.filter(
-      ({ file, result, swappedAtMs }) =>
-        swappedAtMs !== undefined || (result.type === 'unchanged' && reloaded.has(file.dest)),
-    );
-    if (applied.length > 0) this.emit({ type: 'applied', dests: applied.map(({ file }) => file.dest) });
+  /** Whether a service was only left alone because the command that may run it has yet to start. */
+  #isBeforeStart({ result }: Reload): boolean {
+    return this.#awaitsCommand && result.status === 'stopped';
   }
 
   /** The service of a group has crashed, was stopped, or runs again, without a change of its files. */

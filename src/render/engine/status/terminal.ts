@@ -54,7 +54,6 @@ export function terminal({ write, color, cwd }: TerminalOptions): (event: Render
         return;
       }
       case 'unchanged':
-      case 'applied':
       case 'pending':
       case 'processed':
       case 'complete':

@@ -1,8 +1,8 @@
-import { spawn } from 'node:child_process';
 import type { FileHandle } from 'node:fs/promises';
+import { messageOf } from '../../../lib/index.js';
 import { type Clock, withTimeout } from '../../../lib/io/index.js';
 import { openMemoryFile, withChildStartLock } from '../../../lib/node/index.js';
-import { invocationOf, killProcessGroup } from '../../../lib/subprocess/index.js';
+import { invocationOf, killProcessGroup, loadSpawn } from '../../../lib/subprocess/index.js';
 import type { Launch } from '../host.js';
 
 const KILL_GRACE_MS = 1_000;
@@ -24,22 +24,20 @@ export function launcher(clock: Clock): Launch {
     const { argv, env } = invocationOf(command, undefined, context);
     const output = await openMemoryFile('confetd-start-output');
     const status = await openMemoryFile('confetd-start-status');
-    const child = withChildStartLock(() =>
-      spawn('/bin/sh', ['-c', SCRIPT, 'confetd-start', ...argv], {
+    const spawn = await loadSpawn();
+    const { child, failure } = withChildStartLock(() =>
+      spawn(['/bin/sh', '-c', SCRIPT, 'confetd-start', ...argv], {
         detached: true,
         env,
-        stdio: ['ignore', output.fd, 'ignore', status.fd],
+        // Any descriptor works, but the types know only those up to 9.
+        stdio: ['ignore', output.fd as 1, 'ignore', status.fd as 3],
       }),
     );
-    let failure: string | undefined;
-    child.once('error', ({ message }) => {
-      failure = message;
-    });
     const drained = new Promise<void>((resolve) => child.once('exit', () => resolve()));
     child.unref();
     return {
       async poll() {
-        if (failure !== undefined) return { exitCode: 127, output: failure };
+        if (child.pid === undefined) return { exitCode: 127, output: messageOf(await failure()) };
         const code = await readText(status);
         if (code === '') return { exitCode: undefined, output: await readText(output) };
         await withTimeout(clock, DRAIN_MS, drained);

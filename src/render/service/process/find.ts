@@ -90,7 +90,10 @@ export async function findMainProcess(
       ? { state: 'unknown', reason }
       : { state: 'stopped', reason, unit, exitedPid: undefined };
   }
-  const hasCrashed = unit === undefined ? file.stale : unit.state === 'failed' || unit.state === 'activating';
+  // The command of an earlier confetd may have left the file. Starting that service here would take the new one's ports.
+  const isLeftOver = host.startsCommand === true && lastSeen === undefined;
+  const hasCrashed =
+    unit === undefined ? file.stale && !isLeftOver : unit.state === 'failed' || unit.state === 'activating';
   const pids = [...certain, ...possible].map(({ pid }) => pid).join(' or ');
   const hint = pids === '' ? '' : `; if it is process ${pids}, ${pidFileHint(spec)}`;
   const reason = `${unit === undefined ? file.problem : describeUnit(unit)}${hint}`;

@@ -6,7 +6,7 @@ export function processKey({ pid, started }: ProcessInfo): string {
 }
 
 /** Returns a process and all of its running descendants. */
-async function processTree(main: ProcessInfo, host: Host): Promise<readonly ProcessInfo[]> {
+export async function processTree(main: ProcessInfo, host: Host): Promise<readonly ProcessInfo[]> {
   const all = await host.processes.all();
   const tree = [main];
   // A breadth-first traversal: the array grows during the iteration.

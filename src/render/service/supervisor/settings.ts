@@ -1,4 +1,5 @@
 import type { CommandSpec } from '../../../lib/subprocess/index.js';
+import type { ServiceSpec } from '../types.js';
 
 /**
  * Settings of `[exec]`, or `confetd -- COMMAND…`: one child that lives as long as the daemon. Durations are in
@@ -22,3 +23,32 @@ export const EXEC_DEFAULTS: Omit<ExecSettings, 'command'> = {
   killTimeoutMs: 30_000,
   splayMs: 0,
 };
+
+/** No recipe has this name, which reads well in messages. */
+export const SUPERVISED_COMMAND = 'the supervised command';
+
+/** The service of the files that name no other; undefined if the command is to be left alone. */
+export function supervisedSpec({
+  reloadSignal: signal,
+  killTimeoutMs,
+}: ExecSettings): ServiceSpec | undefined {
+  if (signal === 'none') return undefined;
+  return {
+    name: SUPERVISED_COMMAND,
+    id: SUPERVISED_COMMAND,
+    isSupervised: true,
+    programs: [],
+    pidFile: undefined,
+    unit: undefined,
+    logFile: undefined,
+    reload: signal === undefined ? 'restart' : { signal },
+    restartFor: [],
+    startCmd: undefined,
+    listen: [],
+    proof: { type: 'exit' },
+    probe: undefined,
+    reloadTimeoutMs: killTimeoutMs,
+    proofTimeoutMs: 0,
+    healthyForMs: 1_000,
+  };
+}

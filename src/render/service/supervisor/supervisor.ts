@@ -1,12 +1,18 @@
-import type { Clock, Log, Random, Timer } from '../../../lib/io/index.js';
-import type { ChildExit, ExecChild, StartChild } from './child.js';
+import type { Log } from '../../../lib/io/index.js';
+import {
+  type Child,
+  type ChildExit,
+  describeChildExit,
+  type StartChild,
+} from '../../../lib/subprocess/index.js';
+import type { ProgramState, SupervisedProgram } from './program.js';
 import type { ExecSettings } from './settings.js';
 
 interface SupervisorDeps {
-  readonly clock: Clock;
-  readonly random: Random;
   readonly log: Log;
   readonly start: StartChild;
+  /** Resolves once the reloads that are under way have ended, with their rollbacks. Never rejects. */
+  readonly endOfReloads: () => Promise<void>;
 }
 
 /**
@@ -15,28 +21,24 @@ interface SupervisorDeps {
  */
 export const FORWARDED_SIGNALS = ['SIGUSR1', 'SIGUSR2', 'SIGQUIT', 'SIGWINCH', 'SIGCONT', 'SIGALRM'] as const;
 
-/** Grace period for processes that the child has left running after it exited. */
-const ORPHAN_GRACE_MS = 1_000;
-/** Keeps a burst of changes from causing a burst of reloads or restarts. */
-const MIN_RELOAD_INTERVAL_MS = 1_000;
+type State =
+  | { readonly is: 'waiting' }
+  | { readonly is: 'running'; readonly child: Child }
+  | { readonly is: 'restarting'; readonly child: Child; readonly terminated: Promise<void> }
+  | { readonly is: 'exited'; readonly child: Child; readonly exit: ChildExit }
+  | { readonly is: 'stopped'; readonly exit: Promise<ChildExit | undefined> };
 
 /**
- * Supervises one child process that uses the rendered files: starts it once all have been written, signals or restarts
- * it when they change, and terminates it with the daemon. If the child exits by itself, the daemon exits as well, so
- * that whoever started the daemon can react.
+ * Owns the processes of the supervised command: there is never more than one child. Services decide when it is reloaded or
+ * restarted. If it exits by itself, the daemon exits as well, so that whoever started the daemon can react.
  */
-export class Supervisor {
+export class Supervisor implements SupervisedProgram {
   readonly #settings: ExecSettings;
   readonly #deps: SupervisorDeps;
-  /** Resolves when the child exits by itself. */
+  /** Resolves when the child has exited by itself, and no rollback has started it again. */
   readonly exited: Promise<ChildExit>;
   #resolveExited: (exit: ChildExit) => void = () => undefined;
-  #child: ExecChild | undefined;
-  #reloadTimer: Timer | undefined;
-  /** Clock.monotonicMs() of the last reload. */
-  #reloadedAtMs = Number.NEGATIVE_INFINITY;
-  #restarting: Promise<void> | undefined;
-  #stopping: Promise<ChildExit | undefined> | undefined;
+  #state: State = { is: 'waiting' };
 
   constructor(settings: ExecSettings, deps: SupervisorDeps) {
     this.#settings = settings;
@@ -46,98 +48,83 @@ export class Supervisor {
     });
   }
 
-  /** Called once all files have been written. Only the first call starts the child. */
+  /** Only the first call starts the child. */
   start(): void {
-    if (this.#child === undefined && this.#stopping === undefined) this.#launch();
+    if (this.#state.is === 'waiting') this.#launch();
   }
 
-  /** Called when files have changed. One reload covers all changes until it begins, or until a new child starts. */
-  changed(): void {
-    if (this.#child === undefined || this.#stopping !== undefined) return;
-    if (this.#reloadTimer !== undefined || this.#restarting !== undefined) return;
-    const { clock, random } = this.#deps;
-    const rateLimitMs = this.#reloadedAtMs + MIN_RELOAD_INTERVAL_MS - clock.monotonicMs();
-    const delayMs = Math.max(rateLimitMs, random.float() * this.#settings.splayMs);
-    if (delayMs <= 0) this.#reload();
-    else this.#reloadTimer = clock.schedule(delayMs, () => this.#reload());
+  async state(): Promise<ProgramState> {
+    const state = this.#state;
+    if (state.is === 'waiting' || state.is === 'stopped') return { is: 'stopped' };
+    const { pid, exited } = state.child;
+    return state.is === 'exited' || pid === undefined
+      ? { is: 'exited', pid, reason: describeChildExit(await exited) }
+      : { is: state.is, pid };
   }
 
-  /** Forwards a signal. It is ignored before the child has started and while it is being terminated. */
-  signal(signal: NodeJS.Signals): void {
-    if (this.#stopping === undefined && this.#restarting === undefined) this.#child?.signal(signal);
+  async restart(): Promise<void> {
+    const before = this.#state;
+    if (before.is === 'running' || before.is === 'exited') {
+      this.#deps.log.info({}, 'restarting the supervised command');
+      this.#state = { is: 'restarting', child: before.child, terminated: this.#terminate(before.child) };
+    }
+    const state = this.#state;
+    if (state.is !== 'restarting') return;
+    await state.terminated;
+    if (this.#state === state) this.#launch();
   }
 
-  /** Terminates the child gracefully. Resolves with undefined if there was none. */
+  /** It is ignored unless the child is running. */
+  async signal(signal: NodeJS.Signals): Promise<void> {
+    if (this.#state.is === 'running') this.#state.child.signal(signal);
+  }
+
+  /** Terminates all of its processes gracefully. Resolves with undefined unless the child was running. */
   stop(): Promise<ChildExit | undefined> {
-    this.#stopping ??= this.#stop();
-    return this.#stopping;
+    const state = this.#state;
+    if (state.is === 'stopped') return state.exit;
+    const exit = this.#stop(state);
+    this.#state = { is: 'stopped', exit };
+    return exit;
   }
 
-  /** Kills the child and its process group immediately. */
-  async kill(): Promise<void> {
-    await this.#child?.killProcessGroup(0);
-  }
-
-  async #stop(): Promise<ChildExit | undefined> {
-    this.#reloadTimer?.cancel();
-    await this.#restarting;
-    return this.#child === undefined ? undefined : this.#terminate(this.#child);
+  async #stop(state: Exclude<State, { is: 'stopped' }>): Promise<ChildExit | undefined> {
+    if (state.is === 'waiting') return undefined;
+    await (state.is === 'restarting' ? state.terminated : this.#terminate(state.child));
+    return state.is === 'running' ? state.child.exited : undefined;
   }
 
   #launch(): void {
     const { command } = this.#settings;
     const child = this.#deps.start(command);
-    this.#child = child;
+    const running = { is: 'running', child } as const;
+    this.#state = running;
     this.#deps.log.info({ command, pid: child.pid }, 'started the supervised command');
-    void child.exited.then((exit) => {
-      if (this.#child !== child || this.#stopping !== undefined || this.#restarting !== undefined) return;
-      const { log } = this.#deps;
-      log.error({ command, ...exit }, exit.failure ?? 'the supervised command has exited');
-      this.#reloadTimer?.cancel();
-      // Processes that the child started must not outlive it.
-      void child.killProcessGroup(ORPHAN_GRACE_MS).then(() => this.#resolveExited(exit));
-    });
+    void child.exited.then((exit) => (this.#state === running ? this.#onExit(child, exit) : undefined));
   }
 
-  #reload(): void {
-    this.#reloadTimer = undefined;
-    this.#reloadedAtMs = this.#deps.clock.monotonicMs();
-    const { reloadSignal } = this.#settings;
-    if (reloadSignal === 'none') return;
-    if (reloadSignal !== undefined) {
-      this.#deps.log.info({ signal: reloadSignal }, 'files have changed: signalled the supervised command');
-      this.#child?.signal(reloadSignal);
-      return;
-    }
-    this.#deps.log.info({}, 'files have changed: restarting the supervised command');
-    this.#restarting = this.#restart();
+  async #onExit(child: Child, exit: ChildExit): Promise<void> {
+    const { log, endOfReloads } = this.#deps;
+    const exited = { is: 'exited', child, exit } as const;
+    this.#state = exited;
+    log.error(
+      { command: this.#settings.command, ...exit },
+      exit.failure ?? 'the supervised command has exited',
+    );
+    // New files may be the cause.
+    await endOfReloads();
+    if (this.#state !== exited) return;
+    void this.stop();
+    this.#resolveExited(exit);
   }
 
-  async #restart(): Promise<void> {
-    const child = this.#child;
-    if (child !== undefined) await this.#terminate(child);
-    this.#restarting = undefined;
-    if (this.#stopping !== undefined) {
-      this.#child = undefined;
-      return;
-    }
-    this.#launch();
-  }
-
-  async #terminate(child: ExecChild): Promise<ChildExit> {
-    const { clock, log } = this.#deps;
-    const { killSignal, killTimeoutMs } = this.#settings;
-    child.signal(killSignal);
-    const timer = clock.schedule(killTimeoutMs, () => {
-      log.warn(
-        { killTimeoutMs, signal: killSignal },
-        'the supervised command did not exit in time: killing it',
+  async #terminate(child: Child): Promise<void> {
+    const { killSignal: signal, killTimeoutMs } = this.#settings;
+    if (await child.terminate(killTimeoutMs, signal))
+      this.#deps.log.warn(
+        { killTimeoutMs, signal },
+        'the supervised command did not exit within its kill_timeout, and was killed',
       );
-      void child.killProcessGroup(0);
-    });
-    const exit = await child.exited;
-    timer.cancel();
-    await child.killProcessGroup(ORPHAN_GRACE_MS);
-    return exit;
+    await child.exited;
   }
 }

@@ -112,20 +112,15 @@ describe('what is rendered when', () => {
 });
 
 describe('what a supervised command waits for', () => {
-  it('is notified once every file is there, and of each applied change after its reload', async () => {
+  it('is notified once, when every file is there', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').template('y', '$/b');
-    const told = (): unknown[] =>
-      rig.events.filter(({ type }) => type === 'complete' || type === 'applied' || type === 'reload');
+    const told = (): unknown[] => rig.events.filter(({ type }) => type === 'complete');
     await rig.start(resource('x', { reloadCmd: 'reload' }), resource('y'));
-    expect(told()).toMatchObject([{ type: 'reload' }, { type: 'applied', dests: ['/out/x'] }]);
+    expect(told()).toEqual([]);
     await rig.put({ '/b': '1' });
-    expect(told().slice(2)).toEqual([
-      { type: 'applied', dests: ['/out/y'] },
-      { type: 'complete', revision: 2 },
-    ]);
     await rig.put({ '/b': null });
     await rig.put({ '/b': '2' });
-    expect(told().slice(4)).toEqual([{ type: 'applied', dests: ['/out/y'] }]);
+    expect(told()).toEqual([{ type: 'complete', revision: 2 }]);
   });
 
   it('is notified at once where nothing is to be rendered', async () => {

@@ -4,16 +4,9 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { silentLog } from '../../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../../src/lib/node/clock.js';
-import { Prng } from '../../../../../src/lib/prng.js';
-import {
-  type ChildExit,
-  childStarter,
-  type ExecChild,
-  shellExitCode,
-} from '../../../../../src/render/service/supervisor/child.js';
+import { loadChildStarter, shellExitCode } from '../../../../../src/lib/subprocess/child.js';
 import { EXEC_DEFAULTS, type ExecSettings } from '../../../../../src/render/service/supervisor/settings.js';
 import { Supervisor } from '../../../../../src/render/service/supervisor/supervisor.js';
-import { ManualClock } from '../../engine/rig.js';
 
 let directory: string;
 let supervisor: Supervisor | undefined;
@@ -21,7 +14,7 @@ beforeEach(() => {
   directory = mkdtempSync(join(tmpdir(), 'confetd-exec-'));
 });
 afterEach(async () => {
-  await supervisor?.kill();
+  await supervisor?.stop();
   rmSync(directory, { recursive: true, force: true });
 });
 
@@ -45,57 +38,64 @@ function script(...lines: readonly string[]): readonly string[] {
 
 const WAIT = 'say up; while :; do sleep 0.02; done';
 
-function supervise(settings: Partial<ExecSettings> & Pick<ExecSettings, 'command'>): Supervisor {
-  const clock = new NodeClock();
-  const prng = new Prng(1);
-  const random = { uint32: () => prng.uint32(), float: () => prng.float() };
-  supervisor = new Supervisor(
-    { ...EXEC_DEFAULTS, ...settings },
-    { clock, random, log: silentLog, start: childStarter(clock) },
-  );
+async function supervise(
+  settings: Partial<ExecSettings> & Pick<ExecSettings, 'command'>,
+  { sharesTerminal = false, endOfReloads = async () => {} } = {},
+): Promise<Supervisor> {
+  const start = await loadChildStarter(new NodeClock(), { sharesTerminal });
+  supervisor = new Supervisor({ ...EXEC_DEFAULTS, ...settings }, { log: silentLog, start, endOfReloads });
   return supervisor;
 }
 
 describe('a supervised child', () => {
-  it('gets the reload signal when files have changed, and every forwarded one', async () => {
-    const command = script("trap 'say hup' HUP", "trap 'say usr2' USR2", WAIT);
-    const subject = supervise({ command, reloadSignal: 'SIGHUP' });
-    subject.changed();
+  it('starts once, and gets its signals also if it is given as text', async () => {
+    script(`cd "${directory}"`, "trap 'say hup' HUP", WAIT);
+    const subject = await supervise({ command: `sh "${directory}/child.sh"` });
+    await subject.restart();
+    expect(await subject.state()).toEqual({ is: 'stopped' });
     subject.start();
     subject.start();
     await until(() => log() === 'up\n');
-    subject.changed();
+    await subject.signal('SIGHUP');
     await until(() => log() === 'up\nhup\n');
-    subject.signal('SIGUSR2');
-    await until(() => log() === 'up\nhup\nusr2\n');
     expect(await subject.stop()).toEqual({ signal: 'SIGTERM' });
-    expect(log()).toBe('up\nhup\nusr2\n');
+    expect(log()).toBe('up\nhup\n');
   });
 
-  it('is left alone at a change if its reload signal is none', async () => {
-    const subject = supervise({ command: script("trap 'say usr2' USR2", WAIT), reloadSignal: 'none' });
+  it.each([false, true])(
+    'behind a script has its kill_timeout; sharesTerminal: %s',
+    async (sharesTerminal) => {
+      const command = script(`(trap 'sleep 1.5; say down; exit' TERM; ${WAIT})`, 'say unreached');
+      const subject = await supervise({ command }, { sharesTerminal });
+      subject.start();
+      await until(() => log() === 'up\n');
+      expect(await subject.stop()).toEqual({ signal: 'SIGTERM' });
+      expect(log()).toBe('up\ndown\n');
+    },
+  );
+
+  it('that exits during a reload can be started again by the rollback', async () => {
+    const command = script('[ -e log ] || { say bad; exit 1; }', WAIT);
+    const endOfReloads = (): Promise<void> => subject.restart();
+    const subject = await supervise({ command }, { endOfReloads });
     subject.start();
-    await until(() => log() === 'up\n');
-    subject.changed();
-    subject.signal('SIGUSR2');
-    await until(() => log() === 'up\nusr2\n');
+    await until(() => log() === 'bad\nup\n');
+    expect(await Promise.race([subject.exited, subject.stop()])).toEqual({ signal: 'SIGTERM' });
   });
 
-  it('is restarted if it has no reload signal: never two at a time, and once for all changes until the new one starts', async () => {
+  it('is restarted: never two at a time, and once for all requests until the new one starts', async () => {
     const command = script(
       "trap 'sleep 0.1; say down; exit 0' TERM",
       'if [ -e pid ] && kill -0 $(cat pid) 2>/dev/null; then say two; fi',
       'echo $$ > pid',
       WAIT,
     );
-    const subject = supervise({ command });
+    const subject = await supervise({ command });
     subject.start();
     await until(() => log() === 'up\n');
-    subject.changed();
-    subject.changed();
-    subject.changed();
+    await Promise.all([subject.restart(), subject.restart()]);
     await until(() => log() === 'up\ndown\nup\n');
-    subject.changed();
+    await subject.restart();
     await until(() => log() === 'up\ndown\nup\ndown\nup\n');
     expect(await subject.stop()).toEqual({ exitCode: 0 });
     expect(log()).not.toContain('two');
@@ -107,7 +107,7 @@ describe('a supervised child', () => {
       "(trap '' TERM QUIT; while :; do say alive; sleep 0.02; done) &",
       WAIT,
     );
-    const subject = supervise({ command, killSignal: 'SIGQUIT', killTimeoutMs: 1_000 });
+    const subject = await supervise({ command, killSignal: 'SIGQUIT', killTimeoutMs: 1_000 });
     subject.start();
     await until(() => log().includes('alive'));
     expect(await subject.stop()).toEqual({ signal: 'SIGKILL' });
@@ -121,17 +121,17 @@ describe('a supervised child', () => {
     ['exit 3', 3],
     ['kill -9 $$', 137],
   ])('that exits by itself is reported with its exit code: %s', async (line, code) => {
-    const subject = supervise({ command: script(line) });
+    const subject = await supervise({ command: script(line) });
     subject.start();
     expect(shellExitCode(await subject.exited)).toBe(code);
   });
 
   it('that can’t be started gets a shell’s exit code', async () => {
-    const missing = supervise({ command: ['/no/such/program'] });
+    const missing = await supervise({ command: ['/no/such/program'] });
     missing.start();
     expect(shellExitCode(await missing.exited)).toBe(127);
     appendFileSync(join(directory, 'plain'), 'x');
-    const plain = supervise({ command: [join(directory, 'plain')] });
+    const plain = await supervise({ command: [join(directory, 'plain')] });
     plain.start();
     const exit = await plain.exited;
     expect([shellExitCode(exit), exit.failure]).toEqual([
@@ -141,78 +141,14 @@ describe('a supervised child', () => {
   });
 
   it('leaves no processes behind when it exits by itself', async () => {
-    const subject = supervise({
+    const subject = await supervise({
       command: script('(while :; do say left; sleep 0.02; done) &', 'sleep 0.1', 'exit 0'),
     });
     subject.start();
     await subject.exited;
+    await subject.stop();
     const length = log().length;
     await new Promise((wake) => setTimeout(wake, 100));
     expect(log().length).toBe(length);
-  });
-});
-
-function fakeChild(): { child: ExecChild; signals: string[] } {
-  const signals: string[] = [];
-  let exit = (_exit: ChildExit): void => undefined;
-  const child: ExecChild = {
-    pid: 1,
-    exited: new Promise((resolve) => {
-      exit = resolve;
-    }),
-    signal: (signal) => {
-      signals.push(signal);
-      if (signal === 'SIGTERM') exit({ exitCode: 0 });
-    },
-    killProcessGroup: () => Promise.resolve(),
-  };
-  return { child, signals };
-}
-
-describe('a reload', () => {
-  it('is delayed by a random splay, covers all changes until then, and is cancelled by a stop', async () => {
-    const delays: number[] = [];
-    for (const seed of [1, 2, 3]) {
-      const clock = new ManualClock();
-      const { child, signals } = fakeChild();
-      const prng = new Prng(seed);
-      const random = { uint32: () => prng.uint32(), float: () => prng.float() };
-      const settings = { ...EXEC_DEFAULTS, command: 'x', reloadSignal: 'SIGHUP', splayMs: 10_000 } as const;
-      const subject = new Supervisor(settings, { clock, random, log: silentLog, start: () => child });
-      subject.start();
-      subject.changed();
-      subject.changed();
-      let waited = 0;
-      for (; signals.length === 0 && waited <= 10_000; waited += 10) clock.advance(10);
-      delays.push(waited);
-      expect(signals).toEqual(['SIGHUP']);
-      subject.changed();
-      expect(await subject.stop()).toEqual({ exitCode: 0 });
-      clock.advance(20_000);
-      expect(signals).toEqual(['SIGHUP', 'SIGTERM']);
-    }
-    expect(new Set(delays).size).toBe(3);
-  });
-
-  it('happens at most once a second, and covers all changes', async () => {
-    const clock = new ManualClock();
-    const { child, signals } = fakeChild();
-    const settings = { ...EXEC_DEFAULTS, command: 'x', reloadSignal: 'SIGHUP' } as const;
-    const subject = new Supervisor(settings, {
-      clock,
-      random: { uint32: () => 0, float: () => 0 },
-      log: silentLog,
-      start: () => child,
-    });
-    subject.start();
-    const counts: number[] = [];
-    for (let change = 0; change < 25; change++) {
-      subject.changed();
-      counts.push(signals.length);
-      clock.advance(100);
-    }
-    clock.advance(1_000);
-    expect([counts[0], counts[9], counts[24], signals.length]).toEqual([1, 1, 3, 4]);
-    await subject.stop();
   });
 });

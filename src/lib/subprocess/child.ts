@@ -1,0 +1,140 @@
+/** Programs that have this process's standard streams, so that their output is that of the container or the terminal. */
+import { constants } from 'node:os';
+import type { Options } from 'execa';
+import { messageOf, systemCode } from '../errors.js';
+import { type Clock, withTimeout } from '../io/clock.js';
+import { givenEnvironment } from '../masked-variables.js';
+import { withChildStartLock } from '../node/child-start.js';
+import { killAfter, type ProcessSet, processGroup } from './process-group.js';
+import { processTree } from './process-tree.js';
+import { argvOf } from './shell.js';
+import { loadSpawn, type Spawn } from './spawn.js';
+import type { CommandSpec } from './types.js';
+
+const STOP_SIGNALS: readonly NodeJS.Signals[] = ['SIGTERM', 'SIGINT', 'SIGQUIT'];
+
+/** How a child exited. */
+export type ChildExit =
+  | { readonly exitCode: number; readonly signal?: undefined; readonly failure?: undefined }
+  | { readonly signal: NodeJS.Signals; readonly exitCode?: undefined; readonly failure?: undefined }
+  /** The child couldn't be started. `failure` is a message, and `code` the system's error code. */
+  | {
+      readonly failure: string;
+      readonly code: string;
+      readonly exitCode?: undefined;
+      readonly signal?: undefined;
+    };
+
+/** A program, and the processes that it starts. They are killed if this process exits before `terminate` has ended. */
+export interface Child {
+  /** Undefined if it couldn't be started. */
+  readonly pid: number | undefined;
+  /** Resolves when the child exits; processes that it started may still run. */
+  readonly exited: Promise<ChildExit>;
+  /** SIGTERM, SIGINT and SIGQUIT reach all of the processes, and any other signal only the child. */
+  signal(signal: NodeJS.Signals): void;
+  /**
+   * Sends `signal` to all of the processes, and SIGKILL to those that remain after `graceMs`. Resolves with whether that
+   * was needed. Without `signal`, they get SIGTERM unless they have been asked to stop already.
+   */
+  terminate(graceMs: number, signal?: NodeJS.Signals): Promise<boolean>;
+}
+
+export type StartChild = (command: CommandSpec) => Child;
+
+/**
+ * Each child leads its own session and process group, so a signal from a terminal reaches it only through this process.
+ * With `sharesTerminal`, it stays in this process's group instead: it can then open /dev/tty, and gets Ctrl-C directly.
+ */
+export async function loadChildStarter(clock: Clock, { sharesTerminal = false } = {}): Promise<StartChild> {
+  const spawn = await loadSpawn();
+  return (command) => {
+    const started = start(spawn, command, { detached: !sharesTerminal, env: givenEnvironment() });
+    const { pid, exited, hasExited } = started;
+    if (pid === undefined) return { pid, exited, signal: () => {}, terminate: async () => false };
+    return control(started, sharesTerminal ? processTree(pid, hasExited) : processGroup(pid), clock);
+  };
+}
+
+/** Runs a program as a shell does in the foreground, with the variables `added`. Never rejects. */
+export async function runInForeground(
+  command: CommandSpec,
+  added: Readonly<Record<string, string>>,
+): Promise<ChildExit> {
+  return start(await loadSpawn(), command, { env: { ...givenEnvironment(), ...added } }).exited;
+}
+
+/** A shell's exit code: 127 for not found, 126 for not executable, 128 plus the number of a signal. */
+export function shellExitCode(exit: ChildExit): number {
+  if (exit.exitCode !== undefined) return exit.exitCode;
+  if (exit.signal !== undefined) return 128 + constants.signals[exit.signal];
+  return exit.code === 'ENOENT' ? 127 : 126;
+}
+
+/** Whether a signal has ended a child. Shells, Java and HAProxy then exit with 128 plus its number. */
+export function isEndedBy(signal: NodeJS.Signals, exit: ChildExit): boolean {
+  return shellExitCode(exit) === shellExitCode({ signal });
+}
+
+/** Such as `exit 1` or `killed by SIGKILL`. */
+export function describeChildExit(exit: ChildExit): string {
+  return exit.failure ?? (exit.signal === undefined ? `exit ${exit.exitCode}` : `killed by ${exit.signal}`);
+}
+
+/** A process by itself. */
+interface Started extends Omit<Child, 'terminate'> {
+  readonly hasExited: () => boolean;
+}
+
+function start(spawn: Spawn, command: CommandSpec, options: Options): Started {
+  const argv = argvOf(command);
+  const notStarted = (cause: Promise<unknown>): Started => ({
+    pid: undefined,
+    exited: cause.then((error) => ({
+      failure: `can't run ${argv[0]}: ${messageOf(error)}`,
+      code: systemCode(error) ?? '',
+    })),
+    signal: () => {},
+    hasExited: () => true,
+  });
+  try {
+    const { child, failure } = withChildStartLock(() => spawn(argv, { ...options, stdio: 'inherit' }));
+    if (child.pid === undefined) return notStarted(failure());
+    return {
+      pid: child.pid,
+      exited: new Promise((resolve) => {
+        child.once('exit', (code, signal) => resolve(signal === null ? { exitCode: code ?? 0 } : { signal }));
+      }),
+      signal: (signal) => void child.kill(signal),
+      hasExited: () => (child.exitCode ?? child.signalCode) !== null,
+    };
+  } catch (error) {
+    return notStarted(Promise.resolve(error));
+  }
+}
+
+function control({ pid, exited, signal: signalChild }: Started, all: ProcessSet, clock: Clock): Child {
+  let isAskedToStop = false;
+  const stop = (signal: NodeJS.Signals): void => {
+    isAskedToStop = true;
+    all.signal(signal);
+  };
+  // Only SIGKILL skips the listener.
+  const kill = (): void => all.signal('SIGKILL');
+  process.on('exit', kill);
+  return {
+    pid,
+    exited,
+    signal: (signal) => (STOP_SIGNALS.includes(signal) ? stop(signal) : signalChild(signal)),
+    async terminate(graceMs, signal) {
+      const deadlineMs = clock.monotonicMs() + graceMs;
+      // Many programs take a second signal for a request to exit at once.
+      if (signal !== undefined || !isAskedToStop) stop(signal ?? 'SIGTERM');
+      // This is cheaper than looking for the other processes.
+      await withTimeout(clock, graceMs, exited);
+      const isKilled = await killAfter(all, deadlineMs - clock.monotonicMs(), clock);
+      process.off('exit', kill);
+      return isKilled;
+    },
+  };
+}

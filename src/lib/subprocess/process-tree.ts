@@ -1,0 +1,47 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import type { ProcessSet } from './process-group.js';
+
+/**
+ * A process and its descendants, for a child that has no process group of its own. One that has lost its parent counts
+ * only if it was seen before. Without /proc, there is only the root.
+ */
+export function processTree(root: number, hasExited: () => boolean): ProcessSet {
+  let descendants: readonly number[] = [];
+  const running = (): readonly number[] => {
+    const roots = hasExited() ? [] : [root];
+    const found = new Set([...roots, ...descendants.filter(isRunning)]);
+    // The set grows during the iteration.
+    for (const pid of found) for (const child of childrenOf(pid).filter(isRunning)) found.add(child);
+    descendants = [...found].filter((pid) => pid !== root);
+    return [...found];
+  };
+  return {
+    signal(signal) {
+      for (const pid of running()) orElse(() => process.kill(pid, signal), false);
+    },
+    isRunning: async () => running().length > 0,
+  };
+}
+
+function childrenOf(pid: number): readonly number[] {
+  return orElse(() => readdirSync(`/proc/${pid}/task`), [])
+    .flatMap((thread) => read(`/proc/${pid}/task/${thread}/children`).match(/\d+/g) ?? [])
+    .map(Number);
+}
+
+function isRunning(pid: number): boolean {
+  return /^State:\s*[^\sZX]/m.test(read(`/proc/${pid}/status`));
+}
+
+function read(path: string): string {
+  return orElse(() => readFileSync(path, 'latin1'), '');
+}
+
+/** Any process may exit at any time. */
+function orElse<T>(action: () => T, fallback: T): T {
+  try {
+    return action();
+  } catch {
+    return fallback;
+  }
+}

@@ -1,0 +1,69 @@
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { claimPort, Daemon, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
+
+const COMMAND = ['--', 'sh', '-c', 'echo "running with $(cat a.out)"; exec sleep 600'];
+const WARNING = 'starts with the last good files';
+
+function confdir(): string {
+  const cwd = scratch();
+  writeFiles(cwd, {
+    'templates/a.tmpl': '{{getv "/a"}}\n',
+    'conf.d/a.toml': '[template]\nsrc = "a.tmpl"\ndest = "a.out"\nkeys = ["/a"]\n',
+  });
+  return cwd;
+}
+
+const start = (cwd: string, flags: readonly string[]) =>
+  spawnConfetd([...flags, '--confdir', '.', '--timeout', '0.2s', ...COMMAND], { cwd });
+
+test.each(['a host', 'a proxy'])(
+  '%s starts its command with the last good files while the store is down, and takes changes once it is back',
+  async (kind) => {
+    const store = await Daemon.start({ args: ['--no-render'] });
+    await store.confetctl('put', '/a', '1');
+    const cwd = confdir();
+    const url = `http://127.0.0.1:${await claimPort()}`;
+    const cluster = `default=http://127.0.0.1:${store.peerPort}`;
+    const flags =
+      kind === 'a host'
+        ? ['--backend', 'etcdv3', '--node', store.url, '--watch']
+        : [
+            '--proxy=on',
+            '--initial-cluster',
+            cluster,
+            '--listen-client-urls',
+            url,
+            '--data-dir',
+            join(cwd, 'data'),
+          ];
+    const first = start(cwd, flags);
+    await first.printed('running with 1');
+    await first.end('SIGTERM');
+    await store.stop();
+
+    const second = start(cwd, flags);
+    await second.printed('running with 1');
+    await second.printed(WARNING);
+    await store.restart();
+    await store.confetctl('put', '/a', '2');
+    await second.printed('running with 2');
+    expect(await second.end('SIGTERM')).toEqual({ code: 0, signal: null });
+    expect(second.stdout).toBe('running with 1\nrunning with 2\n');
+    await store.stop();
+  },
+);
+
+test.each([
+  ['etcd', '--username=a', '--password=b'],
+  ['consul'],
+  ['redis'],
+  ['vault', '--auth-type=token', '--auth-token=a'],
+])('so does a host whose backend is %s', async (backend, ...flags) => {
+  const cwd = confdir();
+  writeFiles(cwd, { 'a.out': '1\n' });
+  const node = `${backend === 'redis' ? '' : 'http://'}127.0.0.1:${await claimPort()}`;
+  const host = start(cwd, ['--backend', backend, '--node', node, ...flags]);
+  await host.printed('running with 1');
+  expect(await host.end('SIGTERM')).toEqual({ code: 0, signal: null });
+});

@@ -1,0 +1,85 @@
+import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { claimPort, Daemon, eventually, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+import { peer, peers } from '../../support/peers.js';
+import { NGINX, resourceFiles } from './proxies.js';
+
+/** nginx.conf belongs to the service. It includes page.conf, which names none. */
+async function host(exec = '') {
+  const directory = scratch();
+  const port = await claimPort();
+  const listen = `listen 127.0.0.1:${port} {{getv "/main/listen" ""}};`;
+  const main = NGINX.config(`server { ${listen} include page.conf; }`);
+  const service = NGINX.service(directory).replace(' }', ', allow_restart = true }');
+  mkdirSync(join(directory, 'run'));
+  writeFiles(directory, {
+    ...resourceFiles(directory, 'nginx.conf', main, ['/main'], `service = ${service}`),
+    ...resourceFiles(directory, 'page.conf', 'return 200 "{{getv "/page" "1"}}";\n', ['/page'], ''),
+    'page.conf': 'return 200 "1";\n',
+    'confd.toml': exec,
+    'start.sh': `${peer('nginx')} -p ${directory} -c ${directory}/nginx.conf -g 'daemon off;'\nexit $?\n`,
+  });
+  return {
+    directory,
+    args: ['--confdir', directory, '--config-file', join(directory, 'confd.toml')],
+    pid: () => readFileSync(join(directory, 'run/nginx.pid'), 'utf8'),
+    serves: (text: string) =>
+      eventually(async () => {
+        const response = await fetch(`http://127.0.0.1:${port}`, { headers: { connection: 'close' } });
+        expect(await response.text()).toBe(text);
+      }),
+  };
+}
+
+async function supervise({ directory, args, serves }: Awaited<ReturnType<typeof host>>): Promise<Daemon> {
+  const daemon = await Daemon.start({ cwd: directory, args: [...args, '--', 'sh', 'start.sh'] });
+  onTestFinished(async () => void (await daemon.stop()));
+  await serves('1');
+  return daemon;
+}
+
+const starts = ({ process }: Daemon) => process.output.match(/started the supervised command/g)?.length;
+
+describe.skipIf(!peers('nginx'))('nginx behind a supervised start script', () => {
+  test('is reloaded for its service, and restarted with the script for allow_restart and for other files', async () => {
+    const nginx = await host();
+    const daemon = await supervise(nginx);
+    const first = nginx.pid();
+    expect(await daemon.confetctl('put', '--wait', '/main/listen', 'rcvbuf=64k')).toMatchObject({ code: 0 });
+    expect(nginx.pid()).toBe(first);
+    // Only a restart removes this option.
+    expect(await daemon.confetctl('del', '--wait', '/main/listen')).toMatchObject({ code: 0, stderr: '' });
+    expect(nginx.pid()).not.toBe(first);
+    expect(await daemon.confetctl('put', '--wait', '/page', '2')).toMatchObject({ code: 0, stderr: '' });
+    await nginx.serves('2');
+    expect(await daemon.stop()).toEqual({ code: 0, signal: null });
+    expect(starts(daemon)).toBe(3);
+    expect(existsSync(join(nginx.directory, 'run/nginx.pid'))).toBe(false);
+  });
+
+  test('gets the reload signal instead of the script', async () => {
+    const nginx = await host('[exec]\nreload_signal = "SIGHUP"\n');
+    const daemon = await supervise(nginx);
+    const { code, stderr } = await daemon.confetctl('put', '--wait', '/page', '2');
+    expect([code, stderr]).toEqual([0, expect.stringContaining('SIGHUP to nginx')]);
+    await nginx.serves('2');
+    expect(starts(daemon)).toBe(1);
+  });
+
+  test('isn’t started a second time because of a PID file that is left over', async () => {
+    const nginx = await host();
+    writeFiles(nginx.directory, { 'run/nginx.pid': '4194303\n' });
+    const daemon = await supervise(nginx);
+    await daemon.process.printed('started the supervised command');
+    expect(readFileSync(`/proc/${nginx.pid().trim()}/cmdline`, 'utf8')).toContain('daemon off');
+  });
+
+  test('a one-shot doesn’t warn that nginx isn’t running if a command follows', async () => {
+    const { args } = await host();
+    const { code, stderr } = await runConfetd(['env', '--onetime', '--strict', ...args, '--', 'true']);
+    expect(code, stderr).toBe(0);
+    expect(stderr).toMatch(/nginx.conf {2}created {2}\d+ lines\n/);
+    expect(stderr).not.toContain('running');
+  });
+});

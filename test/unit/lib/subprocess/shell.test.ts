@@ -1,0 +1,35 @@
+import { expect, it } from 'vitest';
+import { NodeClock } from '../../../../src/lib/node/clock.js';
+import { commandRunner } from '../../../../src/lib/subprocess/run.js';
+import { replacingShell } from '../../../../src/lib/subprocess/shell.js';
+
+it.each([
+  'app',
+  'nginx -g "daemon off;"',
+  `app 'a; b | c' "it's $HOME" a\\;b`,
+  '/bin/echo "$@" *.conf\n',
+  `$HOME/bin/app --port "\${PORT:-80}" --pid $(cat app.pid)`,
+  'app <in >>log 2>&1',
+  'app \\\n  --flag',
+])('%j replaces its shell', (text) => {
+  expect(replacingShell(text)).toBe(`exec ${text}`);
+});
+
+it('assignments stay in front', () => {
+  expect(replacingShell(' A=1 B="a b" C= app x=y')).toBe(' A=1 B="a b" C= exec app x=y');
+});
+
+it.each([
+  ...['', ' ', 'a; b', 'a && b', 'a || b', 'a | b', 'a &', 'a &>log', 'a\nb', 'a <<E\nx\nE'],
+  ...['(a)', '{ a; }', '! a', 'f() (a)', 'time a', '[ -f a ]', '-a', '>log a', '2>/dev/null a'],
+  ...['cd /', 'exit 3', 'exec a', '. ./a', 'kill -HUP 1', 'echo a', 'true', 'A=1 cd /', 'A=/a', 'A=1 B=/b'],
+  ...['$COMMAND', '"cd" /', 'a `b`', "a # '\nb # '", 'a "$(b "c")"; d', `a "$(b '"')"; c "'"`, 'a "b'],
+])('%j keeps its shell', (text) => {
+  expect(replacingShell(text)).toBe(text);
+});
+
+it('the program is the child, with its variables and redirections', async () => {
+  const text = `A="a b" sh -c 'echo $PPID "$A" >&2' 2>&1`;
+  const { output } = await commandRunner(new NodeClock())(text, { timeoutMs: 30_000 });
+  expect(output).toBe(`${process.pid} a b\n`);
+});

@@ -1,0 +1,109 @@
+import { describe, expect, it } from 'vitest';
+import { withSupervisedCommand } from '../../../../../src/render/confdir/exec.js';
+import type { Resource } from '../../../../../src/render/confdir/types.js';
+import type { Host } from '../../../../../src/render/service/host.js';
+import { createServices } from '../../../../../src/render/service/services.js';
+import type { ProgramState } from '../../../../../src/render/service/supervisor/program.js';
+import { EXEC_DEFAULTS, type ExecSettings } from '../../../../../src/render/service/supervisor/settings.js';
+import { ManualClock, Rig, resource, sourceOf } from '../../engine/rig.js';
+
+const DEFAULTS = { minReloadIntervalMs: undefined };
+
+/** A renderer with the files x and y, whose command exits if it finds `bad` in x. Its host has no /proc. */
+async function supervised(settings: Partial<ExecSettings> = {}, y: Partial<Resource> = {}) {
+  let state: ProgramState = { is: 'stopped' };
+  const loads: string[] = [];
+  const load = async (how: string): Promise<void> => {
+    loads.push(`${how} ${rig.out('x')} ${rig.out('y')}`);
+    state = rig.out('x') === 'bad' ? { is: 'exited', pid: 7, reason: 'exit 1' } : { is: 'running', pid: 7 };
+  };
+  // The time for which the command is watched passes at once.
+  const clock = new ManualClock();
+  const schedule = clock.schedule.bind(clock);
+  clock.schedule = (ms, task) => {
+    if (ms < 1_000) setImmediate(() => clock.advance(ms));
+    return schedule(ms, task);
+  };
+  const host = {
+    clock,
+    processes: { find: async () => undefined },
+    supervised: { state: async () => state, restart: () => load('restart'), signal: load },
+  } as unknown as Host;
+  const rig = new Rig({
+    source: sourceOf({ '/x': '1', '/y': '1' }),
+    deps: { services: createServices(host) },
+    options: { startsCommand: true },
+  });
+  const { resources } = withSupervisedCommand(
+    {
+      resources: [resource('x', DEFAULTS), resource('y', { ...DEFAULTS, ...y })],
+      hooks: [],
+      registers: [],
+      problems: [],
+    },
+    { ...EXEC_DEFAULTS, command: 'app', ...settings },
+  );
+  await rig
+    .template('x', '$/x')
+    .template('y', '$/y')
+    .start(...resources);
+  state = { is: 'running', pid: 7 };
+  return { rig, loads };
+}
+
+describe('the supervised command as a service', () => {
+  it('gets its first files without a splay or a warning', async () => {
+    const { rig, loads } = await supervised({ splayMs: 60_000 });
+    expect([rig.out('x'), loads]).toEqual(['1', []]);
+    expect(rig.log.filter((line) => line.includes('supervised'))).toEqual([]);
+  });
+
+  it('is restarted once for a transaction, and at most once a second', async () => {
+    const { rig, loads } = await supervised();
+    await rig.put({ '/x': '2', '/y': '2' });
+    await rig.put({ '/x': '3' });
+    await rig.put({ '/x': '4' });
+    expect([rig.status('x').state, loads]).toEqual(['pending', ['restart 2 2']]);
+    await rig.advance(1_000);
+    expect(loads).toEqual(['restart 2 2', 'restart 4 2']);
+    expect(rig.status('x')).toMatchObject({ state: 'up_to_date', warning: '' });
+  });
+
+  it('is signalled after its splay, which proves nothing', async () => {
+    const { rig, loads } = await supervised({ reloadSignal: 'SIGHUP', splayMs: 10_000 });
+    await rig.put({ '/x': '2' });
+    expect(loads).toEqual([]);
+    await rig.advance(10_000);
+    expect(loads).toEqual(['SIGHUP 2 1']);
+    expect(rig.status('x')).toMatchObject({
+      state: 'up_to_date',
+      warning: expect.stringContaining('no proof'),
+    });
+  });
+
+  it.each([
+    [undefined, 'restart'],
+    ['SIGHUP', 'SIGHUP'],
+  ] as const)(
+    'is started with the previous file if it exits: reload_signal %s',
+    async (reloadSignal, how) => {
+      const { rig, loads } = await supervised({ reloadSignal });
+      await rig.put({ '/x': 'bad' });
+      expect(loads).toEqual([`${how} bad 1`, 'restart 1 1']);
+      expect(rig.status('x')).toMatchObject({
+        state: 'failed',
+        lastError: expect.stringContaining('exit 1'),
+      });
+    },
+  );
+
+  it('is left alone for a file with a reload_cmd, and with reload_signal = "none"', async () => {
+    const own = await supervised({}, { reloadCmd: 'reload' });
+    await own.rig.advance(1_000);
+    await own.rig.put({ '/y': '2' });
+    expect([own.rig.commands, own.loads]).toEqual([['reload', 'reload'], []]);
+    const none = await supervised({ reloadSignal: 'none' });
+    await none.rig.put({ '/x': '2' });
+    expect([none.rig.out('x'), none.loads]).toEqual(['2', []]);
+  });
+});
