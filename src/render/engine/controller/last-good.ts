@@ -47,7 +47,9 @@ async function problemOfGroup(group: ReloadGroup, deps: LastGoodDeps): Promise<s
   const failures = new Map<string, Reason>();
   for (const file of group.members) {
     const { dest, record } = file;
-    if (!group.isIdle) return `an interrupted change of ${dest} can't be finished`;
+    // Only a journal tells which other files the change has replaced.
+    if (!group.isIdle || (group.members.size > 1 && (await deps.writer.isInterrupted(file.resource))))
+      return `a change of ${dest} was interrupted`;
     await takeOver(file, deps);
     if (file.resource.absent) continue;
     const content = (await readDestination(dest, deps.files))?.content;

@@ -191,6 +191,13 @@ export class FileWriter {
     await this.sync(path).catch(unlessMissing);
   }
 
+  /** Whether an earlier process has left a change of a file unfinished, and without a journal. Changes nothing. */
+  async isInterrupted({ dest, stageDir }: Resource): Promise<boolean> {
+    const { files, stateDirectory } = this.#deps;
+    const path = stateDirectory === undefined ? await files.resolve(dest).catch(() => undefined) : undefined;
+    return path !== undefined && this.#stale.hasCopy(placeOf(path, stageDir));
+  }
+
   /**
    * Cleans up after interrupted processes: removes their staged files, and undoes a swap that no journal has finished.
    * `applied` is the digest in the file's record. Returns whether the service may have loaded something else than what is

@@ -55,6 +55,12 @@ export class StaleFiles {
     return { removed, copies };
   }
 
+  /** Whether `remove` would return a copy. */
+  async hasCopy({ directory, beginning }: StagingPlace): Promise<boolean> {
+    const staged = (await this.#listingOf(directory)).get(beginning) ?? [];
+    return staged.some(({ process }) => process === undefined);
+  }
+
   #listingOf(directory: string): Promise<Map<string, StagedFile[]>> {
     let listing = this.#listings.get(directory);
     if (listing === undefined) {

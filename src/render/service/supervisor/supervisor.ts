@@ -107,7 +107,8 @@ export class Supervisor implements SupervisedProgram {
     const { log, endOfReloads } = this.#deps;
     const exited = { is: 'exited', child, exit } as const;
     this.#state = exited;
-    log.error(
+    // On a terminal, the command gets Ctrl-C too.
+    log[exit.signal === 'SIGINT' ? 'info' : 'error'](
       { command: this.#settings.command, ...exit },
       exit.failure ?? 'the supervised command has exited',
     );

@@ -58,6 +58,36 @@ describe('a supervised command whose keys don’t arrive', () => {
     },
   );
 
+  it.each(['/state', undefined])(
+    'never starts with half of a swap; state directory: %s',
+    async (stateDirectory) => {
+      const pair = ['x', 'y'].map((name) => resource(name, { groupName: 'pair', reloadCmd: 'reload' }));
+      const found = new Set<string>();
+      for (let step = 0, isFinished = false; !isFinished; step++) {
+        const first = new Rig({ source: sourceOf({ '/a': '1' }), stateDirectory });
+        await first
+          .template('x', '$/a')
+          .template('y', '$/a')
+          .start(...pair);
+        first.files.crashAt = first.files.steps + step;
+        isFinished = await Promise.race([
+          first.files.crashed.then(() => false),
+          first.put({ '/a': '2' }).then(() => true),
+        ]);
+        const rig = new Rig({ files: first.files.reboot('all'), stateDirectory, keysTimeoutMs: TIMEOUT_MS });
+        const crashed = `${rig.out('x')}${rig.out('y')}`;
+        found.add(crashed);
+        await rig.renderer.start();
+        await rig.configure(...pair);
+        const verdict = await verdictOf(rig);
+        if (isComplete(rig)) expect(rig.out('x'), `after step ${step}, from ${crashed}`).toBe(rig.out('y'));
+        else
+          expect([stateDirectory, verdict]).toEqual([undefined, expect.stringContaining('was interrupted')]);
+      }
+      expect(found.size).toBeGreaterThan(2);
+    },
+  );
+
   it('needs the records and the files of the items of a for_each', async () => {
     const forEach = { glob: '/sites/*', root: '/sites', subtrees: ['/a'], prune: true };
     const sites = resource('x', { dest: '/out/{{name}}', subtrees: ['/sites', '/a'], forEach });
