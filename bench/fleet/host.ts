@@ -76,6 +76,7 @@ export class SimulatedHost {
       status: async () => this.#status(),
       wait: (...args: Parameters<Renderer['wait']>) => this.#renderer.wait(...args),
       accept: (dest: string) => this.#renderer.accept(dest),
+      drainState: (...args: Parameters<Renderer['drainState']>) => this.#renderer.drainState(...args),
     };
     this.#rig = new Rig({ deps: { clock, random, log } });
     this.#renderer = new Renderer(

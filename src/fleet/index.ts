@@ -2,7 +2,7 @@
  * What the hosts of a cluster coordinate through ordinary keys and leases, in confetd's store or in etcd.
  *
  * - Reports (`hosts/`): each host publishes a small summary of its files and hooks, and their details when they change.
- * - Requests (`requests/`): a command such as `put --wait --fleet` asks all hosts, and each answers for itself.
+ * - Requests (`requests/`): a command such as `put --wait --fleet` or `del --drain` asks all hosts, and each answers for itself.
  * - Rollouts (`rollout/`): a host needs a slot before it changes a service, and the first failure halts the others.
  * - Hooks (`hooks/`): one host at a time runs a hook with `once = "cluster"`, from a position that all hosts share.
  * - Queues (`queue/`): hosts wait in order for the slots of a rollout, and for the lock of a hook.
@@ -57,12 +57,13 @@ export { currentProcess, type ProcessIdentity, ProcessLeases } from './registrat
 export { Registration } from './registration/registration.js';
 export { describeFailedRemoval, describeRegistration } from './registration/state.js';
 export { registrationStore, remoteKeys } from './registration/store.js';
-export { askHosts, checkMayAsk, type Replies } from './requests/ask.js';
+export { type AskOptions, askHosts, checkMayAsk, type Replies } from './requests/ask.js';
 export { isHostPattern } from './requests/host-pattern.js';
 export {
   type AnswerMessage,
   type FleetAnswer,
   type FleetRequest,
+  MAX_DRAIN_ADDRESSES,
   type RequestKind,
   requestPrefix,
   unreadByAll,

@@ -76,6 +76,12 @@ export {
 } from './package.js';
 export { compileGlob, type Glob } from './path-match.js';
 export { Prng } from './prng.js';
+export {
+  canonicalHost,
+  formatServerAddress,
+  parseServerAddress,
+  type ServerAddress,
+} from './server-address.js';
 export { runInSlices, runToCompletion, SliceBudget, type Sliced } from './sliced.js';
 export {
   clusterOf,

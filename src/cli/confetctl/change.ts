@@ -1,11 +1,13 @@
 // The change that a command waits for, and the error with which its findings end the command.
 
 import { byteText, goQuote } from '../../lib/text/index.js';
+import type { KeyValue } from '../../proto/generated/etcd_kv.js';
 import type { RenderWaitRequest } from '../../proto/generated/render.js';
 import { FINDINGS, type Finding, isFailure, MAX_WAIT_KEYS, type Strictness } from '../../proto/index.js';
 import { cleanKey } from '../../render/backends/index.js';
 import { failure } from '../exit-error.js';
 import { abbreviateList } from '../progress.js';
+import type { Report } from './report.js';
 
 /** What a command has asked the store to do. */
 export interface Change {
@@ -17,6 +19,12 @@ export interface Change {
   /** Undefined if it deletes a range, whose keys only the store knows. */
   readonly deleted: readonly Buffer[] | undefined;
 }
+
+/** With --wait or --drain, waits until a change has been applied, and fails unless that is a success. */
+export type WaitForChange = (report: Report, change: Change) => Promise<void>;
+
+/** Reads the existing keys that a command may write or delete, as they were at a revision; 0 means the newest. */
+export type ReadPrevious = (revision: number) => Promise<readonly KeyValue[]>;
 
 /** A third of the server's default limit for a request. */
 const MAX_KEY_BYTES = 500_000;

@@ -17,7 +17,7 @@ const endpoint = () => import('./cluster/endpoint.js');
 const execWatch = () => import('./keys/exec-watch.js');
 const exportKeys = () => import('./keys/export.js');
 const fleetStatus = () => import('./hosts/status.js');
-const fleetWait = () => import('./hosts/wait.js');
+const fleetWait = () => import('./hosts/wait-command.js');
 const fleetWhy = () => import('./hosts/why.js');
 const forget = () => import('./hosts/forget.js');
 const get = () => import('./keys/get.js');

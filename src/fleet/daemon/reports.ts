@@ -38,6 +38,11 @@ export class FleetReports {
     return this.#reporter?.reportedAs ?? '';
   }
 
+  /** The name of a single member for as long as it doesn't report, because there is no other host; otherwise ''. */
+  get soleName(): string {
+    return this.#options.member !== undefined && this.#reporter === undefined ? this.#options.name : '';
+  }
+
   /** For the renderer's status. */
   get warnings(): readonly string[] {
     const warning = this.#reporter?.warning;

@@ -1,13 +1,12 @@
 import type { Log } from '../../lib/io/index.js';
-import { type RequestedRenderer, requestHandlers } from '../requests/handlers.js';
-import { Responder } from '../requests/responder.js';
+import { type DrainedRenderer, drainHandler } from '../requests/drain.js';
+import { requestHandlers } from '../requests/handlers.js';
+import { Responder, type ResponderDeps } from '../requests/responder.js';
 import type { FleetStore } from './store.js';
 
-export interface FleetRequestsOptions {
-  /** Returns the name under which this host reports; '' while it doesn't. */
-  readonly name: () => string;
+export interface FleetRequestsOptions extends Pick<ResponderDeps, 'name' | 'soleName'> {
   readonly store: Pick<FleetStore, 'open'>;
-  readonly render: RequestedRenderer;
+  readonly render: DrainedRenderer;
   readonly log: Log;
 }
 
@@ -24,10 +23,11 @@ export class FleetRequests {
   async start(): Promise<void> {
     if (this.#state !== 'new') return;
     this.#state = 'opening';
-    const { name, store, render, log } = this.#options;
+    const { store, render, ...others } = this.#options;
     const deps = await store.open();
-    if (deps !== undefined && this.#state === 'opening')
-      this.#state = new Responder(requestHandlers(render), { ...deps, name, log });
+    if (deps === undefined || this.#state !== 'opening') return;
+    const handlers = { ...requestHandlers(render), drain: drainHandler(render, deps.clock) };
+    this.#state = new Responder(handlers, { ...others, ...deps });
   }
 
   async close(): Promise<void> {

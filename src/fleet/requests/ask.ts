@@ -13,6 +13,7 @@ import {
   type FleetAnswer,
   type FleetRequest,
   isCurrentAnswer,
+  isPending,
   type RequestKind,
   requestPrefix,
   SCHEMAS,
@@ -24,12 +25,14 @@ export interface AskDeps {
   readonly random: Random;
 }
 
-export interface AskOptions {
+export interface AskOptions<Kind extends RequestKind> {
   readonly timeoutMs: number;
+  /** Has the effect of the timeout. */
+  readonly signal?: AbortSignal;
   /** The names of the store's members. If some are hosts, the others get a moment for their first report. */
   readonly members: readonly string[];
-  /** Called with the hosts that have yet to answer. */
-  readonly onProgress?: (hosts: readonly string[]) => void;
+  /** Called with what is known so far. */
+  readonly onProgress?: (replies: Replies<Kind>) => void;
 }
 
 /**
@@ -45,6 +48,8 @@ export interface Replies<Kind extends RequestKind> {
   readonly answered: readonly { readonly name: string; readonly answer: FleetAnswer<Kind> }[];
   /** The hosts that count, but haven't answered: they are offline, or still running at the timeout. */
   readonly silent: readonly Host[];
+  /** By name, what those of them have last said that they wait for. */
+  readonly pending: ReadonlyMap<string, FleetAnswer<Kind>>;
   readonly uncounted: readonly { readonly name: string; readonly why: Uncounted }[];
   readonly ignored: readonly IgnoredRecord[];
   /** Why the store couldn't be read at the timeout, if so. The rest is then what was last seen. */
@@ -71,14 +76,15 @@ export async function checkMayAsk(api: Pick<FleetApi, 'txn'>, kind: RequestKind)
 
 /**
  * Sends a request to the hosts that its pattern selects, and collects their answers until each has answered or is
- * offline, or until the timeout. Hosts that start meanwhile count too.
+ * offline, or until the timeout. Hosts that start meanwhile count too. A drain also waits for those that are stopped or
+ * offline, because their load balancers may still run.
  * @throws `failed_precondition` if the request or its revision is lost, as after a restore; the store's error if the
  * request can't be written.
  */
 export async function askHosts<Kind extends RequestKind>(
   kind: Kind,
   request: FleetRequest<Kind>,
-  options: AskOptions,
+  options: AskOptions<Kind>,
   deps: AskDeps,
 ): Promise<Replies<Kind>> {
   const { api } = deps;
@@ -160,14 +166,20 @@ class Collector<Kind extends RequestKind> {
   }
 
   /** Resolves with undefined if the request has vanished. */
-  async run({ timeoutMs, members, onProgress }: AskOptions): Promise<Replies<Kind> | undefined> {
+  async run({
+    timeoutMs,
+    signal,
+    members,
+    onProgress,
+  }: AskOptions<Kind>): Promise<Replies<Kind> | undefined> {
     const { clock } = this.#deps;
     const startMs = clock.monotonicMs();
-    const deadlineMs = startMs + timeoutMs;
+    signal?.addEventListener('abort', () => this.#changed.abort(), { signal: this.#done.signal });
     try {
       for (;;) {
         this.#changed = new AbortController();
         const nowMs = clock.monotonicMs();
+        const deadlineMs = signal?.aborted ? nowMs : startMs + timeoutMs;
         const states = Object.values(this.#copies).map(({ state }) => state.is);
         // The first reads end by themselves, and even a timeout of 0 has to name the hosts.
         let wakeAtMs = states.includes('loading') ? nowMs + GRACE_MS : deadlineMs;
@@ -175,9 +187,10 @@ class Collector<Kind extends RequestKind> {
           const { key, revision } = this.#request;
           if (this.#copies.request.entries.get(key)?.modRevision !== revision) return undefined;
           const replies = this.#replies(members);
-          onProgress?.(replies.silent.map(({ name }) => name));
+          onProgress?.(replies);
           const mayBeStarting =
-            this.#offlineSince.size === 0 || replies.uncounted.some(({ why }) => why === 'unreported');
+            (this.#offlineSince.size === 0 && replies.answered.length === 0) ||
+            replies.uncounted.some(({ why }) => why === 'unreported');
           const graceEndsMs = mayBeStarting ? startMs + GRACE_MS : 0;
           wakeAtMs = Math.min(deadlineMs, Math.max(graceEndsMs, this.#awaitedUntilMs(replies.silent)));
           if (wakeAtMs <= nowMs) return replies;
@@ -206,6 +219,7 @@ class Collector<Kind extends RequestKind> {
   }
 
   #awaitedUntilMs(silent: readonly Host[]): number {
+    if (this.#kind === 'drain' && silent.length > 0) return Number.POSITIVE_INFINITY;
     const untilMs = ({ name }: Host) => (this.#offlineSince.get(name) ?? Number.POSITIVE_INFINITY) + GRACE_MS;
     return silent.reduce((latest, host) => Math.max(latest, untilMs(host)), 0);
   }
@@ -234,6 +248,7 @@ class Collector<Kind extends RequestKind> {
 
     const answered: Replies<Kind>['answered'][number][] = [];
     const silent: Host[] = [];
+    const pending = new Map<string, FleetAnswer<Kind>>();
     const uncounted: Replies<Kind>['uncounted'][number][] = [];
     const ignored = [...list.ignored];
     const prefix = answerPrefix(revision);
@@ -244,18 +259,25 @@ class Collector<Kind extends RequestKind> {
     const seen = new Set([...hosts.keys(), ...this.#offlineSince.keys(), ...answering]);
     const expected = members.some((name) => seen.has(name)) ? members : [];
     for (const name of new Set([...seen, ...expected])) {
-      const answer = this.#answerOf(name);
-      if (answer instanceof IgnoredRecord) ignored.push(answer);
-      const host = hosts.get(name);
+      const found = this.#answerOf(name);
+      if (found instanceof IgnoredRecord) ignored.push(found);
+      const answer = found instanceof IgnoredRecord ? undefined : found;
+      if (answer !== undefined && isPending(answer)) pending.set(name, answer);
+      // A single member answers without having any other record.
+      const isUnlisted = pending.has(name) && !this.#offlineSince.has(name);
+      const host: Host | undefined = isUnlisted
+        ? { name, presence: 'running', summary: undefined }
+        : hosts.get(name);
       if (!this.#isSelected(name)) uncounted.push({ name, why: 'excluded' });
-      else if (answer !== undefined && !(answer instanceof IgnoredRecord)) answered.push({ name, answer });
+      else if (answer !== undefined && !pending.has(name)) answered.push({ name, answer });
       else if (host === undefined) uncounted.push({ name, why: seen.has(name) ? 'removed' : 'unreported' });
-      else if (host.presence === 'stopped') uncounted.push({ name, why: 'stopped' });
+      else if (host.presence === 'stopped' && this.#kind !== 'drain')
+        uncounted.push({ name, why: 'stopped' });
       else silent.push(host);
     }
     const [outage] = Object.values(this.#copies).flatMap(({ state }) =>
       state.is === 'interrupted' ? [state.error] : [],
     );
-    return { revision, answered, silent, uncounted, ignored, outage };
+    return { revision, answered, silent, pending, uncounted, ignored, outage };
   }
 }

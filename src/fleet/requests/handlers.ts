@@ -34,22 +34,32 @@ const WAIT_BEFORE_ACCEPT_MS = 5_000;
 const MAX_MESSAGES = 5;
 const MAX_SUBJECT_LENGTH = 200;
 
-export function requestHandlers(renderer: RequestedRenderer): Handlers {
+export function requestHandlers(renderer: RequestedRenderer): Pick<Handlers, 'wait' | 'accept'> {
   return {
-    wait: ({ revision, change, digest }, requestRevision) =>
-      change === undefined
-        ? awaitAllFiles(renderer, revision ?? requestRevision, digest)
-        : awaitChange(renderer, revision ?? requestRevision, change),
+    wait: (request, revision) => awaitRequest(renderer, request, revision),
     accept: ({ dest }, revision, signal) => accept(renderer, dest, revision, signal),
   };
+}
+
+/** Resolves with undefined if the host hasn't applied what a request waits for within `timeoutMs`. */
+export function awaitRequest(
+  renderer: RequestedRenderer,
+  { revision, change, digest }: FleetRequest<'wait'>,
+  requestRevision: number,
+  timeoutMs = WAIT_MS,
+): Promise<FleetAnswer<'wait'> | undefined> {
+  return change === undefined
+    ? awaitAllFiles(renderer, revision ?? requestRevision, digest, timeoutMs)
+    : awaitChange(renderer, revision ?? requestRevision, change, timeoutMs);
 }
 
 async function awaitChange(
   renderer: RequestedRenderer,
   revision: number,
   change: NonNullable<FleetRequest<'wait'>['change']>,
+  timeoutMs: number,
 ): Promise<FleetAnswer<'wait'> | undefined> {
-  const response = await renderer.wait(revision, WAIT_MS, change);
+  const response = await renderer.wait(revision, timeoutMs, change);
   if (response.timedOut) return undefined;
   const answer = toAnswer(outcomeOfChange(response), response.moreNotices);
   if (response.unread) return { ...answer, unread: true };
@@ -62,10 +72,11 @@ async function awaitAllFiles(
   renderer: RequestedRenderer,
   revision: number,
   digest: string | undefined,
+  timeoutMs: number,
 ): Promise<FleetAnswer<'wait'> | undefined> {
   // The wait covers only a configuration that was loaded before it.
   if (digest !== undefined && (await renderer.status()).configDigest !== digest) return undefined;
-  const response = await renderer.wait(revision, WAIT_MS, { includesEarlier: true });
+  const response = await renderer.wait(revision, timeoutMs, { includesEarlier: true });
   if (response.timedOut) return undefined;
   const status = await renderer.status();
   if (digest !== undefined && status.configDigest !== digest) return undefined;

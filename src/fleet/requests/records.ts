@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { RESERVED_DIRECTORY } from '../../lib/index.js';
+import { parseServerAddress, RESERVED_DIRECTORY } from '../../lib/index.js';
 import { FINDINGS, MAX_WAIT_KEYS } from '../../proto/index.js';
 import type { Entry } from '../records/api.js';
 import { RevisionSchema } from '../records/parse.js';
@@ -77,7 +77,40 @@ const AcceptAnswerSchema = v.variant('state', [
   v.object({ state: v.literal('failed'), error: v.string() }),
 ]);
 
+export const MAX_DRAIN_ADDRESSES = 256;
+
+/** A wait, after which the host's load balancers have to be done with some servers. */
+const DrainRequestSchema = v.object({
+  ...WaitRequestSchema.entries,
+  /** Each is `HOST:PORT`. */
+  addresses: v.pipe(
+    v.array(
+      v.pipe(
+        v.string(),
+        v.check((text) => parseServerAddress(text) !== undefined),
+      ),
+    ),
+    v.minLength(1),
+    v.maxLength(MAX_DRAIN_ADDRESSES),
+  ),
+});
+
+const DrainAnswerSchema = v.object({
+  /** As in `HostDrainState`, or `unapplied` if the wait has failed. */
+  state: v.picklist(['pending', 'drained', 'unconcerned', 'routed', 'unobservable', 'unapplied']),
+  reason: v.optional(v.string()),
+  connections: v.optional(v.number()),
+  /** The outcome of the wait, once there is one. */
+  applied: v.optional(WaitAnswerSchema),
+});
+
+/** Whether an answer only says what the host waits for. It replaces that with others until it has a result. */
+export function isPending(answer: { readonly state: string }): boolean {
+  return answer.state === 'pending';
+}
+
 export const SCHEMAS = {
+  drain: { request: DrainRequestSchema, answer: DrainAnswerSchema },
   wait: { request: WaitRequestSchema, answer: WaitAnswerSchema },
   accept: { request: AcceptRequestSchema, answer: AcceptAnswerSchema },
 };

@@ -4,7 +4,7 @@ import { bytesOf, printableLine } from '../../lib/text/index.js';
 import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
 import { modifiedAt, putOp } from '../../proto/index.js';
 import { ALIVE_PREFIX } from '../keys.js';
-import { type Entry, type FleetApi, withPrefix } from '../records/api.js';
+import { type Entry, type FleetApi, toEntry, withPrefix } from '../records/api.js';
 import { follow } from '../records/follow.js';
 import { IgnoredRecord, NO_LEASE_REASON, parseRecord } from '../records/parse.js';
 import type { ProcessLeases } from '../registration/process-leases.js';
@@ -15,6 +15,7 @@ import {
   type FleetAnswer,
   type FleetRequest,
   isCurrentAnswer,
+  isPending,
   REQUESTS_PREFIX,
   type RequestKind,
   requestPrefix,
@@ -31,13 +32,24 @@ export type Handler<Kind extends RequestKind> = (
   signal: AbortSignal,
 ) => Promise<FleetAnswer<Kind> | undefined>;
 
-export type Handlers = { readonly [Kind in RequestKind]: Handler<Kind> };
+/** Also gets a function that stores a pending answer, and never rejects. */
+export type ProgressHandler<Kind extends RequestKind> = (
+  ...args: [...Parameters<Handler<Kind>>, progress: (answer: FleetAnswer<Kind>) => Promise<void>]
+) => ReturnType<Handler<Kind>>;
+
+export interface Handlers {
+  readonly wait: Handler<'wait'>;
+  readonly accept: Handler<'accept'>;
+  readonly drain: ProgressHandler<'drain'>;
+}
 
 export interface ResponderDeps {
   readonly api: FleetApi;
   readonly leases: Pick<ProcessLeases, 'holder'>;
   /** The name under which this host reports; '' while it doesn't own one. */
   readonly name: () => string;
+  /** The name of a single member that doesn't report, or else ''. It answers drains, which its own API lacks. */
+  readonly soleName?: () => string;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
@@ -103,7 +115,7 @@ export class Responder {
 
   /** Lasts as long as the request: a host that has crashed may answer under a temporary name, and then get its own back. */
   async #respond(entry: Entry, signal: AbortSignal): Promise<void> {
-    const { name, clock, random, log } = this.#deps;
+    const { name, soleName, clock, random, log } = this.#deps;
     const request = this.#parse(entry);
     if (request instanceof IgnoredRecord) {
       log.warn({}, printableLine(request.message));
@@ -116,13 +128,16 @@ export class Responder {
     /** Returns whether the answer is stored. */
     const answerAs = async (host: string): Promise<boolean> => {
       // This process may have carried out the request before an interruption.
-      if (!isBegun && (await this.#hasAnswered(entry, host))) return true;
+      if (!isBegun && (await this.#hasAnswered(request.kind, entry, host))) return true;
       isBegun = true;
-      answer ??= await request.handle(signal);
+      const progress = async (pending: object): Promise<void> => {
+        await this.#write(entry, host, pending).catch(() => undefined);
+      };
+      answer ??= await request.handle(signal, progress);
       return answer !== undefined && !signal.aborted && (await this.#write(entry, host, answer));
     };
     for (let attempt = 0; !signal.aborted; attempt++) {
-      const host = name();
+      const host = name() || (request.kind === 'drain' && soleName?.()) || '';
       if (host === '') answeredAs = '';
       try {
         if (host !== '' && host !== answeredAs && isSelected(host) && (await answerAs(host)))
@@ -135,9 +150,12 @@ export class Responder {
     }
   }
 
-  async #hasAnswered({ lease, modRevision }: Entry, host: string): Promise<boolean> {
-    const answer = await this.#read(answerPrefix(modRevision) + host);
-    return answer?.lease === lease && isCurrentAnswer(answer, await this.#read(ALIVE_PREFIX + host));
+  async #hasAnswered(kind: RequestKind, { lease, modRevision }: Entry, host: string): Promise<boolean> {
+    const stored = await this.#read(answerPrefix(modRevision) + host);
+    if (stored?.lease !== lease) return false;
+    const answer = parseRecord(SCHEMAS[kind].answer, toEntry(stored));
+    if (!(answer instanceof IgnoredRecord) && isPending(answer)) return false;
+    return isCurrentAnswer(stored, await this.#read(ALIVE_PREFIX + host));
   }
 
   #parse(entry: Entry) {
@@ -148,25 +166,31 @@ export class Responder {
     if (entry.lease === 0n) return new IgnoredRecord(entry.key, NO_LEASE_REASON);
     const request = parseRecord(SCHEMAS[kind].request, entry);
     if (request instanceof IgnoredRecord) return request;
-    const handler = this.#handlers[kind] as Handler<RequestKind>;
+    const handler = this.#handlers[kind] as ProgressHandler<RequestKind>;
     return {
+      kind,
       hosts: request.hosts,
-      handle: (signal: AbortSignal) => handler(request, entry.modRevision, signal),
+      handle: (signal: AbortSignal, progress: (answer: object) => Promise<void>) =>
+        handler(request, entry.modRevision, signal, progress),
     };
   }
 
   /** Returns false unless the request is still open, and this process still owns the host's name. */
   async #write({ key, lease, modRevision }: Entry, host: string, answer: object): Promise<boolean> {
-    const { api, leases } = this.#deps;
+    const { api, leases, soleName } = this.#deps;
     const alive = await this.#read(ALIVE_PREFIX + host);
-    if (alive === undefined || leases.holder(alive.lease) !== undefined) return false;
+    const ownsName = alive === undefined ? host === soleName?.() : leases.holder(alive.lease) === undefined;
+    if (!ownsName) return false;
     const put = {
       key: bytesOf(answerPrefix(modRevision) + host),
       value: bytesOf(JSON.stringify(answer)),
       lease,
     };
     const { succeeded } = await api.txn({
-      compare: [modifiedAt(bytesOf(key), modRevision), modifiedAt(alive.key, alive.modRevision)],
+      compare: [
+        modifiedAt(bytesOf(key), modRevision),
+        modifiedAt(bytesOf(ALIVE_PREFIX + host), alive?.modRevision ?? 0),
+      ],
       success: [putOp(put)],
       failure: [],
     });

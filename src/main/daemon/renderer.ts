@@ -12,7 +12,6 @@ import { ConfetdError, messageOf } from '../../lib/index.js';
 import { storeOf } from '../../render/backends/index.js';
 import type { RenderEvent } from '../../render/index.js';
 import { terminal } from '../../render/index.js';
-import type { RenderControl } from '../../server/index.js';
 import { backendNames, servesKeys } from '../flags/layers.js';
 import { sourceSpec } from '../flags/source-spec.js';
 import { RendererClient } from '../threads/renderer/client.js';
@@ -40,6 +39,7 @@ export async function createRenderer(server: DaemonServer, context: DaemonContex
       status: () => renderer.status(),
       wait: (...args) => renderer.wait(...args),
       accept: (dest) => renderer.accept(dest),
+      drainState: (query) => renderer.drainState(query),
     },
     context,
   );
@@ -98,7 +98,7 @@ function missingVariablesError(): ConfetdError {
 /** Creates the components that coordinate with other hosts: service registrations, rollouts, hooks, reports and requests. */
 function createFleetComponents(
   server: DaemonServer,
-  render: Pick<RenderControl, 'status' | 'wait' | 'accept'>,
+  render: Pick<RendererClient, 'status' | 'wait' | 'accept' | 'drainState'>,
   { config, flags, clock, log, lifecycle }: DaemonContext,
 ) {
   const member = server.keys;
@@ -129,7 +129,16 @@ function createFleetComponents(
       )
     : undefined;
   const requests =
-    reports && lifecycle.add(new FleetRequests({ name: () => reports.reportedAs, store, render, log }));
+    reports &&
+    lifecycle.add(
+      new FleetRequests({
+        name: () => reports.reportedAs,
+        soleName: () => reports.soleName,
+        store,
+        render,
+        log,
+      }),
+    );
   return { store, registrations, slots, hooks, reports, requests };
 }
 

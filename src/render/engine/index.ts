@@ -57,6 +57,7 @@ export { discard, type Redact } from './sensitive/redactions.js';
 export { sharingGroups } from './sensitive/sensitivity.js';
 export { type DiffOptions, redactedDiff, unifiedDiff, WHOLE } from './status/diff.js';
 export { COLOR_CHOICES, colored, usesColor } from './status/diff-colors.js';
+export type { DrainQuery, HostDrainState } from './status/drain.js';
 export { encodeReason } from './status/encode.js';
 export type { Activity, RenderEvent } from './status/events.js';
 export { hookEvent, withHookOutcomes, withHooks } from './status/hooks.js';

@@ -36,6 +36,7 @@ import { KeyRetention } from './keys/retention.js';
 import type { RenderOptions } from './options.js';
 import { originsOf } from './sensitive/origins.js';
 import { Redactions } from './sensitive/redactions.js';
+import { type DrainQuery, type HostDrainState, observeDrain } from './status/drain.js';
 import type { RenderEvent } from './status/events.js';
 import { factsOf } from './status/facts.js';
 import { Progress } from './status/progress.js';
@@ -319,6 +320,13 @@ export class Renderer {
     void this.#feed.catchUp(revision, done.signal);
     const waited = await this.#progress.wait({ ...options, revision, timeoutMs }).finally(() => done.abort());
     return reveal ? { ...waited, problems: this.#redactions.reveal(waited.problems) } : waited;
+  }
+
+  /** Observes once whether this host's load balancers are done with some servers. Call it after a `wait` for their removal. */
+  drainState(query: DrainQuery): Promise<HostDrainState> {
+    const { files, serviceGroups } = this.#controller;
+    const { syncOnly } = this.#parts.options;
+    return observeDrain(query, { files, serviceGroups, services: this.#deps.services, syncOnly });
   }
 
   /**

@@ -1,4 +1,5 @@
 import type { FileAddress } from './addresses.js';
+import type { Routing, RoutingQuery } from './drain/types.js';
 import type { ProcessInfo } from './host.js';
 import type { ProofStrategy } from './proof/strategy.js';
 import type { StepResult } from './steps.js';
@@ -25,6 +26,11 @@ export interface Driver {
   analyze(change: AnalyzedChange, signal: AbortSignal): Promise<Analysis>;
   /** See `Service.keyPairs`. `main` is also undefined if the process hasn't been seen yet. */
   keyPairs?(change: Omit<AnalyzedChange, 'mayUpdate'>, signal: AbortSignal): Promise<readonly KeyPair[]>;
+  /**
+   * For a load balancer: says which requests the running service sends to some servers. Changes nothing.
+   * @throws `Unobservable` if that can't be found out.
+   */
+  routing?(query: RoutingQuery, signal: AbortSignal): Promise<Routing>;
   /** `spec` has the reload and the proof of one role. */
   proofStrategy(spec: ServiceSpec): ProofStrategy;
   /**

@@ -1,3 +1,4 @@
+import type { ServerAddress } from '../../lib/index.js';
 import type { Clock, SendHttp } from '../../lib/io/index.js';
 import type { CommandContext, CommandSpec, Credentials, RunCommand } from '../../lib/subprocess/index.js';
 import type { SupervisedProgram } from './supervisor/program.js';
@@ -128,7 +129,22 @@ export interface Listener {
   readonly inode: number;
 }
 
+/** A TCP connection that a process holds. */
+export interface Connection {
+  /** As `formatServerAddress` writes it. */
+  readonly peer: string;
+  readonly inode: number;
+  /** The user that has created the socket. */
+  readonly uid: number;
+}
+
 export interface Sockets {
+  /** The connections to these IP addresses in the network namespaces of some processes, whoever holds them. */
+  connections(pids: readonly number[], peers: readonly ServerAddress[]): Promise<readonly Connection[]>;
+  /** Like `openedBy`, but rejects if even one descriptor can't be examined, and suits a process that has very many. */
+  heldBy(pid: number): Promise<ReadonlySet<number>>;
+  /** The IP addresses of a host name; empty if they can't be found. */
+  resolve(name: string): Promise<readonly string[]>;
   /** All listeners in the network namespace of a process, by default confetd's. */
   listeners(pid?: number): Promise<readonly Listener[]>;
   /** Whether no socket can be bound to an IP address. False if that can't be tried in the network of the process. */

@@ -12,13 +12,14 @@
  * Start with `service.ts` and `types.ts`, then read `services.ts`, `plan.ts`, `activation.ts` and `attempt.ts` for a change, and `observer.ts` for
  * the time between changes. They reach the operating system through `host.ts`, which `linux/` implements. `check/` finds
  * the account, the variables and the arguments of a service, for every command that parses its files. `supervisor/` runs
- * the command of `[exec]`, and makes it one more service.
+ * the command of `[exec]`, and makes it one more service. `drain/` finds out whether a load balancer is done with a server.
  */
 
 export { UNIT_USER } from './check/context.js';
 export { StartInspector } from './check/inspector.js';
 export { type CommandFiles, commandService, runForFiles } from './command.js';
 export { type ComparedService, compareFiles } from './compare.js';
+export type { DrainState } from './drain/types.js';
 export { createDriver } from './drivers.js';
 export type { Host, ProcessInfo } from './host.js';
 export { reportsHostError } from './host-errors.js';

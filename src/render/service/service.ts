@@ -1,4 +1,6 @@
 /** What the engine asks of a service. `services.ts` implements it for recipes, and `command.ts` for a `reload_cmd`. */
+import type { ServerAddress } from '../../lib/index.js';
+import type { DrainState } from './drain/types.js';
 import type { Plan } from './plan.js';
 import type { ProbeResult } from './probe.js';
 import type { ProofPoll } from './proof/strategy.js';
@@ -28,6 +30,8 @@ export interface Service {
   checkContext?(user: string): Promise<CheckContext>;
   /** Those that the configuration would have with these files, and that include one of them. Starts no program. */
   keyPairs?(files: readonly NewContent[]): Promise<readonly KeyPair[]>;
+  /** What it still has to do with these servers. Undefined unless it is a load balancer whose connections can be seen. */
+  drainState?(addresses: readonly ServerAddress[]): Promise<DrainState | undefined>;
   /** Called before the files are swapped, possibly more than once. Doesn't change the service. */
   prepare(files: readonly FileChange[]): Promise<Preparation>;
   /**

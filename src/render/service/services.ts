@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { Mutex } from '../../lib/index.js';
+import { Mutex, type ServerAddress } from '../../lib/index.js';
 import { unlessAborted, withDeadline } from '../../lib/io/index.js';
 import { Activation } from './activation.js';
 import { isRunning, type ServiceState } from './attempt.js';
@@ -7,6 +7,8 @@ import { UNIT_USER, WORKER_USER } from './check/context.js';
 import { StartInspector } from './check/inspector.js';
 import { findConflicts } from './conflicts.js';
 import { timeOfCheck } from './decide.js';
+import { DrainObserver } from './drain/observer.js';
+import type { DrainState } from './drain/types.js';
 import type { Driver } from './driver.js';
 import { type CreateDriver, createDriver } from './drivers.js';
 import type { Host, ProcessInfo } from './host.js';
@@ -45,6 +47,8 @@ import type {
 
 /** Timeout for inspecting a service without changing it. */
 const INSPECT_TIMEOUT_MS = 5_000;
+/** Counting the connections of a busy host takes longer. */
+const DRAIN_TIMEOUT_MS = 30_000;
 
 const PLAIN_RELOAD: Preparation = { method: 'reload', pressure: undefined, conflicts: new Map() };
 const NO_PROC = 'this host has no /proc, so confetd sees no processes';
@@ -84,6 +88,9 @@ class ManagedService implements Service {
   readonly #driverOf: CreateDriver;
   #driver: Driver;
   readonly #replaced = new ReplacedVersions();
+  readonly #drains: DrainObserver;
+  /** Bounds the cost of many drains at a time. */
+  readonly #drainMutex = new Mutex();
   /** Whether `recheck` has been called since the last change. */
   #isRechecked = false;
   #isApplying = false;
@@ -96,6 +103,7 @@ class ManagedService implements Service {
     this.#driverOf = driverOf;
     this.#driver = driverOf(spec, host, this.#inspector);
     this.#observer = new ServiceObserver(host, this.#inspector);
+    this.#drains = new DrainObserver(host);
     this.#state = {
       lastMain: undefined,
       hasCrashed: false,
@@ -154,6 +162,25 @@ class ManagedService implements Service {
       return this.#driver.keyPairs?.({ spec, files, main: isAlive ? lastMain : undefined }, signal);
     });
     return pairs ?? [];
+  }
+
+  async drainState(addresses: readonly ServerAddress[]): Promise<DrainState | undefined> {
+    const [host, driver] = [this.#host, this.#driver];
+    if (driver.routing === undefined) return undefined;
+    const observe = async (signal: AbortSignal): Promise<DrainState> => {
+      if (!(await host.processes.visible())) return { state: 'unobservable', reason: NO_PROC };
+      const spec = await this.#locate();
+      const lookup = await this.#observer.observe(spec, this.#state.lastMain, signal);
+      return this.#drains.observe({ spec, lookup, driver }, addresses, signal);
+    };
+    const state = await this.#drainMutex
+      .run(() =>
+        withDeadline(host.clock, DRAIN_TIMEOUT_MS, undefined, (signal) =>
+          unlessAborted(observe(signal), signal),
+        ),
+      )
+      .catch(() => undefined);
+    return state ?? { state: 'pending', reason: `${this.#spec.name} can't be examined just now` };
   }
 
   prepare(files: readonly FileChange[]): Promise<Preparation> {

@@ -39,7 +39,10 @@ async function startHosts(answers: Readonly<Record<string, Answer | undefined>>)
     await client.leaseGrant({ ID: lease, TTL: 600 });
     await client.put({ key: Buffer.from(`/_confetd/alive/${name}`), lease });
     const deps = { api: clientApi(client), leases, name: () => name, clock, random, log: silentLog };
-    const responder = new Responder({ wait: async () => answer, accept: async () => undefined }, deps);
+    const responder = new Responder(
+      { wait: async () => answer, accept: async () => undefined, drain: async () => undefined },
+      deps,
+    );
     stops.push(() => {
       responder.close();
       return client.leaseRevoke(lease);

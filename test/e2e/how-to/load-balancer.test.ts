@@ -12,7 +12,10 @@ test.skipIf(!peers('haproxy'))('servers get requests by their weights, and none 
   await reader.runWithJobs(reader.block('start'));
   await expect.poll(servers).toBe('aaab');
 
-  expect(await reader.run(reader.block('drain'))).toMatchObject({ code: 0, stderr: '' });
+  expect(await reader.run(reader.block('drain'))).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining('drained'),
+  });
   expect(await servers()).toBe('bbbb');
   // The worker of the first configuration exits.
   await expect.poll(processes).toMatch(/^\d+\n$/);

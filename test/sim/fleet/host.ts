@@ -192,7 +192,10 @@ export class RenderingHost {
       waitCheck.answered(revision, name, answer, { file: this.file, loaded: this.#loaded });
       return answer;
     };
-    const responder = new Responder({ ...handlers, wait }, { ...ports, name: () => reporter.reportedAs });
+    const responder = new Responder(
+      { ...handlers, wait, drain: async () => undefined },
+      { ...ports, name: () => reporter.reportedAs },
+    );
     return { reporter, responder };
   }
 

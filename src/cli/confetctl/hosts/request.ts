@@ -2,6 +2,7 @@
 
 import type { Client } from '../../../client/index.js';
 import {
+  type AskOptions,
   askHosts,
   checkMayAsk,
   clientApi,
@@ -46,7 +47,9 @@ export async function prepareRequest(
   const hosts = (await readHosts(client)).hosts.map(({ name }) => name);
   const { members } = await client.memberList(false);
   const isAlone = hosts.length === 0 && members.length === 1 && (await rendersFiles(client));
-  if (!isAlone) await checkMayAsk(clientApi(client), kind).catch(explainUnsent(kind, hosts));
+  // A single member's own API stands in for the other kinds.
+  if (!isAlone || kind === 'drain')
+    await checkMayAsk(clientApi(client), kind).catch(explainUnsent(kind, hosts));
   return { hosts, isAlone, members: members.flatMap(({ name }) => name || []) };
 }
 
@@ -65,27 +68,40 @@ function explainUnsent(kind: RequestKind, hosts: readonly string[]): (error: unk
   };
 }
 
-/** Sends a request, and shows for which hosts it waits. */
-export async function sendRequest<Kind extends RequestKind>(
+/** Sends a request, and collects the answers. */
+export async function ask<Kind extends RequestKind>(
   invocation: Invocation,
   { hosts, members }: KnownFleet,
   kind: Kind,
   request: FleetRequest<Kind>,
-  timeoutMs: number,
+  options: Omit<AskOptions<Kind>, 'members'>,
 ): Promise<Replies<Kind>> {
   const { clock, random } = invocation.deps;
   const api = clientApi(await invocation.client());
+  return await askHosts(kind, request, { ...options, members }, { api, clock, random }).catch(
+    explainUnsent(kind, hosts),
+  );
+}
+
+/** Sends a request, and shows for which hosts it waits. */
+export async function sendRequest<Kind extends RequestKind>(
+  invocation: Invocation,
+  fleet: KnownFleet,
+  kind: Kind,
+  request: FleetRequest<Kind>,
+  timeoutMs: number,
+): Promise<Replies<Kind>> {
   const progress = invocation.progress();
   let awaited: readonly string[] = [];
-  const onProgress = (names: readonly string[]): void => {
-    awaited = names;
+  const onProgress = ({ silent }: Replies<Kind>): void => {
+    awaited = silent.map(({ name }) => name);
   };
   progress.show(
     (elapsedMs) => `waiting for ${abbreviateList(awaited) || 'the hosts'} for ${formatElapsed(elapsedMs)}`,
   );
-  return await askHosts(kind, request, { timeoutMs, members, onProgress }, { api, clock, random })
-    .catch(explainUnsent(kind, hosts))
-    .finally(() => progress.done());
+  return await ask(invocation, fleet, kind, request, { timeoutMs, onProgress }).finally(() =>
+    progress.done(),
+  );
 }
 
 export const OFFLINE_TEXT =

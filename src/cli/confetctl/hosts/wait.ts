@@ -8,26 +8,20 @@ import {
   readDetails,
   unreadByAll,
 } from '../../../fleet/index.js';
-import { flag } from '../../../lib/flags/index.js';
-import { messageOf } from '../../../lib/index.js';
 import { byteText, printable } from '../../../lib/text/index.js';
 import type { Finding, State, Strictness } from '../../../proto/index.js';
 import { cleanKey } from '../../../render/backends/index.js';
-import { failure } from '../../exit-error.js';
 import { abbreviateList } from '../../progress.js';
-import { revisionArgument } from '../arguments.js';
 import { type Change, describeUnread, enforceContract, waitRequestOf } from '../change.js';
-import { badArguments, command, type Invocation } from '../command.js';
-import { HOSTS_FLAG } from '../keys/wait-flags.js';
-import { type Report, withReport } from '../report.js';
-import { NO_HOSTS, reader } from './reports.js';
+import type { Invocation } from '../command.js';
+import type { Report } from '../report.js';
+import { reader } from './reports.js';
 import {
   groupByMessage,
   hostLines,
   type KnownFleet,
   NO_ANSWER_TEXT,
   OFFLINE_TEXT,
-  prepareRequest,
   printUncounted,
   requireAllHosts,
   sendRequest,
@@ -38,37 +32,9 @@ const MAX_MESSAGES = 20;
 /** How much is read to explain why hosts haven't answered. */
 const DETAILS_LIMIT = { records: 20, bytes: 200_000 };
 
-export const fleetWait = command({
-  synopsis: '[REVISION] [--confdir DIR] [--hosts GLOBS] [--timeout 60s] [--strict]',
-  description:
-    'The default is the newest revision. Each host answers when its files and hooks have it, with the conf.d and templates that are on its disk.\n' +
-    'The exit code is 1 if one has failed or is blocked or paused, if a host is offline, if no host was counted, or on timeout. Hosts whose confetd was stopped cleanly aren’t counted.',
-  flags: {
-    confdir: flag.string('also wait until the hosts have the conf.d and templates of this local directory'),
-    hosts: HOSTS_FLAG,
-    timeout: flag.seconds('maximum time to wait', 60, { synonyms: ['wait-timeout'] }),
-    strict: flag.boolean('also fail if a file has a warning, such as that its service is stopped'),
-  },
-  async run(invocation, { confdir, hosts, timeout, strict }) {
-    const revision = revisionArgument(invocation, 'fleet wait');
-    if (timeout < 0) throw badArguments('--timeout must not be negative');
-    const digest = confdir === '' ? undefined : await digestOf(invocation, confdir);
-    const fleet = await prepareRequest(await invocation.client(), 'wait', hosts);
-    if (fleet.isAlone) throw failure(NO_HOSTS);
-    const request = { hosts, ...(revision !== undefined && { revision }), ...(digest && { digest }) };
-    await withReport(invocation, (report) =>
-      awaitHosts(invocation, report, { fleet, request, timeoutMs: timeout, strictness: { strict } }),
-    );
-  },
-});
+type Answered = Replies<'wait'>['answered'];
 
-function digestOf({ deps }: Invocation, confdir: string): Promise<string> {
-  return deps.configDigest(confdir).catch((error: unknown) => {
-    throw badArguments(`--confdir: ${messageOf(error)}`);
-  });
-}
-
-interface FleetWait {
+export interface FleetWait {
   readonly fleet: KnownFleet;
   readonly request: FleetRequest<'wait'>;
   readonly change?: Change;
@@ -116,14 +82,24 @@ export async function awaitHosts(
     uncounted: uncounted.length === 0 ? undefined : uncounted.map(({ name, why }) => ({ name, reason: why })),
     unread,
   });
-  await printMessages(invocation, replies);
+  await printMessages(invocation, answered);
   await printUncounted(invocation, replies);
   if (unread !== undefined) await invocation.deps.stderr(`warning: ${unread}\n`);
 
-  const hostsWith = (finding: Finding): string[] =>
-    answered.filter(({ answer }) => answer.findings?.includes(finding)).map(({ name }) => name);
   const failed = answered.filter(({ answer }) => answer.state !== 'up_to_date').length;
   await requireAllHosts(client, replies, { failed, task: `applied revision ${revision}`, timeoutMs });
+  enforceFindings(answered, unread, strictness, revision);
+}
+
+/** Fails if the findings of the hosts, or a key that is `unread`, are a failure. */
+export function enforceFindings(
+  answered: Answered,
+  unread: string | undefined,
+  strictness: Strictness,
+  revision: number,
+): void {
+  const hostsWith = (finding: Finding): string[] =>
+    answered.filter(({ answer }) => answer.findings?.includes(finding)).map(({ name }) => name);
   const findings = answered.flatMap(({ answer }) => answer.findings ?? []);
   enforceContract(
     unread === undefined ? findings : [...findings, 'unread'],
@@ -140,7 +116,11 @@ interface HostResult {
   readonly message: string;
 }
 
-function describeAnswer({ state, findings = [], problems: [first] = [] }: FleetAnswer<'wait'>): HostResult {
+export function describeAnswer({
+  state,
+  findings = [],
+  problems: [first] = [],
+}: FleetAnswer<'wait'>): HostResult {
   if (state !== 'up_to_date')
     return { state, message: `${state}: ${first?.subject || (first?.text.split('\n')[0] ?? '')}` };
   if (findings.includes('skipped')) return { state, message: 'skips a value' };
@@ -164,10 +144,10 @@ function describeSilence(
 }
 
 /** A key is unread only if no host reads it. */
-function findUnread(
+export function findUnread(
   change: Change,
   request: FleetRequest<'wait'>,
-  { answered, uncounted }: Replies<'wait'>,
+  { answered, uncounted }: Pick<Replies<'wait'>, 'answered' | 'uncounted'>,
 ): string | undefined {
   if (answered.length === 0) return undefined;
   const answers = answered.map(({ answer }) => answer);
@@ -181,7 +161,7 @@ function findUnread(
 }
 
 /** Prints the problems and then the warnings of all hosts on standard error, each once. */
-async function printMessages({ deps }: Invocation, { answered }: Replies<'wait'>): Promise<void> {
+export async function printMessages({ deps }: Invocation, answered: Answered): Promise<void> {
   let more = answered.reduce((most, { answer }) => Math.max(most, answer.more ?? 0), 0);
   for (const [list, label] of [['problems', ''] as const, ['warnings', 'warning: '] as const]) {
     const groups = groupByMessage(

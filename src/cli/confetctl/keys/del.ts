@@ -7,7 +7,7 @@ import { keyRange, RANGE_FLAGS, utf8 } from '../arguments.js';
 import { badArguments, command } from '../command.js';
 import { withReport } from '../report.js';
 import { warnOfOtherSpelling } from './other-spelling.js';
-import { prepareWait, validateWaitFlags, WAIT_FLAGS } from './wait-flags.js';
+import { prepareWait, previousIn, validateWaitFlags, WAIT_FLAGS } from './wait-flags.js';
 
 /** As in etcdctl, the user gets time to cancel the deletion of a range, because a second argument is often a mistake. */
 const RANGE_DELETE_DELAY_MS = 2_000;
@@ -34,11 +34,15 @@ export const del = command({
     range: flag.boolean('delete the range [<key>, <range_end>) without a delay'),
     ...WAIT_FLAGS,
   },
-  async run(invocation, flags) {
+  async run(invocation, flags, origins) {
     const { args, deps } = invocation;
-    validateWaitFlags(flags);
+    validateWaitFlags(flags, origins);
     const request = delRequest(args.map(utf8), flags);
     if (args.length > 1 && !flags.range) {
+      if (flags.drain !== '')
+        throw badArguments(
+          'two arguments are a range of keys: add --range, or name a server as in --drain=HOST:PORT',
+        );
       await deps.stderr(
         `Warning: Keys between ${goQuote(args[0] ?? '')} and ${goQuote(args[1] ?? '')} will be deleted. Please interrupt the command within next 2 seconds to cancel. You can provide \`--range\` flag to avoid the delay.\n`,
       );
@@ -46,7 +50,7 @@ export const del = command({
     }
     const printer = await invocation.printer();
     const client = await invocation.client();
-    const waitFor = await prepareWait(invocation, flags);
+    const waitFor = await prepareWait(invocation, flags, origins, previousIn(invocation, [request]));
     const response = await client.deleteRange(request);
     if (response.deleted === 0 && request.rangeEnd.length === 0)
       await warnOfOtherSpelling(client, request.key, deps);

@@ -5,7 +5,7 @@ import { putJson } from '../../output/json.js';
 import { parseLeaseId, utf8 } from '../arguments.js';
 import { badArguments, command } from '../command.js';
 import { withReport } from '../report.js';
-import { prepareWait, validateWaitFlags, WAIT_FLAGS } from './wait-flags.js';
+import { prepareWait, previousIn, validateWaitFlags, WAIT_FLAGS } from './wait-flags.js';
 
 /** Flags that are also valid for a put inside a transaction. */
 export const PUT_FLAGS = {
@@ -56,8 +56,8 @@ export const put = command({
     ),
     ...WAIT_FLAGS,
   },
-  async run(invocation, flags) {
-    validateWaitFlags(flags);
+  async run(invocation, flags, origins) {
+    validateWaitFlags(flags, origins);
     if (flags.check && flags['ignore-value'])
       throw badArguments('--check needs a value: remove --ignore-value');
     const request = await putRequest(invocation.args.map(utf8), flags, () => buffer(invocation.deps.stdin));
@@ -66,7 +66,8 @@ export const put = command({
       throw badArguments('--ttl creates a lease, so it can’t be used with --lease or --ignore-lease');
     const printer = await invocation.printer();
     const client = await invocation.client();
-    const waitFor = await prepareWait(invocation, flags);
+    const previous = previousIn(invocation, [{ key: request.key, rangeEnd: Buffer.alloc(0) }]);
+    const waitFor = await prepareWait(invocation, flags, origins, previous);
     const choosesLease = flags.ttl > 0 || request.lease !== 0n || request.ignoreLease;
     await withReport(invocation, async (report) => {
       const writer = flags.check

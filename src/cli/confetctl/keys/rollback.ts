@@ -22,12 +22,11 @@ export const rollback = command({
     'dry-run': flag.boolean('print the changes without making them'),
     ...WAIT_FLAGS,
   },
-  async run(invocation, flags) {
+  async run(invocation, flags, origins) {
     const prefix = onlyArgument(invocation, 'rollback needs one prefix, and --revision');
     if (flags.revision <= 0) throw badArguments('rollback needs --revision N, the revision to restore');
-    validateWaitFlags(flags);
+    validateWaitFlags(flags, origins);
     const client = await invocation.client();
-    const waitFor = await prepareWait(invocation, flags);
     const range = prefixRange(utf8(prefix));
     const latest = await readRanges(client, [range]);
     const earlier = await readRanges(client, [range], flags.revision);
@@ -45,6 +44,9 @@ export const rollback = command({
         );
       return;
     }
+    const changed = new Set(changes.map(({ key }) => key.toString('latin1')));
+    const previous = async () => latest.pairs.filter(({ key }) => changed.has(key.toString('latin1')));
+    const waitFor = await prepareWait(invocation, flags, origins, previous);
     const revisions = await applyChanges(client, changes, flags['max-txn-ops']);
     await withReport(invocation, async (report) => {
       await reportSummary(report, changes, revisions);

@@ -8,6 +8,7 @@ import {
 } from '../../../proto/generated/etcd_rpc.js';
 import { EXIT, ExitError } from '../../exit-error.js';
 import { txnJson } from '../../output/json.js';
+import type { RangeSelector } from '../arguments.js';
 import type { Change } from '../change.js';
 import { badArguments, command } from '../command.js';
 import { readLines } from '../lines.js';
@@ -16,7 +17,7 @@ import { goUnquote, parseTokens, tokenize } from '../tokenize.js';
 import { DEL_FLAGS, delRequest } from './del.js';
 import { GET_FLAGS, getRequest } from './get.js';
 import { PUT_FLAGS, putRequest } from './put.js';
-import { prepareWait, validateWaitFlags, WAIT_FLAGS } from './wait-flags.js';
+import { prepareWait, previousIn, validateWaitFlags, WAIT_FLAGS } from './wait-flags.js';
 
 export const txn = command({
   synopsis: '[-i]',
@@ -29,9 +30,9 @@ export const txn = command({
     interactive: flag.boolean('prompt for each part', { short: 'i' }),
     ...WAIT_FLAGS,
   },
-  async run(invocation, flags) {
+  async run(invocation, flags, origins) {
     if (invocation.args.length !== 0) throw badArguments('txn command does not accept argument');
-    validateWaitFlags(flags);
+    validateWaitFlags(flags, origins);
     const printer = await invocation.printer();
     const lines = readLines(invocation.deps.stdin);
     const prompt = (text: string): Promise<void> =>
@@ -43,7 +44,8 @@ export const txn = command({
     await prompt('failure requests (get, put, del):');
     const failure = await parseRequests(await readSection(lines));
     const client = await invocation.client();
-    const waitFor = await prepareWait(invocation, flags);
+    const previous = previousIn(invocation, rangesOf([...success, ...failure]));
+    const waitFor = await prepareWait(invocation, flags, origins, previous);
     const response = await client.txn({ compare, success, failure });
     await withReport(invocation, async (report) => {
       await report(printer.txn(response), txnJson(response));
@@ -51,6 +53,14 @@ export const txn = command({
     });
   },
 });
+
+/** The keys that requests write or delete. */
+function rangesOf(ops: readonly RequestOp[]): readonly RangeSelector[] {
+  return ops.flatMap(({ request }) => {
+    if (request?.$case === 'requestPut') return { key: request.value.key, rangeEnd: Buffer.alloc(0) };
+    return request?.$case === 'requestDeleteRange' ? request.value : [];
+  });
+}
 
 /** `ops` are the requests that have run. */
 function changeOf(ops: readonly RequestOp[], { header, responses }: TxnResponse): Change {

@@ -1,13 +1,14 @@
 import {
   describeFailedRemoval,
   describeRegistration,
+  isHostPattern,
   ProcessLeases,
   Registration,
   registrationStore,
   remoteKeys,
 } from '../../../fleet/index.js';
 import { type FlagValues, flag } from '../../../lib/flags/index.js';
-import { type Clock, sleep, unlessAborted } from '../../../lib/io/index.js';
+import type { Clock } from '../../../lib/io/index.js';
 import {
   type ChildExit,
   describeChildExit,
@@ -16,8 +17,11 @@ import {
 } from '../../../lib/subprocess/index.js';
 import { EXEC_DEFAULTS, PROBE_ADDRESSES, type Probe } from '../../../render/service/index.js';
 import { ExitError } from '../../exit-error.js';
-import { badArguments, command, type Invocation } from '../command.js';
+import { badArguments, command } from '../command.js';
 import type { CliDeps, RegisterDeps } from '../deps.js';
+import { addressesInValue, parseAddressList } from '../drain/addresses.js';
+import { drainRemoved } from '../drain/registration.js';
+import { HOSTS_FLAG } from '../keys/wait-flags.js';
 
 const FLAGS = {
   ttl: flag.seconds('time after which the key disappears if this host fails', 10),
@@ -26,7 +30,13 @@ const FLAGS = {
   'probe-command': flag.string('command for /bin/sh that must exit with 0'),
   'probe-timeout': flag.seconds('time limit for one probe', 2),
   'probe-interval': flag.seconds('time between two probes', 2),
-  drain: flag.seconds('minimum time between removing the key and stopping the command', 2),
+  drain: flag.seconds(
+    'minimum time between removing the key and stopping the command; the default counts only if the drain fails',
+    2,
+  ),
+  'drain-timeout': flag.seconds('maximum time to wait until no load balancer uses the server', 60),
+  'drain-address': flag.string('HOST:PORT,… of the server, if the value doesn’t say it'),
+  hosts: HOSTS_FLAG,
 };
 
 /** Timeout for removing the key. If the store doesn't respond, the key expires with its lease. */
@@ -43,16 +53,18 @@ export const register = command({
   description:
     'Keeps the key in the store while the command runs and the probe succeeds; 3 failures remove it until the probe\n' +
     'succeeds again. If the store can’t be reached, it tries again until it can.\n' +
-    'SIGTERM and Ctrl-C remove the key, wait until the load balancers have been reloaded, and only then reach the\n' +
+    'SIGTERM and Ctrl-C remove the key, wait until no nginx or HAProxy uses the server, and only then reach the\n' +
     'command; a second one ends the wait. Other signals reach it at once. The exit code is that of the command.',
   flags: FLAGS,
-  async run(invocation, flags) {
+  async run(invocation, flags, origins) {
     const { args, argsBeforeDashes = args.length, deps, globals } = invocation;
     const [key, value, ...others] = args.slice(0, argsBeforeDashes);
     const exec = args.slice(argsBeforeDashes);
     if (key === undefined || key === '' || value === undefined || others.length > 0)
       throw badArguments('register needs a key and a value: register [flags] KEY VALUE [-- cmd args…]');
     const { ttl, probe } = parseSettings(flags);
+    const named = flags['drain-address'];
+    const addresses = named === '' ? addressesInValue(value) : parseAddressList('--drain-address', named);
     const requestTimeoutMs = Math.min(
       globals['command-timeout'],
       Math.max(MIN_REQUEST_TIMEOUT_MS, (ttl * 1_000) / REQUESTS_PER_TTL),
@@ -85,10 +97,12 @@ export const register = command({
     if (revision === undefined) report(describeFailedRemoval(registration.state));
     else report(revision === 0 ? 'there is no key to remove' : 'removed');
     if (earlyExit === undefined && revision !== 0) {
-      const removal = { key, revision, minDrainMs: flags.drain };
+      const { hosts, drain, 'drain-timeout': timeoutMs } = flags;
+      const minMs = { drained: origins.drain === 'default' ? 0 : drain, undrained: drain };
+      const removal = { key, revision, addresses, hosts, timeoutMs, minMs, requestTimeoutMs };
       const abort = new AbortController();
       void Promise.race([exited, requests.second]).then(() => abort.abort());
-      await waitUntilDrained(invocation, removal, requestTimeoutMs, abort.signal);
+      await drainRemoved(invocation, removal, abort.signal);
     }
     if (child === undefined) return;
     const signal = await Promise.race([exited.then(() => undefined), requests.first]);
@@ -111,6 +125,8 @@ function parseSettings(flags: FlagValues<typeof FLAGS>): { ttl: number; probe: P
   if (flags['probe-interval'] < 100) throw badArguments('--probe-interval must be at least 100ms');
   if (timeoutMs <= 0) throw badArguments('--probe-timeout must be positive');
   if (drain < 0) throw badArguments('--drain must not be negative');
+  if (flags['drain-timeout'] < 0) throw badArguments('--drain-timeout must not be negative');
+  if (!isHostPattern(flags.hosts)) throw badArguments("--hosts: expected globs such as 'web-*,!web-3'");
   const targets = {
     http: flags['probe-http'] || undefined,
     tcp: flags['probe-tcp'] || undefined,
@@ -123,47 +139,6 @@ function parseSettings(flags: FlagValues<typeof FLAGS>): { ttl: number; probe: P
   }
   const hasProbe = Object.values(targets).some((target) => target !== undefined);
   return { ttl: Math.ceil(ttl / 1_000), probe: hasProbe ? { ...targets, timeoutMs } : undefined };
-}
-
-/** Timeout for the renderers to apply the removal; their reloads may be rate-limited. */
-const RENDER_TIMEOUT_MS = 15_000;
-
-/** The removal of a key; `revision` is undefined if the store didn't respond. */
-interface Removal {
-  readonly key: string;
-  readonly revision: number | undefined;
-  readonly minDrainMs: number;
-}
-
-/**
- * Waits for `minDrainMs`, and until the renderers at all endpoints have applied a removed key, so that no load balancer
- * uses the server any more. Returns as soon as the signal aborts.
- */
-async function waitUntilDrained(
-  invocation: Invocation,
-  { key, revision, minDrainMs }: Removal,
-  requestTimeoutMs: number,
-  signal: AbortSignal,
-): Promise<void> {
-  const { endpoints } = invocation.globals;
-  await Promise.all([
-    sleep(invocation.deps.clock, minDrainMs, signal),
-    ...(revision === undefined ? [] : endpoints.map((endpoint) => waitUntilRendered(endpoint, revision))),
-  ]);
-
-  async function waitUntilRendered(endpoint: string, revision: number): Promise<void> {
-    const client = await invocation.createClient([endpoint], requestTimeoutMs);
-    try {
-      await unlessAborted(
-        client.renderWait(revision, RENDER_TIMEOUT_MS, { keys: [Buffer.from(key, 'utf8')] }),
-        signal,
-      );
-    } catch {
-      // etcd has no renderer, and a host that is down needs none.
-    } finally {
-      client.close();
-    }
-  }
 }
 
 /** A terminal also sends Ctrl-C to npx, which forwards it. Equal signals within this time count as one request. */

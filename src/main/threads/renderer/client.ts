@@ -23,7 +23,7 @@ import { PreviewClient } from '../preview/client.js';
 import type { WorkerHandle } from '../rpc.js';
 import { startThread } from '../start.js';
 import { RendererConnection, type RendererConnectionOptions } from './connection.js';
-import type { RendererSettings } from './protocol.js';
+import type { RendererMethods, RendererSettings } from './protocol.js';
 
 const RESTART_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 60_000 };
 /** A renderer that has run for this long resets the backoff. */
@@ -89,6 +89,8 @@ export class RendererClient implements RenderControl {
     await this.#requireConnection().call('accept', dest);
   readonly retry: RenderControl['retry'] = async (dest) =>
     await this.#requireConnection().call('retry', dest);
+  readonly drainState: RendererMethods['drainState'] = async (query) =>
+    await this.#requireConnection().call('drainState', query);
   readonly summary = async (): Promise<RenderSummary> => await this.#requireConnection().call('summary');
   readonly endOfReloads = async (): Promise<void> => await this.#requireConnection().call('endOfReloads');
   /** Reads conf.d and the templates again. */

@@ -8,7 +8,14 @@ import type {
 } from '../../../render/backends/index.js';
 import type { LoadOptions, Problem, RegistrationSpec } from '../../../render/confdir/index.js';
 import type { HookCoordinator } from '../../../render/hooks/index.js';
-import type { RenderEvent, RenderOptions, RenderSummary, RolloutSlots } from '../../../render/index.js';
+import type {
+  DrainQuery,
+  HostDrainState,
+  RenderEvent,
+  RenderOptions,
+  RenderSummary,
+  RolloutSlots,
+} from '../../../render/index.js';
 import type { ExecSettings, SupervisedProgram } from '../../../render/service/index.js';
 import type { QuarantineData } from '../../../render/template/index.js';
 import type { RenderControl } from '../../../server/index.js';
@@ -38,6 +45,8 @@ export interface RendererMethods extends Omit<RenderControl, 'preview' | 'check'
   summary(): Promise<RenderSummary>;
   /** Resolves once the reloads that are under way have ended, with their rollbacks. */
   endOfReloads(): Promise<void>;
+  /** Whether this host's load balancers are done with some servers. */
+  drainState(query: DrainQuery): Promise<HostDrainState>;
   /** Reads conf.d and the templates again, as on SIGHUP. */
   reload(): Promise<void>;
   /** Resolves when everything has stopped; a running reload command may take `reloadTimeoutMs`. */

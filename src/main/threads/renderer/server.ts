@@ -86,6 +86,7 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
       return withHookOutcomes({ ...files, timedOut: files.timedOut || loadedAt === undefined }, outcomes);
     },
     why: async (...args) => (await refreshedSession()).renderer.why(...args),
+    drainState: async (query) => (await session()).renderer.drainState(query),
     origins: async () => (await session()).renderer.origins(),
     accept: async (dest) => {
       const { renderer, hooks } = await session();

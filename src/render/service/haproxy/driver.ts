@@ -13,6 +13,7 @@ import { DrainingServers } from './draining-servers.js';
 import { findKeyPairs, isHalf } from './key-pairs.js';
 import { findListeners, findPidFile, listenersHaveVariables, type NetworkListener } from './listeners.js';
 import { UpdatePlanner } from './planner.js';
+import { readRouting } from './routing.js';
 import { findSocketConflicts } from './socket-conflict.js';
 import { haproxyStrategy } from './strategy.js';
 import type { Variables } from './tokenizer.js';
@@ -124,6 +125,7 @@ export function haproxyDriver(socket: string, host: Host, inspector: StartInspec
   }
   /** A reader keeps only the files of its last call. */
   const mainFileReader = new ConfigurationReader(host);
+  const routingReader = new ConfigurationReader(host);
 
   return {
     readWarnings: readHaproxyWarnings,
@@ -141,6 +143,11 @@ export function haproxyDriver(socket: string, host: Host, inspector: StartInspec
       if (!changed.some(isHalf)) return [];
       const others = changed.filter((file) => !isHalf(file));
       return findKeyPairs(await reader.read(await findInvocation(spec, main), others), changed, files);
+    },
+
+    async routing(query, signal) {
+      const configuration = await routingReader.read(await findInvocation(query.spec, query.main), []);
+      return readRouting(query, configuration, { host, connector }, signal);
     },
 
     proofStrategy(spec) {

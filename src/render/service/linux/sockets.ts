@@ -3,22 +3,25 @@ import { once } from 'node:events';
 import { readlinkSync, statSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { connect, createServer, isIPv6, type Socket } from 'node:net';
-import { endianness } from 'node:os';
 import { systemCode, systemError } from '../../../lib/index.js';
-import { describeUser, withSocket } from '../../../lib/node/index.js';
+import { describeUser, nodeDns, withSocket } from '../../../lib/node/index.js';
 import type { Listener, Sockets } from '../host.js';
 import { isShortage } from '../host-errors.js';
+import { readConnections, readHeldSockets } from './connections.js';
 import { socketInodes } from './processes.js';
+import { parseAddress, readLines } from './socket-table.js';
 
 const UNUSED_LOOPBACK = '127.255.255.254';
 const MAX_RESPONSE_BYTES = 16 << 20;
-const CHUNK_BYTES = 64 * 1024;
 /** States in /proc/net: a TCP socket that listens, and a UDP socket without a peer. */
 const LISTENING_STATE = { tcp: '0A', udp: '07' } as const;
 
 export const linuxSockets: Sockets = {
   listeners: (pid) => readListeners(pid ?? 'self'),
   openedBy: socketInodes,
+  connections: readConnections,
+  heldBy: readHeldSockets,
+  resolve: (name) => nodeDns.addresses(name),
 
   // Only the kernel knows all that allows an address: interfaces, local routes, and the setting ip_nonlocal_bind.
   async lacksAddress(address, pid) {
@@ -129,22 +132,13 @@ async function readTable(path: string, protocol: Listener['protocol']): Promise<
   });
   // A kernel without IPv6 has no such table.
   if (file === undefined) return found;
-  try {
-    const chunk = Buffer.alloc(CHUNK_BYTES);
-    let partialLine = '';
-    for (;;) {
-      const { bytesRead } = await file.read(chunk, 0, CHUNK_BYTES);
-      const lines = (partialLine + chunk.toString('latin1', 0, bytesRead)).split('\n');
-      partialLine = lines.pop() ?? '';
-      const listeners = lines.map((line) => parseListener(line, protocol));
-      found.push(...listeners.filter((listener) => listener !== undefined));
-      // The kernel lists all listening TCP sockets before the connections.
-      if (bytesRead === 0 || (protocol === 'tcp' && lines.length > 1 && listeners.at(-1) === undefined))
-        return found;
-    }
-  } finally {
-    await file.close();
+  for await (const lines of readLines(file)) {
+    const listeners = lines.map((line) => parseListener(line, protocol));
+    found.push(...listeners.filter((listener) => listener !== undefined));
+    // The kernel lists all listening TCP sockets before the connections.
+    if (protocol === 'tcp' && lines.length > 1 && listeners.at(-1) === undefined) break;
   }
+  return found;
 }
 
 /** Parses `number: address:port peer:port state … inode`, in which all addresses are hexadecimal. */
@@ -153,14 +147,4 @@ function parseListener(line: string, protocol: Listener['protocol']): Listener |
   const [address = '', port = ''] = local.split(':');
   if (state !== LISTENING_STATE[protocol]) return undefined;
   return { protocol, address: parseAddress(address), port: Number.parseInt(port, 16), inode: Number(inode) };
-}
-
-/** The kernel writes an address as words of 32 bits in the byte order of the machine. */
-function parseAddress(hex: string): string {
-  const bytes = Buffer.from(hex, 'hex');
-  if (endianness() === 'LE') bytes.swap32();
-  if (bytes.length === 4) return bytes.join('.');
-  const groups = Array.from({ length: 8 }, (_, index) => bytes.readUInt16BE(index * 2).toString(16));
-  // URL normalizes an IPv6 address to its shortest form.
-  return new URL(`http://[${groups.join(':')}]`).hostname.slice(1, -1);
 }

@@ -1,6 +1,8 @@
 import type { FileAddress } from '../addresses.js';
 import { namedAccount } from '../check/context.js';
 import type { StartInspector } from '../check/inspector.js';
+import type { Routing, RoutingQuery } from '../drain/types.js';
+import { Unobservable } from '../drain/unobservable.js';
 import type { Analysis, AnalyzedChange, Driver, StartupSettings } from '../driver.js';
 import type { Host, ProcessInfo } from '../host.js';
 import { createProofStrategy } from '../proof/select.js';
@@ -11,6 +13,7 @@ import { Instance, type Invocation, pidFileOf } from './instance.js';
 import { findKeyPairs } from './key-pairs.js';
 import { findListens, socketKey, socketsOf } from './listeners.js';
 import { nginxStrategy } from './proof.js';
+import { findRoutes } from './routing.js';
 import {
   compareSocketOptions,
   findChangedZones,
@@ -34,6 +37,8 @@ type Versions = Readonly<Record<'before' | 'after', Configuration>>;
 export function nginxDriver(host: Host, inspector: StartInspector): Driver {
   const cache = new FileCache(host);
   const instance = new Instance(host, cache);
+  /** Has all directives, and stays empty until a server is drained. */
+  const fullCache = new FileCache(host, /^/);
 
   async function analyze(change: AnalyzedChange, signal: AbortSignal): Promise<Analysis> {
     const { spec, files, main } = change;
@@ -75,7 +80,20 @@ export function nginxDriver(host: Host, inspector: StartInspector): Driver {
     return { name: account.user.name, uid, groups: [gid, ...groups] };
   }
 
+  async function routing({ spec, main, targets }: RoutingQuery, signal: AbortSignal): Promise<Routing> {
+    const { config } = await instance.invocation(spec, main);
+    const snapshot = new Snapshot(host, fullCache, signal);
+    const configuration = await readConfiguration(config, snapshot, new Map());
+    snapshot.trimCache();
+    if (!configuration.isComplete)
+      throw new Unobservable(
+        `confetd can't read or doesn't understand ${config}, or a file that it includes`,
+      );
+    return { routes: await findRoutes(configuration, targets), handover: await findOldMaster(main, host) };
+  }
+
   return {
+    routing,
     async keyPairs({ spec, files, main }, signal) {
       const { config } = await instance.invocation(spec, main);
       const snapshot = new Snapshot(host, cache, signal);
@@ -94,6 +112,15 @@ export function nginxDriver(host: Host, inspector: StartInspector): Driver {
       return spec.proof.type === 'workers' ? nginxStrategy(strategy, spec, host) : strategy;
     },
   };
+}
+
+/** During an upgrade of the binary, the workers of the old master accept requests until it is told to stop them. */
+async function findOldMaster(main: ProcessInfo, { processes }: Host): Promise<string | undefined> {
+  if ((await processes.find(main.parent))?.program !== main.program) return undefined;
+  for (const { pid } of await processes.children(main.parent))
+    if ((await processes.commandLine(pid)) === 'nginx: worker process')
+      return `its old master process ${main.parent} still accepts requests, with the old files`;
+  return undefined;
 }
 
 /** Whether a change leaves all directives alone that confetd uses, as one of an upstream or a certificate does. */

@@ -22,15 +22,18 @@ export class FileCache {
   readonly #byPath = new Map<string, { readonly version: string; readonly file: ParsedFile }>();
   /** A new content is seen before its swap, on disk, and as the old content of the next change. */
   #recent: readonly { readonly text: string; readonly file: ParsedFile }[] = [];
+  readonly #kept: RegExp | undefined;
 
-  constructor(host: FileHost) {
+  /** For `kept`, see `parseFile`. */
+  constructor(host: FileHost, kept?: RegExp) {
     this.#host = host;
+    this.#kept = kept;
   }
 
   async parse(text: string): Promise<ParsedFile> {
     const entry = this.#recent.find((known) => known.text === text) ?? {
       text,
-      file: await runInSlices(parseFile(text), () => this.#host.clock.yield()),
+      file: await runInSlices(parseFile(text, this.#kept), () => this.#host.clock.yield()),
     };
     this.#recent = [entry, ...this.#recent.filter((other) => other !== entry)].slice(0, RECENT_TEXTS);
     return entry.file;

@@ -10,13 +10,13 @@ export interface Directive {
 }
 
 export interface ParsedFile {
-  /** Those in `KEPT`, and the blocks around them. */
+  /** Those that were wanted, and the blocks around them. */
   readonly directives: readonly Directive[];
   /** False if the parser has stopped at something that it doesn't understand. `directives` then ends there. */
   readonly isComplete: boolean;
 }
 
-/** The directives that confetd uses. The others are dropped, so that a large configuration takes little memory. */
+/** The directives that a change needs. The others are dropped, so that a large configuration takes little memory. */
 const KEPT =
   /^(?:include|pid|error_log|user|http|stream|mail|upstream|listen|server_name|\w*ssl_\w*certificate(?:_key)?|limit_(?:req|conn)_zone|\w+_cache_path)$/;
 /** Such a block contains a program. */
@@ -39,8 +39,9 @@ interface OpenBlock {
   readonly directives: Directive[];
 }
 
-export function* parseFile(text: string): Sliced<ParsedFile> {
-  const tree = new TreeBuilder();
+/** `kept` matches the names of the directives that are wanted. */
+export function* parseFile(text: string, kept = KEPT): Sliced<ParsedFile> {
+  const tree = new TreeBuilder(kept);
   let words: string[] = [];
   let at: number | undefined = 0;
   for (let count = 1; at !== undefined; count++) {
@@ -100,6 +101,11 @@ function endOf(pattern: RegExp, text: string, start: number): number | undefined
 class TreeBuilder {
   readonly #outer: OpenBlock[] = [];
   #current: OpenBlock = { words: [], directives: [] };
+  readonly #kept: RegExp;
+
+  constructor(kept: RegExp) {
+    this.#kept = kept;
+  }
 
   add(words: readonly string[], opensBlock: boolean): boolean {
     const [name] = words;
@@ -107,7 +113,7 @@ class TreeBuilder {
     if (opensBlock) {
       this.#outer.push(this.#current);
       this.#current = { words, directives: [] };
-    } else if (KEPT.test(name)) this.#current.directives.push({ name, args: words.slice(1) });
+    } else if (this.#kept.test(name)) this.#current.directives.push({ name, args: words.slice(1) });
     return true;
   }
 
@@ -116,7 +122,7 @@ class TreeBuilder {
     if (parent === undefined) return false;
     const { words, directives: block } = this.#current;
     const [name = '', ...args] = words;
-    if (block.length > 0 || name === 'server' || KEPT.test(name))
+    if (block.length > 0 || name === 'server' || this.#kept.test(name))
       parent.directives.push({ name, args, block });
     this.#current = parent;
     return true;

@@ -72,7 +72,7 @@ async function hasLogOpen(
  * Compares the files that the options of the start command name, such as `-c /etc/nginx/nginx.conf`, with the command
  * line of a process. Returns undefined if they have no such option in common.
  */
-async function matchesStartOptions(
+export async function matchesStartOptions(
   { startCmd, config }: ServiceSpec,
   processes: Processes,
   { pid }: ProcessInfo,

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { ProcessLeases } from '../../../../src/fleet/registration/process-leases.js';
 import { askHosts, checkMayAsk, type Replies } from '../../../../src/fleet/requests/ask.js';
 import type { FleetAnswer, FleetRequest } from '../../../../src/fleet/requests/records.js';
-import { type Handler, Responder } from '../../../../src/fleet/requests/responder.js';
+import { type Handler, type Handlers, Responder } from '../../../../src/fleet/requests/responder.js';
 import { ConfetdError } from '../../../../src/lib/errors.js';
 import { sleep } from '../../../../src/lib/io/clock.js';
 import { logTo } from '../../../../src/lib/io/log.js';
@@ -21,7 +21,11 @@ async function fleet() {
   let count = 0;
   const renamed = new Map<string, string>();
 
-  async function start(name: string, wait: Handler<'wait'> = async () => DONE) {
+  async function start(
+    name: string,
+    wait: Handler<'wait'> = async () => DONE,
+    drain: Handlers['drain'] = async () => undefined,
+  ) {
     const leases = new ProcessLeases({ pid: 1, host: ++count, isRunning: () => false }, 0);
     const [alive, records] = [leases.next(), leases.next()];
     for (const ID of [alive, records]) await clock.until(member.leaseGrant({ ID, TTL: 3_600 }));
@@ -33,7 +37,7 @@ async function fleet() {
     await report(false);
     const connection = connect();
     const deps = { api: connection.api, leases, name: () => renamed.get(name) ?? name, clock, random, log };
-    const responder = new Responder({ wait, accept: async () => ({ state: 'absent' }) }, deps);
+    const responder = new Responder({ wait, accept: async () => ({ state: 'absent' }), drain }, deps);
     const crash = async (): Promise<void> => {
       responder.close();
       await clock.until(member.leaseRevoke({ ID: alive }));
@@ -62,7 +66,7 @@ async function fleet() {
     return (await clock.until(member.range(range))).kvs.map(({ key }) => key.toString());
   };
   const never: Handler<'wait'> = () => new Promise(() => {});
-  return { clock, member, warnings, waiter, start, ask, keys, never };
+  return { clock, random, member, warnings, waiter, start, ask, keys, never };
 }
 
 function names({ answered, silent, uncounted }: Replies<'wait'>): string[] {
@@ -257,4 +261,35 @@ test('checking the permission writes nothing', async () => {
   const { revision } = member;
   await clock.until(checkMayAsk(waiter.api, 'wait'));
   expect(member.revision).toBe(revision);
+});
+
+test('a drain waits for a pending answer to be replaced, also after an interruption, and for absent hosts to expire', async () => {
+  const { clock, random, waiter, start } = await fleet();
+  let connections = 2;
+  const busy = await start('busy', undefined, async (_request, _revision, signal, progress) => {
+    await progress({ state: 'pending', connections });
+    while (connections > 0 && !signal.aborted) await sleep(clock, 100);
+    return { state: 'drained' };
+  });
+  const [stopped, crashed] = [await start('stopped'), await start('crashed')];
+  await stopped.stop();
+  await crashed.crash();
+  const request = { hosts: '', addresses: ['a:1'] };
+  const drain = (timeoutMs: number) =>
+    askHosts('drain', request, { timeoutMs, members: [] }, { api: waiter.api, clock, random });
+  const lasting = drain(TIMEOUT_MS);
+  const late = await clock.until(drain(10_000));
+  expect(late.silent.map(({ name }) => name)).toEqual(['busy', 'crashed', 'stopped']);
+  expect(late.pending.get('busy')).toEqual({ state: 'pending', connections: 2 });
+
+  busy.connection.cut();
+  connections = 0;
+  await clock.advance(1_000);
+  busy.connection.restore();
+  await stopped.expire();
+  await crashed.expire();
+  expect(await clock.until(lasting)).toMatchObject({
+    answered: [{ answer: { state: 'drained' } }],
+    silent: [],
+  });
 });

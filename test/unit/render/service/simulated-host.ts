@@ -1,7 +1,9 @@
 import { basename, dirname } from 'node:path';
 import type { HttpResponse } from '../../../../src/lib/io/http.js';
+import { formatServerAddress } from '../../../../src/lib/server-address.js';
 import type { CommandResult, CommandSpec } from '../../../../src/lib/subprocess/types.js';
 import type {
+  Connection,
   Host,
   LaunchedCommand,
   Listener,
@@ -40,6 +42,7 @@ export class SimulatedHost implements Host {
   readonly clock: VirtualClock;
   readonly running = new Map<number, SimulatedProcess>();
   readonly listeners: Listener[] = [];
+  readonly connections: Connection[] = [];
   /** Nothing listens on these ports, even if a process should. */
   readonly unbindablePorts = new Set<number>();
   readonly texts = new Map<string, string>();
@@ -196,6 +199,10 @@ export class SimulatedHost implements Host {
         ...this.hiddenListeners,
       ]);
     },
+    connections: (_pids, peers) =>
+      Promise.resolve(this.connections.filter(({ peer }) => peers.map(formatServerAddress).includes(peer))),
+    heldBy: (pid) => this.sockets.openedBy(pid),
+    resolve: (name) => Promise.resolve(name === 'localhost' ? ['::1', '127.0.0.1'] : []),
     isIpv6Only: () => Promise.resolve(false),
     lacksAddress: (address) => Promise.resolve(this.foreignAddresses.has(address)),
     openedBy: (pid) => Promise.resolve(this.running.get(pid)?.sockets ?? new Set()),

@@ -35,6 +35,7 @@ export const apply = command({
     ),
     'dry-run': flag.boolean('show and check the changes without writing them'),
     wait: flag.boolean('wait until all hosts have applied the change'),
+    drain: WAIT_FLAGS.drain,
     hosts: WAIT_FLAGS.hosts,
     'wait-timeout': WAIT_FLAGS['wait-timeout'],
     strict: WAIT_FLAGS.strict,
@@ -46,20 +47,26 @@ export const apply = command({
     const path = onlyArgument(invocation, 'apply needs one file, or - for standard input');
     if (flags.prune && flags.prefix === '')
       throw badArguments('--prune needs --prefix, the path under which keys may be deleted');
-    validateWaitFlags({ ...flags, fleet: flags.wait });
+    validateWaitFlags({ ...flags, fleet: flags.wait }, origins);
     // The checks run by default, but only an explicit --check insists on them.
     const strictness = { strict: flags.strict, check: flags.check && origins.check === 'flag' };
-    const waitFlags = { ...flags, ...strictness, fleet: true, wait: flags.wait && !flags['dry-run'] };
+    const waitFlags = {
+      ...flags,
+      ...strictness,
+      fleet: true,
+      ...(flags['dry-run'] && { wait: false, drain: '' }),
+    };
     // Fails for other formats before anything is written.
     textOrJson(globals['write-out'], 'text', 'json');
     const desired = await readInput(deps, path, flags.prefix);
     const limits = transactionLimits(flags['max-txn-ops'], globals['max-request-bytes']);
     const client = await invocation.client();
-    const waitFor = await prepareWait(invocation, waitFlags);
     const pruned = flags.prune ? rangesUnder(flags.prefix) : [];
     const plan = await planChanges(client, desired, pruned, limits).catch((error: unknown) => {
       throw flags.prune ? explainPrefixDenial(flags.prefix, error) : explainLimit(error);
     });
+    const previous = async () => plan.changes.flatMap(({ before }) => before ?? []);
+    const waitFor = await prepareWait(invocation, waitFlags, origins, previous);
 
     await withReport(invocation, async (report) => {
       await report('', { keys: [], unchanged: plan.unchanged.length, check: null, revisions: [] });

@@ -1,0 +1,77 @@
+// What `register` waits for between the removal of its key and the stop of its server.
+
+import { messageOf } from '../../../lib/index.js';
+import { sleep, unlessAborted } from '../../../lib/io/index.js';
+import { printableLine } from '../../../lib/text/index.js';
+import type { Invocation } from '../command.js';
+import { NO_HOSTS } from '../hosts/reports.js';
+import { prepareRequest } from '../hosts/request.js';
+import { requestDrain } from './request.js';
+import { whyUndrained } from './wait.js';
+
+/** Timeout for the renderers to apply the removal; their reloads may be rate-limited. */
+const RENDER_TIMEOUT_MS = 15_000;
+
+export interface Removal {
+  readonly key: string;
+  /** Undefined if the store didn't respond. */
+  readonly revision: number | undefined;
+  /** Those of the server; empty if they aren't known. */
+  readonly addresses: readonly string[];
+  readonly hosts: string;
+  readonly timeoutMs: number;
+  /** The minimum time from the removal on, if the server has been drained, and if it hasn't. */
+  readonly minMs: { readonly drained: number; readonly undrained: number };
+  readonly requestTimeoutMs: number;
+}
+
+/**
+ * Drains a server whose key has been removed. If that fails, warns, and waits until the renderers at all endpoints have
+ * applied the removal. Returns as soon as the signal aborts.
+ */
+export async function drainRemoved(
+  invocation: Invocation,
+  removal: Removal,
+  signal: AbortSignal,
+): Promise<void> {
+  const { deps, globals } = invocation;
+  const { key, revision, minMs } = removal;
+  const startMs = deps.clock.monotonicMs();
+  const problem = await tryToDrain(invocation, removal, signal).catch(messageOf);
+  if (signal.aborted) return;
+  const result = problem === undefined ? 'drained' : `warning: not drained, so requests may fail: ${problem}`;
+  await deps.stderr(`${printableLine(`${key}: ${result}`)}\n`);
+  if (problem !== undefined && revision !== undefined)
+    await Promise.all(globals.endpoints.map((endpoint) => waitUntilRendered(endpoint, revision)));
+  const endMs = startMs + (problem === undefined ? minMs.drained : minMs.undrained);
+  await sleep(deps.clock, endMs - deps.clock.monotonicMs(), signal);
+
+  async function waitUntilRendered(endpoint: string, revision: number): Promise<void> {
+    const client = await invocation.createClient([endpoint], removal.requestTimeoutMs);
+    try {
+      await unlessAborted(
+        client.renderWait(revision, RENDER_TIMEOUT_MS, { keys: [Buffer.from(key, 'utf8')] }),
+        signal,
+      );
+    } catch {
+      // etcd has no renderer, and a host that is down needs none.
+    } finally {
+      client.close();
+    }
+  }
+}
+
+/** Resolves with the reason if the server may still be in use. */
+async function tryToDrain(
+  invocation: Invocation,
+  { key, revision, addresses, hosts, timeoutMs }: Removal,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  if (revision === undefined) return "the key couldn't be removed";
+  if (addresses.length === 0)
+    return "the value isn't a TCP address: name the server with --drain-address HOST:PORT";
+  const fleet = await prepareRequest(await invocation.client(), 'drain', hosts);
+  if (fleet.hosts.length === 0 && !fleet.isAlone) return NO_HOSTS;
+  const request = { hosts, revision, change: { keys: [key], since: revision }, addresses: [...addresses] };
+  return whyUndrained(await requestDrain(invocation, fleet, request, { timeoutMs, signal }), timeoutMs);
+}

@@ -1,0 +1,100 @@
+// Asks the hosts to drain servers, and describes what they answer.
+
+import type { FleetAnswer, FleetRequest, Host, Replies } from '../../../fleet/index.js';
+import type { Timer } from '../../../lib/io/index.js';
+import { printableLine } from '../../../lib/text/index.js';
+import { abbreviateList, formatElapsed } from '../../progress.js';
+import type { Invocation } from '../command.js';
+import { ask, type KnownFleet, NO_ANSWER_TEXT } from '../hosts/request.js';
+import { describeAnswer } from '../hosts/wait.js';
+
+/** Where there is no terminal, lines are printed at most this often. */
+const LINE_INTERVAL_MS = 2_000;
+
+export interface HostDrain {
+  readonly name: string;
+  readonly state: FleetAnswer<'drain'>['state'] | 'stopped' | 'offline';
+  readonly message: string;
+  readonly connections?: number | undefined;
+}
+
+/** Sends the request, and shows what it waits for: in a status line, or else in lines on standard error. */
+export async function requestDrain(
+  invocation: Invocation,
+  fleet: KnownFleet,
+  request: FleetRequest<'drain'>,
+  limits: { readonly timeoutMs: number; readonly signal?: AbortSignal },
+): Promise<Replies<'drain'>> {
+  const { deps } = invocation;
+  const subject = `draining ${abbreviateList(request.addresses)}`;
+  const progress = invocation.progress();
+  let status = '';
+  let printed = '';
+  let pause: Timer | undefined;
+  const printLine = (): void => {
+    pause = undefined;
+    if (progress.enabled || status === '' || status === printed) return;
+    printed = status;
+    void deps.stderr(`${printableLine(`${subject}: waiting for ${status}`)}\n`);
+    pause = deps.clock.schedule(LINE_INTERVAL_MS, printLine);
+  };
+  const onProgress = (replies: Replies<'drain'>): void => {
+    const known = replies.silent.filter(
+      ({ name, presence }) => presence !== 'running' || replies.pending.has(name),
+    );
+    const awaited = known.map((host) => describeSilence(host, replies));
+    status = abbreviateList(awaited.map(({ name, message }) => `${name}: ${message}`));
+    if (pause === undefined) printLine();
+  };
+  progress.show(
+    (elapsedMs) => `${subject} for ${formatElapsed(elapsedMs)}: ${status || 'waiting for the hosts'}`,
+  );
+  return await ask(invocation, fleet, 'drain', request, { ...limits, onProgress }).finally(() => {
+    pause?.cancel();
+    progress.done();
+  });
+}
+
+/** The result of each host that counts, by name. */
+export function describeHosts(replies: Replies<'drain'>): readonly HostDrain[] {
+  const { compare } = new Intl.Collator('en', { numeric: true });
+  return [
+    ...replies.answered.map(({ name, answer }) => ({
+      name,
+      state: answer.state,
+      message: messageOf(answer),
+    })),
+    ...replies.silent.map((host) => describeSilence(host, replies)),
+  ].sort((a, b) => compare(a.name, b.name));
+}
+
+export function isDone({ state }: HostDrain): boolean {
+  return state === 'drained' || state === 'unconcerned';
+}
+
+function messageOf({ state, reason = '', applied }: FleetAnswer<'drain'>): string {
+  switch (state) {
+    case 'drained':
+      return reason === '' ? 'drained' : `drained: ${reason}`;
+    case 'unconcerned':
+      return 'has no load balancer';
+    case 'unobservable':
+      return `can't be observed: ${reason}`;
+    case 'unapplied':
+      return applied === undefined ? 'failed' : describeAnswer(applied).message;
+    case 'pending':
+    case 'routed':
+      return reason;
+  }
+}
+
+function describeSilence({ name, presence }: Host, { pending }: Replies<'drain'>): HostDrain {
+  if (presence !== 'running')
+    return {
+      name,
+      state: presence,
+      message: `its confetd is ${presence}, but its load balancer may still run`,
+    };
+  const { reason = NO_ANSWER_TEXT, connections } = pending.get(name) ?? {};
+  return { name, state: 'pending', message: reason, connections };
+}

@@ -1,0 +1,75 @@
+import { isIP } from 'node:net';
+import { canonicalHost, type ServerAddress } from '../../../lib/index.js';
+import type { Host } from '../host.js';
+import { Unobservable } from './unobservable.js';
+
+const LOOKUP_TTL_MS = 10_000;
+const MAX_LOOKUPS = 4_096;
+
+/** Resolves host names as this host does. The results are kept for a while, because a drain polls. */
+export class Resolver {
+  readonly #host: Pick<Host, 'sockets' | 'clock'>;
+  readonly #lookups = new Map<string, Promise<readonly string[]>>();
+  #expiresAtMs = 0;
+
+  constructor(host: Pick<Host, 'sockets' | 'clock'>) {
+    this.#host = host;
+  }
+
+  /** Empty if the name can't be resolved. */
+  async addresses(name: string): Promise<readonly string[]> {
+    if (isIP(name) !== 0) return [canonicalHost(name)];
+    const nowMs = this.#host.clock.monotonicMs();
+    if (nowMs >= this.#expiresAtMs || this.#lookups.size >= MAX_LOOKUPS) {
+      this.#lookups.clear();
+      this.#expiresAtMs = nowMs + LOOKUP_TTL_MS;
+    }
+    const lookup = this.#lookups.get(name) ?? this.#host.sockets.resolve(name);
+    this.#lookups.set(name, lookup);
+    return (await lookup).map(canonicalHost);
+  }
+}
+
+/** The servers that are being drained. */
+export class Targets {
+  /** All of their IP addresses. */
+  readonly peers: readonly ServerAddress[];
+  readonly #resolver: Resolver;
+
+  private constructor(peers: readonly ServerAddress[], resolver: Resolver) {
+    this.peers = peers;
+    this.#resolver = resolver;
+  }
+
+  /** @throws {Unobservable} if a host name can't be resolved. */
+  static async resolve(
+    addresses: readonly ServerAddress[],
+    resolver: Resolver,
+    signal: AbortSignal,
+  ): Promise<Targets> {
+    const peers: ServerAddress[] = [];
+    for (const { host, port } of addresses) {
+      signal.throwIfAborted();
+      const found = await resolver.addresses(host);
+      if (found.length === 0)
+        throw new Unobservable(`this host can't resolve ${host}: name the server by its IP address`);
+      peers.push(...found.map((address) => ({ host: address, port })));
+    }
+    return new Targets(peers, resolver);
+  }
+
+  /**
+   * Those of the peers that a server of a configuration stands for. The port 0 stands for any. Undefined if that isn't
+   * known, because its name can't be resolved.
+   */
+  async match({ host, port }: ServerAddress): Promise<readonly ServerAddress[] | undefined> {
+    const onPort = this.peers.filter((peer) => port === 0 || peer.port === port);
+    if (onPort.length === 0) return [];
+    const addresses = await this.#resolver.addresses(host);
+    return addresses.length === 0 ? undefined : onPort.filter((peer) => addresses.includes(peer.host));
+  }
+
+  async includes(server: ServerAddress): Promise<boolean> {
+    return ((await this.match(server)) ?? []).length > 0;
+  }
+}

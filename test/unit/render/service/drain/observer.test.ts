@@ -1,0 +1,79 @@
+import { expect, test } from 'vitest';
+import { DrainObserver } from '../../../../../src/render/service/drain/observer.js';
+import type { Routing } from '../../../../../src/render/service/drain/types.js';
+import type { ProcessLookup } from '../../../../../src/render/service/process/find.js';
+import type { ServiceSpec } from '../../../../../src/render/service/types.js';
+import { SimulatedHost, type SimulatedProcess, systemError } from '../simulated-host.js';
+
+const SERVER = { host: '127.0.0.1', port: 80 };
+const SPEC = {
+  name: 'web',
+  programs: ['web'],
+  config: '/a.cfg',
+  startCmd: 'web -f /a.cfg',
+} as unknown as ServiceSpec;
+
+function balancer() {
+  const host = new SimulatedHost();
+  const main = host.start('web', { title: 'web -f /a.cfg' });
+  const observer = new DrainObserver(host);
+  const connect = ({ sockets, user = 0 }: SimulatedProcess): void => {
+    const inode = host.connections.length + 1;
+    host.connections.push({ peer: '127.0.0.1:80', inode, uid: user });
+    sockets.add(inode);
+  };
+  const observe = (routing: Routing = { routes: [] }, address = SERVER) => {
+    const lookup: ProcessLookup = host.running.has(main.pid)
+      ? { state: 'running', main, hasPidFile: true }
+      : { state: 'crashed', reason: '', unit: undefined, exitedPid: main.pid };
+    const driver = { routing: async () => routing };
+    return observer.observe({ spec: SPEC, lookup, driver }, [address], new AbortController().signal);
+  };
+  return { host, main, connect, observe };
+}
+
+test('workers and predecessors count, but neither other programs nor other instances', async () => {
+  const { host, main, connect, observe } = balancer();
+  connect(host.start('curl'));
+  connect(host.start('web', { parent: host.start('web', { title: 'web -f /other.cfg' }).pid }));
+  connect(host.start('web', { pids: [900, 1], pid: 900 }));
+  expect(await observe()).toEqual({ state: 'drained' });
+  connect(host.start('web', { parent: main.pid }));
+  connect(host.start('web', { title: 'web -f /a.cfg -sf 5' }));
+  expect(await observe()).toMatchObject({ state: 'pending', connections: 2 });
+  expect(await observe(undefined, { host: 'localhost', port: 80 })).toMatchObject({ connections: 2 });
+  expect(await observe(undefined, { host: 'unknown', port: 80 })).toMatchObject({ state: 'unobservable' });
+});
+
+test('a worker that has outlived its master counts until it exits', async () => {
+  const { host, main, connect, observe } = balancer();
+  const worker = host.start('web');
+  connect(worker);
+  host.kill(main.pid);
+  expect(await observe()).toMatchObject({ connections: 1 });
+  host.kill(worker.pid);
+  expect(await observe()).toEqual({ state: 'drained', reason: "web isn't running" });
+});
+
+test("a counter replaces a worker's sockets only for the peers that it covers", async () => {
+  const { host, main, connect, observe } = balancer();
+  const worker = host.start('web', { parent: main.pid });
+  connect(worker);
+  const counted = { pid: worker.pid, peers: [SERVER], requests: 0 };
+  expect(await observe({ routes: [], counted })).toEqual({ state: 'drained' });
+  expect(await observe({ routes: [], counted: { ...counted, requests: 3 } })).toMatchObject({
+    connections: 3,
+  });
+  expect(await observe({ routes: [], counted: { ...counted, peers: [] } })).toMatchObject({ connections: 1 });
+});
+
+test('neither a lack of permission, nor a failed read, nor a torn one passes for zero', async () => {
+  const { host, main, connect, observe } = balancer();
+  connect(host.start('web', { parent: main.pid, user: 33 }));
+  host.sockets.heldBy = () => Promise.reject(systemError('EACCES'));
+  expect(await observe()).toMatchObject({ connections: 1 });
+  const reads = [[], host.connections];
+  host.sockets.connections = async () => reads.shift() ?? Promise.reject(systemError('EMFILE'));
+  expect(await observe()).toMatchObject({ connections: 1 });
+  expect(await observe()).toMatchObject({ state: 'pending' });
+});
