@@ -37,7 +37,7 @@ export async function acceptOnHosts(invocation: Invocation, dest: string, hosts:
   await requireAllHosts(client, replies, { failed, task: 'accepted it', timeoutMs: TIMEOUT_MS });
   if (answered.every(({ answer }) => answer.state === 'absent'))
     throw failure(
-      `no host has a file with the full path ${JSON.stringify(dest)}, or a failed hook of that name`,
+      `no host has a file with the full path ${JSON.stringify(dest)}, or a failed or blocked hook of that name`,
     );
 }
 
@@ -46,7 +46,7 @@ function describeAnswer(answer: FleetAnswer<'accept'>, dest: string): string {
     case 'failed':
       return `failed: ${answer.error}`;
     case 'absent':
-      return 'has no such file, and no such hook that has failed';
+      return 'has no such file, and no such hook that has failed or is blocked';
     case 'accepted':
       if (dest !== '') return `accepted: ${dest}`;
       return answer.count === 0
