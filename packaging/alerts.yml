@@ -58,7 +58,7 @@ groups:
           description: 'The file keeps them, because they may only be cut off from the store. If they are gone for good, run `confetctl render accept {{ $labels.dest }}` on this host.'
 
       - alert: ConfetdHookFailed
-        expr: confetd_hook_state{state="failed"} == 1
+        expr: confetd_hook_state{state=~"failed|blocked"} == 1
         for: 5m
         labels:
           severity: warning

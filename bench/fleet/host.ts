@@ -88,6 +88,9 @@ export class SimulatedHost {
       ...common,
       source,
       coordinator: new FleetHooks(common),
+      files: this.#renderer.forHooks,
+      send: async () => undefined,
+      readFile: async () => undefined,
       stateFiles: { readText: async () => undefined, saveText: async () => undefined },
       onChange: changed,
       run: async () => {

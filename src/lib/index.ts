@@ -59,6 +59,14 @@ export {
   USER_HEADER,
   withoutReserved,
 } from './keyspace.js';
+export {
+  isRelatedToLoop,
+  isSelfTriggered,
+  LOOP_THRESHOLD,
+  type Loop,
+  loopEndsAtMs,
+  nextLoopCount,
+} from './loop.js';
 export { isLoopback } from './loopback.js';
 export {
   givenEnvironment,

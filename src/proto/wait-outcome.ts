@@ -50,8 +50,8 @@ export function outcomeOfRevision(
           reason: status?.reason,
         },
     ),
-    ...[...response.problems, ...response.notices].filter(({ dest }) =>
-      hooks.some(({ name }) => name === dest),
+    ...[...response.problems, ...response.notices].filter(
+      (one) => !isWarning(one) && hooks.some(({ name }) => name === one.dest),
     ),
     ...configErrors
       .filter((message) => !reported.has(message))

@@ -4,8 +4,10 @@
  */
 
 export interface HttpRequest {
-  readonly method: 'GET' | 'PUT';
+  readonly method: 'GET' | 'PUT' | 'POST';
   readonly url: URL;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly body?: string;
   /** Sent as an `application/x-www-form-urlencoded` body. */
   readonly form?: Readonly<Record<string, string>>;
   /** Time limit for the whole response, in milliseconds. */
@@ -14,6 +16,8 @@ export interface HttpRequest {
    * Whether to resolve as soon as the first response's headers arrive: redirects aren't followed, and `text` is empty.
    */
   readonly headersOnly?: boolean;
+  /** If set, redirects aren't followed either, and the first response is read only up to this length. */
+  readonly excerptBytes?: number;
 }
 
 export interface HttpResponse {

@@ -40,7 +40,7 @@ export interface HttpTransportOptions {
   readonly maxResponseBytes?: number;
 }
 
-export interface TransportRequest extends Pick<HttpRequest, 'url' | 'headersOnly'> {
+export interface TransportRequest extends Pick<HttpRequest, 'url' | 'headersOnly' | 'excerptBytes'> {
   readonly method: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string | undefined;
@@ -183,7 +183,7 @@ async function followRedirects(
     const response = await transport.roundTrip({ ...request, url }, signal);
     const { location } = response.headers;
     const isRedirect = [301, 302, 307, 308].includes(response.status) && typeof location === 'string';
-    if (!isRedirect || request.headersOnly === true) return response;
+    if (!isRedirect || request.headersOnly === true || request.excerptBytes !== undefined) return response;
     url = new URL(location, url);
   }
   throw new Error(`more than ${MAX_REDIRECTS} redirects`);
@@ -196,11 +196,15 @@ function createRequest(url: URL, options: RequestOptions): ClientRequest {
 /** Sends the body and reads the response, which may have up to `maxBytes`. */
 function exchange(
   outgoing: ClientRequest,
-  { body, headersOnly = false }: TransportRequest,
+  { body, headersOnly = false, excerptBytes }: TransportRequest,
   maxBytes: number,
 ): Promise<HttpResponse> {
   return new Promise((resolve, reject) => {
     outgoing.on('error', reject);
+    outgoing.on('upgrade', (_response, socket) => {
+      socket.destroy();
+      reject(new Error('the server has switched to another protocol'));
+    });
     outgoing.on('response', (response) => {
       const { statusCode: status = 0, headers } = response;
       if (headersOnly) {
@@ -212,7 +216,10 @@ function exchange(
       let size = 0;
       response.on('data', (chunk: Buffer) => {
         size += chunk.length;
-        if (size <= maxBytes) chunks.push(chunk);
+        if (excerptBytes !== undefined && size > excerptBytes) {
+          resolve({ status, headers, text: Buffer.concat([...chunks, chunk], excerptBytes).toString() });
+          outgoing.destroy();
+        } else if (size <= maxBytes) chunks.push(chunk);
         else response.destroy(new Error(`the response is longer than ${maxBytes} bytes`));
       });
       response.on('error', reject);

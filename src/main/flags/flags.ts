@@ -112,7 +112,7 @@ export const DAEMON_FLAGS = {
   }),
   'report-ttl': flag.seconds('how long a host that has stopped or vanished stays in the fleet', 3_600),
   'state-dir': flag.string('directory for the renderer’s state; default DATA-DIR/render for a member'),
-  'shutdown-timeout': flag.seconds('how long a shutdown waits for a running reload command', 10),
+  'shutdown-timeout': flag.seconds('how long a shutdown waits for a running reload command or hook', 10),
   'log-level': flag.string('debug, info, warn or error; panic and fatal mean error', { default: 'info' }),
   debug: flag.boolean('same as --log-level debug'),
   version: flag.boolean('print the version', { isAction: true }),

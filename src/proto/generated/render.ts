@@ -57,7 +57,7 @@ export interface Reason {
   service: string;
   /**
    * GROUP_BLOCKED and GROUP_ROLLED_BACK: the other file, and its reason. SERVICE_REJECTED has a `cause` if the service
-   * has also rejected the previous file.
+   * has also rejected the previous file. HOOK_HELD: the file that hasn't taken the changes.
    */
   by: string;
   cause:
@@ -90,6 +90,8 @@ export enum Reason_Code {
   ROLLOUT_WAIT = 5,
   HOOK_RUNNING = 15,
   HOOK_WAITING = 16,
+  HOOK_AWAITS_FILES = 18,
+  HOOK_LOOP = 19,
   /** PAUSED - Paused. */
   PAUSED = 20,
   ROLLOUT_PAUSED = 21,
@@ -105,6 +107,8 @@ export enum Reason_Code {
   NOT_PRUNED = 38,
   SOURCE_CORRUPT = 39,
   CERTIFICATE_INVALID = 45,
+  HOOK_HELD = 47,
+  HOOK_REFUSED = 48,
   /** CONFIG_INVALID - Failed. */
   CONFIG_INVALID = 50,
   TEMPLATE_FAILED = 51,
@@ -123,7 +127,7 @@ export enum Reason_Code {
   SERVICE_CRASHED = 64,
   RESTART_REQUIRED = 65,
   KEY_UNUSABLE = 70,
-  /** UNVERIFIED - Warnings. RELOAD_LOOP is also one. */
+  /** UNVERIFIED - Warnings. RELOAD_LOOP and HOOK_LOOP can be warnings too. */
   UNVERIFIED = 100,
   NOT_RUNNING = 101,
   CHECK_SKIPPED = 102,
@@ -139,6 +143,7 @@ export enum Reason_Code {
   NOT_INCLUDED = 113,
   SERVICE_WARNING = 114,
   HOOK_GAP = 120,
+  HOOK_VALUE_OMITTED = 125,
   CERTIFICATE_PROBLEM = 130,
   CERTIFICATE_NAMES_LOST = 131,
 }
@@ -322,6 +327,8 @@ export interface RenderWhyResponse {
   /** The file in place, and the files of `template_files`, at most 20. Only with `texts`. */
   content: FileText | undefined;
   templates: FileText[];
+  /** With `reveal`, `resource` may be the name of a hook. The response then has only its unredacted `last_output`. */
+  hookOutput: string;
 }
 
 export interface FileText {
@@ -580,6 +587,12 @@ export interface HookStatus {
   failures: number;
   gaps: number;
   skipped: number;
+  /** Its last run on this host since the renderer's start, without the command, which may contain a token. */
+  lastRun:
+    | CommandStatus
+    | undefined;
+  /** The end of that run's output, or the beginning of the response; redacted like the output of a file's commands. */
+  lastOutput: string;
   /** If not empty, it gets only those keys of the subtrees that match one of these, or are below a match. */
   patterns: string[];
 }
@@ -1798,6 +1811,7 @@ function createBaseRenderWhyResponse(): RenderWhyResponse {
     sensitive: false,
     content: undefined,
     templates: [],
+    hookOutput: "",
   };
 }
 
@@ -1868,6 +1882,9 @@ export const RenderWhyResponse: MessageFns<RenderWhyResponse> = {
     }
     for (const v of message.templates) {
       FileText.encode(v!, writer.uint32(178).fork()).join();
+    }
+    if (message.hookOutput !== "") {
+      writer.uint32(242).string(message.hookOutput);
     }
     return writer;
   },
@@ -2017,6 +2034,12 @@ export const RenderWhyResponse: MessageFns<RenderWhyResponse> = {
             message.templates.push(FileText.decode(reader, reader.uint32()));
             continue;
           }
+          case 30: {
+            if (tag !== 242) throw wrongWireType(tag);
+
+            message.hookOutput = reader.string();
+            continue;
+          }
         }
         reader.skip(tag);
       }
@@ -2074,6 +2097,7 @@ export const RenderWhyResponse: MessageFns<RenderWhyResponse> = {
       ? FileText.fromPartial(object.content)
       : undefined;
     message.templates = object.templates?.map((e) => FileText.fromPartial(e)) || [];
+    message.hookOutput = object.hookOutput ?? "";
     return message;
   },
 };
@@ -3903,6 +3927,8 @@ function createBaseHookStatus(): HookStatus {
     failures: 0,
     gaps: 0,
     skipped: 0,
+    lastRun: undefined,
+    lastOutput: "",
     patterns: [],
   };
 }
@@ -3935,6 +3961,12 @@ export const HookStatus: MessageFns<HookStatus> = {
     }
     if (message.skipped !== 0) {
       writer.uint32(72).int64(message.skipped);
+    }
+    if (message.lastRun !== undefined) {
+      CommandStatus.encode(message.lastRun, writer.uint32(82).fork()).join();
+    }
+    if (message.lastOutput !== "") {
+      writer.uint32(90).string(message.lastOutput);
     }
     for (const v of message.patterns) {
       writer.uint32(122).string(v!);
@@ -4009,6 +4041,18 @@ export const HookStatus: MessageFns<HookStatus> = {
             message.skipped = reader.int64Number();
             continue;
           }
+          case 10: {
+            if (tag !== 82) throw wrongWireType(tag);
+
+            message.lastRun = CommandStatus.decode(reader, reader.uint32());
+            continue;
+          }
+          case 11: {
+            if (tag !== 90) throw wrongWireType(tag);
+
+            message.lastOutput = reader.string();
+            continue;
+          }
           case 15: {
             if (tag !== 122) throw wrongWireType(tag);
 
@@ -4041,6 +4085,10 @@ export const HookStatus: MessageFns<HookStatus> = {
     message.failures = object.failures ?? 0;
     message.gaps = object.gaps ?? 0;
     message.skipped = object.skipped ?? 0;
+    message.lastRun = (object.lastRun !== undefined && object.lastRun !== null)
+      ? CommandStatus.fromPartial(object.lastRun)
+      : undefined;
+    message.lastOutput = object.lastOutput ?? "";
     message.patterns = object.patterns?.map((e) => e) || [];
     return message;
   },

@@ -1,19 +1,12 @@
 import { expandVariables } from './environment.js';
-import { joinKey, readHookKeys, readPrefix } from './keys.js';
+import { readHook } from './hook.js';
+import { joinKey, readPrefix } from './keys.js';
 import { environmentReader, readProbe } from './recipes/probe.js';
-import { type FileContext, readGroup, readResource, readSensitive } from './resource.js';
+import { type FileContext, readGroup, readResource } from './resource.js';
 import { Fields, openDocument } from './toml/fields.js';
 import type { TomlTable } from './toml/parse.js';
-import {
-  type Generation,
-  type Hook,
-  NO_DEFINITIONS,
-  type Problem,
-  type Register,
-  type Resource,
-} from './types.js';
+import { type Generation, NO_DEFINITIONS, type Problem, type Register, type Resource } from './types.js';
 
-const DEFAULT_HOOK_TIMEOUT_MS = 60_000;
 const DEFAULT_TTL_MS = 10_000;
 const DEFAULT_PROBE_INTERVAL_MS = 2_000;
 const MIN_PROBE_INTERVAL_MS = 100;
@@ -71,31 +64,6 @@ function readTemplates(root: Fields, table: TomlTable, context: FileContext): (R
   const name = (index: number): string =>
     templates.length === 1 ? context.name : `${context.name}#${index + 1}`;
   return templates.map((fields, index) => readResource(fields, context, name(index)));
-}
-
-/** Reads a `[[hook]]`. `number` counts these tables in the file, from 1. Returns undefined if it has no command. */
-function readHook(fields: Fields, number: number, context: FileContext): Hook | undefined {
-  const keys = readHookKeys(fields, context);
-  const minEntries = fields.integer('min_entries', 0, Number.MAX_SAFE_INTEGER);
-  const onUnchanged = fields.choice('on_unchanged', ['skip', 'run']) ?? 'skip';
-  const command = fields.command('command');
-  fields.require('command', 'command = "…" under [[hook]]');
-  const timeoutMs = fields.duration('timeout') ?? DEFAULT_HOOK_TIMEOUT_MS;
-  const sensitive = readSensitive(fields, context) ?? false;
-  const once = fields.choice('once', ['host', 'cluster']) ?? 'host';
-  fields.rejectUnknown();
-  if (command === undefined) return undefined;
-  return {
-    name: `${context.name}#${number}`,
-    position: fields.position,
-    ...keys,
-    minEntries,
-    onUnchanged,
-    command,
-    timeoutMs,
-    sensitive,
-    once,
-  };
 }
 
 /**

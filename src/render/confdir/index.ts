@@ -16,6 +16,7 @@ export { CONFD_DIRECTORY, CONFETD_DIRECTORY, defaultDirectory } from './default-
 export { configDigest, requireConfigDigest } from './digest.js';
 export { readExec, withSupervisedCommand } from './exec.js';
 export { instantiate, itemNameError, watchedSubtrees } from './for-each.js';
+export { isWebhook, parseHeader } from './hook.js';
 export { type KeyMatching, PREFIX_MODES } from './keys.js';
 export {
   formatProblem,
@@ -47,6 +48,7 @@ export {
   type ConfdFile,
   fileProblem,
   type Generation,
+  type Header,
   type Hook,
   type Item,
   NO_DEFINITIONS,
@@ -56,5 +58,6 @@ export {
   type Resource,
   type Rollout,
   type Wait,
+  type Webhook,
 } from './types.js';
 export { type PathWatcher, QUIET_PERIOD_MS, watchConfdir, watchPaths } from './watch.js';

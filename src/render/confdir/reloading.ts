@@ -93,7 +93,7 @@ function waitWithDefaultMax(minMs: number): Wait {
 }
 
 /** Reads `wait`, or `debounce`, which sets the `min` of a wait. */
-function readWait(fields: Fields, fallback: Wait | undefined): Wait | undefined {
+export function readWait(fields: Fields, fallback: Wait | undefined): Wait | undefined {
   const debounceMs = fields.duration('debounce', 'zero');
   const wait = fields.table('wait', '{ min = "1s", max = "5s" }');
   if (fields.has('debounce') && fields.has('wait')) {

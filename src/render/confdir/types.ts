@@ -225,7 +225,7 @@ export interface Item {
   readonly name: string;
 }
 
-/** One `[[hook]]` of conf.d: a command that runs when keys change. */
+/** One `[[hook]]` of conf.d: a command that runs, or a URL that gets a request, when keys change. */
 export interface Hook {
   readonly name: string;
   readonly position: Position;
@@ -238,13 +238,29 @@ export interface Hook {
   readonly minEntries?: number | undefined;
   /** What happens at a put of the value that a key already has; `skip` by default. */
   readonly onUnchanged?: 'skip' | 'run' | undefined;
-  readonly command: CommandSpec;
+  readonly target: CommandSpec | Webhook;
   readonly timeoutMs: number;
+  /** Whether one run gets all changes that are waiting, or only one. */
+  readonly batch: boolean;
+  /** Whether it runs only after the files that read a change have been applied. */
+  readonly afterFiles: boolean;
+  readonly wait: Wait | undefined;
   /** Whether its output is kept out of the log. */
   readonly sensitive: boolean;
   /** Whether each host runs it for a change, or only one host of the cluster. */
   readonly once: 'host' | 'cluster';
 }
+
+/** Where a hook posts its changes. The URL, except for its origin, and the values of the headers may be secrets. */
+export interface Webhook {
+  readonly url: string;
+  readonly headers: readonly Header[];
+  /** Absolute path of a file with further headers, one on each line. */
+  readonly headersFile: string | undefined;
+}
+
+/** The name is in lower case. */
+export type Header = readonly [name: string, value: string];
 
 /** One `[[register]]` of conf.d: a key that this host publishes under a lease, for service discovery. */
 export interface Register extends RegistrationSpec {

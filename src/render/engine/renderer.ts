@@ -5,7 +5,7 @@ import type {
   RenderWaitResponse,
   RenderWhyResponse,
 } from '../../proto/generated/render.js';
-import { Mirror, type Source } from '../backends/index.js';
+import { cleanKey, Mirror, type Source } from '../backends/index.js';
 import {
   type Generation,
   NO_DEFINITIONS,
@@ -14,6 +14,7 @@ import {
   type TemplateSpec,
   templateId,
 } from '../confdir/index.js';
+import type { HookFiles } from '../hooks/index.js';
 import { type Assembly, assemble } from './assembly.js';
 import { refusedContent } from './certificates/guard.js';
 import { Loader } from './config/loader.js';
@@ -199,6 +200,23 @@ export class Renderer {
   /** The revision of the newest keys that have arrived. */
   get revision(): number {
     return this.#mirror.revision;
+  }
+
+  /** The files, for hooks that run after them. */
+  get forHooks(): HookFiles {
+    return {
+      verdict: async (keys, revision) => {
+        const done = new AbortController();
+        if (revision !== undefined) void this.#feed.catchUp(revision, done.signal);
+        return await this.#progress.verdict(keys, revision).finally(() => done.abort());
+      },
+      hasReceived: ({ type, key, value }) => {
+        const name = cleanKey(key);
+        return (
+          !this.#feed.covers([name]) || this.#mirror.get(name)?.value === (type === 'put' ? value : undefined)
+        );
+      },
+    };
   }
 
   /** Returns the IDs of the templates that can't be rendered in any version, with the reason. */

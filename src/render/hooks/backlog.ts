@@ -1,11 +1,11 @@
 import type { Checkpoint } from './checkpoints.js';
 import { EventQueue } from './event-queue.js';
-import { concatInputs, type HookBatch, type HookInput, inputAfter } from './input.js';
+import { concatInputs, type HookBatch, type HookInput, hasWork, inputAfter } from './input.js';
 
-/** The input of a run, and the checkpoint that its success establishes. */
+/** The input of a run, and the checkpoint that its success establishes, if it does. */
 export interface Delivery {
   readonly input: HookInput;
-  readonly checkpoint: Checkpoint;
+  readonly checkpoint: Checkpoint | undefined;
 }
 
 /**
@@ -17,16 +17,20 @@ export class Backlog {
   #oldest: Delivery | undefined;
   /** Later events that the current run includes. */
   #included: HookInput | undefined;
+  /** The rest of a delivery that was split, the next one last. */
+  #parts: Delivery[] = [];
   readonly #queue = new EventQueue();
   #mayHaveLateEvents = false;
 
   get isEmpty(): boolean {
-    return this.#oldest === undefined && this.#included === undefined && this.#queue.isEmpty;
+    return !this.hasBegun && this.#included === undefined && this.#queue.isEmpty;
   }
 
   /** The number of changes. */
   get count(): number {
-    return (this.#oldest?.input.count ?? 0) + (this.#included?.count ?? 0) + this.#queue.count;
+    // A part without a change can only be the last.
+    const parts = this.#parts.length - (this.#parts[0]?.input.count === 0 ? 1 : 0);
+    return (this.#oldest?.input.count ?? 0) + parts + (this.#included?.count ?? 0) + this.#queue.count;
   }
 
   /** Whether some events have been replaced by later ones of the same key. */
@@ -41,26 +45,39 @@ export class Backlog {
 
   /** Whether there are events that a guard has released, which the checkpoint has passed already. */
   get hasLateEvents(): boolean {
-    this.#mayHaveLateEvents &&= [this.#oldest?.input, this.#included, this.#queue].some((part) =>
-      part?.events.some(({ isLate }) => isLate),
-    );
+    this.#mayHaveLateEvents &&= [this.#oldest?.input, this.#included, this.#queue]
+      .concat(this.#parts.map(({ input }) => input))
+      .some((part) => part?.events.some(({ isLate }) => isLate));
     return this.#mayHaveLateEvents;
+  }
+
+  /** Whether there are events that a run has begun with, or that were split off from those. */
+  get hasBegun(): boolean {
+    return this.wasAttempted || this.#parts.length > 0;
   }
 
   add(batch: HookBatch): void {
     this.#mayHaveLateEvents ||= batch.events.some(({ isLate }) => isLate);
-    if (batch.events.length > 0 || batch.gap !== undefined) this.#queue.add(batch);
+    if (hasWork(batch)) this.#queue.add(batch);
   }
 
-  /** Begins a run with all events, which `checkpoint` must cover. It ends with `commit` or `rollBack`. */
-  begin(checkpoint: Checkpoint): HookInput | undefined {
-    const queued = this.#queue.drain();
-    if (this.#oldest === undefined) {
-      this.#oldest = queued && { input: queued, checkpoint };
-      return queued;
+  /**
+   * Begins a run with all events, which `checkpoint` must cover, or with the first part that `split` returns for them. It
+   * ends with `commit` or `rollBack`.
+   */
+  begin(checkpoint: Checkpoint, split?: (delivery: Delivery) => readonly Delivery[]): Delivery | undefined {
+    const isRetry = this.wasAttempted;
+    this.#oldest ??= this.#parts.pop() ?? this.#drain(checkpoint);
+    if (this.#oldest === undefined || this.#parts.length > 0) return this.#oldest;
+    if (split !== undefined) {
+      this.#parts = split(this.#oldest).toReversed();
+      this.#oldest = this.#parts.pop();
+      return this.#oldest;
     }
-    this.#included = queued;
-    return queued === undefined ? this.#oldest.input : concatInputs(this.#oldest.input, queued);
+    if (!isRetry) return this.#oldest;
+    const { input } = this.#oldest;
+    this.#included = this.#queue.drain();
+    return { input: this.#included === undefined ? input : concatInputs(input, this.#included), checkpoint };
   }
 
   commit(): void {
@@ -84,8 +101,19 @@ export class Backlog {
     const oldest = this.#oldest;
     const remaining = oldest && inputAfter(oldest.input, revision);
     this.#oldest = oldest && remaining && { ...oldest, input: remaining };
+    const events = this.#parts.flatMap(({ input }) => input.events);
+    const kept = new Set(inputAfter({ revision, events, count: 0, dropped: 0 }, revision)?.events);
+    this.#parts = this.#parts.filter(
+      ({ input }) =>
+        inputAfter(input, revision) !== undefined && input.events.every((event) => kept.has(event)),
+    );
     const queued = this.#queue.drain();
     const later = queued && inputAfter(queued, revision);
     if (later !== undefined) this.#queue.requeue(later);
+  }
+
+  #drain(checkpoint: Checkpoint): Delivery | undefined {
+    const input = this.#queue.drain();
+    return input && { input, checkpoint };
   }
 }

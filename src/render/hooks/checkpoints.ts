@@ -12,6 +12,15 @@ import type { Gap } from './input.js';
 export interface Checkpoint extends SourcePosition {
   readonly subtrees: readonly string[];
   readonly guard?: GuardState | undefined;
+  /** It has also received these changes of the next revision. */
+  readonly partial?: PartialRevision | undefined;
+}
+
+/** The first `count` changes of a revision. The digest of their keys shows whether a source repeats them in that order. */
+export interface PartialRevision {
+  readonly revision: number;
+  readonly count: number;
+  readonly digest: number;
 }
 
 /** What the guards of a hook must remember across a restart. */
@@ -27,7 +36,7 @@ export interface GuardState {
 /** What identifies a hook across edits of conf.d. */
 export interface HookIdentity {
   readonly name: string;
-  /** Digests, because a command may contain a token. */
+  /** Digests, because a command or a URL may contain a token. */
   readonly command: string;
   readonly keys: string;
 }
@@ -36,8 +45,8 @@ export interface HookRecord extends HookIdentity {
   readonly checkpoint: Checkpoint;
 }
 
-export function identityOf({ name, command, subtrees, patterns = subtrees }: Hook): HookIdentity {
-  return { name, command: digest(command), keys: digest(patterns.toSorted()) };
+export function identityOf({ name, target, subtrees, patterns = subtrees }: Hook): HookIdentity {
+  return { name, command: digest(target), keys: digest(patterns.toSorted()) };
 }
 
 function digest(value: unknown): string {
@@ -103,6 +112,7 @@ const FileSchema = v.object({
             gap: v.optional(v.picklist(['compacted', 'no_history', 'replaced'])),
           }),
         ),
+        partial: v.optional(v.object({ revision: v.number(), count: v.number(), digest: v.number() })),
       }),
     }),
   ),

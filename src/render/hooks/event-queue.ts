@@ -57,8 +57,8 @@ export class EventQueue {
     return this.#count > this.#events.length;
   }
 
-  add(batch: HookBatch): void {
-    this.#push({ ...batch, count: batch.events.length, dropped: 0 });
+  add(batch: HookBatch | HookInput): void {
+    this.#push({ count: batch.events.length, dropped: 0, ...batch });
   }
 
   /** Returns the events of a failed run to the front of the queue. */

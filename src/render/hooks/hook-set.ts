@@ -10,8 +10,10 @@ import {
   type StateFiles,
 } from './checkpoints.js';
 import { isHookKey } from './keys.js';
-import type { HookReport } from './report.js';
-import { HookWorker, type HookWorkerDeps, sharedId, type WaitOutcome } from './worker.js';
+import { type HookReport, isStuck } from './report.js';
+import { sharedId } from './shared-hook.js';
+import type { WaitOutcome } from './waits.js';
+import { HookWorker, type HookWorkerDeps } from './worker.js';
 
 export interface HookSetDeps extends Omit<HookWorkerDeps, 'save'> {
   readonly stateFiles: StateFiles;
@@ -67,6 +69,11 @@ export class HookSet {
     return this.#find(name) !== undefined;
   }
 
+  /** The output of a hook's last run, even if it is sensitive. */
+  revealedOutput(name: string): string {
+    return this.#find(name)?.revealedOutput ?? '';
+  }
+
   /** Retries a failed hook now, or all of them for ''. Returns their names. */
   retry(name: string): readonly string[] {
     return (this.#workers ?? [])
@@ -88,7 +95,7 @@ export class HookSet {
 
   /**
    * Waits until the hooks that read a change, or with `includesEarlier` all hooks, have processed the changes up to
-   * `revision`. Hooks that have nothing to do with it are left out of the result, unless they have failed.
+   * `revision`. Hooks that have nothing to do with it are left out of the result, unless they are stuck.
    */
   async wait(
     revision: number,
@@ -102,7 +109,7 @@ export class HookSet {
       if (keys.length > 0) {
         if (!keys.some((key) => isHookKey(worker.hook, key))) {
           const report = worker.report();
-          return report.state.is === 'Failed' ? [{ outcome: 'failedEarlier', report }] : [];
+          return isStuck(report.state) ? [{ outcome: 'failedEarlier', report }] : [];
         }
         const outcome = await worker.wait(revision, signal);
         if (outcome === 'delivered' && !worker.hasEventsIn(since, revision))
@@ -122,10 +129,10 @@ export class HookSet {
     return (await Promise.all(outcomes)).flat();
   }
 
-  /** Terminates running commands and starts no new ones. Their events are delivered after the next start. */
-  close(): Promise<void> {
+  /** Starts no new runs, and terminates the others after `graceMs`. Their events are delivered after the next start. */
+  close(graceMs = 0): Promise<void> {
     return this.#mutex.run(async () => {
-      await Promise.all((this.#workers ?? []).map((worker) => worker.close()));
+      await Promise.all((this.#workers ?? []).map((worker) => worker.close(graceMs)));
       await this.#save();
     });
   }

@@ -9,9 +9,11 @@
  * An operator may skip the events of a failed run, and with `once = "cluster"` a host discards those that another
  * one has delivered (`coordinator.ts`).
  *
- * Start with `worker.ts`, which delivers the events of one hook. `feed.ts` gets them from a source, `guarded-feed.ts`
- * holds back the deletions of keys that may have been lost, `hook-set.ts` keeps
- * one worker for each hook, and `input.ts` defines what a command gets. `runner.ts` is the simpler loop of confetctl.
+ * Start with `worker.ts`, the loop that delivers the events of one hook. `intake.ts` and `feed.ts` get them from a source,
+ * `guarded-feed.ts` holds back the deletions of keys that may have been lost, and `file-gate.ts` holds changes until files
+ * are applied. `pacer.ts` says when to run, `split.ts` divides a batch into single changes, and `executor.ts` runs the
+ * command or `webhook.ts`. `hook-set.ts` keeps one worker for each hook, and `input.ts` defines what a command gets.
+ * `runner.ts` is the simpler loop of confetctl.
  */
 
 export {
@@ -22,6 +24,7 @@ export {
   type SharedPosition,
 } from './coordinator.js';
 export { changeOfPut, type HookEvent } from './event.js';
+export type { FilesVerdict, HookFiles } from './file-gate.js';
 export type { HookBlock } from './guarded-feed.js';
 export { type HookOutcome, HookSet } from './hook-set.js';
 export type { HookBatch } from './input.js';

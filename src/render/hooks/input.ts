@@ -30,6 +30,11 @@ export interface HookInput extends HookBatch {
   readonly dropped: number;
 }
 
+/** Whether a hook has to run for a batch. */
+export function hasWork({ events, gap }: HookBatch): boolean {
+  return events.length > 0 || gap !== undefined;
+}
+
 /** Joins the inputs of two consecutive runs. */
 export function concatInputs(older: HookInput, newer: HookInput): HookInput {
   return {
@@ -53,7 +58,8 @@ export function inputAfter(input: HookInput, revision: number): HookInput | unde
     isLate ? !delivered.has(key) : modRevision > revision,
   );
   const gap = input.gap !== undefined && input.gap.revision > revision ? input.gap : undefined;
-  if (events.length === 0 && gap === undefined) return undefined;
+  const hasDropped = input.dropped > 0 && input.revision > revision;
+  if (events.length === 0 && gap === undefined && !hasDropped) return undefined;
   return { ...input, events, gap, count: input.count - (input.events.length - events.length) };
 }
 
@@ -75,7 +81,7 @@ export function hookEnvironment(input: HookInput): Record<string, string> {
   env.ETCD_WATCH_MODIFIED_INDEX = String(last.modRevision);
   env.ETCD_WATCH_REVISION = String(last.modRevision);
   if (fitsVariable(last.key)) env.ETCD_WATCH_KEY = env.CONFETD_KEY = last.key;
-  if (fitsVariable(last.value)) env.ETCD_WATCH_VALUE = last.value;
+  if (fitsVariable(last.value)) env.ETCD_WATCH_VALUE = env.CONFETD_VALUE = last.value;
   if (last.change !== undefined) env.CONFETD_CHANGE = last.change;
   if (last.previous !== undefined && fitsVariable(last.previous)) env.CONFETD_PREVIOUS = last.previous;
   return env;

@@ -1,12 +1,27 @@
-import type { CommandResult } from '../../lib/subprocess/index.js';
+import type { Exit } from '../../lib/subprocess/index.js';
 import type { Hook } from '../confdir/index.js';
 import type { HookBlock } from './guarded-feed.js';
 import type { Gap } from './input.js';
 
-/** One finished run of a hook's command. */
+/** How a command or a request has ended. */
+export interface RunResult {
+  /** `refused`: the receiver has answered in such a way that a repetition wouldn't help. */
+  readonly is: 'succeeded' | 'failed' | 'refused';
+  /** In words, such as `exit 1` or `HTTP 400 from https://example.com`. */
+  readonly outcome: string;
+  /** Undefined for a request. */
+  readonly exit?: Exit;
+  /** The end of a command's output, or the beginning of a response. */
+  readonly output: string;
+  readonly durationMs: number;
+  /** The key of a single change whose key or value couldn't be passed in the environment. */
+  readonly omitted?: string | undefined;
+}
+
+/** One finished run of a hook. */
 export interface HookRun {
   /** The output of a sensitive hook is redacted. */
-  readonly result: CommandResult;
+  readonly result: RunResult;
   /** Unix milliseconds at its end. */
   readonly at: number;
   /** The newest revision of its input, and the number of changes. */
@@ -15,17 +30,34 @@ export interface HookRun {
   readonly gap: Gap | undefined;
 }
 
-export type HookState =
+/** What the loop of a worker is doing. */
+export type HookActivity =
   /** The source hasn't delivered its first snapshot. */
   | { readonly is: 'Starting' }
   | { readonly is: 'Idle' | 'Running' }
   | { readonly is: 'RunningElsewhere'; readonly host: string }
+  /** The position or the lock that the cluster shares can't be used. `isPermanent`: not until an operator acts. */
+  | { readonly is: 'Uncoordinated'; readonly error: string; readonly isPermanent: boolean };
+
+export type HookState =
+  | HookActivity
   /** The source can't be reached. `since` is in Unix milliseconds. */
   | { readonly is: 'Disconnected'; readonly error: string; readonly since: number }
-  /** The position or the lock that the cluster shares can't be used. `isPermanent`: not until an operator acts. */
-  | { readonly is: 'Uncoordinated'; readonly error: string; readonly isPermanent: boolean }
+  /** The next run waits until the keys are quiet, or because each run has caused the next. */
+  | { readonly is: 'Debouncing' | 'Looping' }
+  /** `after_files`: the files that read the changes are being applied. */
+  | { readonly is: 'AwaitingFiles' }
+  /** `after_files`: this file hasn't taken the changes. '' stands for an error in conf.d or a template. */
+  | { readonly is: 'Held'; readonly by: string }
   /** Lasts until a run succeeds. `retryAt` is in Unix milliseconds, and undefined during a retry. */
-  | { readonly is: 'Failed'; readonly run: HookRun; readonly retryAt: number | undefined };
+  | { readonly is: 'Failed'; readonly run: HookRun; readonly retryAt: number | undefined }
+  /** Like `Failed`, but only an operator, an edit or a restart causes a retry. */
+  | { readonly is: 'Refused'; readonly run: HookRun };
+
+/** Whether a hook has changes that it has tried to deliver, and can't. */
+export function isStuck({ is }: HookState): boolean {
+  return is === 'Failed' || is === 'Refused' || is === 'Held';
+}
 
 export interface HookReport {
   readonly hook: Hook;
@@ -39,6 +71,8 @@ export interface HookReport {
   /** The number of changes that have yet to be delivered. */
   readonly backlog: number;
   readonly lastRun: HookRun | undefined;
+  /** Set if the hook seems to trigger itself: a key that changes during its runs. */
+  readonly loopKey: string | undefined;
   /** Counts since the start. `skipped` counts changes. */
   readonly totals: Readonly<Record<'runs' | 'failures' | 'gaps' | 'skipped', number>>;
 }

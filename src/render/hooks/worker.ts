@@ -1,101 +1,101 @@
 import { type Backoff, backoffMs, codeOf, messageOf } from '../../lib/index.js';
-import { type Clock, type Log, sleep, type Timer } from '../../lib/io/index.js';
-import { type CommandResult, describeExit, type RunCommand } from '../../lib/subprocess/index.js';
-import type { Source, SourcePosition, SourceSubscription } from '../backends/index.js';
+import { sleep, type Timer, unlessAborted } from '../../lib/io/index.js';
+import type { Source, SourcePosition } from '../backends/index.js';
 import type { Hook } from '../confdir/index.js';
-import { Backlog } from './backlog.js';
+import { Backlog, type Delivery } from './backlog.js';
 import { type Checkpoint, identityOf } from './checkpoints.js';
-import type { HookCoordinator, SharedPosition } from './coordinator.js';
-import { GuardedFeed } from './guarded-feed.js';
-import { type HookBatch, type HookInput, hookEnvironment, toJsonLines } from './input.js';
-import type { HookReport, HookRun, HookState } from './report.js';
+import type { HookCoordinator } from './coordinator.js';
+import { Executor, type ExecutorDeps } from './executor.js';
+import { FileGate, type HookFiles } from './file-gate.js';
+import { type HookBatch, hasWork } from './input.js';
+import { Intake } from './intake.js';
+import { Pacer } from './pacer.js';
+import type { HookActivity, HookReport, HookRun, HookState } from './report.js';
+import { SharedHook, sharedId } from './shared-hook.js';
+import { splitDelivery } from './split.js';
+import { HookWaits, type WaitOutcome } from './waits.js';
 
-const REDACTED = '[redacted: with sensitive = false under [[hook]], it is shown]';
 const RETRY_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 60_000 };
 /** For requests to the coordinator while the store doesn't respond. */
 const STORE_BACKOFF: Backoff = { initialMs: 50, maxMs: 1_000 };
-/** How long a lock outlasts the command's timeout: the time to terminate the command and to save the position. */
-const LOCK_MARGIN_MS = 30_000;
 /** How often a checkpoint is saved that has moved without a run, so that compaction doesn't overtake it. */
 const IDLE_SAVE_MS = 30_000;
-/** The same for the cluster's position. Much rarer, because each save creates a revision, which moves other hooks. */
-const IDLE_PUBLISH_MS = 600_000;
+const NEVER = Number.POSITIVE_INFINITY;
 
-export interface HookWorkerDeps {
+export interface HookWorkerDeps extends ExecutorDeps {
   readonly source: Source;
+  readonly files: HookFiles;
   readonly coordinator: HookCoordinator;
-  readonly run: RunCommand;
-  readonly clock: Clock;
-  readonly log: Log;
   /** Saves the worker's checkpoint on this host. Never rejects. */
   readonly save: () => Promise<void>;
   /** Called when the state has changed; with the run, if one has ended. */
   readonly onChange: (report: HookReport, run?: HookRun) => void;
 }
 
-/** How the wait for a revision ends. `failedEarlier`: the hook is stuck on older changes, and the revision has none for it. */
-export type WaitOutcome = 'delivered' | 'failed' | 'failedEarlier' | 'aborted';
-
-/** Number of batches whose revisions are remembered separately. */
-const MAX_EVENT_RANGES = 1_024;
-
 /** Consecutive failed runs. */
 interface FailedRuns {
   readonly run: HookRun;
   readonly count: number;
-  /** The revision that the last run's input covered. */
+  /** See `WaitedHook.failedThrough`. */
   readonly through: number;
   /** Clock.monotonicMs(). */
   readonly retryAtMs: number;
 }
 
-/** The name of a hook in the cluster. Hosts on which it has other keys don't share its events, nor its position. */
-export function sharedId(hook: Hook): string | undefined {
-  return hook.once === 'cluster' ? `${hook.name}/${identityOf(hook).keys}` : undefined;
-}
-
-/** Whether a hook starts at the cluster's position. A new one does so even at a foreign one, and thus learns of the gap. */
-function supersedes(shared: SharedPosition, own: Checkpoint | undefined): boolean {
-  if (own === undefined) return true;
-  return own.origin === shared.origin ? own.revision < shared.revision : !shared.isForeign;
-}
-
 /**
- * Delivers the events of one hook: one run at a time, in order, and at least once. The checkpoint moves past an event
- * only when a run with it has succeeded, here or on another host, or when an operator has skipped it.
+ * Delivers the events of one hook: one run at a time, in order, and at least once. Events pass from the intake through
+ * the gate into the backlog. The checkpoint moves past one only when a run with it has succeeded, here or on another
+ * host, or when an operator has skipped it.
  */
 export class HookWorker {
   readonly #deps: HookWorkerDeps;
-  readonly #sharedId: string | undefined;
+  readonly #intake: Intake;
+  readonly #gate: FileGate;
   readonly #backlog = new Backlog();
+  readonly #pacer: Pacer;
+  readonly #executor: Executor;
+  readonly #waits: HookWaits;
+  /** Undefined unless the hook runs once in the cluster. */
+  readonly #shared: SharedHook | undefined;
+  readonly #split: (delivery: Delivery) => readonly Delivery[];
   readonly #closing = new AbortController();
-  readonly #waiters = new Set<() => void>();
-  readonly #totals = { runs: 0, failures: 0, gaps: 0, skipped: 0 };
+  readonly #totals = { gaps: 0, skipped: 0 };
   readonly #done: Promise<void>;
   #hook: Hook;
   #checkpoint: Checkpoint | undefined;
-  #feed: GuardedFeed | undefined;
-  #subscription: SourceSubscription | undefined;
-  #activity: HookState = { is: 'Starting' };
-  #outage: { readonly error: string; readonly since: number } | undefined;
+  #activity: HookActivity = { is: 'Starting' };
   #failure: FailedRuns | undefined;
-  #lastRun: HookRun | undefined;
-  #newestEventRevision = 0;
-  /** The revisions of the batches that had events or a gap, ascending. The first range may stand for many. */
-  readonly #eventRanges: { from: number; readonly to: number }[] = [];
   #idleSave: Timer | undefined;
-  #idlePublish: Timer | undefined;
   /** Ends the current sleep of the main loop. */
   #wakeUp = new AbortController();
   /** Terminates the current run. */
   #cancelRun: AbortController | undefined;
-  #isAwaitingLock = false;
 
   constructor(hook: Hook, checkpoint: Checkpoint | undefined, deps: HookWorkerDeps) {
     this.#hook = hook;
     this.#checkpoint = checkpoint;
-    this.#sharedId = sharedId(hook);
     this.#deps = deps;
+    const common = { ...deps, hook: () => this.#hook, onChange: () => this.#notify() };
+    const intake = new Intake({ ...common, onBatch: (batch) => this.#onReceived(batch) });
+    this.#intake = intake;
+    this.#gate = new FileGate({ ...common, intake, onRelease: (batch) => this.#onReleased(batch) });
+    this.#pacer = new Pacer(deps.clock);
+    this.#executor = new Executor(deps);
+    this.#split = (delivery) => splitDelivery(delivery, intake.hasHistory, checkpoint?.partial);
+    this.#waits = new HookWaits({
+      intake,
+      gate: this.#gate,
+      retry: () => this.retry(),
+      hook: () => ({
+        checkpoint: this.#checkpoint,
+        activity: this.#activity,
+        hasLateEvents: () => this.#backlog.hasLateEvents || this.#gate.hasLateEvents,
+        failedThrough: this.#failure?.through,
+        isClosed: this.#closing.signal.aborted && this.#cancelRun === undefined,
+      }),
+    });
+    const id = sharedId(hook);
+    this.#shared = id === undefined ? undefined : new SharedHook(id, deps.coordinator, deps.clock);
     this.#done = this.#main();
   }
 
@@ -108,156 +108,125 @@ export class HookWorker {
     return this.#checkpoint;
   }
 
-  /** Undefined until the hook has subscribed. */
-  get guard(): Pick<GuardedFeed, 'accept' | 'holds'> | undefined {
-    return this.#feed;
+  get guard(): Intake['guard'] {
+    return this.#intake.guard;
+  }
+
+  /** The output of the last run, even if the hook is sensitive. */
+  get revealedOutput(): string {
+    return this.#executor.revealedOutput;
   }
 
   report(): HookReport {
     return {
       hook: this.#hook,
       state: this.#state(),
-      block: this.#feed?.block,
+      block: this.guard?.block,
       deliveredRevision: this.#checkpoint?.revision ?? 0,
-      wantedRevision: this.#newestEventRevision,
-      backlog: this.#backlog.count,
-      lastRun: this.#lastRun,
-      totals: { ...this.#totals },
+      wantedRevision: this.#intake.newestEventRevision,
+      backlog: this.#backlog.count + this.#gate.count,
+      lastRun: this.#executor.lastRun,
+      loopKey: this.#pacer.loopKey,
+      totals: { ...this.#executor.totals, ...this.#totals },
     };
   }
 
-  /** Applies settings with the same keys and {@link sharedId} to later runs. A new command is tried at once. */
+  /** Applies settings with the same keys and {@link sharedId} to later runs. A new command or URL is tried at once. */
   update(hook: Hook): void {
-    const isNewCommand = identityOf(hook).command !== identityOf(this.#hook).command;
+    const isNewTarget = identityOf(hook).command !== identityOf(this.#hook).command;
     this.#hook = hook;
-    this.#feed?.refresh();
-    if (isNewCommand) this.retry();
+    this.guard?.refresh();
+    if (isNewTarget) this.retry();
+    this.#gate.recheck();
+    this.#wakeUp.abort();
   }
 
-  /** Ends the backoff. Returns false if the hook hasn't failed. */
+  /** Ends the backoff after a failure, or the delay of a loop. Returns false if there is neither. */
   retry(): boolean {
-    if (this.#failure === undefined) return false;
-    this.#failure = { ...this.#failure, retryAtMs: 0 };
+    if (this.#failure !== undefined) this.#failure = { ...this.#failure, retryAtMs: 0, through: -1 };
+    else if (this.#pacer.loopKey !== undefined) this.#pacer.reset();
+    else return false;
     this.#wakeUp.abort();
     return true;
   }
 
   /**
-   * Gives up the events of the first run that failed; later ones are tried at once. Returns false if the hook hasn't
-   * failed. Rejects if the other hosts can't be informed.
+   * Gives up the events of the first run that failed, or else the first ones that a file has rejected; later ones are
+   * tried at once. Returns false if there are none. Rejects if the other hosts can't be informed.
    */
   async skip(): Promise<boolean> {
-    const skipped = this.#failure && this.#backlog.skip();
-    if (skipped === undefined) return false;
-    const { count, revision } = skipped.input;
-    this.#deps.log.warn(
-      { hook: this.#hook.name, revision, count },
-      'an operator has skipped changes for a hook',
-    );
+    const failed = this.#failure && this.#backlog.skip();
+    const count = failed?.input.count ?? this.#gate.skip();
+    if (count === undefined) return false;
+    const fields = { hook: this.#hook.name, revision: failed?.input.revision, count };
+    this.#deps.log.warn(fields, 'an operator has skipped changes for a hook');
     this.#totals.skipped += count;
-    this.#failure = undefined;
-    this.#checkpoint = skipped.checkpoint;
-    this.#cancelRun?.abort();
-    this.#wakeUp.abort();
-    this.#notify();
-    await this.#deps.save();
-    if (this.#sharedId !== undefined)
-      await this.#deps.coordinator.advance(this.#sharedId, skipped.checkpoint);
+    if (failed !== undefined) {
+      this.#failure = undefined;
+      this.#cancelRun?.abort();
+      this.#wakeUp.abort();
+    }
+    await this.#advance(failed?.checkpoint).finally(() => this.#notify());
     return true;
   }
 
   /** Whether it may have received an event of one of these revisions. */
   hasEventsIn(from: number, to: number): boolean {
-    return from <= to && this.#eventRanges.some((range) => range.from <= to && from <= range.to);
+    return this.#intake.hasEventsIn(from, to);
   }
 
-  /**
-   * Resolves when the changes up to `revision` have been delivered or can't be, or when the signal aborts. With `since`,
-   * it also does as soon as the revisions from that one on are known to have no event for the hook.
-   */
+  /** See {@link HookWaits.wait}. */
   wait(revision: number, signal: AbortSignal, since?: number): Promise<WaitOutcome> {
-    void this.#subscription?.catchUp?.(revision, signal);
-    return new Promise((resolve) => {
-      const check = (): void => {
-        const outcome = this.#outcome(revision, since) ?? (signal.aborted ? 'aborted' : undefined);
-        if (outcome === undefined) return;
-        this.#waiters.delete(check);
-        signal.removeEventListener('abort', check);
-        resolve(outcome);
-      };
-      this.#waiters.add(check);
-      signal.addEventListener('abort', check);
-      check();
-    });
+    return this.#waits.wait(revision, signal, since);
   }
 
-  /** Terminates the running command and starts no new one. */
-  async close(): Promise<void> {
+  /** Starts no new run, and terminates the current one after `graceMs`. */
+  async close(graceMs = 0): Promise<void> {
     this.#closing.abort();
-    this.#cancelRun?.abort();
     this.#wakeUp.abort();
-    if (this.#isAwaitingLock) await this.#endWait();
+    this.#gate.close();
+    const terminate = (): void => this.#cancelRun?.abort();
+    const timer = graceMs > 0 ? this.#deps.clock.schedule(graceMs, terminate) : undefined;
+    if (timer === undefined) terminate();
+    await this.#shared?.close();
     await this.#done;
-    await this.#subscription?.close();
-    this.#feed?.close();
+    timer?.cancel();
+    await this.#intake.close();
     this.#idleSave?.cancel();
-    this.#idlePublish?.cancel();
-    this.#checkWaiters();
-  }
-
-  #noteEvents({ events, gap, revision }: HookBatch): void {
-    this.#newestEventRevision = events.at(-1)?.modRevision || revision;
-    const ranges = this.#eventRanges;
-    if (gap === undefined) ranges.push({ from: events[0]?.modRevision ?? 0, to: this.#newestEventRevision });
-    else ranges.push({ from: 0, to: revision });
-    if (ranges.length <= MAX_EVENT_RANGES) return;
-    ranges.shift();
-    if (ranges[0] !== undefined) ranges[0].from = 0;
+    this.#waits.update();
   }
 
   #state(): HookState {
     const { clock } = this.#deps;
-    const activity = this.#activity;
-    if (this.#failure !== undefined) {
-      const inMs = Math.max(0, this.#failure.retryAtMs - clock.monotonicMs());
-      const retryAt = activity.is === 'Running' ? undefined : Math.round(clock.wallMs() + inMs);
-      return { is: 'Failed', run: this.#failure.run, retryAt };
+    const [activity, failure, gate] = [this.#activity, this.#failure, this.#gate.state];
+    const dueInMs = this.#dueAtMs() - clock.monotonicMs();
+    if (failure?.run.result.is === 'refused') return { is: 'Refused', run: failure.run };
+    if (failure !== undefined) {
+      const retryAt =
+        activity.is === 'Running' ? undefined : Math.round(clock.wallMs() + Math.max(0, dueInMs));
+      return { is: 'Failed', run: failure.run, retryAt };
     }
-    if (this.#outage !== undefined) return { is: 'Disconnected', ...this.#outage };
-    return activity.is === 'Idle' && !this.#backlog.isEmpty ? { is: 'Running' } : activity;
+    if (this.#intake.outage !== undefined) return { is: 'Disconnected', ...this.#intake.outage };
+    if (gate.is === 'Held') return { is: 'Held', by: gate.by };
+    if (activity.is !== 'Idle') return activity;
+    if (this.#backlog.isEmpty) return gate.is === 'Open' ? activity : { is: 'AwaitingFiles' };
+    if (dueInMs <= 0) return { is: 'Running' };
+    if (this.#pacer.loopKey !== undefined) return { is: 'Looping' };
+    return { is: this.#hook.wait === undefined ? 'Running' : 'Debouncing' };
   }
 
-  #outcome(revision: number, since: number | undefined): WaitOutcome | undefined {
-    const received = this.#feed?.checkpoint?.revision;
-    // The revisions of a source without history aren't those that the caller knows.
-    const hasHistory = this.#deps.source.canResume === true;
-    const wanted = hasHistory ? revision : received;
-    // During an outage, the store may have been restored, so that the revisions can't be compared.
-    if (received !== undefined && wanted !== undefined && !(hasHistory && this.#outage !== undefined)) {
-      if (hasHistory && since !== undefined && received >= wanted && !this.hasEventsIn(since, revision))
-        return this.#failure === undefined ? 'delivered' : 'failedEarlier';
-      const own = this.#checkpoint;
-      const isDelivered =
-        own !== undefined && own.origin === this.#feed?.checkpoint?.origin && own.revision >= wanted;
-      if (isDelivered && this.#activity.is !== 'Starting' && !this.#backlog.hasLateEvents) return 'delivered';
-      if (this.#failure !== undefined && received >= wanted) {
-        if (this.#failure.through >= Math.min(wanted, this.#newestEventRevision))
-          return hasHistory && this.#newestEventRevision < revision ? 'failedEarlier' : 'failed';
-        // The change may be the correction, so the caller needn't wait for the backoff.
-        this.retry();
-      }
-    }
-    if (this.#activity.is === 'Uncoordinated' && this.#activity.isPermanent) return 'failed';
-    return this.#closing.signal.aborted ? 'aborted' : undefined;
+  /** When the next run may begin, in terms of Clock.monotonicMs(). */
+  #dueAtMs(): number {
+    if (this.#backlog.isEmpty) return NEVER;
+    return this.#failure?.retryAtMs ?? (this.#backlog.hasBegun ? 0 : this.#pacer.dueAtMs(this.#hook.wait));
   }
 
   async #main(): Promise<void> {
     const { clock, log } = this.#deps;
     for (let errors = 0; !this.#closing.signal.aborted; ) {
       this.#wakeUp = new AbortController();
-      const { signal } = this.#wakeUp;
       try {
-        await this.#step(signal);
+        await this.#step();
         errors = 0;
       } catch (error) {
         const message = messageOf(error);
@@ -270,259 +239,180 @@ export class HookWorker {
     }
   }
 
-  /** Does the next thing that is due, or waits until `wakeUp` aborts. Rejects if the coordinator does. */
-  async #step(wakeUp: AbortSignal): Promise<void> {
-    const id = this.#sharedId;
-    const feed =
-      this.#feed ?? this.#subscribe(id === undefined ? undefined : await this.#deps.coordinator.position(id));
-    if (feed.checkpoint === undefined) return await this.#waitForWork(wakeUp);
-    const isStarting = this.#activity.is === 'Starting';
+  /** Does the next thing that is due, or waits until it is woken up. Rejects if the coordinator does. */
+  async #step(): Promise<void> {
+    const shared = this.#shared;
+    if (!this.#intake.isOpen) {
+      if (shared !== undefined) this.#checkpoint = await shared.start(this.#checkpoint, this.#hook.subtrees);
+      this.#activity = { is: 'Starting' };
+      this.#intake.open(this.#checkpoint);
+    }
+    const origin = this.#intake.checkpoint?.origin;
+    if (origin === undefined) return await this.#sleep();
+    const { is } = this.#activity;
     // Without a saved checkpoint, a new hook would lose the changes that a crash interrupts.
-    if (isStarting) await this.#deps.save();
-    const needsPosition = isStarting || !this.#backlog.isEmpty || this.#activity.is === 'Uncoordinated';
-    const revision = id !== undefined && needsPosition ? await this.#synchronize(id) : 0;
-    const delivered = { origin: feed.checkpoint.origin, revision };
-    const isBackingOff = (this.#failure?.retryAtMs ?? 0) > this.#deps.clock.monotonicMs();
-    if (!this.#backlog.isEmpty && !isBackingOff)
-      return await (id === undefined ? this.#run() : this.#runExclusively(id, delivered));
+    if (is === 'Starting') await this.#deps.save();
+    const needsPosition = is === 'Starting' || is === 'Uncoordinated' || !this.#backlog.isEmpty;
+    const delivered = { origin, revision: shared && needsPosition ? await this.#synchronize(shared) : 0 };
+    if (this.#dueAtMs() <= this.#deps.clock.monotonicMs())
+      return await (shared === undefined ? this.#run() : this.#runExclusively(shared, delivered));
     this.#advanceIfIdle();
     this.#setActivity({ is: 'Idle' });
-    if (!isBackingOff || id === undefined) return await this.#waitForWork(wakeUp);
-    try {
-      // During the backoff, another host may succeed.
-      await Promise.race([this.#waitForWork(wakeUp), this.#deps.coordinator.advanced(id, delivered)]);
-    } finally {
-      this.#wakeUp.abort();
-      await this.#endWait();
-    }
+    if (shared === undefined || this.#backlog.isEmpty) return await this.#sleep();
+    await shared.awaitOthers(delivered, this.#sleep()).finally(() => this.#wakeUp.abort());
   }
 
-  /** Ends this hook's wait at the coordinator. */
-  async #endWait(): Promise<void> {
-    if (this.#sharedId !== undefined)
-      await this.#deps.coordinator.unlock(this.#sharedId).catch(() => undefined);
-  }
-
-  #waitForWork(signal: AbortSignal): Promise<void> {
+  /** Resolves when the next run is due, or may have become so. */
+  #sleep(): Promise<void> {
     const { clock } = this.#deps;
-    if (this.#failure !== undefined)
-      return sleep(clock, this.#failure.retryAtMs - clock.monotonicMs(), signal);
-    return new Promise((resolve) => {
-      if (signal.aborted) resolve();
-      else signal.addEventListener('abort', () => resolve());
-    });
+    const { signal } = this.#wakeUp;
+    const delayMs = this.#dueAtMs() - clock.monotonicMs();
+    return delayMs === NEVER
+      ? unlessAborted(new Promise<void>(() => {}), signal)
+      : sleep(clock, delayMs, signal);
   }
 
-  /** Subscribes from this host's checkpoint, or from the cluster's position if that is later. */
-  #subscribe(shared: SharedPosition | undefined): GuardedFeed {
-    const { source, clock, log } = this.#deps;
-    const { subtrees } = this.#hook;
-    const own = this.#checkpoint;
-    if (shared !== undefined && supersedes(shared, own))
-      this.#checkpoint = { ...own, origin: shared.origin, revision: shared.revision, subtrees };
-    const feed = new GuardedFeed({
-      hook: () => this.#hook,
-      start: this.#checkpoint,
-      source,
-      clock,
-      log,
-      onBatch: (batch) => this.#onBatch(batch),
-      onBlockChange: () => this.#notify(),
-    });
-    const setSourceError = (error: string | undefined): void => {
-      const fields = { hook: this.#hook.name, source: source.name };
-      if (error === this.#outage?.error) return;
-      if (error === undefined) log.info(fields, 'hooks resume');
-      else log.warn(fields, `hooks are suspended: ${error}`);
-      this.#outage =
-        error === undefined ? undefined : { error, since: this.#outage?.since ?? clock.wallMs() };
-      this.#notify();
-    };
-    this.#feed = feed;
-    this.#activity = { is: 'Starting' };
-    this.#subscription = source.subscribe(subtrees, {
-      resumeFrom: () => feed.resumeFrom(),
-      snapshot: (snapshot) => feed.snapshot(snapshot),
-      changes: (batch) => feed.changes(batch),
-      newest: (revision) => feed.newest(revision),
-      connected: () => setSourceError(undefined),
-      disconnected: (reason) => setSourceError(reason),
-    });
-    return feed;
-  }
-
-  #onBatch(batch: HookBatch): void {
-    const { log } = this.#deps;
-    const fields = { hook: this.#hook.name, revision: batch.revision };
-    const { isCoalesced } = this.#backlog;
-    this.#backlog.add(batch);
-    if (this.#backlog.isCoalesced && !isCoalesced)
-      log.warn(fields, 'changes arrive faster than the hook runs: only the last change of each key is kept');
+  #onReceived(batch: HookBatch): void {
     if (batch.gap !== undefined) {
       this.#totals.gaps++;
-      log.warn(
-        { ...fields, cause: batch.gap.cause },
-        'a hook may have missed changes: it runs with CONFETD_GAP',
-      );
+      const fields = { hook: this.#hook.name, revision: batch.revision, cause: batch.gap.cause };
+      this.#deps.log.warn(fields, 'a hook may have missed changes: it runs with CONFETD_GAP');
     }
-    const hasWork = batch.events.length > 0 || batch.gap !== undefined;
-    if (hasWork) this.#noteEvents(batch);
-    if (hasWork || this.#activity.is === 'Starting') this.#wakeUp.abort();
-    this.#advanceIfIdle();
-    this.#checkWaiters();
+    if (hasWork(batch)) this.#pacer.onChanges(batch);
+    this.#gate.add(batch);
+    if (this.#activity.is === 'Starting') this.#wakeUp.abort();
+    this.#waits.update();
   }
 
-  /** Without a backlog, everything that the feed has seen counts as delivered. */
+  #onReleased(batch: HookBatch): void {
+    const { isCoalesced, isEmpty } = this.#backlog;
+    this.#backlog.add(batch);
+    if (this.#backlog.isCoalesced && !isCoalesced)
+      this.#deps.log.warn(
+        { hook: this.#hook.name, revision: batch.revision },
+        'changes arrive faster than the hook runs: only the last change of each key is kept',
+      );
+    if (hasWork(batch)) this.#wakeUp.abort();
+    else this.#advanceIfIdle();
+    // The state has become `Debouncing`.
+    if (isEmpty && hasWork(batch) && this.#hook.wait !== undefined) this.#notify();
+  }
+
+  /** Without a backlog, everything that the gate has released counts as delivered. */
   #advanceIfIdle(): void {
-    const checkpoint = this.#feed?.checkpoint;
-    if (!this.#backlog.isEmpty || checkpoint === undefined || checkpoint === this.#checkpoint) return;
+    const { checkpoint, state } = this.#gate;
+    if (!this.#backlog.isEmpty) return;
+    if (state.is === 'Open' && this.#activity.is !== 'Running') this.#pacer.reset();
+    if (checkpoint === undefined || checkpoint === this.#checkpoint) return;
     this.#checkpoint = checkpoint;
     this.#idleSave ??= this.#deps.clock.schedule(IDLE_SAVE_MS, () => {
       this.#idleSave = undefined;
       void this.#deps.save();
     });
-    const id = this.#sharedId;
-    if (id === undefined) return;
-    this.#idlePublish ??= this.#deps.clock.schedule(IDLE_PUBLISH_MS, () => {
-      this.#idlePublish = undefined;
-      // A failure is harmless: the next run saves the position too.
-      this.#deps.coordinator.advance(id, this.#checkpoint ?? checkpoint).catch(() => undefined);
-    });
+    this.#shared?.publishLater(() => this.#checkpoint ?? checkpoint);
+  }
+
+  /** Moves the checkpoint, and saves it here and in the cluster. */
+  async #advance(checkpoint: Checkpoint | undefined): Promise<void> {
+    if (checkpoint === undefined) return;
+    this.#checkpoint = checkpoint;
+    await Promise.all([this.#deps.save(), this.#shared?.publish(checkpoint)]);
   }
 
   /**
    * Discards what other hosts have delivered, and publishes the checkpoint if they would repeat or miss events. Returns
    * the revision of the source up to which that is known.
    */
-  async #synchronize(id: string): Promise<number> {
-    const { coordinator } = this.#deps;
-    const shared = await coordinator.position(id);
-    const seen = this.#feed?.checkpoint;
-    const own = this.#checkpoint;
+  async #synchronize(shared: SharedHook): Promise<number> {
+    const position = await shared.position();
+    const [seen, own] = [this.#intake.checkpoint, this.#checkpoint];
     if (seen === undefined || own === undefined) return 0;
-    if (shared?.origin === seen.origin) {
+    if (position?.origin === seen.origin) {
       const { count } = this.#backlog;
-      this.#backlog.discardThrough(shared.revision);
+      this.#backlog.discardThrough(position.revision);
       if (!this.#backlog.wasAttempted) this.#failure = undefined;
-      const revision = Math.min(shared.revision, seen.revision);
+      const revision = Math.min(position.revision, seen.revision);
       if (revision > own.revision) this.#checkpoint = { ...own, origin: seen.origin, revision };
       if (this.#backlog.count < count) this.#notify();
     }
-    const isUnpublished = this.#activity.is === 'Uncoordinated' || shared === undefined;
-    if (isUnpublished && own.origin === seen.origin) await coordinator.advance(id, own);
-    return Math.max(...[own, shared].map((known) => (known?.origin === seen.origin ? known.revision : 0)));
+    const isUnpublished = this.#activity.is === 'Uncoordinated' || position === undefined;
+    if (isUnpublished && own.origin === seen.origin) await shared.publish(own);
+    return Math.max(...[own, position].map((known) => (known?.origin === seen.origin ? known.revision : 0)));
   }
 
-  /** Returns false if the position has moved first, or the worker is closed. */
-  async #awaitLock(id: string, after: SourcePosition): Promise<boolean> {
-    const request = {
-      after,
-      limitMs: this.#hook.timeoutMs + LOCK_MARGIN_MS,
-      failures: this.#failure?.count ?? 0,
-    };
-    this.#isAwaitingLock = true;
-    try {
-      for (let knownHolder: string | undefined; !this.#closing.signal.aborted; ) {
-        const lock = await this.#deps.coordinator.lock(id, { ...request, knownHolder });
-        if (lock.status !== 'held') return lock.status === 'acquired';
-        knownHolder = lock.host;
-        this.#setActivity({ is: 'RunningElsewhere', host: lock.host });
-      }
-      return false;
-    } finally {
-      this.#isAwaitingLock = false;
-    }
-  }
-
-  async #runExclusively(id: string, after: SourcePosition): Promise<void> {
-    const { coordinator } = this.#deps;
-    if (!(await this.#awaitLock(id, after))) return;
-    const lost = new AbortController();
-    const onLost = (): void => lost.abort();
-    void coordinator.lockEnded(id).then(onLost, onLost);
-    try {
+  #runExclusively(shared: SharedHook, after: SourcePosition): Promise<void> {
+    const onHeld = (host: string): void => this.#setActivity({ is: 'RunningElsewhere', host });
+    const request = { after, onHeld, timeoutMs: this.#hook.timeoutMs, failures: this.#failure?.count ?? 0 };
+    return shared.takeTurn(request, async ({ lost, hasTime }) => {
       // The previous holder may have finished since the position was read.
-      await this.#synchronize(id);
-      await this.#run(lost.signal, (checkpoint) => coordinator.advance(id, checkpoint));
+      await this.#synchronize(shared);
+      // The position has only whole revisions, so another host would repeat the beginning of a transaction.
+      do await this.#run(lost);
+      while (this.#backlog.hasBegun && this.#failure === undefined && hasTime() && this.#mayRun(lost));
+    });
+  }
+
+  #mayRun(lockLost: AbortSignal | undefined): boolean {
+    return !this.#closing.signal.aborted && lockLost?.aborted !== true;
+  }
+
+  /** Runs the hook once: with the whole backlog, or with its first change. */
+  async #run(lockLost?: AbortSignal): Promise<void> {
+    const { checkpoint } = this.#gate;
+    if (checkpoint === undefined || this.#backlog.isEmpty || !this.#mayRun(lockLost)) return;
+    if (!this.#backlog.hasBegun) this.#beginRound();
+    const delivery = this.#backlog.begin(checkpoint, this.#hook.batch ? undefined : this.#split);
+    if (delivery === undefined) return;
+    this.#cancelRun = new AbortController();
+    const { signal } = this.#cancelRun;
+    const cancelled = lockLost === undefined ? signal : AbortSignal.any([signal, lockLost]);
+    const origin = this.#intake.hasHistory ? checkpoint.origin : undefined;
+    this.#setActivity({ is: 'Running' });
+    const run = await this.#executor.execute(this.#hook, delivery.input, origin, cancelled);
+    this.#cancelRun = undefined;
+    try {
+      if (run?.result.is === 'succeeded') {
+        this.#backlog.commit();
+        this.#failure = undefined;
+        await this.#advance(delivery.checkpoint);
+      } else {
+        this.#backlog.rollBack();
+        if (run !== undefined) this.#fail(run, checkpoint.revision);
+      }
     } finally {
-      await coordinator.unlock(id);
+      this.#pacer.endRun();
+      this.#activity = { is: 'Idle' };
+      this.#notify(run);
     }
   }
 
-  /** Runs the command once, with the whole backlog. A run that is cancelled counts as neither success nor failure. */
-  async #run(lockLost?: AbortSignal, publish?: (checkpoint: Checkpoint) => Promise<void>): Promise<void> {
-    const checkpoint = this.#feed?.checkpoint;
-    if (checkpoint === undefined || this.#closing.signal.aborted || lockLost?.aborted === true) return;
-    const input = this.#backlog.begin(checkpoint);
-    if (input === undefined) return;
-    const cancel = new AbortController();
-    lockLost?.addEventListener('abort', () => cancel.abort());
-    this.#cancelRun = cancel;
-    const run = await this.#execute(input, cancel.signal);
-    this.#cancelRun = undefined;
-    if (run.result.ok) {
-      this.#backlog.commit();
-      this.#failure = undefined;
-      this.#checkpoint = checkpoint;
-      try {
-        await Promise.all([this.#deps.save(), publish?.(checkpoint)]);
-      } finally {
-        this.#record(run);
-      }
-      return;
-    }
-    this.#backlog.rollBack();
-    if (cancel.signal.aborted) return;
+  #beginRound(): void {
+    const wasLooping = this.#pacer.loopKey !== undefined;
+    this.#pacer.beginRound();
+    const key = this.#pacer.loopKey;
+    if (key !== undefined && !wasLooping)
+      this.#deps.log.warn(
+        { hook: this.#hook.name, key },
+        'a hook seems to trigger itself, and is slowed down',
+      );
+  }
+
+  #fail(run: HookRun, through: number): void {
     const count = this.#failure?.count ?? 0;
     const retryAtMs = this.#deps.clock.monotonicMs() + backoffMs(count, RETRY_BACKOFF);
-    this.#failure = { run, count: count + 1, through: checkpoint.revision, retryAtMs };
-    this.#record(run);
+    const next = run.result.is === 'refused' ? { through: NEVER, retryAtMs: NEVER } : { through, retryAtMs };
+    this.#failure = { run, count: count + 1, ...next };
   }
 
-  /** Never rejects: any error is a failed run, so that its events are kept and the failure is reported. */
-  async #execute(input: HookInput, signal: AbortSignal): Promise<HookRun> {
-    const { command, timeoutMs, sensitive } = this.#hook;
-    let result: CommandResult;
-    try {
-      this.#setActivity({ is: 'Running' });
-      const env = hookEnvironment(input);
-      result = await this.#deps.run(command, { timeoutMs, env, input: toJsonLines(input), signal });
-    } catch (error) {
-      const exit = { type: 'notStarted', program: 'the hook', error: messageOf(error) } as const;
-      result = { ok: false, exit, output: '', durationMs: 0 };
-    }
-    const output = sensitive && result.output !== '' ? REDACTED : result.output;
-    const { revision, count, gap } = input;
-    return { result: { ...result, output }, at: this.#deps.clock.wallMs(), revision, count, gap };
-  }
-
-  #record(run: HookRun): void {
-    const { ok, exit, output, durationMs } = run.result;
-    const outcome = describeExit(exit);
-    const { revision, count } = run;
-    const fields = { hook: this.#hook.name, revision, count, outcome, ms: Math.round(durationMs) };
-    if (ok) this.#deps.log.info(fields, 'hook ran');
-    else this.#deps.log.error({ ...fields, output }, 'hook failed');
-    this.#totals.runs++;
-    if (!ok) this.#totals.failures++;
-    this.#lastRun = run;
-    this.#activity = { is: 'Idle' };
-    this.#notify(run);
-  }
-
-  #setActivity(activity: HookState): void {
+  #setActivity(activity: HookActivity): void {
     const hasChanged = activity.is !== this.#activity.is;
     this.#activity = activity;
     if (hasChanged) this.#notify();
-    else this.#checkWaiters();
+    else this.#waits.update();
   }
 
   #notify(run?: HookRun): void {
     this.#deps.onChange(this.report(), run);
-    this.#checkWaiters();
-  }
-
-  #checkWaiters(): void {
-    for (const check of this.#waiters) check();
+    this.#waits.update();
   }
 }

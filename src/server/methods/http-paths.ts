@@ -185,6 +185,8 @@ function redactErrors(status: RenderStatusResponse): RenderStatusResponse {
     })),
     hooks: status.hooks.map((hook) => ({
       ...hook,
+      lastRun: undefined,
+      lastOutput: '',
       status: hook.status && redactStatus(hook.status, REDACTED),
     })),
     configErrors: status.configErrors.map(redact),

@@ -4,6 +4,7 @@ import {
   type CommandStatus,
   FileText,
   FileText_Omission,
+  type HookStatus,
   Reason,
   type RenderPreviewResponse,
   type RenderProblem,
@@ -86,6 +87,8 @@ const SUMMARIES: Readonly<Partial<Record<Code, string>>> = {
 
 const PRIVATE =
   '[redacted: the file may contain secrets of its host, so only root on that host, or a user, sees the reason]';
+const PRIVATE_OUTPUT =
+  '[redacted: it may contain secrets of its host, so only root on that host, or a user, sees the output]';
 const SHARED = '[redacted, because it may quote a file that is hidden from this user]';
 const HIDDEN_ITEM_ERROR = 'the items of a for_each would have an error, which this user may not see';
 
@@ -120,7 +123,7 @@ export class Redactor {
 
   status(status: RenderStatusResponse): RenderStatusResponse {
     const resources = status.resources.filter((file) => this.#shows(file)).map((file) => this.#file(file));
-    const hooks = status.hooks.filter((hook) => this.#shows(hook));
+    const hooks = status.hooks.filter((hook) => this.#shows(hook)).map((hook) => this.#hook(hook));
     const visible = {
       ...status,
       resources,
@@ -219,6 +222,12 @@ export class Redactor {
     const summary = SUMMARIES[code] ?? 'there is a problem';
     const message = `${summary}${rolledBack ? ', and the previous file was restored' : ''}: ${note}`;
     return Reason.fromPartial({ code, message, rolledBack, service, rollout, host, since });
+  }
+
+  /** A command may print anything of its host. */
+  #hook(hook: HookStatus): HookStatus {
+    const isShown = maySee(this.#viewer, 'quote', { subtrees: hook.subtrees, isPrivate: true });
+    return isShown || hook.lastOutput === '' ? hook : { ...hook, lastOutput: PRIVATE_OUTPUT };
   }
 
   #file(file: ResourceStatus): ResourceStatus {

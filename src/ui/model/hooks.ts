@@ -25,7 +25,8 @@ export function groupHooks(views: readonly HostView[]): readonly FleetHook[] {
       hook.hosts.set(badge, [...(hook.hosts.get(badge) ?? []), host.name]);
       hooks.set(key, hook);
     }
-  const hasFailed = ({ states }: FleetHook) => Number(states.some(({ badge }) => badge === 'failed'));
+  const hasFailed = ({ states }: FleetHook) =>
+    Number(states.some(({ badge }) => badge === 'failed' || badge === 'blocked'));
   return [...hooks.values()]
     .map(({ name, subtrees, hosts }) => ({
       name,

@@ -276,7 +276,6 @@ describe('defaults', () => {
     expect(required.map(({ table, key }) => `${table}.${key}`)).toEqual([
       'template.src',
       'template.dest',
-      'hook.command',
       'register.key',
       'register.value',
       'wait.min',
@@ -294,6 +293,7 @@ describe('defaults', () => {
       ['hook.on_unchanged', '`"skip"`'],
       ['hook.timeout', '`"60s"`'],
       ['hook.once', '`"host"`'],
+      ['hook.after_files', '`false`'],
       ['register.prefix', '`""`'],
       ['register.ttl', '`"10s"`'],
       ['register.probe_interval', '`"2s"`'],

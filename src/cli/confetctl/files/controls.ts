@@ -18,7 +18,7 @@ export const renderAccept = command({
     'A file is blocked if the source is another cluster, is older than the file, or has none of its keys, or if it was edited by hand (on_drift = "report").\n' +
     'For a FILE whose certificate was refused, accepts that content only.\n' +
     `Also drops the keys that a file keeps because all of their leases have expired together.\n${FILE_HELP}\n` +
-    'For a HOOK that has failed, such as notify#1, skips the changes of its first failed run; later ones are delivered.\n' +
+    'For a HOOK such as notify#1, skips the changes of its first failed or refused run, or those that a file has rejected; later ones are delivered.\n' +
     'For a HOOK that is blocked because keys are missing, delivers their deletions.',
   flags: {
     all: flag.boolean('every file and hook that is blocked because of its source'),
@@ -42,7 +42,7 @@ export const renderAccept = command({
       const isGuarded = code === Reason_Code.KEYS_MISSING || code === Reason_Code.TOO_FEW_KEYS;
       const result = isGuarded
         ? 'now gets the changes that were held back'
-        : 'has skipped the changes of its first failed run';
+        : 'has skipped the changes that it was stuck on';
       await printEach(invocation, [hook.name], result);
       return;
     }

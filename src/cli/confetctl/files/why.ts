@@ -31,7 +31,7 @@ export const renderWhy = command({
   synopsis: '[flags] FILE | HOOK',
   description:
     'FILE is the path of a file, or the name of its resource. Also shows what the last reconciles did.\n' +
-    'For a HOOK, such as notify#1, shows its state, its keys, and how far it has got.',
+    'For a HOOK, such as notify#1, shows its state, its keys, how far it has got, and the output of its last run.',
   flags: {
     limit: flag.integer('maximum number of entries in each list', { default: 20, min: 0, max: 10_000 }),
     reveal: flag.boolean(
@@ -45,9 +45,19 @@ export const renderWhy = command({
     const hook = await argumentHook(invocation);
     if (hook !== undefined) {
       const format = textOrJson(invocation.globals['write-out'], hookText, (one) =>
-        jsonLine({ ...hookJson(one), subtrees: one.subtrees, patterns: one.patterns }),
+        jsonLine({
+          ...hookJson(one),
+          subtrees: one.subtrees,
+          patterns: one.patterns,
+          last_run: commandJson(one.lastRun),
+          last_output: one.lastOutput,
+        }),
       );
-      await invocation.print(format(hook, invocation.deps.clock.wallMs()));
+      const request = { dest: '', resource: name, limit, reveal, texts: false };
+      const lastOutput = reveal
+        ? (await callRenderer(invocation.call(RenderService.why, request, 'read'))).hookOutput
+        : hook.lastOutput;
+      await invocation.print(format({ ...hook, lastOutput }, invocation.deps.clock.wallMs()));
       return;
     }
     const format = textOrJson(invocation.globals['write-out'], whyText, whyJson);
@@ -83,9 +93,21 @@ function hookText(hook: HookStatus, nowMs: number): string {
     field('keys', (patterns.length > 0 ? patterns : subtrees).map((entry) => entry || '/').join(', ')),
     ...(backlog > 0 ? [field('backlog', `${plural(backlog, 'change')} to deliver`)] : []),
     field('runs', `${runs} on this host since the renderer started, of which ${failures} failed`),
+    ...lastRunLines(hook, nowMs),
   ]
     .map((line) => `${printableLine(line)}\n`)
     .join('');
+}
+
+function lastRunLines({ lastRun, lastOutput }: HookStatus, nowMs: number): string[] {
+  if (lastRun === undefined) return [];
+  const { outcome, revision, at, durationMs } = lastRun;
+  const when = `${formatAge(at, nowMs)} ago, took ${formatTook(durationMs)}`;
+  const output = lastOutput === '' ? [] : lastOutput.split('\n');
+  return [
+    field('last run', `${oneLine(outcome)}, at revision ${revision}, ${when}`),
+    ...output.map((line, index) => field(index === 0 ? 'output' : '', line)),
+  ];
 }
 
 /** The state of a file or a hook, why it is in it, and what happens next. */

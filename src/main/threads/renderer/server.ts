@@ -1,8 +1,9 @@
 import { join } from 'node:path';
 import type { Backoff } from '../../../lib/index.js';
 import { backoffMs, ConfetdError, Mutex, messageOf } from '../../../lib/index.js';
-import type { Timer } from '../../../lib/io/index.js';
+import type { SendHttp, Timer } from '../../../lib/io/index.js';
 import { logTo, sleep, unlessAborted, withDeadline } from '../../../lib/io/index.js';
+import { RenderWhyResponse } from '../../../proto/generated/render.js';
 import type { Source } from '../../../render/backends/index.js';
 import { EmbeddedSource, openSource, RelayedClient } from '../../../render/backends/index.js';
 import {
@@ -32,7 +33,12 @@ import type { MainThreadMethods, RendererMethods, RendererSettings } from './pro
 const RELOAD_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 60_000 };
 
 /** The renderer's dependencies without the log, because the thread sends its log entries to the main thread. */
-export type RendererThreadDeps = Omit<RenderDeps, 'log'>;
+export type RendererThreadDeps = Omit<SessionDeps, 'log'>;
+
+interface SessionDeps extends RenderDeps {
+  /** Sends the requests of hooks. */
+  readonly send: SendHttp;
+}
 
 /** Serves the {@link RendererMethods} on a message port. */
 export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
@@ -85,7 +91,12 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
       ]);
       return withHookOutcomes({ ...files, timedOut: files.timedOut || loadedAt === undefined }, outcomes);
     },
-    why: async (...args) => (await refreshedSession()).renderer.why(...args),
+    why: async (dest, resource, limit, reveal, texts) => {
+      const { renderer, hooks } = await refreshedSession();
+      return reveal === true && dest === '' && hooks.has(resource)
+        ? RenderWhyResponse.fromPartial({ hookOutput: hooks.revealedOutput(resource) })
+        : await renderer.why(dest, resource, limit, reveal, texts);
+    },
     drainState: async (query) => (await session()).renderer.drainState(query),
     origins: async () => (await session()).renderer.origins(),
     accept: async (dest) => {
@@ -184,7 +195,7 @@ class RendererSession {
   #retryTimer: Timer | undefined;
   readonly #loadMutex = new Mutex();
 
-  constructor(settings: RendererSettings, source: Source, deps: RenderDeps, main: Rpc<MainThreadMethods>) {
+  constructor(settings: RendererSettings, source: Source, deps: SessionDeps, main: Rpc<MainThreadMethods>) {
     this.#settings = settings;
     this.#source = source;
     this.#deps = deps;
@@ -202,6 +213,8 @@ class RendererSession {
       ...deps,
       source,
       acceptsSource: settings.options.acceptSource,
+      files: this.renderer.forHooks,
+      readFile: async (path) => (await deps.files.read(path))?.content,
       stateFiles: new StateDirectory(deps.files, settings.stateDirectory, deps.log),
       coordinator: {
         position: (id) => main.call('hookPosition', id),
@@ -319,7 +332,7 @@ class RendererSession {
     this.#isClosing = true;
     this.#retryTimer?.cancel();
     await this.#confdirWatcher?.close();
-    await Promise.all([this.renderer.shutdown(reloadTimeoutMs), this.hooks.close()]);
+    await Promise.all([this.renderer.shutdown(reloadTimeoutMs), this.hooks.close(reloadTimeoutMs)]);
     await this.#source.close();
   }
 }

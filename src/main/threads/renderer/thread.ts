@@ -1,7 +1,7 @@
 // Entry point of the thread that runs the renderer and the hooks.
 import { parentPort } from 'node:worker_threads';
 import { silentLog } from '../../../lib/io/index.js';
-import { NodeClock } from '../../../lib/node/index.js';
+import { importHttp, NodeClock } from '../../../lib/node/index.js';
 import { importVerify } from '../../../render/preview/index.js';
 import { renderDeps } from '../../adapters/render-deps.js';
 import { serveRenderer } from './server.js';
@@ -11,5 +11,6 @@ if (parentPort === null)
 const deps = renderDeps(new NodeClock(), silentLog);
 serveRenderer(parentPort, {
   ...deps,
+  send: async (request, signal) => (await importHttp()).httpClient()(request, signal),
   verifyInSandbox: async (files, signal) => (await importVerify()).verifyInSandbox(deps, files, signal),
 });

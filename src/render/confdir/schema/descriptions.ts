@@ -5,7 +5,7 @@
 export const DESCRIPTIONS: Readonly<Record<string, string>> = {
   '.template': 'A file to render: `[template]` for one, or `[[template]]` for each of several.',
   '.group': 'Files that are replaced together or not at all, and share one reload.',
-  '.hook': 'A command that runs when keys change.',
+  '.hook': 'A command that runs, or a URL that gets a request, when keys change.',
   '.register': 'A key that stays in the store as long as a service on this host is healthy.',
 
   src: 'The template, relative to `templates/`. `*.hbs` is Handlebars; any other name is a Go template.',
@@ -78,6 +78,15 @@ export const DESCRIPTIONS: Readonly<Record<string, string>> = {
   'hook.on_unchanged': 'Whether a put of the value that a key already has runs the command.',
   'hook.prefix': 'Is prepended to `keys`.',
   'hook.command': 'The command. It gets the changes on standard input, one JSON object per line.',
+  'hook.url': 'Instead of a command: the URL that gets each change as JSON, in a POST request.',
+  'hook.headers': 'Headers of the request, such as `["X-Team: shop"]`.',
+  'hook.headers_file':
+    'A file with further headers, one `Name: value` on each line. It is read for each request.',
+  'hook.batch':
+    'Whether one run gets all changes that are waiting, or only one. By default `true` for a command, and `false` for a URL.',
+  'hook.after_files':
+    'Runs only after the files that read a change have been applied, and not for a rejected value.',
+  'hook.wait': 'Waits for further changes before running.',
   'hook.timeout': 'The maximum time for one run.',
   'hook.once': 'Whether each host runs the command, or only one host of the cluster.',
   'hook.sensitive': 'Hides the output of the command. It is the default if the keys come from Vault.',

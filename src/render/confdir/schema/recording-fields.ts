@@ -18,6 +18,7 @@ export class RecordingFields extends Fields {
   /** The forms of each key. They are functions, because a nested table is read after it was requested. */
   readonly #forms = new Map<string, (() => JsonSchema)[]>();
   readonly #required = new Set<string>();
+  #alternatives: readonly string[] = [];
 
   constructor(name = '') {
     super({}, [], '', new Positions(''), []);
@@ -43,6 +44,7 @@ export class RecordingFields extends Fields {
       type: 'object',
       properties: Object.fromEntries(properties),
       ...(this.#required.size > 0 && { required: [...this.#required] }),
+      ...(this.#alternatives.length > 0 && { anyOf: this.#alternatives.map((key) => ({ required: [key] })) }),
       additionalProperties: false,
     };
   }
@@ -54,6 +56,10 @@ export class RecordingFields extends Fields {
 
   override require(key: string): void {
     this.#required.add(key);
+  }
+
+  override requireOneOf(keys: readonly string[]): void {
+    this.#alternatives = keys;
   }
 
   override string(key: string): undefined {

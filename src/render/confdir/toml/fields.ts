@@ -102,6 +102,11 @@ export class Fields {
     if (!this.has(key)) this.error(key, `${key} is missing: write ${example}`);
   }
 
+  /** Like {@link require}, for alternatives. */
+  requireOneOf(keys: readonly [string, ...string[]], example: string): void {
+    if (!keys.some((key) => this.has(key))) this.require(keys[0], example);
+  }
+
   string(key: string): string | undefined {
     const value = this.#get(key);
     if (value === undefined) return undefined;

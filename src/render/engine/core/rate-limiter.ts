@@ -1,5 +1,12 @@
 /** How soon a group may reload again. All waiting happens before the swap, so that later changes join it. */
-import { backoffMs } from '../../../lib/index.js';
+import {
+  isRelatedToLoop,
+  isSelfTriggered,
+  LOOP_THRESHOLD,
+  type Loop,
+  loopEndsAtMs,
+  nextLoopCount,
+} from '../../../lib/index.js';
 import type { PendingReason, ReloadLoop } from './reasons.js';
 import type { FileDiff, Policy } from './types.js';
 
@@ -7,23 +14,16 @@ import type { FileDiff, Policy } from './types.js';
 const DEFAULT_INTERVAL_MS = 1_000;
 /** The interval at a pressure of 1, its maximum, and how often the pressure is measured meanwhile. */
 const PRESSURE = { baseMs: 1_000, maxMs: 10_000, pollMs: 1_000 };
-/** Reloads are delayed from the last of this many in a row that were each caused only by the one before. */
-const LOOP_THRESHOLD = 5;
 /**
- * This many more are allowed if each gives way to the next while its service is still being watched. The watch lasts so
- * long that any steady stream of changes falls into it.
+ * This many reloads don't count as a loop if each gives way to the next while its service is still being watched. The
+ * watch lasts so long that any steady stream of changes falls into it.
  */
 const MAX_OVERLAPS = 50;
 const LOOP_BACKOFF = { initialMs: 2_000, maxMs: 60_000 };
 
-/** Detects a reload that triggers itself, by changing keys that its files depend on. */
-export interface LoopDetector {
-  /** The last reload. It counts as running until its reconcile has ended. */
-  readonly beganAtMs: number;
-  readonly endedAtMs: number | undefined;
-  /** Consecutive reloads that were caused only by the one before. One that has other causes too halves the count. */
-  readonly count: number;
-  /** Those that haven't been counted: see `MAX_OVERLAPS`. */
+/** Detects a reload that triggers itself. A reload counts as running until its reconcile has ended. */
+export interface LoopDetector extends Loop {
+  /** The reloads that haven't been counted: see `MAX_OVERLAPS`. */
   readonly overlaps: number;
   readonly warning: ReloadLoop | undefined;
 }
@@ -55,7 +55,7 @@ export function reloadDelay(
     reloadedAtMs + (isAdaptive ? intervalAt(pressure) : (minIntervalMs ?? DEFAULT_INTERVAL_MS));
   const untilMs = Math.max(
     isAdaptive ? Math.min(allowedAtMs, nowMs + PRESSURE.pollMs) : allowedAtMs,
-    loopEndsAtMs(loop, changes),
+    loopEndsAtMs(loop, causesOf(changes), LOOP_BACKOFF),
   );
   return untilMs > nowMs
     ? {
@@ -70,19 +70,13 @@ function intervalAt(pressure: number): number {
   return pressure < 1 ? 0 : Math.min(PRESSURE.maxMs, PRESSURE.baseMs * pressure ** 4);
 }
 
-function loopEndsAtMs(loop: LoopDetector, changes: readonly FileDiff[]): number {
-  const excess = loop.count + 1 - LOOP_THRESHOLD;
-  if (excess < 0 || !isSelfTriggered(loop, changes)) return Number.NEGATIVE_INFINITY;
-  return (loop.endedAtMs ?? loop.beganAtMs) + backoffMs(excess, LOOP_BACKOFF);
-}
-
 /** Sets the warning if a delay hasn't ended the loop. Under constant changes, another one arrives meanwhile. */
 export function detectLoop(
   loop: LoopDetector,
   changes: readonly FileDiff[],
   { service }: Policy,
 ): LoopDetector {
-  if (loop.warning !== undefined || loop.count < LOOP_THRESHOLD || !isSelfTriggered(loop, changes))
+  if (loop.warning !== undefined || loop.count < LOOP_THRESHOLD || !isSelfTriggered(loop, causesOf(changes)))
     return loop;
   return { ...loop, warning: { code: 'ReloadLoop', service, keys: changes[0]?.cause?.keys ?? [] } };
 }
@@ -93,13 +87,14 @@ export function countReload(
   beganAtMs: number,
   isOverlapped = false,
 ): LoopDetector {
-  const isRelated = changes.some(({ cause }) => isDuring(loop, cause?.firstAtMs));
-  if (!isRelated) return { ...NO_LOOP, beganAtMs, endedAtMs: undefined };
+  const causes = causesOf(changes);
+  if (!isRelatedToLoop(loop, causes)) return { ...NO_LOOP, beganAtMs, endedAtMs: undefined };
   const next = { ...loop, beganAtMs, endedAtMs: undefined };
-  if (!isSelfTriggered(loop, changes)) return { ...next, count: Math.floor(loop.count / 2), overlaps: 0 };
+  const count = nextLoopCount(loop, causes);
+  if (!isSelfTriggered(loop, causes)) return { ...next, count, overlaps: 0 };
   return isOverlapped && loop.overlaps < MAX_OVERLAPS
     ? { ...next, overlaps: loop.overlaps + 1 }
-    : { ...next, count: loop.count + 1 };
+    : { ...next, count };
 }
 
 /** Must be called before anybody learns of the reload, so that their responses don't count as caused by it. */
@@ -107,13 +102,6 @@ export function endReload(loop: LoopDetector, nowMs: number): LoopDetector {
   return loop.endedAtMs === undefined ? { ...loop, endedAtMs: nowMs } : loop;
 }
 
-function isSelfTriggered(loop: LoopDetector, changes: readonly FileDiff[]): boolean {
-  return (
-    changes.length > 0 &&
-    changes.every(({ cause }) => isDuring(loop, cause?.firstAtMs) && isDuring(loop, cause?.lastAtMs))
-  );
-}
-
-function isDuring({ beganAtMs, endedAtMs = beganAtMs }: LoopDetector, atMs: number | undefined): boolean {
-  return atMs !== undefined && beganAtMs <= atMs && atMs <= endedAtMs;
+function causesOf(changes: readonly FileDiff[]): readonly FileDiff['cause'][] {
+  return changes.map(({ cause }) => cause);
 }

@@ -24,6 +24,9 @@ export type PendingReason =
   | { readonly code: 'HookRunning'; readonly host?: string | undefined }
   /** The hook can't get its keys, or can't coordinate with other hosts. `detail` is unset while it starts. */
   | { readonly code: 'HookWaiting'; readonly detail?: string | undefined }
+  /** `after_files` */
+  | { readonly code: 'HookAwaitsFiles' }
+  | HookLoop
   | { readonly code: 'RolloutWait'; readonly rollout: string; readonly detail: string };
 
 /** Each reload changes `keys`, which causes the next one. Without a `service`, it is `reload_cmd` that does. */
@@ -33,8 +36,18 @@ export interface ReloadLoop {
   readonly keys: readonly string[];
 }
 
-/** A guard keeps the old file. */
+/** Each run of a hook changes `keys`, which causes the next one. */
+export interface HookLoop {
+  readonly code: 'HookLoop';
+  readonly keys: readonly string[];
+}
+
+/** A guard keeps the old file, or keeps a hook from running. */
 export type GuardReason =
+  /** `after_files`: the file `by` hasn't taken the changes. '' stands for an error in conf.d or a template. */
+  | { readonly code: 'HookHeld'; readonly by: string }
+  /** The receiver of a hook's request has answered with a status that a repetition wouldn't change. */
+  | { readonly code: 'HookRefused'; readonly detail: string; readonly output: string }
   /** `until` is in Unix milliseconds. `all`: the pause is that of all files. */
   | { readonly code: 'Paused'; readonly until?: number | undefined; readonly all: boolean }
   /** `min_entries`. `held` is set for a hook: the number of changes that are held back. */
@@ -152,6 +165,8 @@ export type FailureReason =
   | (CommandFailure<'VerifyFailed'> & Rejection)
   | (CommandFailure<'ReloadFailed'> & { readonly rolledBack: boolean })
   | CommandFailure<'HookFailed'>
+  /** A hook's request has failed. */
+  | { readonly code: 'HookFailed'; readonly detail: string; readonly output: string }
   /** confetd stopped during the reload. If that happened repeatedly, the reload waits for the next change. */
   | { readonly code: 'ReloadInterrupted'; readonly isRepeated: boolean }
   /** The file would harm the service in a way that its check doesn't detect, such as with a port that is in use. */
@@ -212,6 +227,9 @@ export type Warning =
   | { readonly code: 'ConfigIgnored'; readonly detail: string }
   /** The last run of a hook was notified that changes may be missing from its input. */
   | { readonly code: 'HookGap'; readonly gap: 'compacted' | 'no_history' | 'replaced' }
+  /** The last run of a hook had a change whose key or value was only on standard input. */
+  | { readonly code: 'HookValueOmitted'; readonly keys: readonly string[] }
+  | HookLoop
   /** A template or a `for_each` has left out keys that it can't use. `keys` are the ones that `detail` names. */
   | { readonly code: 'KeysSkipped'; readonly keys: readonly string[]; readonly detail: string }
   | EntryWarning

@@ -24,6 +24,8 @@ const STATES: Readonly<Record<Reason['code'], Exclude<StateName, 'UpToDate'>>> =
   RolloutWait: 'Pending',
   HookRunning: 'Pending',
   HookWaiting: 'Pending',
+  HookAwaitsFiles: 'Pending',
+  HookLoop: 'Pending',
 
   Paused: 'Paused',
   RolloutPaused: 'Paused',
@@ -39,6 +41,8 @@ const STATES: Readonly<Record<Reason['code'], Exclude<StateName, 'UpToDate'>>> =
   NotPruned: 'Blocked',
   GroupBlocked: 'Blocked',
   RolloutHalted: 'Blocked',
+  HookHeld: 'Blocked',
+  HookRefused: 'Blocked',
 
   ConfigInvalid: 'Failed',
   TemplateFailed: 'Failed',

@@ -71,6 +71,8 @@ const CODES: Readonly<Record<(Reason | Warning)['code'], api.Reason_Code>> = {
   RolloutWait: api.Reason_Code.ROLLOUT_WAIT,
   HookRunning: api.Reason_Code.HOOK_RUNNING,
   HookWaiting: api.Reason_Code.HOOK_WAITING,
+  HookAwaitsFiles: api.Reason_Code.HOOK_AWAITS_FILES,
+  HookLoop: api.Reason_Code.HOOK_LOOP,
 
   Paused: api.Reason_Code.PAUSED,
   RolloutPaused: api.Reason_Code.ROLLOUT_PAUSED,
@@ -86,6 +88,8 @@ const CODES: Readonly<Record<(Reason | Warning)['code'], api.Reason_Code>> = {
   NotPruned: api.Reason_Code.NOT_PRUNED,
   GroupBlocked: api.Reason_Code.GROUP_BLOCKED,
   RolloutHalted: api.Reason_Code.ROLLOUT_HALTED,
+  HookHeld: api.Reason_Code.HOOK_HELD,
+  HookRefused: api.Reason_Code.HOOK_REFUSED,
 
   ConfigInvalid: api.Reason_Code.CONFIG_INVALID,
   TemplateFailed: api.Reason_Code.TEMPLATE_FAILED,
@@ -118,6 +122,7 @@ const CODES: Readonly<Record<(Reason | Warning)['code'], api.Reason_Code>> = {
   OtherWriter: api.Reason_Code.OTHER_WRITER,
   EditOverwritten: api.Reason_Code.EDIT_OVERWRITTEN,
   HookGap: api.Reason_Code.HOOK_GAP,
+  HookValueOmitted: api.Reason_Code.HOOK_VALUE_OMITTED,
   KeysUnused: api.Reason_Code.KEYS_UNUSED,
   KeysAbsent: api.Reason_Code.KEYS_ABSENT,
   KeysRetained: api.Reason_Code.KEYS_RETAINED,

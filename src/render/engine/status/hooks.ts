@@ -1,4 +1,6 @@
+import { printableLine, wellFormed } from '../../../lib/text/index.js';
 import type {
+  CommandStatus,
   HookStatus,
   RenderStatusResponse,
   RenderWaitResponse,
@@ -9,17 +11,16 @@ import {
   type HookOutcome,
   type HookReport,
   type HookRun,
-  type HookState,
   isHookKey,
 } from '../../hooks/index.js';
-import type { Reason, Warning } from '../core/reasons.js';
+import type { HookLoop, Reason, Warning } from '../core/reasons.js';
 import { stateOf } from '../core/status.js';
-import { encodeReason, encodeState, encodeStatus } from './encode.js';
+import { encodeExit, encodeStatus } from './encode.js';
 import type { RenderEvent } from './events.js';
 import { describeReason } from './messages.js';
+import { encodeProblem } from './problems.js';
 
-/** The error is usually at the end of a command's output. */
-const MAX_OUTPUT_LENGTH = 2_000;
+const MAX_KEY_LENGTH = 200;
 
 /** Adds the hooks to the status of the files. Hooks have subscriptions of their own, so they alone may lose the source. */
 export function withHooks(files: RenderStatusResponse, reports: readonly HookReport[]): RenderStatusResponse {
@@ -30,10 +31,13 @@ export function withHooks(files: RenderStatusResponse, reports: readonly HookRep
 }
 
 function encodeHook(report: HookReport): HookStatus {
-  const { hook, state, deliveredRevision, wantedRevision, backlog, lastRun, totals } = report;
+  const { hook, state, deliveredRevision, wantedRevision, backlog, lastRun, loopKey, totals } = report;
   const status = {
     reason: reasonOfHook(report),
-    warnings: warningsOf(lastRun),
+    warnings: [
+      ...warningsOf(lastRun),
+      ...(loopKey === undefined || state.is === 'Looping' ? [] : [loopOf(loopKey)]),
+    ],
     appliedRevision: deliveredRevision,
     retryAt: state.is === 'Failed' ? state.retryAt : undefined,
   };
@@ -46,6 +50,22 @@ function encodeHook(report: HookReport): HookStatus {
     wantedRevision,
     backlog,
     ...totals,
+    lastRun: lastRun && encodeRun(lastRun),
+    lastOutput: lastRun?.result.output ?? '',
+  };
+}
+
+function encodeRun({ at, revision, result: { is, outcome, exit, durationMs } }: HookRun): CommandStatus {
+  const ok = is === 'succeeded';
+  return {
+    at,
+    revision,
+    ok,
+    outcome,
+    durationMs,
+    exit: exit && encodeExit(exit),
+    command: '',
+    skipped: false,
   };
 }
 
@@ -58,11 +78,13 @@ export function withHookOutcomes(
     outcomes.flatMap(({ outcome, report }) => {
       const { hook } = report;
       const reason = outcome === wanted ? reasonOfHook(report) : undefined;
-      if (reason === undefined) return [];
-      return [
-        { dest: hook.name, state: encodeState(stateOf(reason)), reason: encodeReason(reason, hook.name) },
-      ];
+      return reason === undefined ? [] : [encodeProblem({ dest: hook.name, reason })];
     });
+  const omissions = outcomes.flatMap(({ outcome, report: { hook, lastRun } }) =>
+    warningsOf(outcome === 'delivered' ? lastRun : undefined)
+      .filter(({ code }) => code === 'HookValueOmitted')
+      .map((warning) => encodeProblem({ dest: hook.name, warning })),
+  );
   const readers = outcomes
     .filter(({ outcome }) => outcome !== 'failedEarlier')
     .map(({ report }) => report.hook);
@@ -72,7 +94,7 @@ export function withHookOutcomes(
     unreadKeys: files.unreadKeys.filter((key) => !readers.some((hook) => isHookKey(hook, key))),
     timedOut: files.timedOut || outcomes.some(({ outcome }) => outcome === 'aborted'),
     problems: [...files.problems, ...problemsWith('failed')],
-    notices: [...files.notices, ...problemsWith('failedEarlier')],
+    notices: [...files.notices, ...problemsWith('failedEarlier'), ...omissions],
     hooks: outcomes.filter(({ outcome }) => outcome === 'delivered').map(({ report }) => report.hook.name),
   };
 }
@@ -87,7 +109,7 @@ export function hookEvent({ hook: { name }, state }: HookReport, run: HookRun | 
     run: {
       revision: run.revision,
       durationMs: run.result.durationMs,
-      error: run.result.ok ? undefined : describeReason(failureOf(run), name),
+      error: run.result.is === 'succeeded' ? undefined : describeReason(failureOf(run), name),
       warning: warning && describeReason(warning, name),
       retryInMs: retryAt && retryAt - run.at,
     },
@@ -95,8 +117,9 @@ export function hookEvent({ hook: { name }, state }: HookReport, run: HookRun | 
 }
 
 /** A block takes precedence over runs for other keys, unless they fail. */
-function reasonOfHook({ hook, state, block }: HookReport): Reason | undefined {
-  const own = reasonOf(state);
+function reasonOfHook(report: HookReport): Reason | undefined {
+  const { hook, block } = report;
+  const own = reasonOf(report);
   return block === undefined || !['UpToDate', 'Pending'].includes(stateOf(own))
     ? own
     : reasonOfBlock(block, hook);
@@ -111,7 +134,7 @@ function reasonOfBlock(block: HookBlock, { minEntries = 0, subtrees, patterns }:
     : { code: 'KeysMissing', kind, keys: paths, backend: backendOf(origin), held };
 }
 
-function reasonOf(state: HookState): Reason | undefined {
+function reasonOf({ state, loopKey = '' }: HookReport): Reason | undefined {
   switch (state.is) {
     case 'Idle':
       return undefined;
@@ -126,15 +149,35 @@ function reasonOf(state: HookState): Reason | undefined {
       return { code: 'HookWaiting' };
     case 'Uncoordinated':
       return { code: state.isPermanent ? 'ConfigInvalid' : 'HookWaiting', detail: state.error };
+    case 'Debouncing':
+      return { code: 'Debouncing' };
+    case 'Looping':
+      return loopOf(loopKey);
+    case 'AwaitingFiles':
+      return { code: 'HookAwaitsFiles' };
+    case 'Held':
+      return { code: 'HookHeld', by: state.by };
+    case 'Refused':
     case 'Failed':
       return failureOf(state.run);
   }
 }
 
-function failureOf({ result: { exit, output } }: HookRun): Reason {
-  return { code: 'HookFailed', exit, output: output.trim().slice(-MAX_OUTPUT_LENGTH) };
+function failureOf({ result: { is, outcome: detail, exit, output } }: HookRun): Reason {
+  if (is === 'refused') return { code: 'HookRefused', detail, output };
+  return exit === undefined ? { code: 'HookFailed', detail, output } : { code: 'HookFailed', exit, output };
+}
+
+function loopOf(key: string): HookLoop {
+  return { code: 'HookLoop', keys: [shownKey(key)] };
 }
 
 function warningsOf(run: HookRun | undefined): readonly Warning[] {
-  return run?.gap === undefined ? [] : [{ code: 'HookGap', gap: run.gap.cause }];
+  if (run?.gap !== undefined) return [{ code: 'HookGap', gap: run.gap.cause }];
+  const omitted = run?.result.omitted;
+  return omitted === undefined ? [] : [{ code: 'HookValueOmitted', keys: [shownKey(omitted)] }];
+}
+
+function shownKey(key: string): string {
+  return printableLine(wellFormed(key.slice(0, MAX_KEY_LENGTH)));
 }

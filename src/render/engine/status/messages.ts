@@ -32,6 +32,10 @@ export function describeReason(reason: Reason | Warning, dest: string): string {
       return reason.host === undefined ? 'is running' : `is running on ${reason.host || 'another host'}`;
     case 'HookWaiting':
       return reason.detail === undefined ? 'waits for its keys' : `waits for the store: ${reason.detail}`;
+    case 'HookAwaitsFiles':
+      return 'waits until the files that read its changes have been applied (after_files)';
+    case 'HookLoop':
+      return `it seems to trigger itself, and is slowed down: each time it runs, ${reason.keys.join(', ')} changes. Have it write outside of its keys, or narrow them`;
     case 'RolloutWait':
       return reason.detail;
 
@@ -58,6 +62,17 @@ export function describeReason(reason: Reason | Warning, dest: string): string {
       return missingKeysText(reason, dest);
     case 'NotPruned':
       return `${dest} is no longer wanted, but stays: ${reason.detail}. Remove it yourself, and reload its service`;
+
+    case 'HookHeld':
+      return lines(
+        `hook held (after_files): ${reason.by === '' ? 'conf.d or a template has an error' : `${reason.by} hasn't taken its changes`}`,
+        `It runs once that is corrected; confetctl render accept '${dest}' skips the rejected changes`,
+      );
+    case 'HookRefused':
+      return lines(
+        `hook refused: ${requestText(reason)}`,
+        `Later changes wait. Correct the receiver or the url, and run confetctl render retry '${dest}'; confetctl render accept '${dest}' skips what was refused`,
+      );
 
     case 'GroupBlocked':
       return `its group waits for ${reason.by}: ${describeReason(reason.cause, reason.by)}`;
@@ -88,7 +103,7 @@ export function describeReason(reason: Reason | Warning, dest: string): string {
       return `reload failed: ${commandText(reason)}${reason.rolledBack ? '; the previous file was restored' : ''}`;
     case 'HookFailed':
       return lines(
-        `hook failed: ${commandText(reason)}`,
+        `hook failed: ${'exit' in reason ? commandText(reason) : requestText(reason)}`,
         `It is tried again; confetctl render accept '${dest}' skips the changes that it has failed on`,
       );
     case 'ReloadInterrupted':
@@ -122,6 +137,8 @@ export function describeReason(reason: Reason | Warning, dest: string): string {
       return `${reason.service} warns: ${reason.output}`;
     case 'HookGap':
       return `it may have missed changes, because ${GAP_CAUSES[reason.gap]}: it has run with CONFETD_GAP=${reason.gap}`;
+    case 'HookValueOmitted':
+      return `the change of ${reason.keys.join(', ')} has a NUL, isn't UTF-8 or is longer than 64 KiB, so CONFETD_VALUE or CONFETD_KEY was not set: have the command read it from standard input`;
     case 'CheckSkipped':
       return `check skipped: ${reason.program === undefined ? '--sync-only runs no commands' : `${reason.program} is not installed`}`;
     case 'ConfigIgnored':
@@ -295,6 +312,10 @@ function resumeAdvice({ rollout, detail }: RolloutStop): string {
 
 function commandText({ exit, output }: { readonly exit: Exit; readonly output: string }): string {
   return output === '' ? describeExit(exit) : `${describeExit(exit)}: ${output}`;
+}
+
+function requestText({ detail, output }: { readonly detail: string; readonly output: string }): string {
+  return output === '' ? detail : `${detail}: ${output}`;
 }
 
 function serviceText({ detail, output }: { readonly detail: string; readonly output: string }): string {

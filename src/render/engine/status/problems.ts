@@ -58,7 +58,7 @@ function errorOf(problem: Notice): string | undefined {
   return 'detail' in reason ? reason.detail : undefined;
 }
 
-function encodeProblem(problem: Notice): RenderProblem {
+export function encodeProblem(problem: Notice): RenderProblem {
   const { dest } = problem;
   return 'reason' in problem
     ? { dest, state: encodeState(stateOf(problem.reason)), reason: encodeReason(problem.reason, dest) }

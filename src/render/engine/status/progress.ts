@@ -5,6 +5,7 @@ import type {
   ResourceStatus,
 } from '../../../proto/generated/render.js';
 import type { Mirror } from '../../backends/index.js';
+import type { FilesVerdict } from '../../hooks/index.js';
 import { type ConfigError, concerns } from '../config/config-errors.js';
 import { skippedItem } from '../config/items.js';
 import type { Loader } from '../config/loader.js';
@@ -39,6 +40,8 @@ export interface ProgressDeps {
 
 /** Bounds the skipped keys in the status, and the warnings about skipped items in the response to a wait. */
 const MAX_SKIPPED = 100;
+/** After this, a hook that waits for files asks again, with its newer changes. */
+const VERDICT_TIMEOUT_MS = 5_000;
 
 /** Follows how far a daemon has got, and answers those who ask for its status or wait for a revision. */
 export class Progress {
@@ -129,8 +132,36 @@ export class Progress {
 
   /** See `Renderer.wait`. */
   async wait(request: WaitRequest): Promise<RenderWaitResponse> {
+    return this.#respond(await this.#waits.wait(request), request);
+  }
+
+  /** See `HookFiles.verdict`. Without a revision of its own, a change may share one with others that were applied. */
+  async verdict(keys: readonly string[], revision: number | undefined): Promise<FilesVerdict> {
+    if (!this.#areFilesKnown) return { is: 'pending' };
+    const request = { keys, revision: revision ?? this.#deps.mirror.revision, timeoutMs: VERDICT_TIMEOUT_MS };
+    const report = await this.#waits.wait(request).catch(() => undefined);
+    if (report === undefined) return { is: 'pending' };
+    const affected = [...report.affected];
+    const isBehind = ({ reason }: ManagedFile): boolean =>
+      reason !== undefined && stateOf(reason) !== 'Pending';
+    const problem =
+      this.#respond(report, request).problems[0] ??
+      (revision === undefined ? affected.find(isBehind) : undefined);
+    if (problem !== undefined) return { is: 'rejected', by: problem.dest };
+    if (report.timedOut) return { is: 'pending' };
+    return {
+      is: 'applied',
+      revision: affected.reduce((newest, file) => Math.max(newest, file.matchedRevision), 0),
+    };
+  }
+
+  /** Answers all waiting callers, since there will be no more outcomes. */
+  close(): void {
+    this.#waits.close();
+  }
+
+  #respond(report: RevisionReport, request: WaitRequest): RenderWaitResponse {
     const { loader } = this.#deps;
-    const report = await this.#waits.wait(request);
     const { problems, affected, change, ...progress } = report;
     const mayRead = ({ subtrees }: Pick<ConfigError, 'subtrees'>): boolean =>
       request.includesEarlier === true || subtrees.some(change.hasKeyIn);
@@ -158,11 +189,6 @@ export class Progress {
     // What has failed on a key may well read it.
     const unread = failures.length > 0 ? { unread: false, unreadKeys: [] } : {};
     return { ...progress, ...unread, hooks: [], ...encodeProblems(failures, notices) };
-  }
-
-  /** Answers all waiting callers, since there will be no more outcomes. */
-  close(): void {
-    this.#waits.close();
   }
 
   /** Whether the controller has all files that conf.d and the keys ask for. */

@@ -26,12 +26,14 @@ export function summaryText(status: RenderStatusResponse): string {
     }).join(', ') || 'none';
   const withWarnings = resources.filter(({ status }) => (status?.warnings.length ?? 0) > 0).length;
   const failedHooks = hooks.filter(({ status }) => status?.state === Status_State.FAILED).length;
+  const blockedHooks = hooks.filter(({ status }) => status?.state === Status_State.BLOCKED).length;
   const parts = [
     sourceState === 'lost' && `the source (${source}) is unreachable`,
     sourceState === 'connecting' && `connecting to the source (${source})`,
     filesKnown ? `files: ${files}` : 'waiting for the keys',
     withWarnings > 0 && `files with warnings: ${withWarnings}`,
     failedHooks > 0 && `failed hooks: ${failedHooks}`,
+    blockedHooks > 0 && `blocked hooks: ${blockedHooks}`,
     configErrors.length > 0 && `errors in conf.d: ${configErrors.length}`,
   ];
   return parts.filter((part) => part !== false).join('; ');

@@ -64,6 +64,7 @@ export async function why(
     sensitive: status.sensitive || history.excerpt?.isSensitive === true,
     content: undefined,
     templates: [],
+    hookOutput: '',
   };
   return explained.sensitive && !reveal ? withoutContent(explained) : explained;
 }

@@ -42,17 +42,38 @@ describe('a hook', () => {
     const { resources, hooks, problems } = await load(root);
     expect([problems, resources.length]).toEqual([[], 1]);
     expect(hooks).toMatchObject([
-      { name: 'web#1', prefix: '', subtrees: [''], command: 'a', timeoutMs: 60_000, position: { line: 4 } },
+      { name: 'web#1', prefix: '', subtrees: [''], target: 'a', timeoutMs: 60_000, position: { line: 4 } },
       {
         name: 'web#2',
         prefix: '/p',
         subtrees: ['/p/x'],
-        command: ['b'],
+        target: ['b'],
         timeoutMs: 3_000,
         position: { line: 6 },
       },
-      { name: 'x/alone#1', command: 'c' },
+      { name: 'x/alone#1', target: 'c' },
     ]);
+  });
+
+  it('posts single changes to a url, with secrets from the environment', async () => {
+    await write('w.toml', `[[hook]]\nurl = "https://a/\${T}"\nheaders = ["X-Token: \${T}"]\ndebounce = "1s"`);
+    expect((await load(root, { env: { T: 't' } })).hooks).toMatchObject([
+      { target: { url: 'https://a/t', headers: [['x-token', 't']] }, batch: false, wait: { minMs: 1_000 } },
+    ]);
+  });
+
+  it.each([
+    ['command = "a"\nurl = "http://a/hunter2"', 'either a command or a url'],
+    ['command = "a"\nheaders = ["A: hunter2"]', 'headers requires a url'],
+    ['url = "ftp://a/hunter2"', 'url is not valid'],
+    ['url = "http://u:hunter2%@a/"', 'url is not valid'],
+    ['url = "http://a"\nheaders = ["hunter2"]', 'headers[0] is not a header'],
+    ['url = "http://a"\nheaders = ["Content-Length: 1"]', "can't be set"],
+  ])('with %j has an error that quotes no secret', async (settings, message) => {
+    await write('w.toml', `[[hook]]\n${settings}`);
+    const text = (await load(root)).problems.map(formatProblem).join();
+    expect(text).toContain(message);
+    expect(text).not.toContain('hunter2');
   });
 });
 

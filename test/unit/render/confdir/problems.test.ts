@@ -61,7 +61,10 @@ describe('a problem', () => {
     ['min_reload_interval = "1m"', '4:23 error min_reload_interval requires a reload_cmd'],
     ['wait = { min = "5s", mix = "1s" }', '4:22 error unknown key mix: did you mean min?'],
     ['[hook]\ncommand = "x"', '4:1 error hook must be a list of tables: write [[hook]]'],
-    ['[[hook]]\ntimeout = "1s"', '4:1 error command is missing: write command = "…" under [[hook]]'],
+    [
+      '[[hook]]\ntimeout = "1s"',
+      '4:1 error command is missing: write command = "…" or url = "https://…" under [[hook]]',
+    ],
     ['keys = []\nmode = 1979-13-45T00:00:00Z\nuid = 1', '5:1 error not valid TOML: Invalid Datetime'],
     ['[other]', '4:1 error unknown key other: known keys are template, group, hook'],
     ['missing_key = "warn"', /^4:15 error missing_key is the text "warn": expected "error" or "zero"/],

@@ -161,7 +161,7 @@ describe.each(['while it runs', 'while it is stopped'])('conf.d is edited %s', (
 
   test('a renamed hook, and one with another command, get what is pending and nothing older', async () => {
     expect(await edited({ ...A, name: 'z' })).toEqual(['a: /a/1']);
-    expect(await edited({ ...A, command: 'fixed' })).toEqual(['fixed: /a/1']);
+    expect(await edited({ ...A, target: 'fixed' })).toEqual(['fixed: /a/1']);
   });
 
   test('added keys count from now on', async () => {
@@ -169,7 +169,7 @@ describe.each(['while it runs', 'while it is stopped'])('conf.d is edited %s', (
   });
 
   test('a new hook starts at the present, even if it takes the name of another one', async () => {
-    const inserted = hook('a', ['/a', '/b'], { command: 'new' });
+    const inserted = hook('a', ['/a', '/b'], { target: 'new' });
     expect(await edited(inserted, { ...A, name: 'a#2' })).toEqual(['a: /a/1', 'new: /b/2']);
   });
 });

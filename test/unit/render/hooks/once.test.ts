@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { sharedId } from '../../../../src/render/hooks/worker.js';
+import { sharedId } from '../../../../src/render/hooks/shared-hook.js';
 import { fleetStore } from '../../fleet/support.js';
 import { put } from '../../store/member/single-member.js';
 import { HistorySource, Host, hook } from './rig.js';

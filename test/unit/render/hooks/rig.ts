@@ -1,5 +1,6 @@
 import { StoreHookCoordinator } from '../../../../src/fleet/hooks/coordinator.js';
 import type { Clock } from '../../../../src/lib/io/clock.js';
+import type { SendHttp } from '../../../../src/lib/io/http.js';
 import { logTo, silentLog } from '../../../../src/lib/io/log.js';
 import { storeOrigin } from '../../../../src/lib/store-history.js';
 import type { RunCommand } from '../../../../src/lib/subprocess/types.js';
@@ -13,6 +14,7 @@ import type {
 import { keyOfChange } from '../../../../src/render/backends/subtree.js';
 import type { Hook } from '../../../../src/render/confdir/types.js';
 import { NO_COORDINATOR } from '../../../../src/render/hooks/coordinator.js';
+import type { HookFiles } from '../../../../src/render/hooks/file-gate.js';
 import { HookSet } from '../../../../src/render/hooks/hook-set.js';
 import type { HookRun } from '../../../../src/render/hooks/report.js';
 import { VirtualClock } from '../../../sim/clock.js';
@@ -23,7 +25,8 @@ import { put } from '../../store/member/single-member.js';
 export function hook(name: string, subtrees: readonly string[], more: Partial<Hook> = {}): Hook {
   const position = { file: 'h.toml', line: 1, column: 1 };
   const defaults = { prefix: '', sensitive: false, timeoutMs: 60_000, once: 'host' } as const;
-  return { name, position, subtrees, command: name, ...defaults, ...more };
+  const delivery = { batch: true, afterFiles: false, wait: undefined };
+  return { name, position, subtrees, target: name, ...defaults, ...delivery, ...more };
 }
 
 type Store = Awaited<ReturnType<typeof fleetStore>>;
@@ -63,6 +66,17 @@ export class HistorySource implements Source {
       listener.changes({ revision: modRevision, changes: [change], committedAtMs: undefined });
     await this.clock.advance(0);
     return modRevision;
+  }
+
+  /** Changes keys in one revision. Only without a store. */
+  async putAll(keys: readonly string[]): Promise<void> {
+    const revision = ++this.#revision;
+    const changes = keys.map(
+      (key): Change => ({ type: 'put', pair: { key, value: 'v', modRevision: revision } }),
+    );
+    this.#log.push(...changes.map((change) => ({ revision, change })));
+    for (const listener of this.#listeners) listener.changes({ revision, changes, committedAtMs: undefined });
+    await this.clock.advance(0);
   }
 
   compact(): void {
@@ -117,6 +131,8 @@ export class Host {
   fails: (run: string) => boolean = () => false;
   /** Thrown instead of starting a command. */
   startError: Error | undefined;
+  send: SendHttp = async () => undefined;
+  verdict: HookFiles['verdict'] = async () => ({ is: 'applied', revision: 0 });
   running = 0;
   commandMs = 100;
   #isDead = false;
@@ -168,6 +184,9 @@ export class Host {
     this.hooks = new HookSet({
       source,
       run,
+      send: (...args) => this.send(...args),
+      readFile: async (path) => (disk.has(path) ? Buffer.from(disk.get(path) ?? '') : undefined),
+      files: { verdict: (...args) => this.verdict(...args), hasReceived: () => true },
       clock,
       log: silentLog,
       stateFiles: {

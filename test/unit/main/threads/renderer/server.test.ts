@@ -44,6 +44,7 @@ afterEach(async () => {
 /** Both ends of a real port, in one thread, over the real file system, commands and Handlebars. */
 function connect(): RendererConnection {
   serveRenderer(channel.port2, {
+    send: async () => undefined,
     clock,
     random: new NodeRandom(),
     files: new NodeRenderFiles(clock, silentLog),

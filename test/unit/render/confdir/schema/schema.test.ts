@@ -79,7 +79,7 @@ describe('the schema agrees with the reader', () => {
   const details = { service: 'nginx', probe: { tcp: 'a:1' }, wait: { min: 0 }, rollout: {} };
   const others = {
     group: [{ ...details, template: [file] }],
-    hook: [{ command: 'true' }],
+    hook: [{ command: 'true', wait: { min: 0 } }],
     register: [{ key: '/a', value: 'b', probe: { tcp: 'a:1' } }],
   };
   const VALUES = [

@@ -1,0 +1,87 @@
+import { resolve } from 'node:path';
+import { expandVariables } from './environment.js';
+import { readHookKeys } from './keys.js';
+import { readWait } from './reloading.js';
+import { type FileContext, readSensitive } from './resource.js';
+import type { Fields } from './toml/fields.js';
+import type { Header, Hook, Webhook } from './types.js';
+
+const DEFAULT_TIMEOUT_MS = 60_000;
+/** A name and a value of RFC 9110, in ASCII. */
+const HEADER = /^([\w!#$%&'*+.^`|~-]+):([\t -~]*)$/;
+const FRAMING_HEADERS = ['content-length', 'transfer-encoding', 'connection', 'upgrade', 'expect'];
+
+/** Reads a `[[hook]]`. `number` counts these tables in the file, from 1. Returns undefined if it has nothing to run. */
+export function readHook(fields: Fields, number: number, context: FileContext): Hook | undefined {
+  const keys = readHookKeys(fields, context);
+  const command = fields.command('command');
+  const webhook = readWebhook(fields, context);
+  fields.requireOneOf(['command', 'url'], 'command = "…" or url = "https://…" under [[hook]]');
+  if (fields.has('command') && fields.has('url'))
+    fields.error('url', 'a hook has either a command or a url: write a second [[hook]] for the other');
+  const settings = {
+    minEntries: fields.integer('min_entries', 0, Number.MAX_SAFE_INTEGER),
+    onUnchanged: fields.choice('on_unchanged', ['skip', 'run']) ?? 'skip',
+    timeoutMs: fields.duration('timeout') ?? DEFAULT_TIMEOUT_MS,
+    sensitive: readSensitive(fields, context) ?? false,
+    once: fields.choice('once', ['host', 'cluster']) ?? 'host',
+    batch: fields.boolean('batch') ?? webhook === undefined,
+    afterFiles: fields.boolean('after_files') ?? false,
+    wait: readWait(fields, undefined),
+  };
+  fields.rejectUnknown();
+  const target = command ?? webhook;
+  if (target === undefined) return undefined;
+  return {
+    name: `${context.name}#${number}`,
+    position: fields.position,
+    ...keys,
+    target,
+    ...settings,
+  };
+}
+
+export function isWebhook(target: Hook['target']): target is Webhook {
+  return typeof target === 'object' && 'url' in target;
+}
+
+/** Parses `Name: value`. If that fails, returns the end of a sentence that says why. It quotes no value. */
+export function parseHeader(line: string): Header | string {
+  const [, written, value = ''] = HEADER.exec(line.trim()) ?? [];
+  const name = written?.toLowerCase();
+  if (name === undefined) return 'is not a header: expected "Name: value", in ASCII and on one line';
+  return FRAMING_HEADERS.includes(name) ? `is ${name}, which can't be set: remove it` : [name, value.trim()];
+}
+
+/** The URL and the headers may contain secrets, so no problem quotes them. */
+function readWebhook(fields: Fields, { env, cwd }: FileContext): Webhook | undefined {
+  const url = expandVariables(fields, 'url', fields.nonEmptyString('url'), env);
+  const lines = fields.strings('headers', '["Authorization: Bearer TOKEN"]') ?? [];
+  const headers = lines.flatMap((line, index) => {
+    const expanded = expandVariables(fields, 'headers', line, env);
+    const header = expanded === undefined ? undefined : parseHeader(expanded);
+    if (typeof header === 'string') fields.error('headers', `headers[${index}] ${header}`);
+    return typeof header === 'object' ? [header] : [];
+  });
+  const file = expandVariables(fields, 'headers_file', fields.nonEmptyString('headers_file'), env);
+  for (const key of ['headers', 'headers_file'])
+    if (fields.has(key) && !fields.has('url'))
+      fields.error(key, `${key} requires a url: add one, or remove ${key}`);
+  if (url === undefined) return undefined;
+  if (!isHttpUrl(url))
+    return fields.error(
+      'url',
+      'url is not valid: expected http://HOST/PATH or https://HOST/PATH, with special characters of a password percent-encoded',
+    );
+  return { url, headers, headersFile: file === undefined ? undefined : resolve(cwd, file) };
+}
+
+function isHttpUrl(text: string): boolean {
+  try {
+    const { protocol, username, password } = new URL(text);
+    decodeURIComponent(`${username}:${password}`);
+    return protocol === 'http:' || protocol === 'https:';
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,107 @@
+import { messageOf } from '../../lib/index.js';
+import type { Log } from '../../lib/io/index.js';
+import { type CommandSpec, describeExit, type RunCommand } from '../../lib/subprocess/index.js';
+import { type Hook, isWebhook } from '../confdir/index.js';
+import { type HookInput, hookEnvironment, toJsonLines } from './input.js';
+import type { HookRun, RunResult } from './report.js';
+import { WebhookClient, type WebhookDeps } from './webhook.js';
+
+const REDACTED = '[redacted: see confetctl render why --reveal]';
+/** The error is usually at the end of a command's output. */
+const MAX_OUTPUT_LENGTH = 2_000;
+
+export interface ExecutorDeps extends WebhookDeps {
+  readonly run: RunCommand;
+  readonly log: Log;
+}
+
+/** Carries out the runs of one hook, be they commands or requests, and keeps the record of them. */
+export class Executor {
+  readonly #deps: ExecutorDeps;
+  readonly #webhook: WebhookClient;
+  readonly #totals = { runs: 0, failures: 0 };
+  #last: { readonly run: HookRun; readonly output: string } | undefined;
+
+  constructor(deps: ExecutorDeps) {
+    this.#deps = deps;
+    this.#webhook = new WebhookClient(deps);
+  }
+
+  get totals(): { readonly runs: number; readonly failures: number } {
+    return { ...this.#totals };
+  }
+
+  get lastRun(): HookRun | undefined {
+    return this.#last?.run;
+  }
+
+  /** The output of the last run, even if the hook is sensitive. */
+  get revealedOutput(): string {
+    return this.#last?.output ?? '';
+  }
+
+  /**
+   * `origin` is that of the source, if it has a history. Resolves with undefined if the signal has ended the run, which
+   * is neither a success nor a failure. Never rejects: any error is a failed run, so that its events are kept.
+   */
+  async execute(
+    hook: Hook,
+    input: HookInput,
+    origin: string | undefined,
+    signal: AbortSignal,
+  ): Promise<HookRun | undefined> {
+    const { target, sensitive } = hook;
+    const result = await (isWebhook(target)
+      ? this.#webhook.post(hook, target, input, origin, signal)
+      : this.#runCommand(hook, target, input, signal));
+    if (result.is !== 'succeeded' && signal.aborted) return undefined;
+    const output = result.output.trim().slice(-MAX_OUTPUT_LENGTH);
+    const { revision, count, gap } = input;
+    const shown = { ...result, output: sensitive && output !== '' ? REDACTED : output };
+    const run = { result: shown, at: this.#deps.clock.wallMs(), revision, count, gap };
+    this.#last = { run, output };
+    this.#totals.runs++;
+    if (result.is !== 'succeeded') this.#totals.failures++;
+    this.#log(hook, run);
+    return run;
+  }
+
+  async #runCommand(
+    { timeoutMs, batch }: Hook,
+    command: CommandSpec,
+    input: HookInput,
+    signal: AbortSignal,
+  ): Promise<RunResult> {
+    try {
+      const env = hookEnvironment(input);
+      const options = { timeoutMs, env, input: toJsonLines(input), signal };
+      const { ok, exit, output, durationMs } = await this.#deps.run(command, options);
+      const isComplete = batch || (env.CONFETD_KEY !== undefined && env.CONFETD_VALUE !== undefined);
+      const omitted = isComplete ? undefined : input.events[0]?.key;
+      return {
+        is: ok ? 'succeeded' : 'failed',
+        outcome: describeExit(exit),
+        exit,
+        output,
+        durationMs,
+        omitted,
+      };
+    } catch (error) {
+      const exit = { type: 'notStarted', program: 'the hook', error: messageOf(error) } as const;
+      return { is: 'failed', outcome: describeExit(exit), exit, output: '', durationMs: 0 };
+    }
+  }
+
+  #log({ name }: Hook, { result, revision, count }: HookRun): void {
+    const { log } = this.#deps;
+    const { is, outcome, output, durationMs, omitted } = result;
+    const fields = { hook: name, revision, count, outcome, ms: Math.round(durationMs) };
+    if (omitted !== undefined)
+      log.warn(
+        { hook: name, revision, key: omitted.slice(0, MAX_OUTPUT_LENGTH) },
+        'a key or value doesn’t fit into the environment of a hook: it is only on standard input',
+      );
+    if (is === 'succeeded') log.info(fields, 'hook ran');
+    else log.error({ ...fields, output }, is === 'failed' ? 'hook failed' : 'hook refused, and blocked');
+  }
+}

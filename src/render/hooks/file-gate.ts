@@ -1,0 +1,240 @@
+import { type Backoff, backoffMs } from '../../lib/index.js';
+import { type Clock, type Log, sleep, unlessAborted } from '../../lib/io/index.js';
+import type { Hook } from '../confdir/index.js';
+import type { Checkpoint } from './checkpoints.js';
+import { type HookEvent, mergeEvents } from './event.js';
+import { EventQueue } from './event-queue.js';
+import { type HookBatch, type HookInput, hasWork } from './input.js';
+import type { Intake } from './intake.js';
+
+/** How soon the files are asked again if nothing else happens. */
+const POLL_BACKOFF: Backoff = { initialMs: 10, maxMs: 1_000 };
+
+/** What has become of the files that read a change. */
+export type FilesVerdict =
+  /** `revision` is the newest one that any of them has been applied with, which may be later than the change. */
+  | { readonly is: 'applied'; readonly revision: number }
+  /** This file has failed, or is blocked or paused. '' stands for an error in conf.d or a template. */
+  | { readonly is: 'rejected'; readonly by: string }
+  | { readonly is: 'pending' };
+
+/** The files of this host, as a hook with `after_files` sees them. */
+export interface HookFiles {
+  /**
+   * Waits as `put --wait` does, but only for files, and for a few seconds. Without a revision, it waits for the newest
+   * keys that the files have. Never rejects.
+   */
+  verdict(keys: readonly string[], revision: number | undefined): Promise<FilesVerdict>;
+  /** Whether the keys of the files are as this event has left them, or no file can read its key. */
+  hasReceived(event: Pick<HookEvent, 'type' | 'key' | 'value'>): boolean;
+}
+
+export type GateState =
+  | { readonly is: 'Open' | 'AwaitingFiles' }
+  | {
+      readonly is: 'Held';
+      readonly by: string;
+      /** The revision that the verdict is about; -1 if it may be out of date. */
+      readonly through: number;
+      /** The first events that were rejected. Others may only be waiting for the same file. */
+      readonly rejected: ReadonlySet<HookEvent>;
+    };
+
+export interface FileGateDeps {
+  readonly files: HookFiles;
+  readonly intake: Pick<Intake, 'checkpoint' | 'hasHistory' | 'catchUp'>;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly hook: () => Hook;
+  /** Called whenever the checkpoint has moved, possibly without events. */
+  readonly onRelease: (batch: HookBatch) => void;
+  readonly onChange: () => void;
+}
+
+/**
+ * Holds the changes of a hook with `after_files` until the files that read them have been applied; those of other hooks
+ * pass at once. A value that has been replaced meanwhile may have been rejected, or never have been in a file. So the
+ * held changes of a key are merged, and only the value that the files have is released.
+ */
+export class FileGate {
+  readonly #deps: FileGateDeps;
+  readonly #closing = new AbortController();
+  /** The changes that the files are asked about, one for each key, and those that have arrived since. */
+  #examined: HookInput | undefined;
+  readonly #later = new EventQueue();
+  #state: GateState = { is: 'Open' };
+  #checkpoint: Checkpoint | undefined;
+  #wakeUp = new AbortController();
+
+  constructor(deps: FileGateDeps) {
+    this.#deps = deps;
+  }
+
+  get state(): GateState {
+    return this.#state;
+  }
+
+  /** Covers all that has been released; undefined before the first snapshot. */
+  get checkpoint(): Checkpoint | undefined {
+    return this.#checkpoint;
+  }
+
+  /** The number of changes that are held. */
+  get count(): number {
+    return (this.#examined?.count ?? 0) + this.#later.count;
+  }
+
+  /** Whether it holds events that a guard has released, which the checkpoint has passed already. */
+  get hasLateEvents(): boolean {
+    return [this.#examined, this.#later].some((part) => part?.events.some(({ isLate }) => isLate));
+  }
+
+  add(batch: HookBatch): void {
+    const { hook, intake, onRelease } = this.#deps;
+    const isOpen = this.#state.is === 'Open';
+    if (isOpen && !(hook().afterFiles && hasWork(batch))) {
+      this.#checkpoint = intake.checkpoint;
+      onRelease(batch);
+    } else if (hasWork(batch)) {
+      this.#later.add(batch);
+      if (isOpen) void this.#hold();
+      else this.recheck();
+    }
+  }
+
+  /** Asks the files again now. */
+  recheck(): void {
+    if (this.#state.is === 'Held') this.#state = { ...this.#state, through: -1 };
+    this.#wakeUp.abort();
+  }
+
+  /** Gives up the first changes that were rejected. Returns their number; undefined unless the state is `Held`. */
+  skip(): number | undefined {
+    const [state, examined] = [this.#state, this.#examined];
+    if (state.is !== 'Held' || examined === undefined) return undefined;
+    const events = examined.events.filter((event) => !state.rejected.has(event));
+    const count = examined.events.length - events.length;
+    this.#examined = { ...examined, events, count: examined.count - count };
+    this.#state = { is: 'AwaitingFiles' };
+    this.recheck();
+    return count;
+  }
+
+  close(): void {
+    this.#closing.abort();
+    this.#wakeUp.abort();
+  }
+
+  async #hold(): Promise<void> {
+    this.#state = { is: 'AwaitingFiles' };
+    this.#deps.onChange();
+    for (let polls = 0; !this.#closing.signal.aborted; ) {
+      this.#wakeUp = new AbortController();
+      const applied = await this.#examine();
+      if (this.#closing.signal.aborted) return;
+      if (applied === undefined) {
+        await sleep(this.#deps.clock, backoffMs(polls++, POLL_BACKOFF), this.#wakeUp.signal);
+        continue;
+      }
+      polls = 0;
+      const isLast = this.#later.isEmpty;
+      this.#state = { is: isLast ? 'Open' : 'AwaitingFiles' };
+      this.#release(isLast ? this.#deps.intake.checkpoint : applied);
+      if (isLast) return;
+    }
+  }
+
+  /** Asks the files about all that is held. Returns a checkpoint for the examined changes if they may be released. */
+  async #examine(): Promise<Checkpoint | undefined> {
+    const { files, intake, hook } = this.#deps;
+    const { signal } = this.#closing;
+    let { checkpoint } = intake;
+    this.#include(Number.POSITIVE_INFINITY);
+    while (checkpoint !== undefined && hook().afterFiles) {
+      const { events = [], gap } = this.#examined ?? {};
+      if (events.length === 0 && gap === undefined) break;
+      // Without revisions, only the values show whether the files have got as far as the hook, and no further.
+      const hasRevisions = intake.hasHistory && events.every(({ modRevision }) => modRevision > 0);
+      const isInStep = (): boolean => hasRevisions || events.every((event) => files.hasReceived(event));
+      if (!isInStep()) return this.#setWaiting();
+      const keys = events.map(({ key }) => key);
+      const asked = files.verdict(keys, hasRevisions ? checkpoint.revision : undefined);
+      const verdict = await unlessAborted(asked, signal);
+      // A gap is nothing that a file could reject.
+      if (verdict?.is === 'rejected')
+        return keys.length === 0 ? checkpoint : this.#setHeld(verdict.by, checkpoint.revision);
+      if (verdict?.is !== 'applied' || !isInStep()) return this.#setWaiting();
+      if (!hasRevisions || verdict.revision <= checkpoint.revision) break;
+      // The files have gone on to a later revision, so they may have passed over a value.
+      await intake.catchUp(verdict.revision, signal);
+      const seen = intake.checkpoint;
+      if (seen?.origin !== checkpoint.origin || seen.revision < verdict.revision) return this.#setWaiting();
+      if (seen.guard?.held.length !== checkpoint.guard?.held.length) return this.#setWaiting();
+      checkpoint = { ...checkpoint, revision: verdict.revision };
+      if (!this.#include(verdict.revision)) break;
+    }
+    return checkpoint;
+  }
+
+  /** Adds the later changes up to a revision to the examined ones. Returns false if there are none. */
+  #include(revision: number): boolean {
+    const queued = this.#later.drain();
+    if (queued === undefined) return false;
+    const events = queued.events.filter(({ modRevision }) => modRevision <= revision);
+    const later = queued.events.filter(({ modRevision }) => modRevision > revision);
+    // That changes are missing is said after all others.
+    const rest =
+      later.length === 0 ? undefined : { ...queued, events: later, count: queued.count - events.length };
+    if (rest !== undefined) this.#later.requeue(rest);
+    const before = this.#examined;
+    const byKey = new Map(before?.events.map((event) => [event.key, event]));
+    for (const event of events) {
+      const older = byKey.get(event.key);
+      byKey.delete(event.key);
+      byKey.set(event.key, older === undefined ? event : mergeEvents(older, event));
+    }
+    this.#examined = {
+      revision: Math.min(revision, queued.revision),
+      events: [...byKey.values()],
+      gap: (rest?.gap === undefined ? queued.gap : undefined) ?? before?.gap,
+      count: (before?.count ?? 0) + queued.count - (rest?.count ?? 0),
+      dropped: (before?.dropped ?? 0) + queued.dropped - (rest?.dropped ?? 0),
+    };
+    return events.length > 0;
+  }
+
+  #release(checkpoint: Checkpoint | undefined): void {
+    const { log, hook, onRelease, onChange } = this.#deps;
+    const examined = this.#examined;
+    if (examined === undefined) return;
+    const { revision, events, count } = examined;
+    if (count > events.length)
+      log.info(
+        { hook: hook().name, revision, count: count - events.length },
+        'a hook doesn’t get values that were replaced before their files were applied',
+      );
+    this.#examined = undefined;
+    this.#checkpoint = checkpoint;
+    const released: HookInput = { ...examined, count: events.length };
+    onRelease(released);
+    onChange();
+  }
+
+  #setWaiting(): undefined {
+    if (this.#state.is !== 'Held') return;
+    this.#state = { is: 'AwaitingFiles' };
+    this.#deps.onChange();
+  }
+
+  #setHeld(by: string, revision: number): undefined {
+    const { log, hook, onChange } = this.#deps;
+    const before = this.#state.is === 'Held' ? this.#state : undefined;
+    const events = this.#examined?.events ?? [];
+    const earlier = events.filter((event) => before?.rejected.has(event));
+    const through = this.#wakeUp.signal.aborted ? -1 : revision;
+    this.#state = { is: 'Held', by, through, rejected: new Set(earlier.length > 0 ? earlier : events) };
+    if (by !== before?.by)
+      log.warn({ hook: hook().name, dest: by }, 'a hook is held, because a file hasn’t taken its changes');
+    if (by !== before?.by || through !== before.through) onChange();
+  }
+}

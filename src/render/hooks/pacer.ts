@@ -1,0 +1,61 @@
+import { type Backoff, type Loop, loopEndsAtMs, nextLoopCount } from '../../lib/index.js';
+import type { Clock } from '../../lib/io/index.js';
+import type { Wait } from '../confdir/index.js';
+import type { HookBatch } from './input.js';
+
+/** It starts lower than that of reloads: in any burst, all changes arrive during runs, and its end mustn't be late. */
+const LOOP_BACKOFF: Backoff = { initialMs: 16, maxMs: 60_000 };
+/** The count at which the delay has grown to 2 s. */
+const REPORTED_LOOP_COUNT = 11;
+const NO_LOOP: Loop = { beganAtMs: Number.NEGATIVE_INFINITY, endedAtMs: undefined, count: 0 };
+
+/**
+ * Decides how soon a hook may run for new changes: after its `wait`, and ever later if it triggers itself. A round is
+ * the runs for the changes that were there at its beginning. Times are in terms of Clock.monotonicMs().
+ */
+export class Pacer {
+  readonly #clock: Clock;
+  /** The changes since the beginning of the last round. */
+  #changes: { readonly firstAtMs: number; readonly lastAtMs: number } | undefined;
+  #lastKey = '';
+  #loop = NO_LOOP;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Set if the hook seems to trigger itself: a key that changes during its runs. */
+  get loopKey(): string | undefined {
+    return this.#loop.count >= REPORTED_LOOP_COUNT ? this.#lastKey : undefined;
+  }
+
+  dueAtMs(wait: Wait | undefined): number {
+    const changes = this.#changes;
+    if (changes === undefined) return Number.NEGATIVE_INFINITY;
+    const quietAtMs = Math.min(changes.lastAtMs + (wait?.minMs ?? 0), changes.firstAtMs + (wait?.maxMs ?? 0));
+    return Math.max(quietAtMs, loopEndsAtMs(this.#loop, [changes], LOOP_BACKOFF));
+  }
+
+  onChanges({ events }: HookBatch): void {
+    const nowMs = this.#clock.monotonicMs();
+    this.#changes = { firstAtMs: this.#changes?.firstAtMs ?? nowMs, lastAtMs: nowMs };
+    this.#lastKey = events.at(-1)?.key ?? this.#lastKey;
+  }
+
+  beginRound(): void {
+    const count = nextLoopCount(this.#loop, [this.#changes]);
+    this.#loop = { beganAtMs: this.#clock.monotonicMs(), endedAtMs: undefined, count };
+    this.#changes = undefined;
+  }
+
+  /** Must be called before anybody learns of the run, so that their responses don't count as caused by it. */
+  endRun(): void {
+    this.#loop = { ...this.#loop, endedAtMs: this.#clock.monotonicMs() };
+  }
+
+  /** Forgets all changes and runs so far. */
+  reset(): void {
+    this.#changes = undefined;
+    this.#loop = NO_LOOP;
+  }
+}

@@ -1,0 +1,65 @@
+import { crc32c } from '../../lib/index.js';
+import type { Delivery } from './backlog.js';
+import type { Checkpoint, PartialRevision } from './checkpoints.js';
+import type { HookInput } from './input.js';
+
+/**
+ * Splits a delivery into one for each change. If changes may be missing, a last one without events says so. Each has a
+ * checkpoint of its own if the source can resume there. What `delivered` covers is left out.
+ */
+export function splitDelivery(
+  { input, checkpoint }: Delivery,
+  hasHistory: boolean,
+  delivered: PartialRevision | undefined,
+): readonly Delivery[] {
+  const { events, gap, dropped } = input;
+  const isComplete = gap === undefined && dropped === 0;
+  const inputs = events.map(
+    (event): HookInput => ({
+      revision: event.modRevision || input.revision,
+      events: [event],
+      count: 1,
+      dropped: 0,
+    }),
+  );
+  if (!isComplete) inputs.push({ ...input, events: [], count: 0 });
+  const canResume = hasHistory && isComplete && checkpoint !== undefined && isReplayable(input, checkpoint);
+  const between = canResume ? checkpointsBetween(input, checkpoint) : [];
+  const last = between.findIndex(
+    ({ partial }) =>
+      delivered !== undefined &&
+      partial?.revision === delivered.revision &&
+      partial.count === delivered.count &&
+      partial.digest === delivered.digest,
+  );
+  return inputs
+    .map((one, index) => ({
+      input: one,
+      checkpoint: index === inputs.length - 1 ? checkpoint : between[index],
+    }))
+    .slice(last + 1);
+}
+
+/** Whether the source would repeat the events, and the state of the guards is also true before the last one. */
+function isReplayable({ events }: HookInput, { guard }: Checkpoint): boolean {
+  const first = events[0]?.modRevision ?? 0;
+  return (
+    events.every(({ modRevision, isLate }) => modRevision > 0 && !isLate) &&
+    (guard?.held ?? []).every(({ event }) => event.modRevision < first)
+  );
+}
+
+/** The checkpoint after each event but the last. */
+function checkpointsBetween({ events }: HookInput, last: Checkpoint): readonly Checkpoint[] {
+  // An event may be later than its revision: see `ChangeBatch`.
+  const oldestFrom = events.map(({ modRevision }) => modRevision);
+  for (let index = events.length - 2; index >= 0; index--)
+    oldestFrom[index] = Math.min(oldestFrom[index] ?? 0, oldestFrom[index + 1] ?? 0);
+  let partial: PartialRevision | undefined;
+  return events.slice(0, -1).map(({ key, modRevision }, index) => {
+    const { count, digest } = partial?.revision === modRevision ? partial : { count: 0, digest: 0 };
+    partial = { revision: modRevision, count: count + 1, digest: crc32c(digest, Buffer.from(`${key}\0`)) };
+    const next = oldestFrom[index + 1] ?? 0;
+    return { ...last, revision: next - 1, partial: next === modRevision ? partial : undefined };
+  });
+}

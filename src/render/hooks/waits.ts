@@ -1,0 +1,96 @@
+import type { Checkpoint } from './checkpoints.js';
+import type { FileGate } from './file-gate.js';
+import type { Intake } from './intake.js';
+import type { HookActivity } from './report.js';
+
+/** How the wait for a revision ends. `failedEarlier`: the hook is stuck on older changes, and the revision has none for it. */
+export type WaitOutcome = 'delivered' | 'failed' | 'failedEarlier' | 'aborted';
+
+/** How far a worker has got. */
+export interface WaitedHook {
+  readonly checkpoint: Checkpoint | undefined;
+  readonly activity: HookActivity;
+  /** Whether events are waiting that the checkpoint has passed already. */
+  readonly hasLateEvents: () => boolean;
+  /** Set after a failed run: no change up to this revision is a reason to try again early. */
+  readonly failedThrough: number | undefined;
+  readonly isClosed: boolean;
+}
+
+export interface HookWaitsDeps {
+  readonly intake: Intake;
+  readonly gate: FileGate;
+  readonly hook: () => WaitedHook;
+  readonly retry: () => void;
+}
+
+/** Answers callers that wait for one hook to get to a revision. */
+export class HookWaits {
+  readonly #deps: HookWaitsDeps;
+  readonly #waiters = new Set<() => void>();
+
+  constructor(deps: HookWaitsDeps) {
+    this.#deps = deps;
+  }
+
+  /**
+   * Resolves when the changes up to `revision` have been delivered or can't be, or when the signal aborts. With `since`,
+   * it also does as soon as the revisions from that one on are known to have no event for the hook.
+   */
+  wait(revision: number, signal: AbortSignal, since?: number): Promise<WaitOutcome> {
+    void this.#deps.intake.catchUp(revision, signal);
+    // The caller may just have resumed or repaired a file.
+    this.#deps.gate.recheck();
+    return new Promise((resolve) => {
+      const check = (): void => {
+        const outcome = this.#outcome(revision, since) ?? (signal.aborted ? 'aborted' : undefined);
+        if (outcome === undefined) return;
+        this.#waiters.delete(check);
+        signal.removeEventListener('abort', check);
+        resolve(outcome);
+      };
+      this.#waiters.add(check);
+      signal.addEventListener('abort', check);
+      check();
+    });
+  }
+
+  /** Must be called when a wait may have ended. */
+  update(): void {
+    for (const check of this.#waiters) check();
+  }
+
+  #outcome(revision: number, since: number | undefined): WaitOutcome | undefined {
+    const hook = this.#deps.hook();
+    const outcome = this.#outcomeOfChanges(hook, revision, since);
+    if (outcome !== undefined) return outcome;
+    if (hook.activity.is === 'Uncoordinated' && hook.activity.isPermanent) return 'failed';
+    return hook.isClosed ? 'aborted' : undefined;
+  }
+
+  #outcomeOfChanges(hook: WaitedHook, revision: number, since: number | undefined): WaitOutcome | undefined {
+    const { intake, gate, retry } = this.#deps;
+    const { checkpoint: received, hasHistory, newestEventRevision } = intake;
+    const { checkpoint: own, activity, failedThrough } = hook;
+    // During an outage, the store may have been restored, so that the revisions can't be compared.
+    if (received === undefined || (hasHistory && intake.outage !== undefined)) return undefined;
+    const wanted = hasHistory ? revision : received.revision;
+    const hasArrived = received.revision >= wanted;
+    if (hasHistory && hasArrived && since !== undefined && !intake.hasEventsIn(since, revision))
+      return failedThrough === undefined && gate.state.is !== 'Held' ? 'delivered' : 'failedEarlier';
+    const hasPassed = own?.origin === received.origin && own.revision >= wanted;
+    if (hasPassed && activity.is !== 'Starting' && !hook.hasLateEvents()) return 'delivered';
+    if (!hasArrived) return undefined;
+    const failed = hasHistory && newestEventRevision < revision ? 'failedEarlier' : 'failed';
+    const needed = Math.min(wanted, newestEventRevision);
+    if (failedThrough !== undefined && failedThrough >= needed) return failed;
+    // The change may be the correction, so the caller needn't wait for a backoff.
+    if ((gate.checkpoint?.revision ?? 0) >= needed) {
+      if (failedThrough !== undefined) retry();
+    } else if (gate.state.is === 'Held') {
+      if (gate.state.through >= wanted) return failed;
+      if (gate.state.through >= 0) gate.recheck();
+    }
+    return undefined;
+  }
+}

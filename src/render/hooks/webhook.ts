@@ -1,0 +1,133 @@
+import { hash } from 'node:crypto';
+import { messageOf } from '../../lib/index.js';
+import type { Clock, SendHttp } from '../../lib/io/index.js';
+import { type Header, type Hook, parseHeader, type Webhook } from '../confdir/index.js';
+import { eventJson } from './event.js';
+import type { HookInput } from './input.js';
+import type { RunResult } from './report.js';
+
+/** As much of a response is read. */
+const EXCERPT_BYTES = 1_024;
+/** Shorter texts are no secrets, and would be found in any response. */
+const MIN_SECRET_LENGTH = 4;
+
+export interface WebhookDeps {
+  readonly send: SendHttp;
+  /** Resolves with undefined if there is no such file. */
+  readonly readFile: (path: string) => Promise<Buffer | undefined>;
+  readonly clock: Clock;
+}
+
+/** Posts the changes of one hook to its URL. */
+export class WebhookClient {
+  readonly #deps: WebhookDeps;
+  /** The IDs of the events and gaps that have been sent, for their repetitions. */
+  readonly #ids = new WeakMap<object, string>();
+  #sequence = 0;
+
+  constructor(deps: WebhookDeps) {
+    this.#deps = deps;
+  }
+
+  /** `origin` is that of the source, if it has a history. Never rejects, and quotes no secret. */
+  async post(
+    { name, batch, timeoutMs }: Hook,
+    webhook: Webhook,
+    input: HookInput,
+    origin: string | undefined,
+    signal: AbortSignal,
+  ): Promise<RunResult> {
+    const { send, clock } = this.#deps;
+    const url = new URL(webhook.url);
+    const startMs = clock.monotonicMs();
+    const result = (is: RunResult['is'], outcome: string, output = ''): RunResult => ({
+      ...{ is, outcome, output },
+      durationMs: clock.monotonicMs() - startMs,
+    });
+    try {
+      const own = [...webhook.headers, ...(await this.#readHeaders(webhook.headersFile))];
+      const changes = this.#changesOf(input, origin).map((change) => ({ hook: name, ...change }));
+      const body = JSON.stringify(batch ? changes : changes[0]);
+      const headers = {
+        'content-type': 'application/json',
+        'user-agent': 'confetd',
+        ...(!batch && { 'idempotency-key': changes[0]?.id ?? '' }),
+        ...Object.fromEntries(own),
+      };
+      const request = { method: 'POST', url, headers, body, timeoutMs, excerptBytes: EXCERPT_BYTES } as const;
+      const response = await send(request, signal);
+      if (response === undefined)
+        return result('failed', `no response from ${url.origin} within ${timeoutMs / 1_000}s`);
+      const { status, text } = response;
+      const redirect = status >= 300 && status < 400 ? ', a redirect, which is never followed' : '';
+      const outcome = `HTTP ${status} from ${url.origin}${redirect}`;
+      return result(meaningOf(status), outcome, withoutSecrets(text, url, own));
+    } catch (error) {
+      return result('failed', `can't post to ${url.origin}: ${messageOf(error)}`);
+    }
+  }
+
+  /** The file is read for each request, so that a token can be replaced. */
+  async #readHeaders(path: string | undefined): Promise<readonly Header[]> {
+    if (path === undefined) return [];
+    const content = await this.#deps.readFile(path);
+    if (content === undefined) throw new Error(`headers_file ${path} doesn't exist`);
+    return content
+      .toString()
+      .split('\n')
+      .flatMap((line, index) => {
+        if (line.trim() === '') return [];
+        const header = parseHeader(line);
+        if (typeof header === 'string') throw new Error(`${path}:${index + 1} ${header}`);
+        return [header];
+      });
+  }
+
+  #changesOf(input: HookInput, origin: string | undefined): readonly { readonly id: string }[] {
+    const { events, gap, dropped, revision } = input;
+    const changes = events.map((event) => ({
+      id: this.#idOf(event, origin, event.modRevision, [event.type, event.key]),
+      ...eventJson(event),
+    }));
+    if (gap === undefined && dropped === 0) return changes;
+    const missing = gap ?? { cause: 'dropped', revision };
+    const id = this.#idOf(gap ?? input, origin, missing.revision, ['gap', missing.cause]);
+    return [...changes, { id, ...{ type: 'gap', ...missing } }];
+  }
+
+  /**
+   * With a history, an ID is the same on all hosts and after a restart. Without one, nothing is repeated after a
+   * restart, but revisions may recur.
+   */
+  #idOf(subject: object, origin: string | undefined, revision: number, parts: readonly string[]): string {
+    const known = this.#ids.get(subject);
+    if (known !== undefined) return known;
+    const place =
+      origin !== undefined && revision > 0
+        ? [origin, revision]
+        : [this.#deps.clock.wallMs(), this.#sequence++];
+    const id = hash('sha256', JSON.stringify([place, parts])).slice(0, 32);
+    this.#ids.set(subject, id);
+    return id;
+  }
+}
+
+function meaningOf(status: number): RunResult['is'] {
+  if (status >= 200 && status < 300) return 'succeeded';
+  return status >= 300 && status < 500 && status !== 408 && status !== 429 ? 'refused' : 'failed';
+}
+
+/** A response may quote its request, and any part of the URL but its origin may be a secret. */
+function withoutSecrets(text: string, url: URL, headers: readonly Header[]): string {
+  const { username, password, pathname, search, searchParams } = url;
+  const credentials = [username, password].map(decodeURIComponent);
+  const secrets = [
+    ...headers.flatMap(([, value]) => value.split(' ')),
+    ...(username + password === '' ? [] : [Buffer.from(credentials.join(':')).toString('base64')]),
+    ...[...credentials, pathname, pathname.split('/').at(-1) ?? '', search, ...searchParams.values()],
+  ];
+  return secrets
+    .filter(({ length }) => length >= MIN_SECRET_LENGTH)
+    .sort((a, b) => b.length - a.length)
+    .reduce((rest, secret) => rest.replaceAll(secret, '[redacted]'), text);
+}

@@ -1,0 +1,85 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { Daemon, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
+
+describe('hooks have the controls of files', () => {
+  const directory = scratch();
+  let daemon: Daemon;
+  const ctl = (...args: string[]) => daemon.confetctl(...args);
+  const read = (name: string) => readFileSync(join(directory, name), 'utf8');
+
+  beforeAll(async () => {
+    const hook = (keys: string, command: string, more = '') =>
+      `[[hook]]\nkeys = ["${keys}"]\ncommand = '${command}'\n${more}\n`;
+    writeFiles(directory, {
+      'templates/app.tmpl': '{{getv "/app/v" "none"}}',
+      'conf.d/app.toml': `[template]\nsrc = "app.tmpl"\ndest = "app.out"\nkeys = ["/app"]\ncheck_cmd = "! grep -q bad {{.src}}"\n`,
+      'conf.d/after.toml': hook(
+        '/app',
+        'echo "$CONFETD_VALUE $(cat app.out)" >> after.log',
+        'after_files = true\nbatch = false',
+      ),
+      'conf.d/each.toml': hook('/each', 'echo "got $CONFETD_VALUE"', 'batch = false'),
+      'conf.d/secret.toml': hook('/secret', 'echo "got $CONFETD_VALUE"', 'sensitive = true'),
+      'conf.d/slow.toml': hook(
+        '/slow',
+        'echo > begun; until test -e go; do sleep 0.1; done; echo done >> slow.log',
+      ),
+    });
+    daemon = await Daemon.start({
+      cwd: directory,
+      args: ['--confdir', directory, '--shutdown-timeout', '60'],
+    });
+    await eventually(async () => expect((await ctl('render', 'wait')).code).toBe(0));
+  });
+  afterAll(() => daemon?.stop());
+
+  test('after_files: a hook sees the new file, and never a rejected value', async () => {
+    expect((await ctl('put', '--wait', '/app/v', 'one')).code).toBe(0);
+    expect(await ctl('put', '--wait', '/app/v', 'bad')).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('after#1: blocked: hook held'),
+    });
+    expect((await ctl('render', 'status', 'after#1')).stdout).toMatch(/^BLOCKED/m);
+    expect((await ctl('put', '--wait', '/app/v', 'two')).code).toBe(0);
+    expect(read('after.log')).toBe('one one\ntwo two\n');
+  });
+
+  test('after_files: it waits for a paused file', async () => {
+    await ctl('render', 'pause');
+    expect((await ctl('put', '--wait', '/app/v', 'three')).code).toBe(1);
+    await ctl('render', 'resume');
+    expect((await ctl('render', 'wait')).code).toBe(0);
+    expect(read('after.log')).toMatch(/two two\nthree three\n$/);
+  });
+
+  test('a value that is too large for the environment gets a warning, and why shows the last output', async () => {
+    expect(await ctl('put', '--wait', '/each/a', 'x'.repeat(70_000))).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining('CONFETD_VALUE'),
+    });
+    expect((await ctl('render', 'wait')).code).toBe(0);
+    expect(await ctl('put', '--wait', '/each/a', 'abc')).toMatchObject({ code: 0, stderr: '' });
+    expect((await ctl('render', 'why', 'each#1')).stdout).toMatch(/last run +exit 0.*\n +output +got abc\n/);
+  });
+
+  test('the output of a sensitive hook is shown only with --reveal', async () => {
+    await ctl('put', '--wait', '/secret/a', 'hunter2');
+    expect((await ctl('render', 'why', 'secret#1')).stdout).toMatch(/output +\[redacted/);
+    expect((await ctl('render', 'why', '--reveal', 'secret#1')).stdout).toContain('got hunter2');
+  });
+
+  test('a shutdown lets a run finish, which then isn’t repeated', async () => {
+    await ctl('put', '/slow/a', 'v');
+    await waitForFile(join(directory, 'begun'), Boolean);
+    const stopped = daemon.process.end('SIGTERM');
+    await daemon.process.printed(/SIGTERM: stopping/);
+    writeFiles(directory, { go: '' });
+    await stopped;
+    expect(read('slow.log')).toBe('done\n');
+    await daemon.restart();
+    await eventually(async () => expect((await ctl('render', 'wait')).code).toBe(0));
+    expect(read('slow.log')).toBe('done\n');
+  });
+});

@@ -1,0 +1,169 @@
+import { describe, expect, test } from 'vitest';
+import { sleep } from '../../../../src/lib/io/clock.js';
+import type { Hook } from '../../../../src/render/confdir/types.js';
+import { fleetStore } from '../../fleet/support.js';
+import { HistorySource, Host, hook } from './rig.js';
+
+const A = hook('a', ['/a']);
+const EACH = { ...A, batch: false };
+
+async function setup(one: Hook) {
+  const source = new HistorySource();
+  return { source, clock: source.clock, host: await new Host(source).set(one) };
+}
+
+test('wait: a hook runs when its keys are quiet, or after max', async () => {
+  const { source, clock, host } = await setup({ ...A, wait: { minMs: 1_000, maxMs: 2_000 } });
+  for (const key of ['/a/1', '/a/2', '/a/3', '/a/4']) {
+    await source.put(key);
+    expect(host.state).toBe('Debouncing');
+    await clock.advance(800);
+  }
+  expect(host.attempts).toEqual(['a: /a/1 /a/2 /a/3']);
+  await clock.advance(400);
+  expect(host.attempts.slice(1)).toEqual(['a: /a/4']);
+});
+
+describe('loops', () => {
+  test('a hook that writes its own keys is slowed down and reported, until it stops', async () => {
+    const { source, clock, host } = await setup(A);
+    await source.put('/a/start');
+    for (let ms = 0, answered = -1; ms < 20_000; ms += 10) {
+      if (host.running > 0 && answered < host.attempts.length) {
+        answered = host.attempts.length;
+        await source.put('/a/own', String(ms));
+      }
+      await clock.advance(10);
+    }
+    expect(host.attempts.length).toBeLessThan(16);
+    expect(host.hooks.reports()).toMatchObject([{ state: { is: 'Looping' }, loopKey: '/a/own' }]);
+    expect(host.hooks.retry('a')).toEqual(['a']);
+    await clock.advance(200);
+    expect(host.hooks.reports()).toMatchObject([{ state: { is: 'Idle' }, loopKey: undefined, backlog: 0 }]);
+  });
+
+  test('a steady stream of changes is none, and its end isn’t late', async () => {
+    const { source, clock, host } = await setup(A);
+    for (let n = 0; n < 300; n++) {
+      await source.put(`/a/${n}`);
+      await clock.advance(30);
+      expect(host.hooks.reports()[0]?.loopKey).toBeUndefined();
+    }
+    await clock.advance(300);
+    expect(host.state).toBe('Idle');
+  });
+});
+
+test.each([
+  [1_000, []],
+  [10, ['a: /a/1']],
+])('a shutdown gives a run %i ms, and the next process repeats %j', async (graceMs, repeated) => {
+  const { source, clock, host } = await setup(A);
+  await source.put('/a/1');
+  await clock.until(host.hooks.close(graceMs));
+  expect(host.running).toBe(0);
+  expect((await host.crash().set(A)).attempts).toEqual(repeated);
+});
+
+describe('one run for each change', () => {
+  const keys = ['/a/3', '/a/1', '/a/4', '/a/2', '/a/5'];
+  const runs = keys.map((key) => `a: ${key}`);
+
+  test.each(['one revision', 'several revisions'])(
+    'a crash within %s repeats no finished run',
+    async (kind) => {
+      const { source, clock, host: first } = await setup(EACH);
+      if (kind === 'one revision') await source.putAll(keys);
+      else for (const key of keys) await source.put(key);
+      await clock.advance(150);
+      const second = await first.crash().set(EACH);
+      await clock.advance(50);
+      const third = await second.crash().set(EACH);
+      await clock.advance(1_000);
+      expect([first, second, third].map(({ succeeded }) => succeeded)).toEqual([
+        runs.slice(0, 1),
+        runs.slice(1, 3),
+        runs.slice(3),
+      ]);
+    },
+  );
+
+  test('only the change that fails is skipped, also if a batch has failed before the setting', async () => {
+    const { source, clock, host } = await setup(A);
+    host.fails = (run) => run.includes('/a/4');
+    await source.putAll(keys);
+    await clock.advance(200);
+    await host.set(EACH);
+    await clock.advance(5_000);
+    expect(host.hooks.reports()).toMatchObject([{ state: { is: 'Failed' }, backlog: 3 }]);
+    await host.hooks.skip('a');
+    await clock.advance(1_000);
+    expect(host.succeeded).toEqual(runs.toSpliced(2, 1));
+  });
+
+  test('a gap has a run of its own, and the checkpoint doesn’t pass it earlier', async () => {
+    const { source, clock, host } = await setup(EACH);
+    const second = host.crash();
+    for (const key of ['/a/1', '/a/2']) await source.put(key);
+    source.compact();
+    const third = await (await second.set(EACH)).crash().set(EACH);
+    await clock.advance(1_000);
+    expect(third.succeeded).toEqual(['a: /a/1', 'a: /a/2', 'a: (compacted)']);
+  });
+
+  test('in a cluster, each change is delivered once', async () => {
+    const source = new HistorySource(await fleetStore());
+    const hosts = ['h1', 'h2'].map((name) => new Host(source, new Map(), name));
+    for (const host of hosts) await host.set({ ...EACH, once: 'cluster' });
+    for (const key of keys) await source.put(key);
+    await source.clock.advance(10_000);
+    expect(hosts.flatMap(({ succeeded }) => succeeded).sort()).toEqual(runs.toSorted());
+    expect(hosts.map(({ state }) => state)).toEqual(['Idle', 'Idle']);
+  });
+});
+
+describe('after_files', () => {
+  const AFTER = { ...EACH, afterFiles: true };
+
+  async function held() {
+    const rig = await setup(AFTER);
+    rig.host.verdict = async () => ({ is: 'rejected', by: '/etc/app' });
+    for (const key of ['/a/bad', '/a/other']) await rig.source.put(key);
+    await rig.clock.advance(60_000);
+    expect([rig.host.state, rig.host.attempts]).toEqual(['Held', []]);
+    return rig;
+  }
+
+  test('a rejected value is replaced by the one that is applied, and other changes are kept', async () => {
+    const { source, clock, host } = await held();
+    host.verdict = async () => ({ is: 'applied', revision: 0 });
+    await source.put('/a/bad', null);
+    await clock.advance(1_000);
+    expect([host.state, host.attempts]).toEqual(['Idle', ['a: /a/other', 'a: -/a/bad']]);
+  });
+
+  test('held changes survive a restart', async () => {
+    const { clock, host } = await held();
+    const next = await host.crash().set(AFTER);
+    await clock.advance(1_000);
+    expect(next.attempts).toEqual(['a: /a/bad', 'a: /a/other']);
+  });
+
+  test('an operator skips only what was rejected first', async () => {
+    const { clock, host } = await held();
+    host.verdict = async () => ({ is: 'applied', revision: 0 });
+    expect(await host.hooks.skip('a')).toBe(true);
+    await clock.advance(1_000);
+    expect(host.attempts).toEqual(['a: /a/other']);
+  });
+
+  test('a value that the files have passed over isn’t delivered', async () => {
+    const { source, clock, host } = await setup(AFTER);
+    host.verdict = () => sleep(clock, 500).then(() => ({ is: 'applied', revision: source.revision }));
+    await source.put('/a/1');
+    await source.put('/a/1', null);
+    expect(host.state).toBe('AwaitingFiles');
+    await clock.advance(2_000);
+    expect(host.attempts).toEqual(['a: -/a/1']);
+  });
+});
