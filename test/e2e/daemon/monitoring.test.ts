@@ -114,6 +114,9 @@ pid_file = "${directory}/pid"
       async () => {
         const now = await scrape(daemon.endpoint);
         expect(samplesOf(now, 'confetd_render_resource_failed_reloads_total').length).toBe(2);
+        expect(samplesOf(now, 'confetd_render_resource_certificate_expiry_timestamp_seconds')).not.toEqual(
+          [],
+        );
         expect(samplesOf(now, 'confetd_snapshot_last_success_timestamp_seconds')[0]?.value).toBeGreaterThan(
           0,
         );
