@@ -10,6 +10,7 @@ import { processTree } from './process-tree.js';
 import { argvOf } from './shell.js';
 import { loadSpawn, type Spawn } from './spawn.js';
 import type { CommandSpec } from './types.js';
+import { signalAtExit } from './watchdog.js';
 
 const STOP_SIGNALS: readonly NodeJS.Signals[] = ['SIGTERM', 'SIGINT', 'SIGQUIT'];
 
@@ -42,17 +43,27 @@ export interface Child {
 
 export type StartChild = (command: CommandSpec) => Child;
 
-/**
- * Each child leads its own session and process group, so a signal from a terminal reaches it only through this process.
- * With `sharesTerminal`, it stays in this process's group instead: it can then open /dev/tty, and gets Ctrl-C directly.
- */
-export async function loadChildStarter(clock: Clock, { sharesTerminal = false } = {}): Promise<StartChild> {
+interface ChildOptions {
+  /** The child stays in this process's group: it can then open /dev/tty, and gets Ctrl-C directly. */
+  readonly sharesTerminal?: boolean;
+  /** What the child's group, or the child if it has none, gets when this process is killed. By default, it keeps running. */
+  readonly orphanSignal?: NodeJS.Signals;
+}
+
+/** By default, each child leads its own session and process group, so a terminal's signals reach it only through this process. */
+export async function loadChildStarter(
+  clock: Clock,
+  { sharesTerminal = false, orphanSignal }: ChildOptions = {},
+): Promise<StartChild> {
   const spawn = await loadSpawn();
   return (command) => {
     const started = start(spawn, command, { detached: !sharesTerminal, env: givenEnvironment() });
     const { pid, exited, hasExited } = started;
     if (pid === undefined) return { pid, exited, signal: () => {}, terminate: async () => false };
-    return control(started, sharesTerminal ? processTree(pid, hasExited) : processGroup(pid), clock);
+    const child = control(started, sharesTerminal ? processTree(pid, hasExited) : processGroup(pid), clock);
+    if (orphanSignal === undefined) return child;
+    const cancel = signalAtExit(spawn, sharesTerminal ? pid : -pid, orphanSignal);
+    return { ...child, terminate: (...args) => child.terminate(...args).finally(cancel) };
   };
 }
 

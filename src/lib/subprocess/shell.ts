@@ -16,10 +16,11 @@ const ESCAPE = /\\[\s\S]/.source;
 const UNQUOTED = /[^\s;&|<>()'"\\`$#]/.source;
 const QUOTED = `'[^']*'|"(?:[^"\\\\\`$]|${ESCAPE}|${EXPANSION})*"`;
 const WORD_PART = `(?:${UNQUOTED}|${ESCAPE}|${QUOTED}|${EXPANSION})`;
-/** Captures the assignments and the program. Arguments and redirections may follow. */
-const SIMPLE_COMMAND = new RegExp(
-  `^([ \\t\\n]*(?:[A-Za-z_]\\w*=${WORD_PART}*[ \\t]+)*)(${WORD_PART}+)(?:[ \\t](?:${WORD_PART}|[ \\t]|[<>]&?)*)?(?:\\n[ \\t\\n]*)?$`,
-);
+/** A `#` starts a comment only at the beginning of a word. */
+const WORD = `(?!#|\\\\\\n)(?:${WORD_PART}|#)+`;
+/** Captures a word. Otherwise it matches what separates words, or the operator of a redirection. */
+const TOKEN = new RegExp(`(${WORD})|[ \\t]+|\\\\\\n|[<>]&?`, 'gy');
+const ASSIGNMENT = /^[A-Za-z_]\w*=/;
 
 /** The program and the arguments that run a command. `args` are what a text sees as "$@". */
 export function argvOf(spec: CommandSpec, args: readonly string[] = []): readonly string[] {
@@ -32,12 +33,23 @@ export function argvOf(spec: CommandSpec, args: readonly string[] = []): readonl
  * is: a list, a pipeline, a compound command, a builtin, and whatever might be one of them.
  */
 export function replacingShell(text: string): string {
-  const [, assignments = '', program = ''] = SIMPLE_COMMAND.exec(text) ?? [];
-  return isProgram(program) ? `${assignments}exec ${text.slice(assignments.length)}` : text;
+  const [start, end] = [text.length - text.trimStart().length, text.trimEnd().length];
+  let program: { readonly word: string; readonly at: number } | undefined;
+  let at = start;
+  for (const [token, word] of text.slice(start, end).matchAll(TOKEN)) {
+    const isRedirection = word === undefined && /^[<>]/.test(token);
+    // What precedes the operator may be a descriptor's number.
+    if (isRedirection && (program === undefined || program.at + program.word.length === at)) return text;
+    if (word !== undefined && !ASSIGNMENT.test(word)) program ??= { word, at };
+    at += token.length;
+  }
+  if (at < end || program === undefined || !isProgram(program.word)) return text;
+  return `${text.slice(0, program.at)}exec ${text.slice(program.at)}`;
 }
 
-/** A path, or a plain name that the shell looks up in PATH. */
+/** A path, or a plain name that the shell looks up in PATH. An expansion may yield a builtin, whatever it contains. */
 function isProgram(word: string): boolean {
-  if (/^(?:-|\w+\+?=)/.test(word)) return false;
-  return word.includes('/') || (/^[\w.+-]+$/.test(word) && !SHELL_WORDS.has(word));
+  if (/^(?:-|\w+\+=)/.test(word)) return false;
+  const isPath = word.replace(new RegExp(EXPANSION, 'g'), '').includes('/');
+  return isPath || (/^[\w.+-]+$/.test(word) && !SHELL_WORDS.has(word));
 }

@@ -18,7 +18,7 @@ export async function createSupervisor(
 ): Promise<Supervisor> {
   const supervisor = new Supervisor(settings, {
     log,
-    start: await loadChildStarter(clock, { sharesTerminal: isatty(0) }),
+    start: await loadChildStarter(clock, { sharesTerminal: isatty(0), orphanSignal: settings.killSignal }),
     // A renderer that isn't running has no reloads.
     endOfReloads: () =>
       withTimeout(clock, settings.killTimeoutMs + MAX_ROLLBACK_MS, endOfReloads()).catch(() => {}),

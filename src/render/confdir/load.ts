@@ -2,8 +2,10 @@ import { join, resolve } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { givenEnvironment, messageOf, systemCode } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
+import type { ExecSettings } from '../service/index.js';
 import { findTomlFiles, readConfigFile } from './directory.js';
 import { type Environment, recordingEnvironment } from './environment.js';
+import { withSupervisedCommand } from './exec.js';
 import { parseFile } from './file.js';
 import type { KeyMatching, PrefixMode } from './keys.js';
 import type { ReservedDirectory } from './ownership.js';
@@ -41,6 +43,8 @@ export interface LoadOptions {
   readonly dataDirectory?: string | undefined;
   /** Base directory for relative destinations; the process's working directory by default. */
   readonly cwd?: string | undefined;
+  /** The supervised command, if there is one. {@link load} makes it the service of the files that have no other. */
+  readonly exec?: ExecSettings | undefined;
 }
 
 /**
@@ -48,9 +52,10 @@ export interface LoadOptions {
  * error contributes nothing else.
  */
 export async function load(confdir: string, options: LoadOptions = {}): Promise<Generation> {
-  return resolveGeneration(await readFiles(confdir, options), {
+  const generation = await resolveGeneration(await readFiles(confdir, options), {
     reserved: reservedDirectories(confdir, options),
   });
+  return withSupervisedCommand(generation, options.exec);
 }
 
 /**

@@ -1,7 +1,8 @@
 import { execFileSync } from 'node:child_process';
-import { constants, existsSync, readFileSync } from 'node:fs';
+import { appendFileSync, constants, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { issue } from '../../support/certificates.js';
 import { Child } from '../../support/child.js';
 import {
   Daemon,
@@ -96,6 +97,30 @@ describe('a supervised command', () => {
     expect([code, stderr]).toEqual([1, expect.stringMatching(/previous one was restored.*exit 3/)]);
     await waitForFile(signalLog, (text) => text === 'start  1\nend 2\nstart  1\n');
     expect((await daemon.stop()).code).toBe(0);
+  });
+
+  test('is stopped if the daemon is killed', async () => {
+    const { signalLog, args, command } = service();
+    const daemon = spawnConfetd(['env', ...args, '--', ...command], { env: { APP_VALUE: '1' } });
+    await daemon.printed('started the supervised command');
+    await waitForFile(signalLog, (text) => text === 'start  1\n');
+    daemon.signal('SIGKILL');
+    await waitForFile(signalLog, (text) => text === 'start  1\nend 1\n');
+  });
+
+  test('has the guards of a service in a check too', async () => {
+    const { directory, signalLog, args, command } = service();
+    writeFiles(directory, { 'templates/a.hbs': '{{{getv "/app/value" "1"}}}\n' });
+    appendFileSync(join(directory, 'conf.d/a.toml'), 'check_cmd = "grep -q . {{.src}}"\n');
+    const daemon = await Daemon.start({ args: [...args, '--', ...command] });
+    await waitForFile(signalLog, (text) => text === 'start  1\n');
+    const put = (flag: string, value: string) => daemon.confetctl('put', flag, '--', '/app/value', value);
+    expect(await put('--check', '2')).toMatchObject({ code: 0 });
+    const mismatched = (await issue('a')).crt + (await issue('b')).key;
+    for (const flag of ['--check', '--wait']) {
+      const { code, stdout, stderr } = await put(flag, mismatched);
+      expect([code, stdout + stderr]).toEqual([1, expect.stringMatching(/don't\s+belong\s+together/)]);
+    }
   });
 
   test('can open the terminal', async () => {

@@ -16,7 +16,7 @@ import type {
   RenderSummary,
   RolloutSlots,
 } from '../../../render/index.js';
-import type { ExecSettings, SupervisedProgram } from '../../../render/service/index.js';
+import type { SupervisedProgram } from '../../../render/service/index.js';
 import type { QuarantineData } from '../../../render/template/index.js';
 import type { RenderControl } from '../../../server/index.js';
 
@@ -32,8 +32,7 @@ export interface RendererSettings extends Omit<LoadOptions, 'env'> {
   /** The lowest level that is logged. The thread filters its own entries, because each one costs a message. */
   readonly logLevel: LogLevel;
   readonly source: SourceSpec;
-  /** The supervised command, if there is one, and how long it waits for the keys. */
-  readonly exec?: ExecSettings;
+  /** How long the supervised command, if there is one, waits for the keys. */
   readonly keysTimeoutMs?: number;
 }
 

@@ -80,7 +80,9 @@ export const linuxProcesses: Processes = {
   handles(pid, signal) {
     const status = read(`/proc/${pid}/status`);
     // A blocked signal stays pending until the process accepts it, so it is safe to send too.
-    return Promise.resolve(status === '' || masksWith(signal, status).length > 0);
+    if (status === '' || masksWith(signal, status).length > 0) return Promise.resolve(true);
+    // While a process waits for blocked signals with sigwait(3), they are in none of its masks.
+    return Promise.resolve(read(`/proc/${pid}/wchan`).includes('sigtimedwait'));
   },
 
   catches(pid, signal) {

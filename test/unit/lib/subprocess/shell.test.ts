@@ -10,6 +10,8 @@ it.each([
   '/bin/echo "$@" *.conf\n',
   `$HOME/bin/app --port "\${PORT:-80}" --pid $(cat app.pid)`,
   'app <in >>log 2>&1',
+  'app --color=#fff',
+  '"$HOME/my app"',
   'app \\\n  --flag',
 ])('%j replaces its shell', (text) => {
   expect(replacingShell(text)).toBe(`exec ${text}`);
@@ -23,8 +25,14 @@ it.each([
   ...['', ' ', 'a; b', 'a && b', 'a || b', 'a | b', 'a &', 'a &>log', 'a\nb', 'a <<E\nx\nE'],
   ...['(a)', '{ a; }', '! a', 'f() (a)', 'time a', '[ -f a ]', '-a', '>log a', '2>/dev/null a'],
   ...['cd /', 'exit 3', 'exec a', '. ./a', 'kill -HUP 1', 'echo a', 'true', 'A=1 cd /', 'A=/a', 'A=1 B=/b'],
+  ...[`\${RELOAD:-/bin/true} a`, '$(cat /etc/command) a', 'a>b', 'a\n\nb', 'a \\\n#b'],
   ...['$COMMAND', '"cd" /', 'a `b`', "a # '\nb # '", 'a "$(b "c")"; d', `a "$(b '"')"; c "'"`, 'a "b'],
 ])('%j keeps its shell', (text) => {
+  expect(replacingShell(text)).toBe(text);
+});
+
+it('a long text is read once', () => {
+  const text = `${'A=1 '.repeat(30_000)};`;
   expect(replacingShell(text)).toBe(text);
 });
 

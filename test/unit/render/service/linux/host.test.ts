@@ -7,6 +7,7 @@ import {
   copyFileSync,
   mkdtempSync,
   openSync,
+  readFileSync,
   rmSync,
   symlinkSync,
   writeFileSync,
@@ -241,3 +242,15 @@ test.skipIf(spawnSync('unshare', ['--mount', 'true']).status !== 0)(
     expect((await host.files.read(`/proc/${child.pid}/root${directory}/file`))?.text).toBe('inside');
   },
 );
+
+// As tini and MySQL do.
+test.skipIf(spawnSync('python3', ['-V']).status !== 0)('a process in sigwait handles signals', async () => {
+  const script = 'from signal import *; pthread_sigmask(SIG_BLOCK, [SIGHUP]); sigwait([SIGHUP])';
+  const child = spawn('python3', ['-c', script]);
+  onTestFinished(() => void child.kill());
+  const pid = child.pid ?? 0;
+  await expect
+    .poll(() => readFileSync(`/proc/${pid}/wchan`, 'utf8'), { timeout: 30_000 })
+    .toContain('sigtimedwait');
+  expect(await host.processes.handles(pid, 'SIGHUP')).toBe(true);
+});
