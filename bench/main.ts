@@ -13,6 +13,7 @@ import { latency } from './reloads/latency/latency.js';
 import { badChanges, longRequests } from './reloads/reloads.js';
 import { describeMachine, save } from './results.js';
 import { Bench, type Options } from './runner.js';
+import { hooks } from './scenarios/hooks.js';
 import { kv } from './scenarios/kv.js';
 import { largeReads } from './scenarios/large-reads.js';
 import { longPoll } from './scenarios/long-poll.js';
@@ -43,6 +44,7 @@ const PARTS: Readonly<Record<PartName, Scenario>> = {
   million,
   render,
   scale,
+  hooks,
   fleet,
   cluster: puts,
   failures,

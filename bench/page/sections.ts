@@ -80,6 +80,12 @@ The idle programs have rendered one file. A member is a cluster of one, and is c
     about:
       'A `for_each` with one reload command, with 100 files and with almost 10,000: the time from the start of a put until the file is written, and the processor time of the daemon, which includes its store. After a restart, a key is changed as soon as the store responds, while the daemon still compares its files with the keys. confd has no `for_each`.',
   },
+  hooks: {
+    title: 'Hooks',
+    about: `A \`[[hook]]\` on confetd’s own store, compared with \`etcdctl watch -- sh -c …\` on an etcd. First the time from the start of a put until a shell has written the value to a file, with 20 ms between the puts. Then 20 clients put 500 values, until the last one is in a file. etcdctl starts a shell for each event. The hook gets all that are waiting in one run, and saves its position after each run.
+
+Commit 9c554610, from before hooks had guards, was measured once in turn with both, on a very busy machine, and isn’t measured again. Its command began after 3.1 times the time of etcdctl, and that of its successor after 2.7 times. They delivered 10 and 16 times as many events a second as etcdctl; the two differed by less than the rounds did.`,
+  },
   fleet: {
     title: 'A thousand hosts',
     about: `What hosts cost an etcd on loopback. The figures are counts and bytes. On a busy machine some counts are higher, because hosts report changes that stay pending, and queue for a hook whose last host is late.
