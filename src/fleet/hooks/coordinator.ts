@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { ConfetdError, storeOrigin } from '../../lib/index.js';
+import { ConfetdError, predecessorKey, storeOrigin } from '../../lib/index.js';
 import { type Log, withTimeout } from '../../lib/io/index.js';
 import { printable } from '../../lib/text/index.js';
 import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
@@ -160,9 +160,16 @@ export class StoreHookCoordinator implements HookCoordinator {
     const reason = 'it was copied from another store, or is from before a restore';
     const ignored =
       parsed instanceof IgnoredRecord ? parsed : isForeign ? new IgnoredRecord(key, reason) : undefined;
-    if (ignored !== undefined && ignored.message !== this.#lastRead.get(id)?.warning) this.#warn(ignored);
+    const isNew = ignored !== undefined && ignored.message !== this.#lastRead.get(id)?.warning;
     this.#lastRead.set(id, { host: record?.host ?? '', warning: ignored?.message });
+    if (isNew && !(record !== undefined && (await this.#wasMovedHere(record.origin)))) this.#warn(ignored);
     return { ...(record && { record }), isForeign, modRevision: entry?.modRevision ?? 0 };
+  }
+
+  /** If so, hooks continue from the revisions of that store. */
+  async #wasMovedHere(origin: string): Promise<boolean> {
+    const { kvs } = await this.#deps.api.range(RangeRequest.fromPartial(singleKey(predecessorKey(origin))));
+    return kvs.length > 0;
   }
 
   #warn({ message }: IgnoredRecord): void {

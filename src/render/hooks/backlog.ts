@@ -1,4 +1,5 @@
 import type { Checkpoint } from './checkpoints.js';
+import type { HookEvent } from './event.js';
 import { EventQueue } from './event-queue.js';
 import { concatInputs, type HookBatch, type HookInput, hasWork, inputAfter } from './input.js';
 
@@ -45,9 +46,7 @@ export class Backlog {
 
   /** Whether there are events that a guard has released, which the checkpoint has passed already. */
   get hasLateEvents(): boolean {
-    this.#mayHaveLateEvents &&= [this.#oldest?.input, this.#included, this.#queue]
-      .concat(this.#parts.map(({ input }) => input))
-      .some((part) => part?.events.some(({ isLate }) => isLate));
+    this.#mayHaveLateEvents &&= this.#allEvents().some((events) => events.some(({ isLate }) => isLate));
     return this.#mayHaveLateEvents;
   }
 
@@ -98,18 +97,23 @@ export class Backlog {
 
   /** Removes the events up to a revision. Must not be called during a run. */
   discardThrough(revision: number): void {
+    const delivered = new Map<string, number>();
+    for (const { key, isLate, modRevision } of this.hasLateEvents ? this.#allEvents().flat() : [])
+      if (!isLate && modRevision <= revision) delivered.set(key, modRevision);
+    const after = (input: HookInput): HookInput | undefined => inputAfter(input, revision, delivered);
     const oldest = this.#oldest;
-    const remaining = oldest && inputAfter(oldest.input, revision);
+    const remaining = oldest && after(oldest.input);
     this.#oldest = oldest && remaining && { ...oldest, input: remaining };
-    const events = this.#parts.flatMap(({ input }) => input.events);
-    const kept = new Set(inputAfter({ revision, events, count: 0, dropped: 0 }, revision)?.events);
-    this.#parts = this.#parts.filter(
-      ({ input }) =>
-        inputAfter(input, revision) !== undefined && input.events.every((event) => kept.has(event)),
-    );
+    this.#parts = this.#parts.filter(({ input }) => after(input) !== undefined);
     const queued = this.#queue.drain();
-    const later = queued && inputAfter(queued, revision);
+    const later = queued && after(queued);
     if (later !== undefined) this.#queue.requeue(later);
+  }
+
+  /** Oldest first. */
+  #allEvents(): readonly (readonly HookEvent[])[] {
+    const parts = this.#parts.map(({ input }) => input).reverse();
+    return [this.#oldest?.input, ...parts, this.#included, this.#queue].map((part) => part?.events ?? []);
   }
 
   #drain(checkpoint: Checkpoint): Delivery | undefined {

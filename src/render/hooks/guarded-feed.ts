@@ -55,12 +55,12 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
   readonly #keys = new Mirror();
   readonly #leases: LeaseGuard;
   readonly #held: HeldChanges;
-  /** Entries that have lost their keys while confetd was stopped, so that there are no events to hold. */
+  /** Entries that have lost their keys without events to hold: while confetd was stopped, or with their store. */
   #emptied: readonly EmptiedEntry[] = [];
   /** A gap makes the command read the keys again, so it is held while they are lost. */
   #gap: Gap['cause'] | undefined;
   /** Expiries that wait for further ones. The checkpoint stays before them. */
-  #expiring: { events: readonly HookEvent[]; readonly timer: Timer } | undefined;
+  #expiring: { readonly events: HookEvent[]; readonly timer: Timer } | undefined;
   #returnTimer: Timer | undefined;
   #checkpoint: Checkpoint | undefined;
   #block: HookBlock | undefined;
@@ -112,26 +112,27 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
 
   snapshot(snapshot: Snapshot): void {
     const isFirst = this.#checkpoint === undefined;
-    const saved = isFirst ? this.#options.start?.guard : undefined;
+    const saved = (this.#checkpoint ?? this.#options.start)?.guard;
     const before = this.#keys.clone();
     this.#keys.load(snapshot);
     this.#leases.load(snapshot);
     const batch = this.#feed.snapshot(snapshot);
     const isOwnMember = this.#options.source.history?.isOwnMember === true;
-    const hasGap = (batch.gap ?? this.#gap) !== undefined;
+    // Either the member lags, or the store has lost its data.
+    const isBehind = snapshot.revision < batch.revision;
+    const hasGap = isBehind || (batch.gap ?? this.#gap) !== undefined;
     // Without a gap, the history of a store has shown each deletion.
     const input = this.#lossInput(
       ({ origin }) => hasHistory(origin) && (isOwnMember || (isFirst && !hasGap)),
     );
-    if (saved !== undefined) this.#emptied = emptiedEntries(input, saved.populated);
+    if (isFirst || isBehind || batch.gap?.cause === 'replaced')
+      this.#emptied = emptiedEntries(input, saved?.populated ?? []);
     // A source that has restarted empty may already have got a few keys again.
     const lost = lostEvents(input, before, batch.events, (gone, remaining) => gone > remaining);
     // A member that lags has keys that have been deleted since.
-    const returned = isFirst && snapshot.revision >= batch.revision ? this.#returnedIn(snapshot) : [];
-    const events = [
-      ...returned,
-      ...batch.events.filter(({ key }) => !returned.some((one) => one.key === key)),
-    ];
+    const returned = isFirst && !isBehind ? this.#returnedIn(snapshot) : [];
+    const returnedKeys = new Set(returned.map(({ key }) => key));
+    const events = [...returned, ...batch.events.filter(({ key }) => !returnedKeys.has(key))];
     this.#deliver({ ...batch, events }, lost);
     if (saved?.isAccepted === true) this.accept();
   }
@@ -168,7 +169,7 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
 
   /** Applies settings that have changed. */
   refresh(): void {
-    if (this.#isBlocked) this.#release(({ hold }) => hold.kind === 'expired' && this.#mayBeEmptied);
+    if (this.#isBlocked) this.#release(({ kind }) => kind === 'expired' && this.#mayBeEmptied);
   }
 
   close(): void {
@@ -210,7 +211,7 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
   #waitsForExpiries({ events }: HookBatch, before: Mirror): boolean {
     const leases = events.map(({ key }) => before.get(cleanKey(key))?.lease);
     const areExpiries = events.every(
-      (event, index) => mayBeExpiry(event) && leases[index] !== undefined && !this.#outageOf(event),
+      (event, index) => mayBeExpiry(event) && leases[index] !== undefined && !this.#outageOf(event.key),
     );
     if (!areExpiries || !this.#leases.hasLeasedKeys || this.#mayBeEmptied) return false;
     if (this.#expiring === undefined) {
@@ -223,17 +224,17 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
         timer: this.#options.clock.schedule(waitMs, () => this.#release(() => false)),
       };
     }
-    this.#expiring.events = this.#expiring.events.concat(events);
+    for (const event of events) this.#expiring.events.push(event);
     this.#updateBlock();
     return true;
   }
 
-  #outageOf({ key }: HookEvent): Hold | undefined {
+  #outageOf(key: string): Hold | undefined {
     const outage = this.#leases.outages.findLast(({ directory }) => inSubtree(directory, key));
     return outage && { kind: 'expired', path: outage.directory, origin: outage.origin };
   }
 
-  #release(isReleased: (change: HeldChange) => boolean): void {
+  #release(isReleased: (hold: Hold) => boolean): void {
     this.#deliver({ revision: this.#feed.checkpoint?.revision ?? 0, events: [] }, undefined, isReleased);
   }
 
@@ -241,22 +242,19 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
   #deliver(
     { revision, events: arrived, gap }: HookBatch,
     lost?: ReadonlyMap<HookEvent, Hold>,
-    isReleased?: (change: HeldChange) => boolean,
+    isReleased?: (hold: Hold) => boolean,
   ): void {
     const hook = this.#options.hook();
     const events = this.#expiring?.events.concat(arrived) ?? arrived;
     this.#expiring?.timer.cancel();
     this.#expiring = undefined;
-    if (gap?.cause === 'replaced') {
-      // The keys of another store say nothing about those that the previous one had lost.
-      this.#held.release(() => true);
-      this.#emptied = [];
-    }
+    // The keys of another store say nothing about those that the previous one had lost.
+    if (gap?.cause === 'replaced') this.#held.release(() => true);
     const hasEnough = this.#countKeys() >= (hook.minEntries ?? 0);
     const needsKeys = !hasEnough && this.#held.all.length < MAX_HELD_FOR_MINIMUM;
     const holdOf = (event: HookEvent): Hold | undefined =>
       lost?.get(event) ??
-      (mayBeExpiry(event) && !this.#mayBeEmptied ? this.#outageOf(event) : undefined) ??
+      (mayBeExpiry(event) && !this.#mayBeEmptied ? this.#outageOf(event.key) : undefined) ??
       (needsKeys && event.type === 'delete'
         ? { kind: 'tooFew', path: '', origin: this.#keys.origin }
         : undefined);
@@ -264,12 +262,12 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
       .flatMap((event) => this.#held.pass(event, holdOf(event)) ?? [])
       .filter(({ change }) => change !== 'unchanged' || hook.onUnchanged === 'run');
     const released = this.#held.release(
-      (change) => isReleased?.(change) === true || (hasEnough && change.hold.kind === 'tooFew'),
+      (hold) => isReleased?.(hold) === true || (hasEnough && hold.kind === 'tooFew'),
     );
     const populated = populatedIn(this.#keys, hook.subtrees);
     this.#emptied = this.#emptied.filter(({ id }) => !populated.includes(id));
     const cause = gap?.cause ?? this.#gap;
-    const isLost = this.#emptied.length > 0 || this.#held.all.some(({ hold }) => hold.kind === 'vanished');
+    const isLost = this.#emptied.length > 0 || this.#held.holds.some(({ kind }) => kind === 'vanished');
     this.#gap = isLost ? cause : undefined;
 
     const checkpoint = this.#feed.checkpoint;
@@ -282,9 +280,8 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
 
   /** The owners of leases come back one by one. Those that haven't, some time after the first one, are gone. */
   #awaitReturns(): void {
-    const isOverdue = ({ hold, event }: HeldChange): boolean =>
-      hold.kind === 'expired' && !this.#outageOf(event);
-    if (this.#returnTimer !== undefined || !this.#held.all.some(isOverdue)) return;
+    const isOverdue = ({ kind, path }: Hold): boolean => kind === 'expired' && !this.#outageOf(path);
+    if (this.#returnTimer !== undefined || !this.#held.holds.some(isOverdue)) return;
     this.#returnTimer = this.#options.clock.schedule(RETURN_WAIT_MS, () => {
       this.#returnTimer = undefined;
       this.#release(isOverdue);
@@ -301,13 +298,16 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
   }
 
   #state(populated: readonly string[]): GuardState {
-    // The values of a sensitive hook aren't written to the disk.
-    const held = this.#options.hook().sensitive
-      ? this.#held.all
-          .filter(({ event }) => event.type === 'delete')
-          .map(({ hold, event }) => ({ hold, event: { ...event, previous: undefined } }))
-      : this.#held.all;
-    return { populated: [...populated, ...this.#emptied.map(({ id }) => id)], held, gap: this.#gap };
+    const { all } = this.#held;
+    const { sensitive } = this.#options.hook();
+    return {
+      populated: [...populated, ...this.#emptied.map(({ id }) => id)],
+      // Most checkpoints are never read.
+      get held() {
+        return sensitive ? withoutValues(all) : all;
+      },
+      gap: this.#gap,
+    };
   }
 
   #updateBlock(): void {
@@ -324,13 +324,20 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
   }
 
   #currentBlock(): HookBlock | undefined {
-    const holds = [...this.#emptied, ...this.#held.all.map(({ hold }) => hold)];
+    const holds = [...this.#emptied, ...this.#held.holds];
     const [first] = holds;
     if (first === undefined) return this.#expiring && { kind: 'expiring' };
     const { kind, origin } = first;
     const paths = [...new Set(holds.filter((hold) => hold.kind === kind).map(({ path }) => path || '/'))];
     return { kind, origin, paths, held: this.#held.all.length, count: this.#countKeys() };
   }
+}
+
+/** The values of a sensitive hook aren't written to the disk. */
+function withoutValues(held: readonly HeldChange[]): readonly HeldChange[] {
+  return held
+    .filter(({ event }) => event.type === 'delete')
+    .map(({ hold, event }) => ({ hold, event: { ...event, previous: undefined } }));
 }
 
 function mayBeExpiry({ type, change }: HookEvent): boolean {

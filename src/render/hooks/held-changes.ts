@@ -30,19 +30,28 @@ export interface HeldChange {
   readonly event: HookEvent;
 }
 
-/** The changes that guards keep from a hook: at most one for each key, from the value that the hook last received. */
+/**
+ * The changes that guards keep from a hook: at most one for each key, from the value that the hook last received. They
+ * may be many, but have few reasons, so whatever is asked for each batch depends only on those.
+ */
 export class HeldChanges {
-  readonly #byKey: Map<string, HeldChange>;
+  readonly #byKey = new Map<string, HeldChange>();
+  readonly #counts = new Map<string, { readonly hold: Hold; count: number }>();
   #all: readonly HeldChange[] | undefined;
 
   constructor(changes: readonly HeldChange[] = []) {
-    this.#byKey = new Map(changes.map((change) => [change.event.key, change]));
+    for (const change of changes) this.#add(change);
   }
 
   /** Oldest first. It is the same array until something changes. */
   get all(): readonly HeldChange[] {
     this.#all ??= [...this.#byKey.values()];
     return this.#all;
+  }
+
+  /** The distinct reasons, oldest first. */
+  get holds(): readonly Hold[] {
+    return [...this.#counts.values()].map(({ hold }) => hold);
   }
 
   /**
@@ -52,20 +61,39 @@ export class HeldChanges {
   pass(next: HookEvent, hold: Hold | undefined): HookEvent | undefined {
     const held = this.#byKey.get(next.key);
     if (held === undefined && hold === undefined) return next;
-    this.#all = undefined;
-    this.#byKey.delete(next.key);
+    if (held !== undefined) this.#remove(held);
     const event = held === undefined ? next : mergeEvents(held.event, next);
     if (event.change === 'unchanged') return undefined;
     if (hold === undefined) return event;
-    this.#byKey.set(event.key, { hold, event });
+    this.#add({ hold, event });
     return undefined;
   }
 
-  /** Removes and returns the events that are no longer to be held. */
-  release(isReleased: (change: HeldChange) => boolean): readonly HookEvent[] {
-    const released = this.all.filter(isReleased);
-    for (const { event } of released) this.#byKey.delete(event.key);
-    if (released.length > 0) this.#all = undefined;
+  /** Removes and returns the events whose reason has ended. */
+  release(hasEnded: (hold: Hold) => boolean): readonly HookEvent[] {
+    if (!this.holds.some(hasEnded)) return [];
+    const released = this.all.filter(({ hold }) => hasEnded(hold));
+    for (const change of released) this.#remove(change);
     return released.map(({ event }) => ({ ...event, isLate: true }));
   }
+
+  #add(change: HeldChange): void {
+    const { hold, event } = change;
+    const entry = this.#counts.get(idOf(hold)) ?? { hold, count: 0 };
+    entry.count++;
+    this.#counts.set(idOf(hold), entry);
+    this.#byKey.set(event.key, change);
+    this.#all = undefined;
+  }
+
+  #remove({ hold, event }: HeldChange): void {
+    const entry = this.#counts.get(idOf(hold));
+    if (entry !== undefined && --entry.count === 0) this.#counts.delete(idOf(hold));
+    this.#byKey.delete(event.key);
+    this.#all = undefined;
+  }
+}
+
+function idOf({ kind, origin, path }: Hold): string {
+  return `${kind}\0${origin}\0${path}`;
 }

@@ -46,16 +46,18 @@ export function concatInputs(older: HookInput, newer: HookInput): HookInput {
   };
 }
 
-/** Returns the part of an input that comes after a revision; undefined if there is none. */
-export function inputAfter(input: HookInput, revision: number): HookInput | undefined {
+/**
+ * Returns the part of an input that comes after a revision; undefined if there is none. `delivered` has the newest
+ * revision up to that one in which each key has changed.
+ */
+export function inputAfter(
+  input: HookInput,
+  revision: number,
+  delivered: ReadonlyMap<string, number>,
+): HookInput | undefined {
   // Another host may still hold what is late here. But it must not follow a later change of its key.
-  const delivered = new Set(
-    input.events
-      .filter(({ isLate, modRevision }) => !isLate && modRevision <= revision)
-      .map(({ key }) => key),
-  );
   const events = input.events.filter(({ isLate, key, modRevision }) =>
-    isLate ? !delivered.has(key) : modRevision > revision,
+    isLate ? modRevision >= (delivered.get(key) ?? 0) : modRevision > revision,
   );
   const gap = input.gap !== undefined && input.gap.revision > revision ? input.gap : undefined;
   const hasDropped = input.dropped > 0 && input.revision > revision;

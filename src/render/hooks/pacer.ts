@@ -19,6 +19,7 @@ export class Pacer {
   #changes: { readonly firstAtMs: number; readonly lastAtMs: number } | undefined;
   #lastKey = '';
   #loop = NO_LOOP;
+  #isLooping = false;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -26,7 +27,7 @@ export class Pacer {
 
   /** Set if the hook seems to trigger itself: a key that changes during its runs. */
   get loopKey(): string | undefined {
-    return this.#loop.count >= REPORTED_LOOP_COUNT ? this.#lastKey : undefined;
+    return this.#isLooping ? this.#lastKey : undefined;
   }
 
   dueAtMs(wait: Wait | undefined): number {
@@ -44,11 +45,16 @@ export class Pacer {
 
   beginRound(): void {
     const count = nextLoopCount(this.#loop, [this.#changes]);
-    this.#loop = { beganAtMs: this.#clock.monotonicMs(), endedAtMs: undefined, count };
+    const nowMs = this.#clock.monotonicMs();
+    const { beganAtMs, endedAtMs = beganAtMs } = this.#loop;
+    // Changes of others can miss a pause that is shorter than the runs by chance.
+    const wasLongPause = nowMs - endedAtMs >= Math.min(endedAtMs - beganAtMs, LOOP_BACKOFF.maxMs);
+    this.#isLooping = count >= REPORTED_LOOP_COUNT && (this.#isLooping || wasLongPause);
+    this.#loop = { beganAtMs: nowMs, endedAtMs: undefined, count };
     this.#changes = undefined;
   }
 
-  /** Must be called before anybody learns of the run, so that their responses don't count as caused by it. */
+  /** Must be called at once, and before anybody learns of the run, so that their responses don't count as caused by it. */
   endRun(): void {
     this.#loop = { ...this.#loop, endedAtMs: this.#clock.monotonicMs() };
   }
@@ -57,5 +63,6 @@ export class Pacer {
   reset(): void {
     this.#changes = undefined;
     this.#loop = NO_LOOP;
+    this.#isLooping = false;
   }
 }

@@ -325,6 +325,9 @@ export class HookWorker {
    */
   async #synchronize(shared: SharedHook): Promise<number> {
     const position = await shared.position();
+    // A change that a guard has released must not follow a later one of its key, which may not have arrived here.
+    if (position?.isForeign === false && this.#backlog.hasLateEvents)
+      await this.#intake.catchUp(position.revision, this.#closing.signal);
     const [seen, own] = [this.#intake.checkpoint, this.#checkpoint];
     if (seen === undefined || own === undefined) return 0;
     if (position?.origin === seen.origin) {
@@ -369,6 +372,7 @@ export class HookWorker {
     const origin = this.#intake.hasHistory ? checkpoint.origin : undefined;
     this.#setActivity({ is: 'Running' });
     const run = await this.#executor.execute(this.#hook, delivery.input, origin, cancelled);
+    this.#pacer.endRun();
     this.#cancelRun = undefined;
     try {
       if (run?.result.is === 'succeeded') {
@@ -380,7 +384,6 @@ export class HookWorker {
         if (run !== undefined) this.#fail(run, checkpoint.revision);
       }
     } finally {
-      this.#pacer.endRun();
       this.#activity = { is: 'Idle' };
       this.#notify(run);
     }

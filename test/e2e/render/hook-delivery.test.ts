@@ -103,7 +103,7 @@ describe.each(eachEtcd())('with $name', ({ etcd: program = '' }) => {
     expect((await logUntil('put /h/3')).slice(3)).toEqual(['gap compacted', 'put /h/3']);
 
     await etcd.restart({ token: 'another' });
-    await logUntil('gap replaced');
+    await daemon.printed('a hook is blocked');
     await put(etcd.endpoint, '/h/4');
     expect((await logUntil('put /h/4')).slice(5)).toEqual(['gap replaced', 'put /h/4']);
     await daemon.end('SIGTERM');

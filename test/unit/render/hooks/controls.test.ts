@@ -42,6 +42,16 @@ describe('loops', () => {
     expect(host.hooks.reports()).toMatchObject([{ state: { is: 'Idle' }, loopKey: undefined, backlog: 0 }]);
   });
 
+  test('changes that come a little more often than a slow hook runs are none', async () => {
+    const { source, clock, host } = await setup(A);
+    host.commandMs = 30_000;
+    for (let n = 0; n < 60; n++) {
+      await source.put(`/a/${n}`);
+      await clock.advance(25_000);
+      expect(host.hooks.reports()[0]?.loopKey).toBeUndefined();
+    }
+  });
+
   test('a steady stream of changes is none, and its end isn’t late', async () => {
     const { source, clock, host } = await setup(A);
     for (let n = 0; n < 300; n++) {

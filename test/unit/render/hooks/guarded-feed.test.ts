@@ -3,9 +3,10 @@ import { silentLog } from '../../../../src/lib/io/log.js';
 import { LayerStack } from '../../../../src/render/backends/layered/stack.js';
 import type { Change, ChangeBatch, Pair } from '../../../../src/render/backends/source.js';
 import type { Hook } from '../../../../src/render/confdir/types.js';
+import { Backlog } from '../../../../src/render/hooks/backlog.js';
 import type { Checkpoint } from '../../../../src/render/hooks/checkpoints.js';
 import { GuardedFeed } from '../../../../src/render/hooks/guarded-feed.js';
-import { inputAfter } from '../../../../src/render/hooks/input.js';
+import { HeldChanges } from '../../../../src/render/hooks/held-changes.js';
 import { VirtualClock } from '../../../sim/clock.js';
 import { put as putEvent } from './events.js';
 import { hook } from './rig.js';
@@ -194,8 +195,59 @@ test('min_entries holds deletions until there are enough keys', () => {
   expect(seen.slice(1)).toEqual(['deleted /a/2 v', 'created /a/4 -']);
 });
 
-test('the cluster’s position discards a released event only together with a later one of its key', () => {
+describe('a store that is replaced by an empty one delays the gap until there is a key', () => {
+  test.each([
+    ['another cluster', 'd'],
+    ['the same cluster ID', 'c'],
+  ])('with %s', (_, origin) => {
+    const { feed, seen, put } = setup('c', []);
+    put(pair('1'));
+    seen.length = 0;
+    feed.snapshot({ origin, revision: 1, pairs: [] });
+    feed.newest(1);
+    expect([seen, feed.block?.kind]).toEqual([[], 'vanished']);
+    put(pair('2'));
+    expect([seen, feed.block]).toEqual([['replaced', 'created /a/2 -'], undefined]);
+  });
+});
+
+test('a batch doesn’t read the changes that are held', () => {
+  let reads = 0;
+  const hold = { kind: 'vanished', path: '/a', origin: 'redis:x' } as const;
+  const held = Array.from({ length: 1_000 }, (_, index) => ({
+    event: { type: 'delete', key: `/a/${index}`, value: '', modRevision: 0 } as const,
+    get hold() {
+      reads++;
+      return hold;
+    },
+  }));
+  const changes = new HeldChanges(held);
+  reads = 0;
+  changes.pass(putEvent('/a/1', 2), undefined);
+  expect([changes.release(({ kind }) => kind === 'tooFew'), changes.holds]).toEqual([[], [hold]]);
+  expect(reads).toBeLessThan(5);
+});
+
+describe('the cluster’s position', () => {
   const late = (key: string) => ({ ...putEvent(key, 2), isLate: true });
-  const input = { revision: 9, count: 3, dropped: 0, events: [late('/a'), late('/b'), putEvent('/b', 9)] };
-  expect(inputAfter(input, 9)?.events).toEqual([late('/a')]);
+  const checkpoint = { origin: 'c', revision: 9, subtrees: [] };
+  const remaining = (backlog: Backlog) => {
+    backlog.discardThrough(9);
+    return backlog.begin(checkpoint)?.input.events;
+  };
+
+  test('discards a released event only together with a later one of its key', () => {
+    const backlog = new Backlog();
+    backlog.add({ revision: 9, events: [putEvent('/a', 1), late('/a'), late('/b'), putEvent('/b', 9)] });
+    expect(remaining(backlog)).toEqual([late('/a')]);
+  });
+
+  test('does so too if a run with the released event has failed', () => {
+    const backlog = new Backlog();
+    backlog.add({ revision: 8, events: [late('/b')] });
+    backlog.begin(checkpoint);
+    backlog.rollBack();
+    backlog.add({ revision: 9, events: [putEvent('/b', 9)] });
+    expect(remaining(backlog)).toBeUndefined();
+  });
 });

@@ -132,6 +132,16 @@ test('a foreign position is ignored by a host that knows better, with one warnin
   expect(restarted?.warnings).toEqual([expect.stringContaining(`${POSITION_KEY} is ignored`)]);
 });
 
+test('the position of a store that was moved here causes no warning', async () => {
+  const { clock, hosts, forge } = await cluster();
+  const [restarted] = hosts.map((host) => host.crash());
+  await forge(POSITION_KEY, '{"origin":"other","revision":1}');
+  await forge('/_confetd/predecessors/other', '1');
+  await restarted?.set(ONCE);
+  await clock.advance(3_000);
+  expect(restarted?.warnings).toEqual([]);
+});
+
 test('a mirrored lock blocks nobody, and is reported', async () => {
   const { source, clock, hosts, delivered, forge } = await cluster();
   await forge(LOCK_KEY, 'ghost');
