@@ -560,7 +560,8 @@ export class Renderer {
   #onResumed(): void {
     this.#scheduleEndOfPause();
     // A service may have rejected files because of a paused one.
-    this.#controller.markDirty([...this.#controller.files], { trigger: 'resume', request: 'resume' });
+    const files = [...this.#controller.files];
+    this.#controller.markDirty(files, { trigger: 'resume', request: 'resume', range: this.#now() });
   }
 
   /** Until their next reconcile has ended, the files are pending, also for callers that wait. */

@@ -27,6 +27,15 @@ describe('a paused destination', () => {
     expect(rig.commands).toEqual(['reload x', 'reload x']);
   });
 
+  it('is pending, not paused, for a caller that waits right after it is resumed', async () => {
+    const rig = await rigOf();
+    await rig.renderer.pause('/out/x', 0);
+    const revision = await rig.put({ '/a': '2' });
+    await rig.renderer.resume('/out/x');
+    const { problems } = await rig.renderer.wait(revision, 1_000);
+    expect([problems, rig.out('x')]).toEqual([[], '2']);
+  });
+
   it('emits an event when it is resumed without a change, so that reports of the host follow', async () => {
     const rig = await rigOf();
     await rig.renderer.pause('/out/x', 0);
