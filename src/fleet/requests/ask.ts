@@ -29,7 +29,7 @@ export interface AskOptions<Kind extends RequestKind> {
   readonly timeoutMs: number;
   /** Has the effect of the timeout. */
   readonly signal?: AbortSignal;
-  /** The names of the store's members. If some are hosts, the others get a moment for their first report. */
+  /** The names of the store's members. If some are hosts, the others get a moment for their first report, except in a drain. */
   readonly members: readonly string[];
   /** Called with what is known so far. */
   readonly onProgress?: (replies: Replies<Kind>) => void;
@@ -188,10 +188,7 @@ class Collector<Kind extends RequestKind> {
           if (this.#copies.request.entries.get(key)?.modRevision !== revision) return undefined;
           const replies = this.#replies(members);
           onProgress?.(replies);
-          const mayBeStarting =
-            (this.#offlineSince.size === 0 && replies.answered.length === 0) ||
-            replies.uncounted.some(({ why }) => why === 'unreported');
-          const graceEndsMs = mayBeStarting ? startMs + GRACE_MS : 0;
+          const graceEndsMs = this.#mayBeStarting(replies) ? startMs + GRACE_MS : 0;
           wakeAtMs = Math.min(deadlineMs, Math.max(graceEndsMs, this.#awaitedUntilMs(replies.silent)));
           if (wakeAtMs <= nowMs) return replies;
         } else if (wakeAtMs <= nowMs) return this.#replies(members);
@@ -216,6 +213,13 @@ class Collector<Kind extends RequestKind> {
     };
     void follow(range, { update, interrupted }, this.#deps, this.#done.signal);
     return copy;
+  }
+
+  /** Whether hosts may be about to write their first reports. */
+  #mayBeStarting({ answered, uncounted }: Replies<Kind>): boolean {
+    if (this.#offlineSince.size === 0 && answered.length === 0) return true;
+    // A member that has rendered a server into a file has reported by then.
+    return this.#kind !== 'drain' && uncounted.some(({ why }) => why === 'unreported');
   }
 
   #awaitedUntilMs(silent: readonly Host[]): number {

@@ -1,5 +1,5 @@
 import { parseServerAddress } from '../../lib/index.js';
-import { type Clock, sleep } from '../../lib/io/index.js';
+import { type Clock, sleep, withTimeout } from '../../lib/io/index.js';
 import type { DrainQuery, HostDrainState } from '../../render/index.js';
 import { truncateMiddle } from '../hosts/bounds.js';
 import { awaitRequest, type RequestedRenderer } from './handlers.js';
@@ -32,7 +32,11 @@ export function drainHandler(renderer: DrainedRenderer, clock: Clock): ProgressH
     let told = { reason: '', atMs: Number.NEGATIVE_INFINITY };
     while (!signal.aborted) {
       const startMs = clock.monotonicMs();
-      const found = await renderer.drainState(query);
+      const observation = renderer.drainState(query);
+      // Until a single member has answered, the command doesn't know that there is a host to wait for.
+      if (told.reason === '' && (await withTimeout(clock, PROGRESS_MS, observation)) === undefined)
+        await progress({ state: 'pending', reason: 'its connections are being counted' });
+      const found = await observation;
       const reason = 'reason' in found ? truncateMiddle(found.reason ?? '') : '';
       const answer: FleetAnswer<'drain'> = { ...found, ...(reason && { reason }), applied };
       if (answer.state !== 'pending') return answer;

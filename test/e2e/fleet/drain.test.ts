@@ -113,6 +113,27 @@ describe.skipIf(!peers('nginx', 'haproxy'))('--drain', () => {
     }
   });
 
+  test('txn, rollback and apply drain the servers that they remove', async () => {
+    const { balancer, a, b, daemon, begin } = await singleHost('haproxy');
+    await daemon.confetctl('put', '/web/b', server(b, true));
+    await daemon.confetctl('del', '/web/a');
+    const { header } = JSON.parse((await daemon.confetctl('get', '-w', 'json', '/web/b')).stdout);
+    for (const [input, ...args] of [
+      ['\ndel /web/a\n\n\n', 'txn'],
+      ['', 'rollback', '/web/', `--revision=${header.revision}`],
+      [JSON.stringify({ b: server(b, true) }), 'apply', '--prefix=/web', '--prune', '-'],
+    ]) {
+      await daemon.confetctl('put', '--wait', '/web/a', server(a));
+      const { result } = await a.hold(balancer);
+      const drain = begin(...args, '--drain');
+      drain.write(input ?? '');
+      drain.end();
+      await drain.printedOnStderr(`draining ${a.address}: waiting for`);
+      a.release();
+      expect([await drain.result, await result]).toMatchObject([{ exitCode: 0 }, 'done']);
+    }
+  });
+
   test('ends when the load balancer dies', async () => {
     const { balancer, a, b, daemon, process, begin } = await singleHost('nginx');
     await a.hold(balancer);
@@ -138,6 +159,21 @@ describe.skipIf(!peers('nginx', 'haproxy'))('--drain', () => {
       stderr: expect.stringMatching(/\/web\/b: drained\n$/),
     });
     expect(await result).toBe('done');
+  });
+
+  test('register warns at its timeout, and stops its server', async () => {
+    const { balancer, a, b, daemon, begin } = await singleHost('nginx');
+    const flags = ['--drain-timeout=1s', '--drain=0s'];
+    const register = begin('register', ...flags, '/web/b', server(b), '--', 'sleep', '3600');
+    await register.printedOnStderr('registered');
+    await daemon.confetctl('del', '--drain', '/web/a');
+    await b.hold(balancer);
+    await daemon.confetctl('put', '--wait', '/web/a', server(a));
+    register.signal('SIGTERM');
+    expect(await register.result).toMatchObject({
+      exitCode: 0,
+      stderr: expect.stringContaining('warning: not drained, so requests may fail'),
+    });
   });
 });
 

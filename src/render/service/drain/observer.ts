@@ -68,10 +68,7 @@ export class DrainObserver {
     }
     if (handover !== undefined) return { state: 'pending', reason: `${spec.name}: ${handover}` };
 
-    const count = async (): Promise<number> =>
-      (counted?.requests ?? 0) + (await this.#sockets.count(await listProcesses(), targets.peers, counted));
-    // The kernel may skip a connection if its table changes while it is read, so a zero has to be seen twice.
-    const connections = (await count()) || (await count());
+    const connections = await this.#sockets.count(listProcesses, targets.peers, counted);
     if (connections === 0) return { state: 'drained' };
     return { state: 'pending', reason: `${spec.name} has ${plural(connections, 'connection')}`, connections };
   }

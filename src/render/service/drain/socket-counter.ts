@@ -5,22 +5,65 @@ import type { Routing } from './types.js';
 
 /** Bounds the sockets of one process whose holder is remembered. */
 const MAX_KNOWN = 200_000;
+/** Bounds the drains whose connections are remembered. */
+const MAX_DRAINS = 256;
+
+/** The inodes of sockets, by the PID of a process that holds them. */
+type Held = ReadonlyMap<number, readonly number[]>;
 
 /** Counts the connections that processes hold to some servers. */
 export class SocketCounter {
   readonly #host: Pick<Host, 'processes' | 'sockets' | 'accounts'>;
   /** By process and inode, whether it holds a socket. That doesn't change, and finding out takes a scan of its descriptors. */
   #known = new Map<string, Map<number, boolean>>();
+  /** By the peers of a drain that hasn't ended, what the table of connections had when it was last read. */
+  readonly #found = new Map<string, Held>();
 
   constructor(host: Pick<Host, 'processes' | 'sockets' | 'accounts'>) {
     this.#host = host;
   }
 
+  /**
+   * Includes the requests that the service has counted. The table of a busy host takes half a second to read, so it is
+   * read again only when the connections that it had are closed.
+   */
   async count(
-    holders: readonly ProcessInfo[],
+    listHolders: () => Promise<readonly ProcessInfo[]>,
     peers: readonly ServerAddress[],
     counted: Routing['counted'],
   ): Promise<number> {
+    const key = peers.map(formatServerAddress).join();
+    const total = (held: Held): number => (counted?.requests ?? 0) + new Set([...held.values()].flat()).size;
+    const earlier = this.#found.get(key);
+    const left = earlier && (await this.#stillHeld(earlier).catch(() => undefined));
+    if (left !== undefined && total(left) > 0) return total(left);
+
+    let held = await this.#find(await listHolders(), peers, counted);
+    // The kernel may skip a connection if its table changes while it is read, so one reading isn't enough for a zero.
+    if (total(held) === 0 && left === undefined) held = await this.#find(await listHolders(), peers, counted);
+    if (this.#found.size >= MAX_DRAINS) this.#found.clear();
+    if (total(held) === 0) this.#found.delete(key);
+    else this.#found.set(key, held);
+    return total(held);
+  }
+
+  async #stillHeld(earlier: Held): Promise<Held> {
+    const left = new Map<number, readonly number[]>();
+    for (const [pid, inodes] of earlier) {
+      const own = await this.#host.sockets.heldBy(pid);
+      left.set(
+        pid,
+        inodes.filter((inode) => own.has(inode)),
+      );
+    }
+    return left;
+  }
+
+  async #find(
+    holders: readonly ProcessInfo[],
+    peers: readonly ServerAddress[],
+    counted: Routing['counted'],
+  ): Promise<Held> {
     const { processes, sockets } = this.#host;
     this.#known = new Map(holders.map(processKey).map((key) => [key, this.#known.get(key) ?? new Map()]));
     const all = await sockets.connections(
@@ -29,12 +72,17 @@ export class SocketCounter {
     );
     const countedPeers = new Set(counted?.peers.map(formatServerAddress));
     const uncounted = all.filter(({ peer }) => !countedPeers.has(peer));
-    const held = new Set<number>();
+    const held = new Map<number, readonly number[]>();
     for (const holder of all.length === 0 ? [] : holders) {
       const isCounted = (await processes.namespacePids(holder.pid)).at(-1) === counted?.pid;
-      for (const { inode } of await this.#heldBy(holder, isCounted ? uncounted : all)) held.add(inode);
+      const own = await this.#heldBy(holder, isCounted ? uncounted : all);
+      if (own.length > 0)
+        held.set(
+          holder.pid,
+          own.map(({ inode }) => inode),
+        );
     }
-    return held.size;
+    return held;
   }
 
   async #heldBy(holder: ProcessInfo, connections: readonly Connection[]): Promise<readonly Connection[]> {

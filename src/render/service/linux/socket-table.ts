@@ -1,16 +1,25 @@
 // The tables of sockets in /proc/PID/net.
+import { readSync } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 import { endianness } from 'node:os';
+import { setImmediate } from 'node:timers/promises';
 
-const CHUNK_BYTES = 64 * 1024;
+const CHUNK_BYTES = 4_096;
+/**
+ * The kernel returns one page for each read, and a busy host has thousands. Through the thread pool, each would have to
+ * wait for a processor twice. This many take about 2 ms.
+ */
+const READS_PER_SLICE = 8;
 
 /** Yields the lines in chunks, because the table of a busy host is large. Closes the file. */
 export async function* readLines(file: FileHandle): AsyncGenerator<readonly string[]> {
   try {
     const chunk = Buffer.alloc(CHUNK_BYTES);
     let partialLine = '';
-    for (;;) {
-      const { bytesRead } = await file.read(chunk, 0, CHUNK_BYTES);
+    for (let reads = 1; ; reads++) {
+      if (reads % READS_PER_SLICE === 0) await setImmediate();
+      // The first read of a small table searches all of the kernel's buckets.
+      const bytesRead = reads === 1 ? (await file.read(chunk)).bytesRead : readSync(file.fd, chunk);
       if (bytesRead === 0) return;
       const lines = (partialLine + chunk.toString('latin1', 0, bytesRead)).split('\n');
       partialLine = lines.pop() ?? '';

@@ -293,3 +293,14 @@ test('a drain waits for a pending answer to be replaced, also after an interrupt
     silent: [],
   });
 });
+
+test('a member that does not report does not delay a drain', async () => {
+  const { clock, random, waiter, start } = await fleet();
+  await start('a', undefined, async () => ({ state: 'drained' }));
+  const startMs = clock.monotonicMs();
+  const options = { timeoutMs: TIMEOUT_MS, members: ['a', 'witness'] };
+  const deps = { api: waiter.api, clock, random };
+  const replies = await clock.until(askHosts('drain', { hosts: '', addresses: ['a:1'] }, options, deps));
+  expect(replies).toMatchObject({ answered: [{ name: 'a' }], uncounted: [{ why: 'unreported' }] });
+  expect(clock.monotonicMs() - startMs).toBeLessThan(500);
+});

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { DrainObserver } from '../../../../../src/render/service/drain/observer.js';
 import type { Routing } from '../../../../../src/render/service/drain/types.js';
 import type { ProcessLookup } from '../../../../../src/render/service/process/find.js';
@@ -76,4 +76,23 @@ test('neither a lack of permission, nor a failed read, nor a torn one passes for
   host.sockets.connections = async () => reads.shift() ?? Promise.reject(systemError('EMFILE'));
   expect(await observe()).toMatchObject({ connections: 1 });
   expect(await observe()).toMatchObject({ state: 'pending' });
+});
+
+test('the table is read again only when its connections are closed, and may then have new ones', async () => {
+  const { host, main, connect, observe } = balancer();
+  const worker = host.start('web', { parent: main.pid });
+  const read = vi.spyOn(host.sockets, 'connections');
+  const closeAll = (): void => {
+    worker.sockets.clear();
+    host.connections.fill({ peer: 'closed', inode: 0, uid: 0 });
+  };
+  connect(worker);
+  for (let poll = 0; poll < 3; poll++) expect(await observe()).toMatchObject({ connections: 1 });
+  expect(read).toHaveBeenCalledTimes(1);
+  closeAll();
+  connect(worker);
+  expect(await observe()).toMatchObject({ connections: 1 });
+  closeAll();
+  expect(await observe()).toEqual({ state: 'drained' });
+  expect(read).toHaveBeenCalledTimes(3);
 });

@@ -1,0 +1,25 @@
+import { expect, test } from 'vitest';
+import { type DrainedRenderer, drainHandler } from '../../../../src/fleet/requests/drain.js';
+import { sleep } from '../../../../src/lib/io/clock.js';
+import { RenderStatusResponse, RenderWaitResponse } from '../../../../src/proto/generated/render.js';
+import { fleetStore } from '../support.js';
+
+test('a host whose first observation is slow says that it is working', async () => {
+  const { clock } = await fleetStore();
+  const renderer: DrainedRenderer = {
+    status: async () => RenderStatusResponse.fromPartial({}),
+    wait: async () => RenderWaitResponse.fromPartial({}),
+    accept: async () => [],
+    drainState: () => sleep(clock, 10_000).then(() => ({ state: 'drained' })),
+  };
+  const told: string[] = [];
+  const answer = drainHandler(renderer, clock)(
+    { hosts: '', addresses: ['a:1'] },
+    1,
+    new AbortController().signal,
+    async ({ state }) => void told.push(state),
+  );
+  await clock.advance(2_000);
+  expect(told).toEqual(['pending']);
+  expect(await clock.until(answer)).toMatchObject({ state: 'drained' });
+});
