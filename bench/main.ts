@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { etcdVersion } from '../test/support/peers.js';
 import { failures } from './cluster/failures.js';
 import { puts } from './cluster/puts.js';
+import { deployment } from './deployment/deployment.js';
 import { root, selected } from './distributions.js';
 import { fleet } from './fleet/fleet.js';
 import { footprint, shortRunsAgainstNode } from './footprint/footprint.js';
@@ -34,6 +35,7 @@ const PARTS: Readonly<Record<PartName, Scenario>> = {
   'bad-changes': badChanges,
   reloads: latency,
   'long-requests': longRequests,
+  deployment,
   kv,
   'large-reads': largeReads,
   footprint,

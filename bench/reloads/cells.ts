@@ -7,7 +7,7 @@ import type { RoundResult } from './latency/subject.js';
 
 const NOT_MEASURED = 'not measured';
 
-const milliseconds = (ms: number): string => `${format(ms)} ms`;
+export const milliseconds = (ms: number): string => `${format(ms)} ms`;
 
 /** Requests and times are those of all rounds together; the other figures are medians of the rounds. */
 export function reloadCells(rounds: readonly ReloadResult[]): readonly string[] {
@@ -48,10 +48,13 @@ export function latencyCells(
 }
 
 /** A sum, because a median would hide the failures of a single round. */
-function failuresCell(rounds: readonly LoadResult[]): string {
+export function failuresCell(rounds: readonly LoadResult[]): string {
   const requests = rounds.reduce((sum, round) => sum + round.requests, 0);
   const failures = rounds.flatMap((round) => round.failures);
-  const kinds = groupBy(failures, (failure) => failure.replace(/ 127\.0\.0\.1.*|\s+$/g, '') || 'no response');
+  const kinds = groupBy(
+    failures,
+    (failure) => failure.replace(/(?: 127\.0\.0\.1|\r\n).*|\s+$/gs, '') || 'no response',
+  );
   const details = [...kinds].map(([kind, { length }]) => `${length} × ${kind}`).join(', ');
   return `${failures.length} of ${format(requests)}${details === '' ? '' : ` (${details})`}`;
 }

@@ -51,11 +51,11 @@ export class ProcessGroup {
   }
 
   /** Stops the main process, then kills the rest of its group. */
-  async stop(): Promise<void> {
+  async stop(timeoutMs = STOP_TIMEOUT_MS): Promise<void> {
     if (this.running) {
       const exit = once(this.#child, 'exit');
       this.#child.kill('SIGTERM');
-      await withTimeout(STOP_TIMEOUT_MS, `the exit of ${this.#name}`, exit).catch(() => {});
+      await withTimeout(timeoutMs, `the exit of ${this.#name}`, exit).catch(() => {});
     }
     this.#signal('SIGKILL');
   }

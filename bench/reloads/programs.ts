@@ -79,6 +79,33 @@ async function writeConfdir(
   }
 }
 
+/** Writes conf.d and the templates into the directory of the service. */
+export async function configureConfetd(service: Service, files?: readonly RenderedFile[]): Promise<void> {
+  const { directory, kind, path } = service;
+  const name = kind.name.toLowerCase();
+  const paths = `config = "${path}", pid_file = "${directory}/${name}.pid", unit = ""`;
+  const more = name === 'nginx' ? `, log_file = "${directory}/error.log", options = "-p ${directory}"` : '';
+  await writeConfdir(service, () => [`service = { name = "${name}", ${paths}${more} }`], files);
+}
+
+/**
+ * Uses the commands of confd's quick start guide: a check of the new file, then a reload of the service. With `files`
+ * confd runs only what is necessary, one check and the signal.
+ */
+export async function configureConfd(service: Service, files?: readonly RenderedFile[]): Promise<void> {
+  const { directory, kind } = service;
+  const inDirectory = (command: string): string => JSON.stringify(`cd ${directory} && ${command}`);
+  const settings = (file: string): readonly string[] =>
+    file === kind.file
+      ? [
+          `check_cmd = ${inDirectory(kind.check.replace('FILE', '{{.src}}'))}`,
+          `reload_cmd = ${inDirectory(files === undefined ? kind.reload : kind.signal)}`,
+        ]
+      : // Another file can't be checked alone, so the whole configuration is checked when it is in place.
+        [`reload_cmd = ${inDirectory(`${kind.check.replace('FILE', kind.file)} && ${kind.signal}`)}`];
+  await writeConfdir(service, settings, files);
+}
+
 async function fill(endpoint: string, keys: ReadonlyMap<string, string>): Promise<void> {
   const client = await LoadClient.connect(endpoint);
   // A request has to fit into one window of HTTP/2, even if all values are certificates.
@@ -109,41 +136,24 @@ async function onEtcd(store: Server, renderer: Server | ProcessGroup): Promise<R
 const confetd: Program<RunningOnEtcd> = {
   name: 'confetd',
   async start(service, keys, files) {
-    const { directory, kind, path } = service;
-    const name = kind.name.toLowerCase();
-    const paths = `config = "${path}", pid_file = "${directory}/${name}.pid", unit = ""`;
-    const more = name === 'nginx' ? `, log_file = "${directory}/error.log", options = "-p ${directory}"` : '';
-    await writeConfdir(service, () => [`service = { name = "${name}", ${paths}${more} }`], files);
+    await configureConfetd(service, files);
     // Like confd, it begins to render when the store has all keys.
     let flag = '--no-render';
     const server = await Server.prepare('confetd', () => [flag]);
     await server.run();
     await fill(server.endpoint, keys);
     await server.stop();
-    flag = `--confdir=${directory}`;
+    flag = `--confdir=${service.directory}`;
     await server.run();
     return onEtcd(server, server);
   },
 };
 
-/**
- * confd, with the commands of its quick start guide: a check of the new file, then a reload of the service. With `files`
- * it runs only what is necessary, one check and the signal.
- */
 const confd = (name: string, run: (node: string) => [string, string[]]): Program<RunningOnEtcd> => ({
   name,
   async start(service, keys, files) {
-    const { directory, kind } = service;
-    const inDirectory = (command: string): string => JSON.stringify(`cd ${directory} && ${command}`);
-    const settings = (file: string): readonly string[] =>
-      file === kind.file
-        ? [
-            `check_cmd = ${inDirectory(kind.check.replace('FILE', '{{.src}}'))}`,
-            `reload_cmd = ${inDirectory(files === undefined ? kind.reload : kind.signal)}`,
-          ]
-        : // Another file can't be checked alone, so the whole configuration is checked when it is in place.
-          [`reload_cmd = ${inDirectory(`${kind.check.replace('FILE', kind.file)} && ${kind.signal}`)}`];
-    await writeConfdir(service, settings, files);
+    await configureConfd(service, files);
+    const { directory } = service;
     const server = await Server.start('etcd');
     await fill(server.endpoint, keys);
     const [command, args] = run(`http://${server.endpoint}`);
@@ -188,11 +198,17 @@ template {
   },
 });
 
-/** confetd and confd's last release. */
-export function confetdAndConfd(): readonly [Program<RunningOnEtcd>, Program<RunningOnEtcd>] {
+/** The path of confd's last release. */
+export function requireConfd(): string {
   const path = confdPath();
   if (path === undefined)
     throw new Error("confd 0.16.0 isn't in ~/.cache/confetd-peers/confd-0.16, and CONFD doesn't name it");
+  return path;
+}
+
+/** confetd and confd's last release. */
+export function confetdAndConfd(): readonly [Program<RunningOnEtcd>, Program<RunningOnEtcd>] {
+  const path = requireConfd();
   const run = (node: string): [string, string[]] => [path, ['-watch', '-backend', 'etcdv3', '-node', node]];
   return [confetd, confd(`confd ${programVersion(path)}`, run)];
 }
