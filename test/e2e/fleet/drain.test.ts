@@ -121,7 +121,7 @@ describe.skipIf(!peers('nginx', 'haproxy'))('--drain', () => {
     for (const [input, ...args] of [
       ['\ndel /web/a\n\n\n', 'txn'],
       ['', 'rollback', '/web/', `--revision=${header.revision}`],
-      [JSON.stringify({ b: server(b, true) }), 'apply', '--prefix=/web', '--prune', '-'],
+      [JSON.stringify({ '/web/b': server(b, true) }), 'apply', '--prefix=/web', '--prune', '-'],
     ]) {
       await daemon.confetctl('put', '--wait', '/web/a', server(a));
       const { result } = await a.hold(balancer);
