@@ -161,6 +161,22 @@ describe.skipIf(!peers('nginx', 'haproxy'))('--drain', () => {
     expect(await result).toBe('done');
   });
 
+  test('register also drains a server whose probe has removed its key', async () => {
+    const { balancer, a, b, daemon, begin } = await singleHost('nginx');
+    const probe = [`--probe-command=test ! -e ${join(balancer.directory, 'ill')}`, '--probe-interval=100ms'];
+    const register = begin('register', ...probe, '/web/b', server(b), '--', 'sleep', '3600');
+    await register.printedOnStderr(': registered');
+    await daemon.confetctl('del', '--drain', '/web/a');
+    const { result } = await b.hold(balancer);
+    await daemon.confetctl('put', '--wait', '/web/a', server(a));
+    writeFiles(balancer.directory, { ill: '' });
+    await register.printedOnStderr('removed because its probe fails');
+    register.signal('SIGTERM');
+    await register.printedOnStderr('nginx has 1 connection');
+    b.release();
+    expect([(await register.result).exitCode, await result]).toEqual([0, 'done']);
+  });
+
   test('register warns at its timeout, and stops its server', async () => {
     const { balancer, a, b, daemon, begin } = await singleHost('nginx');
     const flags = ['--drain-timeout=1s', '--drain=0s'];

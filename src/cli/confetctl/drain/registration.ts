@@ -14,7 +14,7 @@ const RENDER_TIMEOUT_MS = 15_000;
 
 export interface Removal {
   readonly key: string;
-  /** Undefined if the store didn't respond. */
+  /** Undefined if the store didn't respond, and 0 if the key was gone already. */
   readonly revision: number | undefined;
   /** Those of the server; empty if they aren't known. */
   readonly addresses: readonly string[];
@@ -41,7 +41,7 @@ export async function drainRemoved(
   if (signal.aborted) return;
   const result = problem === undefined ? 'drained' : `warning: not drained, so requests may fail: ${problem}`;
   await deps.stderr(`${printableLine(`${key}: ${result}`)}\n`);
-  if (problem !== undefined && revision !== undefined)
+  if (problem !== undefined && revision !== undefined && revision > 0)
     await Promise.all(globals.endpoints.map((endpoint) => waitUntilRendered(endpoint, revision)));
   const endMs = startMs + (problem === undefined ? minMs.drained : minMs.undrained);
   await sleep(deps.clock, endMs - deps.clock.monotonicMs(), signal);
@@ -72,6 +72,7 @@ async function tryToDrain(
     return "the value isn't a TCP address: name the server with --drain-address HOST:PORT";
   const fleet = await prepareRequest(await invocation.client(), 'drain', hosts);
   if (fleet.hosts.length === 0 && !fleet.isAlone) return NO_HOSTS;
-  const request = { hosts, revision, change: { keys: [key], since: revision }, addresses: [...addresses] };
+  const removal = revision > 0 && { revision, change: { keys: [key], since: revision } };
+  const request = { hosts, ...removal, addresses: [...addresses] };
   return whyUndrained(await requestDrain(invocation, fleet, request, { timeoutMs, signal }), timeoutMs);
 }

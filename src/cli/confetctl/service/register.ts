@@ -80,6 +80,7 @@ export const register = command({
 
     const report = (text: string): void => void deps.stderr(`${key}: ${text}\n`);
     const { clock, random } = deps;
+    const statuses = new Set<string>();
     const registration = new Registration(
       { key, value, ttl, check: probe && services.check(probe), checkIntervalMs: flags['probe-interval'] },
       {
@@ -87,7 +88,10 @@ export const register = command({
         leases: new ProcessLeases(services.process, random.uint32()),
         clock,
         random,
-        onChange: (state) => report(describeRegistration(state)),
+        onChange: (state) => {
+ statuses.add(state.status);
+ report(describeRegistration(state));
+},
       },
     );
     const exited = child?.exited ?? new Promise<ChildExit>(() => undefined);
@@ -96,7 +100,8 @@ export const register = command({
     const revision = await registration.remove(REMOVAL_TIMEOUT_MS);
     if (revision === undefined) report(describeFailedRemoval(registration.state));
     else report(revision === 0 ? 'there is no key to remove' : 'removed');
-    if (earlyExit === undefined && revision !== 0) {
+    // Requests may outlast a key that the probe or the lease has removed.
+    if (earlyExit === undefined && (revision !== 0 || statuses.has('registered'))) {
       const { hosts, drain, 'drain-timeout': timeoutMs } = flags;
       const minMs = { drained: origins.drain === 'default' ? 0 : drain, undrained: drain };
       const removal = { key, revision, addresses, hosts, timeoutMs, minMs, requestTimeoutMs };

@@ -3,6 +3,7 @@ import { plural, truncatedList } from '../../../lib/text/index.js';
 import type { Driver } from '../driver.js';
 import type { Host } from '../host.js';
 import type { ProcessLookup } from '../process/find.js';
+import { SHARE_PROCESSES, signOfHiddenProcess } from '../process/other-container.js';
 import type { ServiceSpec } from '../types.js';
 import { processesOfInstance } from './instance.js';
 import { SocketCounter } from './socket-counter.js';
@@ -53,8 +54,11 @@ export class DrainObserver {
     if (lookup.state === 'oneshot') throw new Unobservable(`confetd sees no process of ${lookup.unit.name}`);
     const main = lookup.state === 'running' ? lookup.main : undefined;
     const listProcesses = () => processesOfInstance(spec, main, this.#host);
-    if (main === undefined && (await listProcesses()).length === 0)
+    if (main === undefined && (await listProcesses()).length === 0) {
+      const sign = await signOfHiddenProcess(this.#host);
+      if (sign !== undefined) throw new Unobservable(`it seems not to run, but ${sign}: ${SHARE_PROCESSES}`);
       return { state: 'drained', reason: `${spec.name} isn't running` };
+    }
 
     const targets = await Targets.resolve(addresses, this.#resolver, signal);
     const {

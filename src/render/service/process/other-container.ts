@@ -27,8 +27,15 @@ export async function signOfOtherContainer(
   // A process that has reused the PID of a crashed service is younger than the file.
   if (named !== undefined && (await processes.ageMs(named)) > clock.wallMs() - writtenMs)
     return 'that process is older than the file';
-  const port = await portOfHiddenProcess(host);
-  return port === undefined ? undefined : `a process that confetd can't see listens on port ${port}`;
+  return signOfHiddenProcess(host);
+}
+
+/** Says what shows that confetd's container shares its network with processes that it can't see; undefined if nothing does. */
+export async function signOfHiddenProcess(host: Host): Promise<string | undefined> {
+  const port = (await host.processes.isContained()) ? await portOfHiddenProcess(host) : undefined;
+  // A listener that was closed during the search has no process either.
+  if (port === undefined || port !== (await portOfHiddenProcess(host))) return undefined;
+  return `a process that confetd can't see listens on port ${port}`;
 }
 
 /** The containers of a pod share their ports, whether or not they share their processes. */

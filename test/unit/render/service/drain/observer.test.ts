@@ -55,6 +55,18 @@ test('a worker that has outlived its master counts until it exits', async () => 
   expect(await observe()).toEqual({ state: 'drained', reason: "web isn't running" });
 });
 
+test("a load balancer that may run in another container of the pod doesn't count as stopped", async () => {
+  const { host, main, observe } = balancer();
+  host.kill(main.pid);
+  host.isContained = true;
+  expect(await observe()).toMatchObject({ state: 'drained' });
+  host.hiddenListeners.push({ protocol: 'tcp', address: '0.0.0.0', port: 8080, inode: 1 });
+  expect(await observe()).toMatchObject({
+    state: 'unobservable',
+    reason: expect.stringContaining('shareProcessNamespace'),
+  });
+});
+
 test("a counter replaces a worker's sockets only for the peers that it covers", async () => {
   const { host, main, connect, observe } = balancer();
   const worker = host.start('web', { parent: main.pid });
