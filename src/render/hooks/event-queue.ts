@@ -1,4 +1,4 @@
-import { type HookEvent, mergeEvents } from './event.js';
+import { coalesceEvents, type HookEvent } from './event.js';
 import type { Gap, HookBatch, HookInput } from './input.js';
 
 export interface QueueLimits {
@@ -104,7 +104,7 @@ export class EventQueue {
     for (const event of this.#events) {
       const older = last.get(event.key);
       last.delete(event.key);
-      last.set(event.key, older === undefined ? event : mergeEvents(older, event));
+      last.set(event.key, older === undefined ? event : coalesceEvents(older, event));
     }
     const { maxEvents, maxBytes, maxKeys } = this.#limits;
     let bytes = [...last.values()].reduce((sum, event) => sum + estimateBytes(event), 0);

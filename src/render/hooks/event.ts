@@ -18,6 +18,8 @@ export interface HookEvent {
   readonly createRevision?: number;
   /** A guard has held it back, so it comes after events of later revisions. */
   readonly isLate?: boolean;
+  /** If it stands for several changes that were waiting: the first of them. */
+  readonly first?: Pick<HookEvent, 'change' | 'modRevision'>;
 }
 
 /** What a put has done to a key that had the value `previous`, or didn't exist. */
@@ -30,8 +32,16 @@ export function changeOfPut(value: string, previous: string | undefined): HookEv
 export function mergeEvents(older: HookEvent, newer: HookEvent): HookEvent {
   const { previous } = older;
   if (newer.type === 'delete') return { ...newer, previous };
-  const isKnown = previous !== undefined || older.change === 'created';
+  const isKnown = previous !== undefined || (older.first ?? older).change === 'created';
   return { ...newer, previous, change: isKnown ? changeOfPut(newer.value, previous) : undefined };
+}
+
+/** Like {@link mergeEvents}, for two events that are waiting. No checkpoint may pass the older one before the result. */
+export function coalesceEvents(older: HookEvent, newer: HookEvent): HookEvent {
+  const { change, modRevision } = older.first ?? older;
+  // The checkpoint has passed a late event already.
+  const first = { change, modRevision: older.isLate || modRevision === 0 ? newer.modRevision : modRevision };
+  return { ...mergeEvents(older, newer), first };
 }
 
 /** The event for `JSON.stringify`. As in a file of keys, text that isn't UTF-8 is in `NAME_base64` instead of `NAME`. */

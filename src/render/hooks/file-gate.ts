@@ -2,7 +2,7 @@ import { type Backoff, backoffMs } from '../../lib/index.js';
 import { type Clock, type Log, sleep, unlessAborted } from '../../lib/io/index.js';
 import type { Hook } from '../confdir/index.js';
 import type { Checkpoint } from './checkpoints.js';
-import { type HookEvent, mergeEvents } from './event.js';
+import { coalesceEvents, type HookEvent } from './event.js';
 import { EventQueue } from './event-queue.js';
 import { type HookBatch, type HookInput, hasWork } from './input.js';
 import type { Intake } from './intake.js';
@@ -191,7 +191,7 @@ export class FileGate {
     for (const event of events) {
       const older = byKey.get(event.key);
       byKey.delete(event.key);
-      byKey.set(event.key, older === undefined ? event : mergeEvents(older, event));
+      byKey.set(event.key, older === undefined ? event : coalesceEvents(older, event));
     }
     this.#examined = {
       revision: Math.min(revision, queued.revision),

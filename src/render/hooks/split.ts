@@ -52,7 +52,7 @@ function isReplayable({ events }: HookInput, { guard }: Checkpoint): boolean {
 /** The checkpoint after each event but the last. */
 function checkpointsBetween({ events }: HookInput, last: Checkpoint): readonly Checkpoint[] {
   // An event may be later than its revision: see `ChangeBatch`.
-  const oldestFrom = events.map(({ modRevision }) => modRevision);
+  const oldestFrom = events.map((event) => (event.first ?? event).modRevision);
   for (let index = events.length - 2; index >= 0; index--)
     oldestFrom[index] = Math.min(oldestFrom[index] ?? 0, oldestFrom[index + 1] ?? 0);
   let partial: PartialRevision | undefined;
