@@ -9,7 +9,7 @@ const USAGE = `usage: npm run sim -- [--seed N | --seeds COUNT [--from N]] [--pr
   --seed N      replay one seed; with --trace every event is printed, one line each
   --seeds COUNT run that many seeds, from --from (default 1) on
   --profile     use this fault profile for all seeds, instead of the one that each seed selects; 'renderer' simulates
-                the renderer instead of a cluster
+                the renderer instead of a cluster, and 'hooks' the renderer with hooks
   --workers N   threads (default 2)
   --planted     plant each bug of planted/ in turn, and report which seed finds it
   --plant NAME  the same for one of them; can be repeated

@@ -9,8 +9,8 @@ import { WatchClient } from './clients/watch-client.js';
 import { randomBulkRequest } from './clients/workload.js';
 import { Nemesis } from './faults/nemesis.js';
 import { limitLogMemory } from './log-memory.js';
-import { RENDERER_PROFILE, runRendererSeed } from './renderer/run.js';
-import type { WorldOptions as RendererOptions } from './renderer/world.js';
+import { runRendererSeed } from './renderer/run.js';
+import { HOOKS_PROFILE, RENDERER_PROFILE, type WorldOptions as RendererOptions } from './renderer/world.js';
 import type { Result } from './result.js';
 import './long-entries.js';
 import { Fleet } from './fleet/fleet.js';
@@ -25,7 +25,8 @@ const BULK_CLIENTS = 1;
 
 /** Runs one seed from the first start to the last check. */
 export async function runSeed(seed: number, options: WorldOptions & RendererOptions = {}): Promise<Result> {
-  if (options.profile === RENDERER_PROFILE) return runRendererSeed(seed, options);
+  if (options.profile === RENDERER_PROFILE || options.profile === HOOKS_PROFILE)
+    return runRendererSeed(seed, options);
   const world = new World(seed, options);
   const onError = (error: unknown) =>
     world.violations.add(

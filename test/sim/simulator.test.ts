@@ -5,7 +5,7 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import { NIGHTLY, SEED } from '../support/nightly.js';
 import { FAILED_SEEDS } from './failed-seeds.js';
 import { PLANTED_BUGS } from './planted/all.js';
-import { INVARIANTS } from './renderer/check/invariants.js';
+import { HOOK_INVARIANTS, INVARIANTS } from './renderer/check/invariants.js';
 
 const SEEDS = NIGHTLY ? 200 : 40;
 /** New ones each night: add a seed that fails to failed-seeds.ts. */
@@ -26,7 +26,7 @@ const ROLLOUTS = NIGHTLY ? 60 : 4;
 const STALLS = NIGHTLY ? 60 : 4;
 const REPLACEMENTS = NIGHTLY ? 60 : 2;
 const RENDERER_SEEDS = NIGHTLY ? 10_000 : 300;
-const RENDERER_FROM = NIGHTLY ? SEED * RENDERER_SEEDS : 0;
+const HOOK_SEEDS = NIGHTLY ? 2_000 : 40;
 const TIMEOUT_MS = NIGHTLY ? 3_600_000 : 900_000;
 
 const run = promisify(execFile);
@@ -167,15 +167,19 @@ describe('a whole cluster under virtual time', () => {
 });
 
 describe('the renderer under virtual time', () => {
-  test(
-    `${RENDERER_SEEDS} seeds violate no invariant, and check each of them`,
-    async () => {
-      const seeds = ['--seeds', String(RENDERER_SEEDS), '--from', String(RENDERER_FROM)];
-      const { output, failed } = await simulate('--profile', 'renderer', ...seeds);
-      console.log(`seeds from ${RENDERER_FROM}: ${output.trim().split('\n').at(-1)}`);
+  test.each([
+    [RENDERER_SEEDS, 'renderer', INVARIANTS],
+    [HOOK_SEEDS, 'hooks', HOOK_INVARIANTS],
+  ])(
+    '%i seeds of the profile %s violate no invariant, and check each of them',
+    async (count, profile, invariants: readonly string[]) => {
+      const from = NIGHTLY ? SEED * count : 0;
+      const seeds = ['--seeds', String(count), '--from', String(from)];
+      const { output, failed } = await simulate('--profile', profile, ...seeds);
+      console.log(`seeds from ${from}: ${output.trim().split('\n').at(-1)}`);
       expect(failed, output).toBe(false);
       const [, checks = ''] = output.split('; checks: ');
-      expect(INVARIANTS.filter((name) => !new RegExp(`[1-9]\\d* ${name}`).test(checks))).toEqual([]);
+      expect(invariants.filter((name) => !new RegExp(`[1-9]\\d* ${name}`).test(checks))).toEqual([]);
     },
     TIMEOUT_MS,
   );

@@ -6,6 +6,7 @@ import {
   ignoreFailedSync,
   skipVoteSync,
 } from './durability.js';
+import { HOOK_BUGS } from './hooks.js';
 import { countStall, expireOnFollower } from './leases.js';
 import { abandonRemovedMember, catchUpOnlyInMemory, serveBeforeCatchingUp } from './membership.js';
 import type { PlantedBug } from './planted-bug.js';
@@ -49,4 +50,5 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   answerWithoutWaiting,
   exemptNewHosts,
   ...RENDERER_BUGS,
+  ...HOOK_BUGS,
 ];

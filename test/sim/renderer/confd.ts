@@ -164,27 +164,27 @@ function linesOf({ name, role, dest, hasCheck, settings }: FileConfig): readonly
   ];
 }
 
-/** Reads conf.d with confetd's own parser and recipes, so that the renderer gets only what a user could write. */
-export function toGeneration(confd: Confd): Generation {
-  const context = {
+/** Reads a file of conf.d with confetd's own parser and recipes, so that the renderer gets only what a user could write. */
+export function parseToml(name: string, text: string, recipes = new Recipes()) {
+  const parsed = parseFile(Buffer.from(text), {
+    name,
+    file: `/etc/confetd/conf.d/${name}.toml`,
     templates: TEMPLATES,
-    recipes: new Recipes(),
+    recipes,
     defaults: BUILT_IN_DEFAULTS,
     cwd: '/',
     env: {},
     prefix: undefined,
     prefixMode: 'replace',
     selection: 'paths',
-  } as const;
-  const resources = [...toToml(confd)].flatMap(([name, text]) => {
-    const parsed = parseFile(Buffer.from(text), {
-      ...context,
-      name,
-      file: `/etc/confetd/conf.d/${name}.toml`,
-    });
-    if (parsed.problems.length > 0) throw new Error(`${parsed.problems[0]?.message}, in:\n${text}`);
-    return parsed.resources;
   });
+  if (parsed.problems.length > 0) throw new Error(`${parsed.problems[0]?.message}, in:\n${text}`);
+  return parsed;
+}
+
+export function toGeneration(confd: Confd): Generation {
+  const recipes = new Recipes();
+  const resources = [...toToml(confd)].flatMap(([name, text]) => parseToml(name, text, recipes).resources);
   // No simulated content selects a role, and the search for one would take a sixth of the time.
   const withoutPatterns = mergeInstances(resources).map(({ roles, ...resource }) => ({
     ...resource,

@@ -3,6 +3,7 @@ import { withTimeout } from '../../../src/lib/io/clock.js';
 import { silentLog } from '../../../src/lib/io/log.js';
 import { QUIET_PERIOD_MS } from '../../../src/render/confdir/index.js';
 import { type OnceResult, type RenderDeps, Renderer, renderOnce } from '../../../src/render/engine/index.js';
+import type { HookSet } from '../../../src/render/hooks/index.js';
 import type { Resolver } from '../../../src/render/template/lookups.js';
 import { commandRunner } from './commands.js';
 import { TEMPLATES, toGeneration } from './confd.js';
@@ -29,6 +30,7 @@ export type Crash = 'kill' | 'power loss';
 export interface Daemon {
   readonly process: Process;
   readonly renderer: Renderer;
+  readonly hooks: HookSet | undefined;
   readonly slots: SimulatedSlots;
   phase: 'starting' | 'running' | 'stopping';
 }
@@ -57,7 +59,7 @@ export class Host {
     this.#dice = world.fork();
     this.#wrapDeps = wrapDeps;
     this.intervalMs = this.#dice.pick([0, 0, 600_000]);
-    this.hasState = this.#dice.chance(0.9);
+    this.hasState = this.#dice.chance(0.9) || world.hooks !== undefined;
     this.#oneShots = this.hasState ? this.#dice.pick([0, 0, 0, 0, 1]) : STATELESS_RUNS;
   }
 
@@ -130,13 +132,15 @@ export class Host {
     const { trace, keys } = this.#world;
     const process = this.#spawn('daemon');
     const slots = new SimulatedSlots(this.#world, process);
-    const renderer = new Renderer(keys.source(process.clock), this.#deps(process, slots), {
+    const [source, deps] = [keys.source(process.clock), this.#deps(process, slots)];
+    const renderer = new Renderer(source, deps, {
       templates: TEMPLATES,
       stateDirectory: STATE_DIRECTORY,
       intervalMs: this.intervalMs,
       onEvent: (event) => this.#world.checks.answers.onEvent(event),
     });
-    const daemon: Daemon = { process, renderer, slots, phase: 'starting' };
+    const hooks = this.#world.hooks?.start(process, renderer, source, deps);
+    const daemon: Daemon = { process, renderer, hooks, slots, phase: 'starting' };
     this.#daemon = daemon;
     const failures = this.#world.diskFaults.count;
     process
@@ -163,11 +167,12 @@ export class Host {
     });
   }
 
-  async #loadConfd({ process, renderer }: Daemon): Promise<void> {
+  async #loadConfd({ process, renderer, hooks }: Daemon): Promise<void> {
     const { confd, destinations, checks, trace, clock, diskFaults } = this.#world;
     trace.add('host', 'loads conf.d');
     checks.rejections.onInput();
     checks.rates.onStimulus();
+    hooks?.setHooks(this.#world.hooks?.definitions ?? []).catch(this.#world.onError);
     const failures = diskFaults.count;
     try {
       await process.call('setGeneration', () => renderer.setGeneration(toGeneration(confd)));
@@ -238,13 +243,14 @@ export class Host {
       this.#interrupt.abort();
     }
     if (daemon === undefined) return;
-    const { process, renderer } = daemon;
+    const { process, renderer, hooks } = daemon;
     daemon.phase = 'stopping';
     await process.drainRequests();
     this.#world.trace.add('host', `shuts down, with ${reloadTimeoutMs} ms for reloads`);
     this.#world.checks.files.onFailure();
     const shutdown = process.call('shutdown', () => renderer.shutdown(reloadTimeoutMs));
-    await withTimeout(process.clock, MAX_SHUTDOWN_MS, shutdown);
+    const closed = hooks && Promise.all([shutdown, hooks.close(reloadTimeoutMs)]);
+    await withTimeout<unknown>(process.clock, MAX_SHUTDOWN_MS, closed ?? shutdown);
     await process.clock.yield();
     this.#world.checks.answers.onShutdown(daemon);
     this.#exit(process);

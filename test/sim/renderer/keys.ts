@@ -4,13 +4,18 @@ import type { Change, Pair, Source, SourceListener } from '../../../src/render/b
 import { inSubtrees } from '../../../src/render/backends/subtree.js';
 import type { World } from './world.js';
 
+const ORIGIN = 'c1';
+
 /** The store, with every revision that it has had. */
 export class Keys {
   readonly #world: World;
   readonly #revisions: ReadonlyMap<string, Pair>[] = [new Map()];
   /** Each subscription's reaction to a new revision, or to a change of `isReachable`. */
   readonly #subscribers = new Set<() => void>();
+  readonly #changes: { readonly key: string; readonly revision: number }[] = [];
   #isReachable = true;
+  /** No hook can resume before this revision. */
+  #compacted = 0;
   /** The newest revision that has been delivered as a snapshot, which doesn't tell the revisions before it apart. */
   snapshotRevision = 0;
 
@@ -31,6 +36,16 @@ export class Keys {
     return this.#revisions[revision]?.get(key) !== this.#revisions[revision - 1]?.get(key);
   }
 
+  /** The puts and deletions of these revisions, in order. */
+  changes(from: number, to: number): readonly { readonly key: string; readonly revision: number }[] {
+    return this.#changes.filter(({ revision }) => from <= revision && revision <= to);
+  }
+
+  compact(): void {
+    this.#compacted = this.revision;
+    this.#world.trace.add('keys', `compacted at revision ${this.revision}`);
+  }
+
   /** Commits one revision, and returns it. Undefined deletes a key. */
   put(values: Readonly<Record<string, string | undefined>>): number {
     const pairs = new Map(this.#revisions.at(-1));
@@ -40,6 +55,8 @@ export class Keys {
       else pairs.set(key, { key, value, modRevision });
     }
     this.#revisions.push(pairs);
+    for (const key of Object.keys(values))
+      if (this.isPut(key, modRevision)) this.#changes.push({ key, revision: modRevision });
     this.#world.checks.rejections.onInput();
     const changes = Object.entries(values).map(([key, value]) => `${key}=${value ?? '(deleted)'}`);
     this.#world.trace.add('keys', `revision ${modRevision}: ${changes.join(' ')}`);
@@ -56,6 +73,7 @@ export class Keys {
   source(clock: Clock): Source {
     return {
       name: 'simulated',
+      canResume: true,
       load: async (subtrees) => {
         await sleep(clock, this.#world.latencyMs());
         if (!this.#isReachable) throw new ConfetdError('source', 'the store is unreachable');
@@ -78,15 +96,15 @@ export class Keys {
     return [...(this.#revisions[revision]?.values() ?? [])].filter(({ key }) => inSubtrees(subtrees, key));
   }
 
-  #snapshot(subtrees: readonly string[]) {
-    const { revision } = this;
+  #snapshot(subtrees: readonly string[], revision = this.revision) {
     const pairs = this.#pairs(subtrees, revision).sort((a, b) => (a.key < b.key ? -1 : 1));
-    return { origin: 'c1', revision, pairs };
+    return { origin: ORIGIN, revision, pairs };
   }
 
   /** Returns a function that brings a listener up to date. After an outage, it may get a snapshot instead of changes. */
   #deliveries(subtrees: readonly string[], listener: SourceListener): () => void {
     const dice = this.#world.fork();
+    const hook = listener.resumeFrom && this.#world.hooks?.checkOf(subtrees);
     let delivered: number | undefined;
     let isConnected: boolean | undefined;
     return () => {
@@ -97,24 +115,38 @@ export class Keys {
         if (dice.chance(0.3)) delivered = undefined;
       }
       const { revision } = this;
-      const from = delivered;
+      let from = delivered;
       if (!isConnected || from === revision) return;
       delivered = revision;
-      if (from === undefined) {
-        this.snapshotRevision = revision;
-        listener.snapshot(this.#snapshot(subtrees));
+      hook?.onReceived(revision);
+      if (from === undefined || (hook !== undefined && from < this.#compacted)) {
+        const position = listener.resumeFrom?.();
+        const canResume = position?.origin === ORIGIN && position.revision >= this.#compacted;
+        from = canResume ? position.revision : revision;
+        if (hook === undefined) this.snapshotRevision = revision;
+        else
+          this.#world.trace.add(hook.hook.kind, `has revision ${position?.revision}, and starts at ${from}`);
+        if (!canResume) hook?.onSnapshot(revision, position === undefined);
+        listener.snapshot({
+          ...this.#snapshot(subtrees, from),
+          ...(canResume && { currentRevision: revision }),
+        });
         listener.newest?.(revision);
-        return;
+        if (from === revision) return;
       }
-      const changes: Change[] = [];
-      for (let modRevision = from + 1; modRevision <= revision; modRevision++) {
-        for (const pair of this.#pairs(subtrees, modRevision))
-          if (pair.modRevision === modRevision) changes.push({ type: 'put', pair });
-        for (const { key } of this.#pairs(subtrees, modRevision - 1))
-          if (this.value(key, modRevision) === undefined) changes.push({ type: 'delete', key, modRevision });
-      }
-      this.#world.checks.rejections.onInput();
-      listener.changes({ revision, changes, committedAtMs: undefined });
+      if (hook === undefined) this.#world.checks.rejections.onInput();
+      listener.changes({ revision, changes: this.#changesAfter(subtrees, from), committedAtMs: undefined });
     };
+  }
+
+  #changesAfter(subtrees: readonly string[], from: number): readonly Change[] {
+    const changes: Change[] = [];
+    for (let modRevision = from + 1; modRevision <= this.revision; modRevision++) {
+      for (const pair of this.#pairs(subtrees, modRevision))
+        if (pair.modRevision === modRevision) changes.push({ type: 'put', pair });
+      for (const { key } of this.#pairs(subtrees, modRevision - 1))
+        if (this.value(key, modRevision) === undefined) changes.push({ type: 'delete', key, modRevision });
+    }
+    return changes;
   }
 }

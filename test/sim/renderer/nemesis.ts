@@ -60,6 +60,7 @@ export class Nemesis {
     for (let action = 0; action < ACTIONS; action++) {
       await sleep(clock, dice.duration(1, dice.chance(0.05) ? 600_000 : 10_000));
       checks.rates.onStimulus();
+      this.#world.hooks?.disturb();
       if (kinds.length > 0 && dice.chance(0.45)) {
         const kind = dice.pick(kinds);
         faults[kind] = (faults[kind] ?? 0) + 1;
@@ -83,6 +84,7 @@ export class Nemesis {
     world.isSandboxWrong = false;
     world.shortageRate = 0;
     host.heal();
+    world.hooks?.heal();
     world.diskFaults.heal();
     keys.setReachable(true);
     world.areRolloutsPaused = false;

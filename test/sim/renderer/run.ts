@@ -3,8 +3,6 @@ import { LivenessCheck } from './check/liveness-check.js';
 import { Nemesis } from './nemesis.js';
 import { World, type WorldOptions } from './world.js';
 
-export const RENDERER_PROFILE = 'renderer';
-
 /** Longer than any run takes; a run that isn't finished by then hangs. */
 const MAX_RUN_MS = 24 * 3_600_000;
 
@@ -25,7 +23,7 @@ export async function runRendererSeed(seed: number, options: WorldOptions = {}):
   process.off('unhandledRejection', onError);
   return {
     seed,
-    profile: RENDERER_PROFILE,
+    profile: world.profile,
     violation: violations.first,
     hash: trace.hash,
     virtualMs: clock.monotonicMs(),

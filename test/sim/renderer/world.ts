@@ -16,6 +16,7 @@ import { BROKEN_TEMPLATE, BUSY_PORT, SHARED_KEY } from './content.js';
 import { Dice } from './dice.js';
 import { Disk, type Writer } from './disk.js';
 import { DiskFaults } from './files.js';
+import { Hooks } from './hooks/hooks.js';
 import { type DepsWrapper, Host } from './host.js';
 import { Keys } from './keys.js';
 import { ManagedFile } from './managed-file.js';
@@ -24,19 +25,27 @@ import { Program } from './program.js';
 import { SANDBOXES } from './sandbox.js';
 import { SimulatedService } from './service.js';
 
+export const RENDERER_PROFILE = 'renderer';
+/** The same, with hooks. They share the disk and the crashes with the files, so a seed has another schedule. */
+export const HOOKS_PROFILE = 'hooks';
+
 export interface WorldOptions extends TraceOptions {
+  readonly profile?: string | undefined;
   readonly wrapDeps?: DepsWrapper | undefined;
 }
 
 /** Everything that belongs to one run: a host with confetd, its disk and its programs, and the keys. */
 export class World {
+  readonly profile: string;
   readonly clock = new VirtualClock();
   readonly trace: Trace;
   readonly violations: Violations;
   readonly totals: Record<string, number> = {};
   readonly faults: Record<string, number> = {};
   /** How often each invariant has been checked. */
-  readonly checked = Object.fromEntries(INVARIANTS.map((name) => [name, 0])) as Record<Invariant, number>;
+  readonly checked = Object.fromEntries(INVARIANTS.map((name) => [name, 0])) as Partial<
+    Record<Invariant, number>
+  >;
   readonly disk: Disk;
   readonly diskFaults = new DiskFaults();
   readonly keys = new Keys(this);
@@ -46,6 +55,7 @@ export class World {
   readonly services: readonly SimulatedService[];
   readonly destinations: readonly ManagedFile[];
   readonly host: Host;
+  readonly hooks: Hooks | undefined;
   readonly otherAdmin: OtherAdmin;
   readonly sandbox: (typeof SANDBOXES)[number];
   readonly checks = {
@@ -70,15 +80,17 @@ export class World {
   readonly #slowShare: number;
 
   constructor(seed: number, options: WorldOptions) {
+    this.profile = options.profile ?? RENDERER_PROFILE;
     this.#dice = new Dice(seed);
     this.#latencies = this.fork();
     this.#slowShare = this.#dice.pick([0, 0.1, 0.5]);
     this.trace = new Trace(this.clock, options);
     this.violations = new Violations(this.trace);
     this.sandbox = this.#dice.pick(SANDBOXES);
-    this.trace.add('sim', `seed ${seed}, profile renderer, the sandbox is ${this.sandbox}`);
+    this.trace.add('sim', `seed ${seed}, profile ${this.profile}, the sandbox is ${this.sandbox}`);
     this.otherAdmin = new OtherAdmin(this);
     this.disk = new Disk(this);
+    this.hooks = this.profile === HOOKS_PROFILE ? new Hooks(this) : undefined;
     this.host = new Host(this, options.wrapDeps);
     const confd = randomConfd(this.fork());
     this.#confd = confd;
@@ -129,7 +141,7 @@ export class World {
 
   /** Counts a check that applies, and records a violation unless the invariant holds. */
   check(invariant: Invariant, holds: boolean, detail: string): void {
-    this.checked[invariant]++;
+    this.checked[invariant] = (this.checked[invariant] ?? 0) + 1;
     if (!holds) this.violations.add(invariant, detail);
   }
 
@@ -174,6 +186,7 @@ export class World {
     const file = this.destinations.find(({ dest }) => dest === path);
     const text = file && this.disk.text(path);
     if (file === undefined || text === file.text) return;
+    for (const check of this.hooks?.checks ?? []) check.observe(file);
     const before = file.text;
     file.text = text;
     this.trace.add('file', `${path} by ${writer}: ${text ?? '(removed)'}`);

@@ -120,6 +120,7 @@ export class AnswerCheck {
     const world = this.#world;
     const { clock, keys, destinations, trace } = world;
     const askedAtMs = clock.monotonicMs();
+    world.hooks?.wait(revision).catch(world.onError);
     const hadSettled = renderer.status().resources.filter(({ status }) => (status?.appliedRevision ?? 0) > 0);
     const isChanged = (key: string) => keys.value(key, revision) !== keys.value(key, revision - 1);
     const isStable = (file: ManagedFile) => !file.isMoving && file.movedAtMs < askedAtMs;

@@ -40,4 +40,21 @@ export const INVARIANTS = [
   'staged files are removed',
 ] as const;
 
-export type Invariant = (typeof INVARIANTS)[number];
+/** Those of hooks, which only the profile `hooks` has. */
+export const HOOK_INVARIANTS = [
+  'one run of a hook at a time',
+  'a hook gets only puts that have happened',
+  'a hook gets only deletions that have happened',
+  'a put that changes nothing runs no hook',
+  'previous and change are true',
+  'previous is what the hook has got last',
+  'a hook gets the changes of a key in order',
+  'after_files gets only what the files have applied',
+  'a hook keeps its position',
+  'an up-to-date hook has got every change',
+  'a successful wait means that the hook has run',
+  'a hook recovers',
+  "a hook's picture equals the keys",
+] as const;
+
+export type Invariant = (typeof INVARIANTS)[number] | (typeof HOOK_INVARIANTS)[number];

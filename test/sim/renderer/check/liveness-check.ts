@@ -39,9 +39,10 @@ export class LivenessCheck {
   }
 
   async run(): Promise<void> {
-    const { confd, host } = this.#world;
+    const { confd, host, hooks } = this.#world;
     if (!host.hasState) return this.#runOnce();
     await this.#recover();
+    if (hooks !== undefined) await hooks.recover();
     for (const { role, program = '' } of confd.files) {
       if (role === 'crt') await this.#renewCertificate(program);
       if (role === 'main') await this.#addNeededFile(program);
@@ -50,6 +51,7 @@ export class LivenessCheck {
     await this.#rotateLogs();
     await this.#restart();
     await this.#askAboutEdit();
+    if (hooks !== undefined) await hooks.recover();
     await host.restart(10_000);
   }
 

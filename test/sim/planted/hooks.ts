@@ -1,0 +1,28 @@
+import { Progress } from '../../../src/render/engine/status/progress.js';
+import { Backlog } from '../../../src/render/hooks/backlog.js';
+import { CheckpointFile } from '../../../src/render/hooks/checkpoints.js';
+import { wrap } from '../wrap.js';
+import type { PlantedBug } from './planted-bug.js';
+
+const OF_HOOKS = { profile: 'hooks', seeds: 100 };
+
+const dropFailedRun: PlantedBug = {
+  ...OF_HOOKS,
+  name: 'drop the changes of a failed run',
+  plant: () => wrap(Backlog.prototype, 'rollBack', () => Backlog.prototype.commit),
+};
+
+const forgetPosition: PlantedBug = {
+  ...OF_HOOKS,
+  name: 'forget the position of a hook',
+  plant: () => wrap(CheckpointFile.prototype, 'save', () => () => Promise.resolve()),
+};
+
+const ignoreFiles: PlantedBug = {
+  ...OF_HOOKS,
+  name: 'run a hook before its files',
+  plant: () =>
+    wrap(Progress.prototype, 'verdict', () => () => Promise.resolve({ is: 'applied', revision: 0 })),
+};
+
+export const HOOK_BUGS: readonly PlantedBug[] = [dropFailedRun, forgetPosition, ignoreFiles];

@@ -1,0 +1,305 @@
+import type { HookState } from '../../../../src/render/hooks/index.js';
+import { parse, SHARED_KEY } from '../content.js';
+import type { SimulatedHook } from '../hooks/hook.js';
+import type { ManagedFile, Text } from '../managed-file.js';
+import type { World } from '../world.js';
+
+/** A line of a command's input, or an object in a request. */
+export interface ReceivedEvent {
+  readonly type: 'put' | 'delete';
+  readonly change?: string;
+  readonly key: string;
+  readonly value?: string;
+  readonly previous?: string;
+  readonly modRevision: number;
+}
+
+/** The input of one run. */
+export interface Received {
+  readonly events: readonly ReceivedEvent[];
+  /** Set if it says that changes up to this revision may be missing. */
+  readonly gapRevision: number | undefined;
+}
+
+const idOf = (key: string, revision: number): string => `${key}@${revision}`;
+
+/** Compares what one hook receives with what has happened to the keys and the files. */
+export class HookCheck {
+  readonly hook: SimulatedHook;
+  readonly #world: World;
+  /** The keys as the receiver knows them. */
+  #picture = new Map<string, string | undefined>();
+  /** The changes that it has processed, or that an operator has skipped, and the newest one of each key. */
+  readonly #settled = new Set<string>();
+  readonly #newest = new Map<string, number>();
+  /** The keys of which an operator has skipped a change, and the revision of the last one. */
+  readonly #skipped = new Map<string, number>();
+  /** No change up to here is due: the hook was new, or it has been told of a gap. */
+  #floor = 0;
+  /** The changes up to here can't be read from the source any more. */
+  #lostThrough = 0;
+  /** The revision that the source has delivered in this process. */
+  #received = 0;
+  /** Whether the hook has been shown as started, so that it may not start anew. */
+  #isEstablished = false;
+  /** The failed file operations before the hook's first start. */
+  #diskFailures = 0;
+  /** The last event of each key in a successful run of this process, and the first run since the last success. */
+  readonly #last = new Map<string, ReceivedEvent>();
+  #attempted: Received | undefined;
+  #isRunning = false;
+  /** The contents of each file that count as applied, besides those that its program has loaded. */
+  readonly #applied = new Map<ManagedFile, Set<Text>>();
+
+  constructor(world: World, hook: SimulatedHook) {
+    this.#world = world;
+    this.hook = hook;
+  }
+
+  get hasReceivedAll(): boolean {
+    return this.#received === this.#world.keys.revision;
+  }
+
+  onDaemon(): void {
+    this.#last.clear();
+    this.#attempted = undefined;
+    this.#isRunning = false;
+    this.#received = 0;
+  }
+
+  /** The source gives the hook a snapshot, because it has no position, or because its position is of no use. */
+  onSnapshot(revision: number, isNew: boolean): void {
+    this.#last.clear();
+    if (!isNew) {
+      this.#lostThrough = revision;
+      return;
+    }
+    this.#check('a hook keeps its position', !this.#isEstablished, `starts anew at revision ${revision}`);
+    this.#diskFailures = this.#world.diskFaults.count;
+    this.#floor = revision;
+    this.#reread();
+  }
+
+  onReceived(revision: number): void {
+    this.#received = revision;
+  }
+
+  onState({ is }: HookState): void {
+    // The log says if the first position can't be saved.
+    this.#isEstablished ||= is === 'Idle' && this.#world.diskFaults.count === this.#diskFailures;
+    for (const file of this.#world.destinations) this.observe(file);
+  }
+
+  /** Remembers the content of a file if a wait for it may succeed. */
+  observe(file: ManagedFile): void {
+    const { program, text, isUnproven, believed } = file;
+    const needsNoLoad = program?.kind === 'none' || program?.state !== 'running' || isUnproven;
+    if ((needsNoLoad && !this.#world.checks.files.isUnverified(file)) || believed.has(text))
+      this.#applied.set(file, (this.#applied.get(file) ?? new Set()).add(text));
+  }
+
+  /** Checks the input of a run. The returned function takes note of its end. */
+  beginRun(input: Received): (hasSucceeded: boolean) => void {
+    const { events, gapRevision } = input;
+    const described = events.map(describeEvent).concat(gapRevision ? `gap ${gapRevision}` : []);
+    this.#world.trace.add(this.hook.kind, `gets ${described.join(', ')}`);
+    this.#check('one run of a hook at a time', !this.#isRunning, 'runs twice');
+    this.#isRunning = true;
+    this.#attempted ??= input;
+    const last = new Map(this.#last);
+    const earlier = new Set<string>();
+    for (const event of events) {
+      this.#checkTruth(event);
+      this.#checkOrder(event, last.get(event.key), earlier);
+      if (this.hook.afterFiles) this.#checkFiles(event);
+      last.set(event.key, event);
+      earlier.add(idOf(event.key, event.modRevision));
+    }
+    return (hasSucceeded) => {
+      this.#isRunning = false;
+      if (!hasSucceeded) return;
+      this.#attempted = undefined;
+      for (const event of events) this.#last.set(event.key, event);
+    };
+  }
+
+  /** The receiver has done its work, whether or not confetd learns of it. */
+  onProcessed({ events, gapRevision }: Received): void {
+    for (const { key, value, modRevision } of events) {
+      this.#picture.set(key, value);
+      this.#settle(key, modRevision);
+    }
+    if (gapRevision === undefined) return;
+    this.#world.count('gaps');
+    this.#floor = Math.max(this.#floor, gapRevision);
+    this.#reread();
+  }
+
+  /** An operator accepts the hook, which skips its first failed run, or changes that its files have rejected. */
+  onAccept({ is }: HookState): void {
+    const { keys } = this.#world;
+    const skip = (key: string, revision: number): void => {
+      this.#settle(key, revision);
+      this.#skipped.set(key, Math.max(revision, this.#skipped.get(key) ?? 0));
+    };
+    if (is === 'Failed' || is === 'Refused') {
+      const { events = [], gapRevision = 0 } = this.#attempted ?? {};
+      this.#attempted = undefined;
+      for (const { key, modRevision } of events) skip(key, modRevision);
+      this.#floor = Math.max(this.#floor, gapRevision);
+      if (gapRevision > 0) this.#reread();
+    } else if (this.hook.afterFiles && (is === 'Held' || is === 'Disconnected'))
+      for (const { key, revision } of keys.changes(0, this.#received))
+        if (revision > (this.#newest.get(key) ?? 0)) skip(key, revision);
+  }
+
+  onWait(from: number, to: number): void {
+    const missing = this.#missing(from, to);
+    const detail = `lacks ${missing.join(' ')} after a wait for revision ${to}`;
+    this.#check('a successful wait means that the hook has run', missing.length === 0, detail);
+  }
+
+  onUpToDate(): void {
+    const missing = this.#missing(0, this.#received);
+    this.#check(
+      'an up-to-date hook has got every change',
+      missing.length === 0,
+      `lacks ${missing.join(' ')}`,
+    );
+  }
+
+  /** `reason` is why the hook isn't up to date, or ''. */
+  onRecovered(reason: string): void {
+    const { keys } = this.#world;
+    this.#check('a hook recovers', reason === '' && this.hasReceivedAll, `is behind: ${reason}`);
+    const wrong = this.#keys().filter(
+      (key) => this.#picture.get(key) !== keys.value(key) && !this.#skipped.has(key),
+    );
+    const detail = wrong.map((key) => `knows ${key} as ${this.#picture.get(key)}`).join(', ');
+    this.#check("a hook's picture equals the keys", wrong.length === 0, detail);
+  }
+
+  #checkTruth(event: ReceivedEvent): void {
+    const { keys } = this.#world;
+    const { type, change, key, value, previous, modRevision } = event;
+    const detail = `gets ${describeEvent(event)}`;
+    // A snapshot reveals neither when a key was deleted, nor after a restart what its value was.
+    const isFromSnapshot = modRevision <= this.#lostThrough;
+    const before = Array.from({ length: modRevision }, (_, revision) => keys.value(key, revision));
+    const isDated = keys.isPut(key, modRevision) || (type === 'delete' && isFromSnapshot);
+    const hasHappened = this.hook.reads(key) && isDated && keys.value(key, modRevision) === value;
+    if (type === 'put') this.#check('a hook gets only puts that have happened', hasHappened, detail);
+    else
+      this.#check(
+        'a hook gets only deletions that have happened',
+        hasHappened && before.some(Boolean),
+        detail,
+      );
+    if (change === undefined && isFromSnapshot) return;
+    const isPrevious =
+      this.hook.afterFiles || this.#mayHold ? before.includes(previous) : before.at(-1) === previous;
+    const ofPut = previous === value ? 'unchanged' : 'changed';
+    const expected = { delete: 'deleted', put: previous === undefined ? 'created' : ofPut }[type];
+    // A change that is merged with one from a snapshot has an unknown past, too.
+    const isUnknown = change === undefined && previous === undefined && this.#lostThrough > 0;
+    this.#check('previous and change are true', isUnknown || (isPrevious && change === expected), detail);
+    if (!this.hook.runsOnUnchanged && !this.hook.afterFiles)
+      this.#check('a put that changes nothing runs no hook', change !== 'unchanged', detail);
+  }
+
+  /** `earlier` are the changes before it in the same run. */
+  #checkOrder(event: ReceivedEvent, last: ReceivedEvent | undefined, earlier: ReadonlySet<string>): void {
+    const { key, previous, modRevision } = event;
+    const detail = `gets ${describeEvent(event)} after ${last ? describeEvent(last) : 'no other'}`;
+    const passed = this.#missing(this.#lostThrough + 1, modRevision - 1, key).filter(
+      (id) => !earlier.has(id),
+    );
+    const isInOrder = modRevision > (last?.modRevision ?? 0) && (this.hook.afterFiles || passed.length === 0);
+    this.#check(
+      'a hook gets the changes of a key in order',
+      isInOrder,
+      `${detail}, without ${passed.join(' ')}`,
+    );
+    if (last === undefined || last.modRevision < Math.max(this.#skipped.get(key) ?? 0, this.#lostThrough))
+      return;
+    this.#check('previous is what the hook has got last', previous === last.value, detail);
+  }
+
+  #checkFiles(event: ReceivedEvent): void {
+    const { keys, destinations } = this.#world;
+    const { key, value, modRevision } = event;
+    const revisions = Array.from({ length: keys.revision - modRevision + 1 }, (_, at) => modRevision + at);
+    for (const file of destinations) {
+      // A template that misses its own key doesn't get to the shared one.
+      const readsShared = !file.isItem && revisions.every((one) => keys.value(file.key, one) !== undefined);
+      const reads = key === SHARED_KEY ? readsShared : key === file.key;
+      // The file of a deleted item may stay.
+      if (!reads || file.movedAtMs >= 0 || (file.isItem && value === undefined)) continue;
+      this.observe(file);
+      const texts = [...file.everLoaded, ...(this.#applied.get(file) ?? [])];
+      const values = texts.flatMap((text) => parse(text)?.[key === SHARED_KEY ? 'shared' : 'own'] ?? []);
+      const detail = `gets ${describeEvent(event)}, but ${file.dest} is ${file.text}, and ${file.loaded} is loaded`;
+      this.#check('after_files gets only what the files have applied', values.includes(value ?? ''), detail);
+    }
+  }
+
+  /** The changes of these revisions that the hook should get, and hasn't. */
+  #missing(from: number, to: number, onlyKey?: string): readonly string[] {
+    const { keys } = this.#world;
+    const { hook } = this;
+    const isDue = (key: string, revision: number): boolean => {
+      const [value, previous] = [keys.value(key, revision), keys.value(key, revision - 1)];
+      if (value === previous && !hook.runsOnUnchanged) return false;
+      if (hook.afterFiles && (this.#newest.get(key) ?? 0) > revision) return false;
+      if (!this.#mayHold || (value !== undefined && previous !== undefined)) return true;
+      // A key that returns cancels its held deletion, and with the value that it had, the hook doesn't run.
+      const own = keys.changes(0, keys.revision).filter((change) => change.key === key);
+      const at = own.findIndex((change) => change.revision === revision);
+      if (value === undefined) return at === own.length - 1;
+      const wasLost = (own[at - 1]?.revision ?? Number.POSITIVE_INFINITY) <= this.#lostThrough;
+      return !wasLost && keys.value(key, own[at - 2]?.revision ?? 0) !== value;
+    };
+    return keys
+      .changes(Math.max(from, this.#floor + 1), to)
+      .filter(({ key }) => (onlyKey ?? key) === key && hook.reads(key))
+      .filter(({ key, revision }) => !this.#settled.has(idOf(key, revision)) && isDue(key, revision))
+      .map(({ key, revision }) => idOf(key, revision));
+  }
+
+  /** Whether a guard may have held deletions back. */
+  get #mayHold(): boolean {
+    return (this.hook.minEntries ?? 0) > 0 || this.#lostThrough > 0;
+  }
+
+  #settle(key: string, revision: number): void {
+    this.#settled.add(idOf(key, revision));
+    this.#newest.set(key, Math.max(revision, this.#newest.get(key) ?? 0));
+  }
+
+  /** All keys of the hook that have ever existed. */
+  #keys(): readonly string[] {
+    const { keys } = this.#world;
+    return [...new Set(keys.changes(0, keys.revision).map(({ key }) => key))].filter((key) =>
+      this.hook.reads(key),
+    );
+  }
+
+  #reread(): void {
+    this.#picture = new Map(this.#keys().map((key) => [key, this.#world.keys.value(key)]));
+  }
+
+  #check(invariant: Parameters<World['check']>[0], holds: boolean, detail: string): void {
+    this.#world.check(invariant, holds, `the ${this.hook.kind} ${detail}`);
+  }
+}
+
+function describeEvent({
+  type,
+  change = type,
+  key,
+  value = '',
+  previous = '',
+  modRevision,
+}: ReceivedEvent): string {
+  return `${idOf(key, modRevision)} ${change} ${previous}>${value}`;
+}

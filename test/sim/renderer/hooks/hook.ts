@@ -1,0 +1,66 @@
+import type { Hook } from '../../../../src/render/confdir/types.js';
+import { parseToml } from '../confd.js';
+import type { Dice } from '../dice.js';
+
+/** Entries of `keys`, and the keys that they select. */
+const SELECTIONS: readonly (readonly [readonly string[], RegExp])[] = [
+  [[], /^$/],
+  [['/files'], /^\/files\//],
+  [['/sites', '/shared'], /^\/(sites\/|shared$)/],
+  [['/files', '/sites', '/shared'], /^\/(files\/|sites\/|shared$)/],
+  [['/files/?', '/sites/s[12]'], /^\/(files\/.|sites\/s[12])$/],
+];
+
+/** `refusing`: a webhook is answered with 400. `hanging`: it may process its input, but doesn't answer. */
+export const RECEIVER_FAULTS = ['failing', 'flaky', 'hanging', 'refusing'] as const;
+
+/** One `[[hook]]`, and the state of its command or of the receiver of its requests. */
+export class SimulatedHook {
+  readonly kind: 'command' | 'webhook';
+  /** A directory that only this hook reads. */
+  readonly directory: string;
+  readonly afterFiles: boolean;
+  readonly runsOnUnchanged: boolean;
+  readonly minEntries: number | undefined;
+  fault: (typeof RECEIVER_FAULTS)[number] | undefined;
+  readonly #selection: (typeof SELECTIONS)[number];
+  #definition: Hook;
+
+  constructor(kind: SimulatedHook['kind'], dice: Dice) {
+    this.kind = kind;
+    this.directory = `/jobs/${kind}`;
+    this.afterFiles = dice.chance(0.4);
+    this.runsOnUnchanged = dice.chance(0.3);
+    this.minEntries = dice.pick([undefined, undefined, undefined, 0, 2, 4]);
+    this.#selection = dice.pick(SELECTIONS);
+    this.#definition = this.#draw(dice);
+  }
+
+  get definition(): Hook {
+    return this.#definition;
+  }
+
+  reads(key: string): boolean {
+    return key.startsWith(`${this.directory}/`) || this.#selection[1].test(key);
+  }
+
+  /** Changes its name, and the settings that decide only when it runs. */
+  edit(dice: Dice): void {
+    this.#definition = this.#draw(dice);
+  }
+
+  #draw(dice: Dice): Hook {
+    const lines = [
+      '[[hook]]',
+      this.kind === 'command' ? 'command = "notify"' : 'url = "http://receiver.example/"',
+      `keys = ${JSON.stringify([this.directory, ...this.#selection[0]])}`,
+      `after_files = ${this.afterFiles}`,
+      `on_unchanged = "${this.runsOnUnchanged ? 'run' : 'skip'}"`,
+      ...(this.minEntries === undefined ? [] : [`min_entries = ${this.minEntries}`]),
+      `batch = ${dice.chance(0.5)}`,
+      `timeout = "${dice.pick(['2s', '60s'])}"`,
+      ...dice.pick([[], [], ['debounce = "100ms"'], ['wait = { min = "1s", max = "5s" }']]),
+    ];
+    return parseToml(`${this.kind}${dice.below(2)}`, lines.join('\n')).hooks[0] as Hook;
+  }
+}
