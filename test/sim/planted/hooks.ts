@@ -9,7 +9,15 @@ const OF_HOOKS = { profile: 'hooks', seeds: 100 };
 const dropFailedRun: PlantedBug = {
   ...OF_HOOKS,
   name: 'drop the changes of a failed run',
-  plant: () => wrap(Backlog.prototype, 'rollBack', () => Backlog.prototype.commit),
+  plant: () =>
+    wrap(
+      Backlog.prototype,
+      'rollBack',
+      () =>
+        function (this: Backlog) {
+          this.commit();
+        },
+    ),
 };
 
 const forgetPosition: PlantedBug = {

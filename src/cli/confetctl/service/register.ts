@@ -89,9 +89,9 @@ export const register = command({
         clock,
         random,
         onChange: (state) => {
- statuses.add(state.status);
- report(describeRegistration(state));
-},
+          statuses.add(state.status);
+          report(describeRegistration(state));
+        },
       },
     );
     const exited = child?.exited ?? new Promise<ChildExit>(() => undefined);

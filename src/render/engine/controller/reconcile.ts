@@ -554,10 +554,14 @@ export class Reconcile {
   async #checkBeforeReload(
     examined: readonly SwappedFile[],
     due: readonly string[],
+    isRestored: boolean,
   ): Promise<Event | undefined> {
     const { checker, stopping } = this.#deps;
     const { updates, failures } = await checker.checkInPlace(examined);
-    const [failure] = failures.values();
+    // The service may be down or run with rejected files, which only an edit that is shown to be broken may prolong.
+    const failure = [...failures.values()].find(
+      (one) => !isRestored || (one.code === 'CheckFailed' && one.exit.type !== 'notStarted'),
+    );
     if (failure === undefined) return undefined;
     const failed = due.map((dest): RecordUpdate => ({ dest, type: 'CheckFailed', failure }));
     return { type: 'Checked', failures, updates: stopping.aborted ? [] : [...updates, ...failed] };
@@ -568,7 +572,7 @@ export class Reconcile {
     const isRestored = isRollback || due.every(({ outdated }) => outdated?.rolledBack);
     // Restored files have passed before, but the reload reads the edits of other files too.
     const examined = isRestored ? this.#asEdited(await this.#editedFiles()) : this.#inPlace(destsOf(due));
-    const refusal = await this.#checkBeforeReload(await examined, destsOf(due));
+    const refusal = await this.#checkBeforeReload(await examined, destsOf(due), isRestored);
     if (refusal !== undefined) return refusal;
     const reloader = this.#reloader([]);
     const files = await Promise.all(due.map((file) => this.#activated(file, reloader, undefined)));

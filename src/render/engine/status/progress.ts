@@ -57,7 +57,8 @@ export class Progress {
     this.#deps = deps;
     this.#waits = new Waits(deps.clock, deps.controller, {
       knownRevision: () => this.#expandedRevision(),
-      isSourceLost: () => deps.feed.state.fields.sourceState === 'lost',
+      hasArrived: (revision) =>
+        deps.feed.state.fields.sourceState !== 'lost' && revision <= this.#receivedRevision(),
     });
     this.#milestones = new Milestones((event) => deps.reporter.emit(event));
   }
@@ -199,10 +200,15 @@ export class Progress {
 
   /** The newest revision that has arrived, and whose `for_each` items are known. */
   #expandedRevision(): number {
+    const pending = this.#deps.loader.pendingRevision ?? Number.POSITIVE_INFINITY;
+    return Math.min(this.#receivedRevision(), pending - 1);
+  }
+
+  /** Without files, no keys have to arrive. */
+  #receivedRevision(): number {
     const { loader, feed, mirror } = this.#deps;
-    const received = feed.loaded ? mirror.revision : -1;
-    const pending = loader.pendingRevision ?? Number.POSITIVE_INFINITY;
-    return Math.min(loader.isEmpty ? Number.POSITIVE_INFINITY : received, pending - 1);
+    if (loader.isEmpty) return Number.POSITIVE_INFINITY;
+    return feed.loaded ? mirror.revision : -1;
   }
 
   /** The most recently written keys that are skipped, and the matches that a `for_each` skips. */

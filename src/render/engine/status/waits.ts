@@ -27,7 +27,8 @@ export interface WaitedFiles {
 export interface WaitedKeys {
   /** The newest revision for which the controller has all files. */
   knownRevision(): number;
-  isSourceLost(): boolean;
+  /** Whether the keys of a revision have been received, from a source that is still connected. */
+  hasArrived(revision: number): boolean;
 }
 
 /** Describes the caller's change further. See `RenderWaitRequest`. */
@@ -72,7 +73,9 @@ interface Readers {
 
 interface Waiter {
   readonly request: WaitRequest;
-  /** Undefined until the revision has arrived. `open` are the files that haven't been seen to be done. */
+  /** Whether its revision has been seen to arrive. It then doesn't matter if the source is lost. */
+  hasArrived: boolean;
+  /** Undefined until the files of the revision are known. `open` are the files that haven't been seen to be done. */
   progress: { readonly readers: Readers; readonly open: ManagedFile[] } | undefined;
   answer(timedOut: boolean): void;
 }
@@ -104,6 +107,9 @@ export class Waits {
     this.#names += names?.size ?? 0;
     while (commits.length > 1 && (isOtherHistory || commits.length > MAX_COMMITS || this.#names > MAX_NAMES))
       this.#names -= commits.shift()?.names?.size ?? 0;
+    for (const waiter of this.#waiting)
+      waiter.hasArrived =
+        (waiter.hasArrived && !isOtherHistory) || this.#keys.hasArrived(waiter.request.revision);
   }
 
   /** The file of a deleted item has been reconciled. */
@@ -125,7 +131,7 @@ export class Waits {
         timer?.cancel();
         resolve(this.#report(waiter, timedOut));
       };
-      const waiter: Waiter = { request, progress: undefined, answer };
+      const waiter: Waiter = { request, hasArrived: false, progress: undefined, answer };
       const isDone = this.#isDone(waiter);
       if (!isDone && this.#waiting.size >= MAX_WAITING)
         throw new ConfetdError(
@@ -145,10 +151,11 @@ export class Waits {
 
   #isDone(waiter: Waiter): boolean {
     const { revision, includesEarlier } = waiter.request;
-    if (this.#keys.knownRevision() < revision) return false;
+    // While the source is lost, the store may have been restored, so that the caller's revision is another one of the
+    // same number.
+    waiter.hasArrived ||= this.#keys.hasArrived(revision);
+    if (!waiter.hasArrived || this.#keys.knownRevision() < revision) return false;
     if (waiter.progress === undefined) {
-      // The store may have been restored meanwhile, so that the caller's revision is another one of the same number.
-      if (this.#keys.isSourceLost()) return false;
       const readers = this.#readersOf(waiter.request);
       waiter.progress = { readers, open: [...(includesEarlier ? this.#controller.files : readers.files)] };
     }

@@ -252,6 +252,18 @@ describe('an edit that fails the verification', () => {
   });
 });
 
+it("an edit whose verification can't be started doesn't hold up the reload after a rollback", async () => {
+  const rig = await started({}, { verifyCmd: 'verify', onDrift: 'report' });
+  rig.service.endsWhenBad = true;
+  rig.service.during = () => {
+    rig.service.during = () => {};
+    rig.files.put('/out/y', 'by hand');
+    rig.exit = { type: 'notStarted', program: 'verify', error: 'too many open files' };
+  };
+  await rig.put({ '/a': 'bad' });
+  expect(rig.service.running).toEqual({ x: '1', y: 'by hand' });
+});
+
 it("an edit that passes the verification isn't repaired because another file fails", async () => {
   const rig = await started({}, { verifyCmd: 'verify' });
   rig.files.put('/out/y', 'by hand');

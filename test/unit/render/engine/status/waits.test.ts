@@ -1,0 +1,23 @@
+import { expect, it } from 'vitest';
+import { FileSet } from '../../../../../src/render/engine/file/file-set.js';
+import { Waits } from '../../../../../src/render/engine/status/waits.js';
+import { Rig } from '../rig.js';
+
+it.each([
+  ['after', true],
+  ['before', false],
+])('a wait whose source is lost %s its revision has arrived is answered: %s', async (_when, isAnswered) => {
+  const { clock } = new Rig();
+  const keys = { known: 1, isConnected: isAnswered };
+  const waits = new Waits(
+    clock,
+    { files: new FileSet(), scheduleOf: () => expect.unreachable(), nextDefinitionOf: () => undefined },
+    { knownRevision: () => keys.known, hasArrived: () => keys.isConnected },
+  );
+  const report = waits.wait({ revision: 2, timeoutMs: 1_000 });
+  // The items of a for_each become known only now.
+  Object.assign(keys, { known: 2, isConnected: false });
+  waits.update();
+  clock.advance(1_000);
+  expect((await report).timedOut).toBe(!isAnswered);
+});
