@@ -258,8 +258,13 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
       (needsKeys && event.type === 'delete'
         ? { kind: 'tooFew', path: '', origin: this.#keys.origin }
         : undefined);
+    // Another host may have been told to deliver the deletion that a put cancels here.
+    const isKept = ({ type }: HookEvent): boolean => hook.once === 'cluster' && type === 'put';
     const passed = events
-      .flatMap((event) => this.#held.pass(event, holdOf(event)) ?? [])
+      .flatMap((event) => {
+        const hold = holdOf(event);
+        return this.#held.pass(event, hold) ?? (hold === undefined && isKept(event) ? event : []);
+      })
       .filter(({ change }) => change !== 'unchanged' || hook.onUnchanged === 'run');
     const released = this.#held.release(
       (hold) => isReleased?.(hold) === true || (hasEnough && hold.kind === 'tooFew'),

@@ -72,6 +72,13 @@ test('a hook can ask for puts that change nothing', () => {
   expect(seen).toEqual(['unchanged /a/1 v']);
 });
 
+test('a cluster hook gets a key that returns, since another host may have delivered its deletion', () => {
+  const { seen, put, remove } = setup('c', [pair('1')], { once: 'cluster', minEntries: 1 });
+  remove('1');
+  put(pair('1'));
+  expect(seen).toEqual(['created /a/1 -']);
+});
+
 describe('a source that has lost its keys', () => {
   const pairs = THREE.map((name) => pair(name));
 
