@@ -32,7 +32,7 @@ The last two columns are the time from the change of the key until a request rea
     title: 'A rolling deployment',
     about: `Two hosts, one with nginx and one with HAProxy, balance 20 servers that exit at once on SIGTERM. Those are replaced one by one. Clients send 500 requests a second, each over a new connection, and twice a second a request that takes 10 s. The load balancers’ retries are off. The store is a third process: confetd, or etcd for confd.
 
-The first two rows [drain each server](how-to/deploy.md). The others stop it 2 s after its key is deleted; with \`--wait --fleet\`, that was the best that confetd offered before it could drain. The delay is the time from a server’s last successful response until it has exited, and \`register\` with it. The target is no failed request, and a delay of at most 1 s. Two rows are measured at a time, so the machine is busy. All programs share one table of connections, which then has about 65,000 lines, and a drain has to read it after the last request.`,
+The first two rows [drain each server](how-to/deploy.md). The others stop it 2 s after its key is deleted; with \`--wait --fleet\`, that was the best that confetd offered before it could drain. The delay is the time from a server’s last successful response until it has exited, and \`register\` with it. The target is no failed request, and a delay of at most 1 s. Two rows are measured at a time, so the machine is busy. All programs share one table of connections, which then has about 65,000 lines.`,
   },
   kv: {
     title: 'Puts, ranges and transactions',

@@ -21,6 +21,7 @@ export {
   importHttp,
   importInitProcess,
   importSocketOwner,
+  importTcpSockets,
   importUnixDatagram,
 } from './lazy.js';
 export { createLog, logConsoleErrors } from './log.js';

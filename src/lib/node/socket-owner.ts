@@ -1,9 +1,18 @@
 import { readFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
-import { endianness } from 'node:os';
-import { getSystemErrorName } from 'node:util';
 import koffi from 'koffi';
-import { systemCode, systemError } from '../errors.js';
+import { systemCode } from '../errors.js';
+import {
+  AF_INET,
+  AF_INET6,
+  checked,
+  IPPROTO_TCP,
+  IS_LITTLE_ENDIAN,
+  NETLINK_SOCK_DIAG,
+  netlink,
+  SOCK_DIAG_BY_FAMILY,
+  viewOf,
+} from './netlink.js';
 
 /** Where a connection comes from. `unknown` may be this host, so it must not be treated like `remote`. */
 export type ConnectionOwner =
@@ -11,14 +20,9 @@ export type ConnectionOwner =
   | { readonly kind: 'remote' }
   | { readonly kind: 'unknown'; readonly reason: string };
 
-// socket(2), socket(7), netlink(7)
-const [AF_UNIX, AF_INET, AF_INET6, AF_NETLINK] = [1, 2, 10, 16];
-const [SOCK_DGRAM, SOCK_CLOEXEC, MSG_DONTWAIT] = [2, 0o2000000, 0x40];
-const [SOL_SOCKET, SO_BINDTOIFINDEX, IPPROTO_TCP] = [1, 62, 6];
+// socket(2), socket(7)
+const [AF_UNIX, SOL_SOCKET, SO_BINDTOIFINDEX] = [1, 1, 62];
 const SO_PEERCRED = process.arch === 'ppc64' ? 21 : 17;
-const [NLMSG_HEADER_BYTES, NLMSG_ERROR, NLM_F_REQUEST] = [16, 2, 1];
-// sock_diag(7), linux/inet_diag.h
-const [NETLINK_SOCK_DIAG, SOCK_DIAG_BY_FAMILY] = [4, 20];
 /** ESTABLISHED, and FIN_WAIT1 and FIN_WAIT2 for a client that has shut down its sending side. */
 const CONNECTED_STATES = [1, 4, 5];
 // rtnetlink(7)
@@ -26,14 +30,9 @@ const [NETLINK_ROUTE, RTM_GETROUTE, RTA_DST, RTA_OIF, RTN_UNICAST] = [0, 26, 1, 
 /** The UID that a user namespace reports for every account that it doesn't map: user_namespaces(7). */
 const OVERFLOW_UID = 65_534;
 
-const IS_LITTLE_ENDIAN = endianness() === 'LE';
 const V4_MAPPED_PREFIX = Buffer.from('00000000000000000000ffff', 'hex');
 
 const libc = koffi.load(null);
-const socket = libc.func('int socket(int domain, int type, int protocol)');
-const send = libc.func('long send(int fd, void *buffer, size_t bytes, int flags)');
-const recv = libc.func('long recv(int fd, void *buffer, size_t bytes, int flags)');
-const close = libc.func('int close(int fd)');
 const getsockname = libc.func('int getsockname(int fd, void *address, void *bytes)');
 const getpeername = libc.func('int getpeername(int fd, void *address, void *bytes)');
 const getsockopt = libc.func('int getsockopt(int fd, int level, int name, void *value, void *bytes)');
@@ -143,36 +142,6 @@ function isOwnAddress(to: Endpoint, device: number): boolean {
   return route !== undefined && route.getUint8(7) !== RTN_UNICAST;
 }
 
-/**
- * Sends one request to the kernel, which responds before `send` returns. Returns the payload of the response, or undefined
- * for the errors in `notFound`; throws for others.
- */
-function netlink(
-  protocol: number,
-  type: number,
-  payload: Buffer,
-  notFound: readonly string[],
-): DataView | undefined {
-  const request = Buffer.concat([Buffer.alloc(NLMSG_HEADER_BYTES), payload]);
-  const header = viewOf(request);
-  header.setUint32(0, request.length, IS_LITTLE_ENDIAN);
-  header.setUint16(4, type, IS_LITTLE_ENDIAN);
-  header.setUint16(6, NLM_F_REQUEST, IS_LITTLE_ENDIAN);
-  const fd = checked(socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, protocol));
-  try {
-    checked(send(fd, request, request.length, 0));
-    const buffer = Buffer.alloc(256);
-    const response = buffer.subarray(0, checked(recv(fd, buffer, buffer.length, MSG_DONTWAIT)));
-    const body = viewOf(response.subarray(NLMSG_HEADER_BYTES));
-    if (viewOf(response).getUint16(4, IS_LITTLE_ENDIAN) !== NLMSG_ERROR) return body;
-    const code = getSystemErrorName(body.getInt32(0, IS_LITTLE_ENDIAN));
-    if (notFound.includes(code)) return undefined;
-    throw systemError(code, 'netlink request failed');
-  } finally {
-    close(fd);
-  }
-}
-
 function mapsAllAccounts(): boolean {
   try {
     return /^\s*0\s+0\s+4294967295\s*$/.test(readFileSync('/proc/self/uid_map', 'utf8'));
@@ -183,13 +152,4 @@ function mapsAllAccounts(): boolean {
 
 function familyOf({ address }: Endpoint): number {
   return address.length === 4 ? AF_INET : AF_INET6;
-}
-
-function viewOf(bytes: Buffer): DataView {
-  return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-}
-
-function checked(result: number): number {
-  if (result < 0) throw systemError(getSystemErrorName(-koffi.errno()), 'system call failed');
-  return result;
 }

@@ -24,7 +24,7 @@ export class SocketCounter {
   }
 
   /**
-   * Includes the requests that the service has counted. The table of a busy host takes half a second to read, so it is
+   * Includes the requests that the service has counted. The table of a busy host can take half a second to read, so it is
    * read again only when the connections that it had are closed.
    */
   async count(

@@ -1,8 +1,9 @@
 import { readlinkSync, statSync } from 'node:fs';
 import { open, opendir } from 'node:fs/promises';
 import { canonicalHost, formatServerAddress, type ServerAddress, systemCode } from '../../../lib/index.js';
+import { importTcpSockets } from '../../../lib/node/index.js';
 import type { Connection } from '../host.js';
-import { parseAddress, readLines } from './socket-table.js';
+import { formatAddress, parseAddress, readLines } from './socket-table.js';
 
 /** Number of descriptors examined in one iteration of the event loop. */
 const BATCH_SIZE = 256;
@@ -12,43 +13,56 @@ export async function readConnections(
   pids: readonly number[],
   peers: readonly ServerAddress[],
 ): Promise<readonly Connection[]> {
-  const wanted = new Set(peers.map(formatServerAddress));
-  const ports = [...new Set(peers.map(({ port }) => port.toString(16).toUpperCase().padStart(4, '0')))];
-  // Most lines of a busy host are ruled out without being parsed.
-  const hasPort = new RegExp(`:(?:${ports.join('|')}) [0-9A-F]{2} `);
-  const found: Connection[] = [];
-  const readTable = async (path: string): Promise<void> => {
-    for await (const lines of readLines(await open(path)))
-      for (const line of lines) {
-        const connection = hasPort.test(line) ? parseConnection(line) : undefined;
-        if (connection !== undefined && wanted.has(connection.peer)) found.push(connection);
-      }
-  };
-
-  const networks = new Set<number>();
+  const ports = new Set(peers.map(({ port }) => port));
+  const byNetwork = new Map<number, readonly Connection[]>();
   for (const pid of pids) {
     try {
-      // This inode differs between network namespaces.
-      const network = statSync(`/proc/${pid}/net/dev`).ino;
-      if (networks.has(network)) continue;
-      await readTable(`/proc/${pid}/net/tcp`);
-      // A kernel without IPv6 has no such table.
-      if (statSync('/proc/self/net/tcp6', { throwIfNoEntry: false }))
-        await readTable(`/proc/${pid}/net/tcp6`);
-      networks.add(network);
+      const network = networkOf(pid);
+      if (byNetwork.has(network)) continue;
+      const listed = network === networkOf('self') ? await askKernel(ports).catch(() => {}) : undefined;
+      byNetwork.set(network, listed ?? (await readTables(pid, ports)));
     } catch (error) {
       // The next process of that network takes its place.
       if (!hasExited(error)) throw error;
     }
   }
+  const wanted = new Set(peers.map(formatServerAddress));
+  // A socket without an inode is held by no process, as in the state TIME_WAIT.
+  return [...byNetwork.values()].flat().filter(({ peer, inode }) => inode !== 0 && wanted.has(peer));
+}
+
+/** This inode differs between network namespaces. */
+function networkOf(pid: number | 'self'): number {
+  return statSync(`/proc/${pid}/net/dev`).ino;
+}
+
+/** Sees only confetd's own network, but with 23,000 sockets takes an eighth of the time of {@link readTables}. */
+async function askKernel(ports: ReadonlySet<number>): Promise<readonly Connection[]> {
+  const { listTcpSockets } = await importTcpSockets();
+  return (await listTcpSockets(ports)).map(({ address, port, uid, inode }) => ({
+    peer: formatServerAddress({ host: canonicalHost(formatAddress(address)), port }),
+    uid,
+    inode,
+  }));
+}
+
+/** The connections to these ports in the network namespace of a process. */
+export async function readTables(pid: number, ports: ReadonlySet<number>): Promise<readonly Connection[]> {
+  const hexPorts = [...ports].map((port) => port.toString(16).toUpperCase().padStart(4, '0'));
+  // Most lines of a busy host are ruled out without being parsed.
+  const hasPort = new RegExp(`:(?:${hexPorts.join('|')}) [0-9A-F]{2} `);
+  // A kernel without IPv6 has no table for it.
+  const tables = statSync('/proc/self/net/tcp6', { throwIfNoEntry: false }) ? ['tcp', 'tcp6'] : ['tcp'];
+  const found: Connection[] = [];
+  for (const table of tables)
+    for await (const lines of readLines(await open(`/proc/${pid}/net/${table}`)))
+      for (const line of lines) if (hasPort.test(line)) found.push(parseConnection(line));
   return found;
 }
 
 /** Parses `number: address:port peer:port state queues timer retries uid probes inode`. */
-function parseConnection(line: string): Connection | undefined {
+function parseConnection(line: string): Connection {
   const [, , remote = '', , , , , uid, , inode] = line.trim().split(/\s+/);
-  // No process holds it any more, as in the state TIME_WAIT.
-  if (inode === '0') return undefined;
   const [address = '', port = ''] = remote.split(':');
   const peer = formatServerAddress({
     host: canonicalHost(parseAddress(address)),

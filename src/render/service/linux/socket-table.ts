@@ -34,6 +34,11 @@ export async function* readLines(file: FileHandle): AsyncGenerator<readonly stri
 export function parseAddress(hex: string): string {
   const bytes = Buffer.from(hex, 'hex');
   if (endianness() === 'LE') bytes.swap32();
+  return formatAddress(bytes);
+}
+
+/** Formats 4 or 16 bytes in network byte order. */
+export function formatAddress(bytes: Buffer): string {
   if (bytes.length === 4) return bytes.join('.');
   const groups = Array.from({ length: 8 }, (_, index) => bytes.readUInt16BE(index * 2).toString(16));
   // URL normalizes an IPv6 address to its shortest form.
