@@ -90,7 +90,7 @@ The idle programs have rendered one file. A member is a cluster of one, and is c
     title: 'Hooks',
     about: `A \`[[hook]]\` on confetd’s own store, compared with \`etcdctl watch -- sh -c …\` on an etcd. First the time from the start of a put until a shell has written the value to a file, with 20 ms between the puts. Then 20 clients put 500 values, until the last one is in a file. etcdctl starts a shell for each event. The hook gets all that are waiting in one run, and saves its position after each run.
 
-Commit 9c554610, from before hooks had guards, was measured once in turn with both, on a very busy machine, and isn’t measured again. Its command began after 3.1 times the time of etcdctl, and that of its successor after 2.7 times. They delivered 10 and 16 times as many events a second as etcdctl; the two differed by less than the rounds did.`,
+Commit 9c554610, from before hooks had guards, was measured twice directly after its successor, and isn’t measured again. Its command began after 2.7 and 2.8 times the time of etcdctl, and it delivered 2.5 times as many events a second. That rate includes the time of the puts.`,
   },
   fleet: {
     title: 'A thousand hosts',

@@ -16,8 +16,11 @@ export class SocketCounter {
   readonly #host: Pick<Host, 'processes' | 'sockets' | 'accounts'>;
   /** By process and inode, whether it holds a socket. That doesn't change, and finding out takes a scan of its descriptors. */
   #known = new Map<string, Map<number, boolean>>();
-  /** By the peers of a drain that hasn't ended, what the table of connections had when it was last read. */
-  readonly #found = new Map<string, Held>();
+  /**
+   * By the peers of a drain that hasn't ended, what the table of connections had when it was last read. `covered` says
+   * which sockets were left out then, because the service had counters for them.
+   */
+  readonly #found = new Map<string, { readonly covered: string; readonly held: Held }>();
 
   constructor(host: Pick<Host, 'processes' | 'sockets' | 'accounts'>) {
     this.#host = host;
@@ -35,7 +38,9 @@ export class SocketCounter {
     const key = peers.map(formatServerAddress).join();
     const total = (held: Held): number => (counted?.requests ?? 0) + new Set([...held.values()].flat()).size;
     const earlier = this.#found.get(key);
-    const left = earlier && (await this.#stillHeld(earlier).catch(() => undefined));
+    const covered = JSON.stringify([counted?.pid, counted?.peers]);
+    const left =
+      earlier?.covered === covered ? await this.#stillHeld(earlier.held).catch(() => undefined) : undefined;
     if (left !== undefined && total(left) > 0) return total(left);
 
     let held = await this.#find(await listHolders(), peers, counted);
@@ -43,7 +48,7 @@ export class SocketCounter {
     if (total(held) === 0 && left === undefined) held = await this.#find(await listHolders(), peers, counted);
     if (this.#found.size >= MAX_DRAINS) this.#found.clear();
     if (total(held) === 0) this.#found.delete(key);
-    else this.#found.set(key, held);
+    else this.#found.set(key, { covered, held });
     return total(held);
   }
 

@@ -79,6 +79,15 @@ test("a counter replaces a worker's sockets only for the peers that it covers", 
   expect(await observe({ routes: [], counted: { ...counted, peers: [] } })).toMatchObject({ connections: 1 });
 });
 
+test("a request isn't counted twice when the worker answers after its sockets have been counted", async () => {
+  const { host, main, connect, observe } = balancer();
+  const worker = host.start('web', { parent: main.pid });
+  connect(worker);
+  expect(await observe()).toMatchObject({ connections: 1 });
+  const counted = { pid: worker.pid, peers: [SERVER], requests: 1 };
+  expect(await observe({ routes: [], counted })).toMatchObject({ connections: 1 });
+});
+
 test('neither a lack of permission, nor a failed read, nor a torn one passes for zero', async () => {
   const { host, main, connect, observe } = balancer();
   connect(host.start('web', { parent: main.pid, user: 33 }));
