@@ -164,6 +164,10 @@ export class FileGate {
       if (verdict?.is === 'rejected')
         return keys.length === 0 ? checkpoint : this.#setHeld(verdict.by, checkpoint.revision);
       if (verdict?.is !== 'applied' || !isInStep()) return this.#setWaiting();
+      // No file shows that an item has come and gone, so its deletion has to arrive here too.
+      const isDeletedSince = (event: HookEvent): boolean =>
+        !files.hasReceived(event) && files.hasReceived({ ...event, type: 'delete' });
+      if (events.some(isDeletedSince)) return this.#setWaiting();
       if (!hasRevisions || verdict.revision <= checkpoint.revision) break;
       // The files have gone on to a later revision, so they may have passed over a value.
       await intake.catchUp(verdict.revision, signal);

@@ -58,7 +58,7 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
   /** Entries that have lost their keys without events to hold: while confetd was stopped, or with their store. */
   #emptied: readonly EmptiedEntry[] = [];
   /** A gap makes the command read the keys again, so it is held while they are lost. */
-  #gap: Gap['cause'] | undefined;
+  #gap: Gap | undefined;
   /** Expiries that wait for further ones. The checkpoint stays before them. */
   #expiring: { readonly events: HookEvent[]; readonly timer: Timer } | undefined;
   #returnTimer: Timer | undefined;
@@ -71,7 +71,7 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     this.#options = options;
     this.#feed = new HookFeed({ keys: hook, start, canResume: source.canResume === true });
     this.#held = new HeldChanges(start?.guard?.held.filter(({ event }) => isHookKey(hook, event.key)));
-    this.#gap = start?.guard?.gap;
+    this.#gap = start?.guard?.gap && { cause: start.guard.gap, revision: start.revision };
     // A hook counts as a template that lists each directory of its keys.
     const dependencies = {
       directories: { has: (directory: string) => inSubtrees(hook.subtrees, directory) },
@@ -99,8 +99,12 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     return this.#block;
   }
 
-  /** Whether a change of one of the keys is held; without keys, whether one of a revision from `since` on is. */
+  /**
+   * Whether a change of one of the keys is held; without keys, whether one of a revision from `since` on is. A gap that
+   * is held may stand for any change.
+   */
   holds(keys: readonly string[], since: number): boolean {
+    if (this.#gap !== undefined && since <= this.#gap.revision) return true;
     const names = new Set(keys.map(cleanKey));
     if (names.size > 0) return this.#held.all.some(({ event }) => names.has(cleanKey(event.key)));
     return since === 0 ? this.#isBlocked : this.#held.all.some(({ event }) => event.modRevision >= since);
@@ -271,9 +275,9 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     );
     const populated = populatedIn(this.#keys, hook.subtrees);
     this.#emptied = this.#emptied.filter(({ id }) => !populated.includes(id));
-    const cause = gap?.cause ?? this.#gap;
+    const cause = (gap ?? this.#gap)?.cause;
     const isLost = this.#emptied.length > 0 || this.#held.holds.some(({ kind }) => kind === 'vanished');
-    this.#gap = isLost ? cause : undefined;
+    this.#gap = isLost ? (gap ?? this.#gap) : undefined;
 
     const checkpoint = this.#feed.checkpoint;
     this.#checkpoint = checkpoint && { ...checkpoint, guard: this.#state(populated) };
@@ -311,7 +315,7 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
       get held() {
         return sensitive ? withoutValues(all) : all;
       },
-      gap: this.#gap,
+      gap: this.#gap?.cause,
     };
   }
 

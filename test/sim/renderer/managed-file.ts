@@ -33,6 +33,8 @@ export class ManagedFile implements Destination {
   readonly believed = new Set<Text>();
   /** Everything that its program has ever run with. */
   readonly everLoaded = new Set<Text>();
+  /** Contents of confetd that somebody else has replaced, while the file had a plain `reload_cmd`. */
+  readonly editedAway = new Set<Text>();
   /** The last reload was skipped or has no proof, and confetd was told so. */
   isUnproven = false;
   /** Its service has ignored a reload of it since the last one that it took, and confetd was told so. */

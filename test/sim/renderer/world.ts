@@ -191,6 +191,7 @@ export class World {
     file.text = text;
     this.trace.add('file', `${path} by ${writer}: ${text ?? '(removed)'}`);
     const { isForeign } = file;
+    if (writer !== 'confetd' && !isForeign && file.program?.kind === 'command') file.editedAway.add(before);
     const isRollback = this.checks.files.onWrite(file, before, writer);
     this.checks.reloads.onWrite(file, isForeign || writer !== 'confetd', isRollback);
     if (writer === 'confetd' && !isRollback) this.checks.rejections.onWrite(file, before);

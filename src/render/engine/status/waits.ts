@@ -94,6 +94,7 @@ export class Waits {
   /** The controller forgets these as soon as they are removed. */
   readonly #removed = new Set<ManagedFile>();
   readonly #waiting = new Set<Waiter>();
+  #isClosed = false;
 
   constructor(clock: Clock, controller: WaitedFiles, keys: WaitedKeys) {
     this.#clock = clock;
@@ -138,14 +139,16 @@ export class Waits {
           'resource_exhausted',
           `confetd: more than ${MAX_WAITING} callers wait for renders`,
         );
-      const timer = isDone ? undefined : this.#clock.schedule(request.timeoutMs, () => answer(true));
-      if (isDone) answer(false);
+      const isFinal = isDone || this.#isClosed;
+      const timer = isFinal ? undefined : this.#clock.schedule(request.timeoutMs, () => answer(true));
+      if (isFinal) answer(!isDone);
       else this.#waiting.add(waiter);
     });
   }
 
-  /** Answers all waiting callers, since nothing more will be done. */
+  /** Answers all callers, also later ones, since nothing more will be done. */
   close(): void {
+    this.#isClosed = true;
     for (const waiter of this.#waiting) waiter.answer(true);
   }
 

@@ -162,6 +162,14 @@ export class AnswerCheck {
       if (program === undefined || !isStable(file)) continue;
       if (!isChanged(key) && !(isChanged(SHARED_KEY) && keys.value(key, revision) !== undefined)) continue;
       if (file.isForeign && keys.value(key, revision) === undefined) continue;
+      // See "Limits" in life-of-a-file.md: the wait doesn't cover a later removal, which a stopped service can't load.
+      if (
+        text === undefined &&
+        keys.value(key, revision) !== undefined &&
+        program.state !== 'running' &&
+        file.revisionsOf(undefined, revision).length > 0
+      )
+        continue;
       const isNew = (content: Text): boolean => file.revisionsOf(content, revision).length > 0;
       const isDisturbed = file.editedAtMs >= askedAtMs;
       // A `reload_cmd` that exits with 0 is a success, whatever has become of the file.

@@ -167,6 +167,16 @@ describe('after_files', () => {
     expect(host.attempts).toEqual(['a: /a/other']);
   });
 
+  test('the key of an item that was deleted before it had a file isn’t delivered', async () => {
+    const { source, clock, host } = await setup(AFTER);
+    host.hasReceived = ({ type }) => type === 'delete';
+    await source.put('/a/1');
+    await clock.advance(100);
+    await source.put('/a/1', null);
+    await clock.advance(2_000);
+    expect(host.attempts).toEqual(['a: -/a/1']);
+  });
+
   test('a value that the files have passed over isn’t delivered', async () => {
     const { source, clock, host } = await setup(AFTER);
     host.verdict = () => sleep(clock, 500).then(() => ({ is: 'applied', revision: source.revision }));

@@ -213,6 +213,8 @@ describe('a store that is replaced by an empty one delays the gap until there is
     feed.snapshot({ origin, revision: 1, pairs: [] });
     feed.newest(1);
     expect([seen, feed.block?.kind]).toEqual([[], 'vanished']);
+    // Any change may be among those that the gap stands for.
+    expect(feed.holds(['/a/other'], 1)).toBe(true);
     put(pair('2'));
     expect([seen, feed.block]).toEqual([['replaced', 'created /a/2 -'], undefined]);
   });

@@ -133,6 +133,7 @@ export class Host {
   startError: Error | undefined;
   send: SendHttp = async () => undefined;
   verdict: HookFiles['verdict'] = async () => ({ is: 'applied', revision: 0 });
+  hasReceived: HookFiles['hasReceived'] = () => true;
   running = 0;
   commandMs = 100;
   #isDead = false;
@@ -186,7 +187,7 @@ export class Host {
       run,
       send: (...args) => this.send(...args),
       readFile: async (path) => (disk.has(path) ? Buffer.from(disk.get(path) ?? '') : undefined),
-      files: { verdict: (...args) => this.verdict(...args), hasReceived: () => true },
+      files: { verdict: (...args) => this.verdict(...args), hasReceived: (event) => this.hasReceived(event) },
       clock,
       log: silentLog,
       stateFiles: {

@@ -21,3 +21,16 @@ it.each([
   clock.advance(1_000);
   expect((await report).timedOut).toBe(!isAnswered);
 });
+
+it('a wait that begins after the shutdown is answered at once', async () => {
+  const waits = new Waits(
+    new Rig().clock,
+    { files: new FileSet(), scheduleOf: () => expect.unreachable(), nextDefinitionOf: () => undefined },
+    { knownRevision: () => 1, hasArrived: () => false },
+  );
+  waits.close();
+  const report = waits.wait({ revision: 2, timeoutMs: 1_000 });
+  expect(await Promise.race([report, Promise.resolve().then(() => 'open')])).toMatchObject({
+    timedOut: true,
+  });
+});
