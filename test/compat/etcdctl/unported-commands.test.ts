@@ -43,7 +43,8 @@ describe.skipIf(peer('etcdctl') === undefined)(
     });
 
     test('check datascale', async () => {
-      expect(await etcdctl(server, ['check', 'datascale'], { timeoutMs: 80_000 })).toMatchObject({
+      const result = await etcdctl(server, ['check', 'datascale'], { timeoutMs: 80_000 });
+      expect(result, result.stderr.slice(-1_000)).toMatchObject({
         code: 0,
         stdout: expect.stringContaining('PASS: Approximate system memory used'),
       });
