@@ -276,7 +276,7 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     const populated = populatedIn(this.#keys, hook.subtrees);
     this.#emptied = this.#emptied.filter(({ id }) => !populated.includes(id));
     const cause = (gap ?? this.#gap)?.cause;
-    const isLost = this.#emptied.length > 0 || this.#held.holds.some(({ kind }) => kind === 'vanished');
+    const isLost = this.#emptied.length + this.#held.holds.length > 0;
     this.#gap = isLost ? (gap ?? this.#gap) : undefined;
 
     const checkpoint = this.#feed.checkpoint;

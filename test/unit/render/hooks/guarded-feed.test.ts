@@ -189,6 +189,19 @@ describe('leases', () => {
   });
 });
 
+test('min_entries also holds a gap, after which the command would find too few keys', () => {
+  const { seen, remove, reconnect, put } = setup(
+    'c',
+    THREE.map((name) => pair(name)),
+    { minEntries: 3 },
+  );
+  remove('1');
+  reconnect([pair('2'), pair('3')]);
+  expect(seen).toEqual([]);
+  put(pair('1'));
+  expect(seen).toEqual(['compacted']);
+});
+
 test('min_entries holds deletions until there are enough keys', () => {
   const { feed, seen, remove, put } = setup(
     'c',
