@@ -280,4 +280,20 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     bug: "a mount that hung for one service kept another's health from being checked",
   },
   { seed: 8395, profile: 'renderer', bug: 'the check of a removed file held up the reload after a rollback' },
+  { seed: 66, profile: 'hooks', bug: 'a wait succeeded while the gap that stood for its change was held' },
+  {
+    seed: 687,
+    profile: 'hooks',
+    bug: 'after_files delivered the key of an item that was deleted before it had a file',
+  },
+  {
+    seed: 1552,
+    profile: 'hooks',
+    bug: 'after_files waited for good for a file that had been forgotten with its item',
+  },
+  {
+    seed: 1889,
+    profile: 'hooks',
+    bug: 'a gap was delivered while min_entries held deletions, and a key that returned was then left out',
+  },
 ];

@@ -62,10 +62,10 @@ test.skipIf(hashicorp('consul') === undefined)(
   async () => {
     const consul = await startConsul(hashicorp('consul') ?? '');
     onTestFinished(async () => void (await consul.stop()));
-    const { ID } = await consul.call<{ ID: string }>('PUT', 'session/create', {
-      Behavior: 'delete',
-      NodeChecks: [],
-    });
+    // A session belongs to a node, which registers itself a moment after the start.
+    const { ID } = await eventually(() =>
+      consul.call<{ ID: string }>('PUT', 'session/create', { Behavior: 'delete', NodeChecks: [] }),
+    );
     await consul.call('PUT', 'kv/app/a', 'v');
     await consul.call('PUT', `kv/app/b?acquire=${ID}`, 'v');
     const hook = await hookOn('--backend', `consul=${consul.url}`, '--auth-token', 'root');

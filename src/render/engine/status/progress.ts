@@ -145,8 +145,13 @@ export class Progress {
     const affected = [...report.affected];
     const isBehind = ({ reason }: ManagedFile): boolean =>
       reason !== undefined && stateOf(reason) !== 'Pending';
+    // A file that has been forgotten with its item can't recover, so it would hold the hook for good.
+    const forgotten = new Set(
+      affected.flatMap((file) => (this.#deps.controller.files.has(file) ? [] : file.dest)),
+    );
+    const problems = report.problems.filter(({ dest }) => !forgotten.has(dest));
     const problem =
-      this.#respond(report, request).problems[0] ??
+      this.#respond({ ...report, problems }, request).problems[0] ??
       (revision === undefined ? affected.find(isBehind) : undefined);
     if (problem !== undefined) return { is: 'rejected', by: problem.dest };
     if (report.timedOut) return { is: 'pending' };
