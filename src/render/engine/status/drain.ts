@@ -73,9 +73,12 @@ function readersOf(keys: readonly string[], files: FileSet): readonly ManagedFil
     .flatMap(([file, names]) => ([...names].some((name) => reads(file, name)) ? file : []));
 }
 
-function combine(states: readonly DrainState[]): DrainState {
+/** The state of a host, from those of its load balancers. */
+export function combine(states: readonly DrainState[]): DrainState {
   const state = PRECEDENCE.find((one) => states.some((other) => other.state === one)) ?? 'drained';
   const reason = states.flatMap((one) => (one.state === state ? (one.reason ?? []) : [])).join('; ');
+  // Beside one that runs, the reason of a stopped one would read as if nothing had been observed.
+  if (state === 'drained' && states.some((one) => one.reason === undefined)) return { state, reason: '' };
   if (state !== 'pending') return { state, reason };
   const counts = states.flatMap((one) => (one.state === 'pending' ? (one.connections ?? []) : []));
   return {
