@@ -4,7 +4,12 @@ import { blockingDisk, makeTemporaryDirectory, NodeMemory, NodeRandom } from '..
 import { commandRunner } from '../../lib/subprocess/index.js';
 import type { RenderDeps } from '../../render/index.js';
 import { hostAccounts, isolatedFiles, isWorldReadable, NodeLocks } from '../../render/index.js';
-import { importGoTemplateEngine, importHandlebarsEngine, nodeResolver } from '../../render/template/index.js';
+import {
+  importGoTemplateEngine,
+  importHandlebarsEngine,
+  importHelpers,
+  nodeResolver,
+} from '../../render/template/index.js';
 
 /** The renderer's dependencies other than services, whose code a short run loads only if it needs it. */
 export function fileDeps(clock: Clock, log: Log): Omit<RenderDeps, 'services'> {
@@ -23,6 +28,7 @@ export function fileDeps(clock: Clock, log: Log): Omit<RenderDeps, 'services'> {
     resolver: nodeResolver,
     run,
     env: givenEnvironment(),
+    loadHelpers: async (texts, timeoutMs) => new (await importHelpers()).Helpers(texts, timeoutMs),
     engine: async (extension, disk) => {
       if (extension === '.hbs') {
         const { HandlebarsEngine } = await importHandlebarsEngine();

@@ -52,14 +52,16 @@ export function untrustedDirectoryWarnings(flags: DaemonFlags): readonly string[
   const logFiles = flags['log-outputs'].filter((output) => !['default', 'stderr', 'stdout'].includes(output));
   const directories = [
     ['--confdir', flags['no-render'] ? '' : flags.confdir],
+    ['--confdir', flags['no-render'] ? '' : resolve(flags.confdir, 'helpers')],
     ['--data-dir', flags['state-dir'] === '' ? dataDirectory(flags) : flags['data-dir']],
     ['--state-dir', flags['state-dir']],
     ['--wal-dir', flags['wal-dir']],
     ['--snapshot-dir', flags['snapshot-dir']],
     ...logFiles.map((output) => ['--log-outputs', dirname(output)] as const),
   ] as const;
-  return directories.flatMap(([flag, directory]) => {
+  const warnings = directories.flatMap(([flag, directory]) => {
     const problem = directory === '' ? undefined : untrustedDirectoryWarning(resolve(directory));
     return problem === undefined ? [] : [`${flag}: ${problem}`];
   });
+  return [...new Set(warnings)];
 }

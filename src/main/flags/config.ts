@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { dirname, isAbsolute, join } from 'node:path';
+import { dirname, isAbsolute, join, resolve } from 'node:path';
 import type { Origin, Settings } from '../../lib/flags/index.js';
 import { describeOrigin, type GivenFlags, overriddenWarning, parseFlags } from '../../lib/flags/index.js';
 import { ConfetdError } from '../../lib/index.js';
@@ -177,6 +177,7 @@ export function confdirOptions(flags: DaemonFlags): LoadOptions {
     prefixMode: PREFIX_MODES.find((mode) => mode === flags['prefix-mode']) ?? 'replace',
     selection: SELECTIONS[backendNames(flags)] ?? 'paths',
     secrets: flags.reveal ? 'none' : usesBackend(flags, 'vault') ? 'all' : undefined,
+    helpersDirectory: resolve(flags.confdir, 'helpers'),
     defaults: {
       renderTimeoutMs: flags['render-timeout'],
       maxOutputBytes: flags['max-output-bytes'],

@@ -32,6 +32,8 @@ export interface RenderInput {
   readonly env?: Environment;
   /** Replace `{{` and `}}` in a Go template. */
   readonly delimiters?: readonly [left: string, right: string];
+  /** The directory with your own helpers, such as CONFDIR/helpers. Its `*.js` and `*.cjs` files are run. Default: none. */
+  readonly helpers?: string;
   /** For the template of a `for_each`: the key of the item, such as `/sites/shop`. */
   readonly item?: string;
   /** Receives the warnings about keys that a function such as `validGets` has skipped. */
@@ -69,6 +71,6 @@ export function render(options: RenderOptions): Promise<string>;
 
 /**
  * Checks the directory that contains conf.d and templates, as `confetd validate` does, and returns its problems. Runs
- * no command. Rejects with a TypeError if an option is invalid or unknown.
+ * no command, but loads the helpers. Rejects with a TypeError if an option is invalid or unknown.
  */
 export function validate(confdir: string, options?: ValidateOptions): Promise<Problem[]>;

@@ -7,9 +7,17 @@ import { silentLog } from '../../lib/io/index.js';
 import { NodeClock } from '../../lib/node/index.js';
 import { flatten, LocalRevisions, Mirror } from '../../render/backends/index.js';
 import { areDelimiters, BUILT_IN_DEFAULTS } from '../../render/confdir/index.js';
-import { environmentOf, LOOKUP_TIMEOUT_MS, MirrorView, TextDisk } from '../../render/engine/index.js';
+import {
+  compileWith,
+  environmentOf,
+  HelperDirectory,
+  LOOKUP_TIMEOUT_MS,
+  MirrorView,
+  type RenderDeps,
+  TextDisk,
+} from '../../render/engine/index.js';
 import { validateConfdir } from '../../render/preview/index.js';
-import { renderWithLookups, type TemplateDisk } from '../../render/template/index.js';
+import { type Helpers, renderWithLookups, type TemplateDisk } from '../../render/template/index.js';
 import { renderDeps } from '../adapters/render-deps.js';
 import type * as api from './api.js';
 
@@ -20,6 +28,7 @@ const INPUT_OPTIONS: OptionTypes<api.RenderInput> = {
   keys: 'object',
   env: 'object',
   delimiters: 'object',
+  helpers: 'string',
   item: 'string',
   onWarning: 'function',
 };
@@ -45,7 +54,8 @@ export const render: typeof api.render = async (options) => {
       "delimiters are only for Go templates: two texts without spaces, such as ['[[', ']]']",
     );
   try {
-    const template = await engine.compile(path, directory, { delimiters });
+    const helpers = options.helpers === undefined ? undefined : await readHelpers(options.helpers, deps);
+    const template = await compileWith(helpers, engine, path, directory, { delimiters });
     // There is no memory budget: it would count the heap of the whole process, and force garbage collections in it.
     const context = {
       keys,
@@ -87,6 +97,17 @@ export const validate: typeof api.validate = async (confdir, options = {}) => {
     message,
   }));
 };
+
+async function readHelpers(directory: string, deps: RenderDeps): Promise<Helpers> {
+  const helpers = await new HelperDirectory(resolve(directory), deps).current(
+    BUILT_IN_DEFAULTS.renderTimeoutMs,
+  );
+  if (helpers === undefined)
+    throw new TypeError(`helpers: expected a directory with *.js or *.cjs files: ${directory}`);
+  const [error] = helpers.errors;
+  if (error !== undefined) throw error;
+  return helpers;
+}
 
 class TemplateError extends Error implements api.TemplateError {
   override readonly name = 'TemplateError';

@@ -10,6 +10,7 @@ const PARTS: Readonly<Record<string, (path: string) => boolean>> = {
   'conf.d': (path) => path.endsWith('.toml'),
   services: (path) => path.endsWith('.toml'),
   templates: (path) => !path.endsWith('~'),
+  helpers: (path) => /\.c?js$/.test(path) && !path.includes('node_modules/'),
 };
 const DIGEST_LENGTH = 12;
 /** Files are read synchronously, for at most this long at a time. */
@@ -17,7 +18,7 @@ const SLICE_MS = 4;
 const MAX_FILE_BYTES = 16 << 20;
 
 /**
- * Identifies the contents of conf.d, templates and services by 12 hexadecimal digits. Hosts with the same files have the
+ * Identifies the contents of conf.d, templates, helpers and services by 12 hexadecimal digits. Hosts with the same files have the
  * same digest, whatever their paths, times and modes. Hidden files don't count, and one that can't be read counts by its
  * name. Never rejects.
  */

@@ -7,6 +7,7 @@ import { findTomlFiles, readConfigFile } from './directory.js';
 import { type Environment, recordingEnvironment } from './environment.js';
 import { withSupervisedCommand } from './exec.js';
 import { parseFile } from './file.js';
+import { reservedForHelpers } from './helper-files.js';
 import type { KeyMatching, PrefixMode } from './keys.js';
 import type { ReservedDirectory } from './ownership.js';
 import { isRecipe, type Recipes, readCustomRecipes, recipesFromCopies } from './recipes/recipes.js';
@@ -41,6 +42,8 @@ export interface LoadOptions {
   readonly defaults?: ResourceDefaults | undefined;
   /** The data directory. Like conf.d and templates, it may not contain any destination. */
   readonly dataDirectory?: string | undefined;
+  /** CONFDIR/helpers, for resources that don't come from conf.d. */
+  readonly helpersDirectory?: string | undefined;
   /** Base directory for relative destinations; the process's working directory by default. */
   readonly cwd?: string | undefined;
   /** The supervised command, if there is one. {@link load} makes it the service of the files that have no other. */
@@ -154,6 +157,7 @@ export function reservedDirectories(confdir: string, options: LoadOptions): read
   return [
     { directory: resolve(confdir, 'conf.d'), name: 'the conf.d directory' },
     { directory: resolve(confdir, 'templates'), name: 'the templates directory' },
+    ...reservedForHelpers(resolve(confdir, 'helpers')),
     ...(data === undefined ? [] : [{ directory: resolve(data), name: 'the data directory' }]),
   ];
 }

@@ -1,6 +1,7 @@
 import { basename, dirname, resolve } from 'node:path';
-import { ConfetdError } from '../../lib/index.js';
-import { realPaths } from '../../lib/node/index.js';
+import { ConfetdError, isWithin } from '../../lib/index.js';
+import { realPath, realPaths } from '../../lib/node/index.js';
+import { reservedForHelpers } from './helper-files.js';
 import { type LoadOptions, optionsContext } from './load.js';
 import { recipesFromCopies } from './recipes/recipes.js';
 import { readResource } from './resource.js';
@@ -28,6 +29,19 @@ export function resourcesFromArguments(args: readonly string[], options: LoadOpt
 export async function rejectLinkedOverlaps(resources: readonly Resource[]): Promise<void> {
   const real = await realPaths(resources.flatMap(({ srcPath, dest }) => [srcPath, dest]));
   rejectOverlaps(resources, (path) => real.get(path) ?? path);
+  for (const resource of resources) if (!isPrinted(resource)) await rejectHelperAsOutput(resource);
+}
+
+async function rejectHelperAsOutput({ dest, helpersDirectory }: Resource): Promise<void> {
+  for (const { directory, name } of helpersDirectory === undefined
+    ? []
+    : reservedForHelpers(helpersDirectory)) {
+    if (isWithin(await realPath(directory), await realPath(dest)))
+      throw new ConfetdError(
+        'usage',
+        `--template: ${dest} lies inside ${name} ${directory}: choose another place`,
+      );
+  }
 }
 
 function rejectOverlaps(resources: readonly Resource[], real: (path: string) => string): void {
@@ -74,7 +88,13 @@ function resourceFromArgument(arg: string, options: LoadOptions): Resource {
     recipes: recipesFromCopies([]),
   });
   if (defaults === undefined) throw new ConfetdError('internal', 'a resource needs more than src and dest');
-  const resource = { ...defaults, src: basename(srcPath), srcPath, dest };
+  const resource = {
+    ...defaults,
+    src: basename(srcPath),
+    srcPath,
+    dest,
+    helpersDirectory: options.helpersDirectory,
+  };
   // The permissions of a template say nothing about its output.
   return hasOutput
     ? { ...resource, groupName: '--template' }

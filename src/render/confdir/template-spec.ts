@@ -3,7 +3,8 @@ import type { Fields } from './toml/fields.js';
 import type { Resource } from './types.js';
 
 /** The settings of a resource that determine its compiled template. */
-export type TemplateSpec = Pick<Resource, 'srcPath' | 'delimiters'>;
+export type TemplateSpec = Pick<Resource, 'srcPath' | 'delimiters' | 'helpersDirectory'> &
+  Partial<Pick<Resource, 'renderTimeoutMs'>>;
 
 /** Identifies a compiled template: resources that read one file with different delimiters don't share it. */
 export function templateId({ srcPath, delimiters }: TemplateSpec): string {

@@ -38,9 +38,9 @@ const CHECK_WITHOUT_EVENTS_MS = 2_000;
 const CHECK_WHILE_FAILING_MS = 30_000;
 const MAX_DEPTH = 32;
 
-/** Watches conf.d, templates and services. */
+/** Watches conf.d, templates, helpers and services. */
 export function watchConfdir(confdir: string, options: WatchOptions): Promise<PathWatcher> {
-  const paths = ['conf.d', 'templates', 'services'].map((name) => resolve(confdir, name));
+  const paths = ['conf.d', 'templates', 'helpers', 'services'].map((name) => resolve(confdir, name));
   return watchPaths(paths, options);
 }
 

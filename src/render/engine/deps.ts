@@ -2,7 +2,7 @@ import type { Clock, Log, Memory, Random } from '../../lib/io/index.js';
 import type { CommandResult, RunCommand } from '../../lib/subprocess/index.js';
 import type { Resource } from '../confdir/index.js';
 import type { Services } from '../service/index.js';
-import type { Resolver, TemplateDisk, TemplateEngine } from '../template/index.js';
+import type { Helpers, HelperTexts, Resolver, TemplateDisk, TemplateEngine } from '../template/index.js';
 import type { RolloutSlots } from './controller/rollout-slots.js';
 import type { Accounts } from './disk/accounts.js';
 import type { RenderFiles } from './disk/files.js';
@@ -44,6 +44,8 @@ export interface RenderDeps {
    * none. It reads from `disk`, or else from the host's disk.
    */
   engine(extension: string, disk?: TemplateDisk): Promise<TemplateEngine | undefined>;
+  /** Runs files of helpers, each for at most `timeoutMs`. Without it, templates have only the built-in functions. */
+  readonly loadHelpers?: (texts: HelperTexts, timeoutMs: number) => Promise<Helpers>;
 }
 
 /** A file that has failed before. Undefined content means that there is no file. */

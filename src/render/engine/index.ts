@@ -23,9 +23,10 @@ export { firstPosition } from './commands/diagnostics.js';
 export { lastLines, missingProgram } from './commands/output.js';
 export { findWarnings, isParse } from './commands/warnings.js';
 export type { Expanded } from './config/expansion.js';
+export { HelperDirectory } from './config/helper-directory.js';
 export { skippedItem } from './config/items.js';
 export { TextDisk } from './config/saved-templates.js';
-export { Templates } from './config/templates.js';
+export { compileWith, Templates } from './config/templates.js';
 export type {
   Content,
   RolloutMember,

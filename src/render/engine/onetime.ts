@@ -68,15 +68,21 @@ export async function renderOnce(
 ): Promise<OnceResult> {
   const { templates, options, stateDirectory, signal, onEvent, onActivity } = settings;
   const mirror = new Mirror();
+  const compiled = new Templates(templates, deps);
   const parts = assemble(deps, {
     ...{ mode: 'once', options, stateDirectory, mirror, onEvent, onActivity },
-    templates: new Templates(templates, deps),
+    templates: compiled,
     reserved: templates === undefined ? [] : reservedDirectories(dirname(templates), {}),
     history: source.history,
     stopping: signal,
   });
   try {
-    return await run(resources, source, mirror, parts, settings);
+    const result = await run(resources, source, mirror, parts, settings);
+    // Like an error in conf.d, one in a helper fails the run even if no file needs that helper.
+    const errors = (await compiled.helpers())?.errors ?? [];
+    for (const { message } of errors)
+      if (!result.files.some(({ error }) => error.includes(message))) deps.log.error({}, message);
+    return errors.length === 0 ? result : { ...result, ok: false };
   } finally {
     parts.locks.unlockAll();
   }

@@ -1,5 +1,5 @@
 import { positionAt } from '../../lib/text/index.js';
-import { allNodes, type CommandNode, type Delimiters, parseGoTemplate } from '../template/index.js';
+import { allNodes, type CommandNode, type CompileOptions, parseGoTemplate } from '../template/index.js';
 import { type KeyReference, readsKeys } from './references.js';
 
 interface GoReferences {
@@ -11,8 +11,8 @@ interface GoReferences {
 }
 
 /** Finds the literal names that a `.tmpl` file refers to. Throws if it doesn't parse. */
-export function goReferences(text: string, fileName: string, delimiters?: Delimiters): GoReferences {
-  const trees = parseGoTemplate({ name: fileName, text, delimiters });
+export function goReferences(text: string, fileName: string, options: CompileOptions = {}): GoReferences {
+  const trees = parseGoTemplate({ ...options, name: fileName, text });
   const keys: KeyReference[] = [];
   const undefinedTemplates: Omit<KeyReference, 'key'>[] = [];
   for (const node of allNodes(trees.values())) {

@@ -1,10 +1,11 @@
-import { basename, extname, join } from 'node:path';
+import { basename, dirname, extname, join } from 'node:path';
 import { messageOf, positionOf, systemCode } from '../../lib/index.js';
 import { byteText } from '../../lib/text/index.js';
 import { fileProblem, type Problem, type Resource } from '../confdir/index.js';
 import type { RenderDeps, RenderFiles } from '../engine/index.js';
-import { Templates } from '../engine/index.js';
-import { locateError } from './locate-error.js';
+import { compileWith, Templates } from '../engine/index.js';
+import type { CompileOptions } from '../template/index.js';
+import { locateError, problemAt } from './locate-error.js';
 import { readOnly } from './read-only-files.js';
 import { checkReference, type KeyReference } from './references.js';
 
@@ -46,9 +47,13 @@ export async function validateTemplates(options: ValidationOptions): Promise<Val
       problems.push(locateError(error, errorPosition, resource));
     }
     for (const file of template?.files ?? [resource.srcPath])
-      resourcesByFile.set(file, [...(resourcesByFile.get(file) ?? []), resource]);
+      if (dirname(file) !== join(confdir, 'helpers'))
+        resourcesByFile.set(file, [...(resourcesByFile.get(file) ?? []), resource]);
   }
+  const helpers = await templates.helpers();
   if (all) {
+    for (const { message, position = fileProblem(confdir, '') } of helpers?.errors ?? [])
+      problems.push(problemAt(position, message));
     const { paths, isTruncated } = await findTemplateFiles(directory, files);
     if (isTruncated)
       problems.push(fileProblem(directory, 'contains more templates than can be checked', 'warning'));
@@ -59,7 +64,8 @@ export async function validateTemplates(options: ValidationOptions): Promise<Val
         // The file may be a template of its own or a partial; it isn't known which.
         const engine = await deps.engine(extname(path));
         const text = (await files.read(path).catch(() => undefined))?.content?.toString('utf8') ?? '';
-        await engine?.compile(path, directory, {
+        if (engine === undefined) continue;
+        await compileWith(helpers, engine, path, directory, {
           isPartial: true,
           delimiters: likelyDelimiters(text, resources),
         });
@@ -78,7 +84,9 @@ export async function validateTemplates(options: ValidationOptions): Promise<Val
     if (content !== undefined) {
       const text = byteText(content);
       const delimiters = includers.length > 0 ? includers[0]?.delimiters : likelyDelimiters(text, resources);
-      problems.push(...(await referenceProblems(file, text, delimiters, includers)));
+      problems.push(
+        ...(await referenceProblems(file, text, { delimiters, functions: helpers?.functions }, includers)),
+      );
     } else if (includers.some(({ srcPath }) => srcPath !== file) && (await files.version(file)) === 'missing')
       problems.push(
         fileProblem(file, 'does not exist, so a render that reaches its include fails', 'warning'),
@@ -95,7 +103,7 @@ function likelyDelimiters(text: string, resources: readonly Resource[]): Resourc
 async function referenceProblems(
   file: string,
   text: string,
-  delimiters: Resource['delimiters'],
+  options: CompileOptions,
   resources: readonly Resource[],
 ): Promise<readonly Problem[]> {
   const problems: Problem[] = [];
@@ -106,7 +114,7 @@ async function referenceProblems(
       keys = handlebarsReferences(text, file);
     } else if (extname(file) === '.tmpl') {
       const { goReferences } = await import('./go-references.js');
-      const found = goReferences(text, basename(file), delimiters);
+      const found = goReferences(text, basename(file), options);
       keys = found.keys;
       for (const { name, line, column } of found.undefinedTemplates) {
         const message = `there is no template ${JSON.stringify(name)}: {{define}} it in this file, or include a file by its name`;

@@ -1,13 +1,14 @@
 /**
  * The two template languages: Go's text/template as confd uses it (`.tmpl`), and a strict Handlebars (`.hbs`). Both
  * call the same functions (functions/) on the same values (values.ts). fmt/ and encoding/ reproduce Go's output.
+ * helpers/ loads the user's own functions.
  *
  * An engine compiles a file once. Rendering is synchronous and does no I/O: it sees the keys at one revision, and if it
  * needs DNS or a file, `renderWithLookups` fetches that and runs the template again. A render fails when it exceeds the
  * deadline, the output size or the memory budget of its context. The output and error messages of `.tmpl` files are
  * tested against a corpus recorded from Go (test/compat/confd/gotemplate.test.ts).
  *
- * Start with types.ts, then read function.ts and the engine.ts of either language. Each engine is loaded on first use.
+ * Start with types.ts and template-engine.ts, then read function.ts and the engine.ts of either language. Each engine is loaded on first use.
  */
 
 export { allNodes, type CommandNode } from './engines/gotemplate/parse/nodes.js';
@@ -15,12 +16,14 @@ export { parseGoTemplate } from './engines/gotemplate/parse/parser.js';
 export { Handlebars, parseHandlebars } from './engines/handlebars/parse.js';
 export { bracesInKey, keyArgument } from './functions/key-arguments.js';
 export { pathBase } from './functions/paths.js';
-export { importGoTemplateEngine, importHandlebarsEngine } from './lazy.js';
+export type { Helpers, HelperTexts } from './helpers/helpers.js';
+export { importGoTemplateEngine, importHandlebarsEngine, importHelpers } from './lazy.js';
 export { type Lookup, LookupCache, MissingLookups, type Resolver } from './lookups.js';
 export { CurrentTemplate, Quarantine, type QuarantineData } from './quarantine.js';
 export { renderWithLookups } from './render-with-lookups.js';
 export { nodeResolver } from './resolver.js';
 export { describeSkipped } from './skipped-keys.js';
+export type { CompileOptions, TemplateEngine } from './template-engine.js';
 export type {
   Delimiters,
   Dependencies,
@@ -30,5 +33,4 @@ export type {
   SkippedKey,
   Template,
   TemplateDisk,
-  TemplateEngine,
 } from './types.js';

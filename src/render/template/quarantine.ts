@@ -1,5 +1,6 @@
 import { ConfetdError } from '../../lib/index.js';
-import type { Template, TemplateEngine } from './types.js';
+import type { TemplateEngine } from './template-engine.js';
+import type { Template } from './types.js';
 
 /** The state that the main thread passes to a new renderer thread. */
 export interface QuarantineData {

@@ -105,21 +105,3 @@ export type TemplateDisk = ReadOnlyDisk;
 
 /** What begins and what ends an action of a Go template. */
 export type Delimiters = readonly [left: string, right: string];
-
-export interface CompileOptions {
-  /** In a partial, fields can't be checked, because only the including files know its data. */
-  readonly isPartial?: boolean;
-  /** Replace `{{` and `}}` in a Go template and the files that it includes. */
-  readonly delimiters?: Delimiters | undefined;
-}
-
-/** A template language, selected by file extension. */
-export interface TemplateEngine {
-  readonly extension: '.hbs' | '.tmpl';
-  /**
-   * Reads and compiles a template and the files that it includes from `directory`.
-   *
-   * @throws {ConfetdError} `template`, with a message that names the file and the position.
-   */
-  compile(path: string, directory: string, options?: CompileOptions): Promise<Template>;
-}

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { goFunctions, isFunction } from '../../../src/render/template/engines/gotemplate/functions.js';
+import { goFunctions } from '../../../src/render/template/engines/gotemplate/functions.js';
 import { isKeyword } from '../../../src/render/template/engines/gotemplate/parse/tokens.js';
 import { helperNames } from '../../../src/render/template/engines/handlebars/helpers.js';
 import { functions } from '../../../src/render/template/functions/registry.js';
@@ -105,7 +105,7 @@ describe('every function has examples in the fixture', () => {
         const called = new RegExp(`(?<![\\w"./$@])${name}(?![\\w"/])`);
         for (const [language, exists, label] of [
           ['hbs', functions.has(name), 'Handlebars'],
-          ['go', isFunction(name), 'Go'],
+          ['go', goFunctions.has(name), 'Go'],
         ] as const) {
           const shown = sources.some((source) => source.language === language && called.test(source.code));
           const reason = new RegExp(`Not in ${label}: \\S`).test(prose);

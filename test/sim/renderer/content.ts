@@ -3,7 +3,8 @@
 // revisions it can have been rendered.
 
 import { ConfetdError } from '../../../src/lib/errors.js';
-import type { Template, TemplateEngine } from '../../../src/render/template/types.js';
+import type { TemplateEngine } from '../../../src/render/template/template-engine.js';
+import type { Template } from '../../../src/render/template/types.js';
 
 export const SHARED_KEY = '/shared';
 export const ITEMS_KEY = '/sites';

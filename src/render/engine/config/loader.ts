@@ -225,10 +225,15 @@ export class Loader {
 
   /** Logs the errors and warnings, except for those in `known`. */
   async #expandAll(known: readonly ConfigError[]): Promise<DefinitionUpdate> {
-    const { definitions, expansion, covers } = this.#deps;
+    const { definitions, expansion, templates, covers } = this.#deps;
     const expanded = await expansion.expand(covers);
     const update = await definitions.replace(expanded.resources, expansion.parents);
-    this.#templateErrors = update.errors;
+    // The error of a helper is that of each template that calls it, and is reported even if none does.
+    const listed = new Set(update.errors.map(({ message }) => message));
+    const ofHelpers = ((await templates.helpers())?.errors ?? [])
+      .filter(({ message }) => !listed.has(message))
+      .map(({ message, position }) => ({ message, file: position?.file, subtrees: [] }));
+    this.#templateErrors = [...update.errors, ...ofHelpers];
     this.#recordProblems(expanded, known);
     return update;
   }

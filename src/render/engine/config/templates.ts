@@ -1,11 +1,12 @@
 import { hash } from 'node:crypto';
-import { dirname, extname } from 'node:path';
+import { dirname, extname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { ConfetdError, type ErrorPosition, messageOf, positionOf } from '../../../lib/index.js';
 import type { Clock } from '../../../lib/io/index.js';
-import { QUIET_PERIOD_MS, type TemplateSpec, templateId } from '../../confdir/index.js';
-import type { Template } from '../../template/index.js';
+import { BUILT_IN_DEFAULTS, QUIET_PERIOD_MS, type TemplateSpec, templateId } from '../../confdir/index.js';
+import type { CompileOptions, Helpers, Template, TemplateEngine } from '../../template/index.js';
 import type { RenderDeps } from '../deps.js';
+import { type HelperDeps, HelperDirectory } from './helper-directory.js';
 import { readTexts, type TemplateTexts, TextDisk } from './saved-templates.js';
 
 /** The template to render, and the error in its newest version, if there is one. */
@@ -23,6 +24,8 @@ interface Kept {
   readonly digest: string;
   /** Versions of its files; empty if it was compiled from saved copies. */
   readonly versions: readonly string[];
+  /** All helpers at the time. Even one that the template didn't call may give another meaning to a name in it. */
+  readonly helpers: Helpers | undefined;
   /** The file has no bytes. */
   readonly isEmpty: boolean;
 }
@@ -33,9 +36,9 @@ interface Copy {
   readonly texts: TemplateTexts;
 }
 
-type TemplateDeps = Pick<RenderDeps, 'files' | 'engine'>;
+type TemplateDeps = Pick<RenderDeps, 'engine'> & HelperDeps;
 
-/** The templates of one directory, by `templateId`. Each is compiled again only when one of its files has changed. */
+/** The templates of one directory, by `templateId`. Each is compiled again only when one of its files, or a helper, has changed. */
 export class Templates {
   /** Where partials and includes are. If undefined, they are next to each template. */
   readonly #directory: string | undefined;
@@ -44,6 +47,7 @@ export class Templates {
   /** The versions of each template's files when it was last compiled, whether or not that succeeded. */
   readonly #attempted = new Map<string, ReadonlyMap<string, string>>();
   readonly #copies = new Map<string, Copy>();
+  #helperDirectory: HelperDirectory | undefined;
 
   constructor(directory: string | undefined, deps: TemplateDeps) {
     this.#directory = directory;
@@ -55,10 +59,12 @@ export class Templates {
     const { srcPath: path, delimiters } = spec;
     const id = templateId(spec);
     const kept = this.#kept.get(id);
-    if (kept !== undefined && isDeepStrictEqual(kept.versions, await this.#versions(kept.template.files))) {
-      return { template: kept.template, digest: kept.digest };
-    }
     try {
+      const helpers = await this.helpers(spec);
+      const isCurrent = async ({ versions, template }: Kept) =>
+        isDeepStrictEqual(versions, await this.#versions(template.files));
+      if (kept !== undefined && kept.helpers === helpers && (await isCurrent(kept)))
+        return { template: kept.template, digest: kept.digest };
       const engine = await this.#deps.engine(extname(path));
       if (engine === undefined) {
         throw new ConfetdError(
@@ -69,7 +75,9 @@ export class Templates {
       // The versions are read before the files, so a file that changes meanwhile is compiled again the next time.
       const before = await this.#versionsByFile(kept?.template.files ?? [path]);
       if (before.get(path) === 'missing') throw new ConfetdError('template', `Missing template: ${path}`);
-      const template = await engine.compile(path, this.#directory ?? dirname(path), { delimiters });
+      const template = await compileWith(helpers, engine, path, this.#directory ?? dirname(path), {
+        delimiters,
+      });
       const texts = await readTexts(template.files, this.#deps.files, new Map());
       const isEmpty = texts.get(path) === '';
       if (isEmpty && this.#hadText(spec)) {
@@ -82,11 +90,19 @@ export class Templates {
       const now = await this.#versions(template.files);
       const known = versions.map((version, at) => version ?? now[at] ?? '');
       const digest = digestOf(texts);
-      this.#kept.set(id, { template, digest, versions: known, isEmpty });
+      this.#kept.set(id, { template, digest, versions: known, helpers, isEmpty });
       return { template, digest };
     } catch (error) {
       return { error: messageOf(error), errorPosition: positionOf(error) };
     }
+  }
+
+  /** The current helpers of a template, or those of the directory; undefined if there are none. */
+  async helpers(spec: Partial<TemplateSpec> = {}): Promise<Helpers | undefined> {
+    const path = spec.helpersDirectory ?? (this.#directory && join(this.#directory, '../helpers'));
+    if (path === undefined) return undefined;
+    if (this.#helperDirectory?.path !== path) this.#helperDirectory = new HelperDirectory(path, this.#deps);
+    return this.#helperDirectory.current(timeoutOf(spec));
   }
 
   /** Like {@link compile}, but falls back to the last valid version of a template that has an error. */
@@ -158,12 +174,17 @@ export class Templates {
     if (copy === undefined) return undefined;
     try {
       const engine = await this.#deps.engine(extname(path), new TextDisk(copy.texts));
-      const template = await engine?.compile(path, this.#directory ?? dirname(path), { delimiters });
-      if (template === undefined) return undefined;
+      if (engine === undefined) return undefined;
+      const code = new Map([...copy.texts].filter(([file]) => dirname(file) === this.#helperDirectory?.path));
+      const helpers = code.size === 0 ? undefined : await this.#deps.loadHelpers?.(code, timeoutOf(spec));
+      const template = await compileWith(helpers, engine, path, this.#directory ?? dirname(path), {
+        delimiters,
+      });
       this.#kept.set(id, {
         template,
         digest: digestOf(copy.texts),
         versions: [],
+        helpers,
         isEmpty: copy.texts.get(path) === '',
       });
       this.#copies.set(id, { template, texts: copy.texts });
@@ -189,6 +210,21 @@ export class Templates {
   #versions(files: readonly string[]): Promise<readonly string[]> {
     return Promise.all(files.map((file) => this.#deps.files.version(file)));
   }
+}
+
+/** Compiles a template that may call the helpers, if there are any. */
+export function compileWith(
+  helpers: Helpers | undefined,
+  engine: TemplateEngine,
+  path: string,
+  directory: string,
+  options: CompileOptions,
+): Promise<Template> {
+  return helpers?.compile(engine, path, directory, options) ?? engine.compile(path, directory, options);
+}
+
+function timeoutOf({ renderTimeoutMs = BUILT_IN_DEFAULTS.renderTimeoutMs }: Partial<TemplateSpec>): number {
+  return renderTimeoutMs;
 }
 
 function digestOf(texts: TemplateTexts): string {

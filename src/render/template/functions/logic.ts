@@ -48,12 +48,14 @@ export const logicFunctions = [
   define('ge', ['any', 'any'], 'boolean', (_, a, b) => compare(a, b) >= 0),
 ];
 
-/**
- * Returns whether `if` treats a value as true. Handlebars templates reject the strings `false` and `0`, which would
- * count as true although that is hardly ever intended.
- */
+/** Whether a value is a text such as `false`, `Off` or `0`, which counts as true although that is hardly ever intended. */
+export function isAmbiguousCondition(value: Value): value is string {
+  return typeof value === 'string' && value.length <= 5 && /^(false|off|no|0)$/i.test(value);
+}
+
+/** Returns whether Handlebars treats a value as true. Throws if it {@link isAmbiguousCondition}. */
 export function strictTruthy(value: Value): boolean {
-  if (value === 'false' || value === '0') {
+  if (isAmbiguousCondition(value)) {
     throw new FunctionError(
       `the text "${value}" counts as true: write (parseBool …) for its meaning or (eq … "${value}") to compare it`,
     );

@@ -213,6 +213,7 @@ test('flags set the defaults of resources and the timing of the backend', () => 
     '--max-output-bytes=8',
   ]);
   expect(confdirOptions(flags)).toEqual({
+    helpersDirectory: expect.stringMatching(/\/helpers$/),
     prefix: '/p',
     prefixMode: 'replace',
     selection: 'paths',

@@ -1,5 +1,6 @@
 import { MissingLookups } from '../../../../src/render/template/lookups.js';
-import type { RenderContext, Template, TemplateEngine } from '../../../../src/render/template/types.js';
+import type { TemplateEngine } from '../../../../src/render/template/template-engine.js';
+import type { RenderContext, Template } from '../../../../src/render/template/types.js';
 import type { MemoryFiles } from './memory-files.js';
 
 /**

@@ -1,6 +1,7 @@
 import { basename } from 'node:path';
 import { ConfetdError, isWithin, messageOf, systemCode } from '../../../../lib/index.js';
-import type { CompileOptions, Delimiters, Template, TemplateDisk, TemplateEngine } from '../../types.js';
+import type { CompileOptions, TemplateEngine } from '../../template-engine.js';
+import type { Template, TemplateDisk } from '../../types.js';
 import { MAX_FILES, readTemplateFile } from '../files.js';
 import {
   cleanIncludePath,
@@ -9,7 +10,7 @@ import {
   type IncludeCall,
   IncludeLibrary,
 } from './includes.js';
-import { lineAt, ParseError } from './parse/token-stream.js';
+import { lineAt, ParseError, type Syntax } from './parse/token-stream.js';
 import { Program } from './program.js';
 import { goTemplate } from './template.js';
 
@@ -29,10 +30,15 @@ export class GoTemplateEngine implements TemplateEngine {
     this.#options = options;
   }
 
-  async compile(path: string, directory: string, { delimiters }: CompileOptions = {}): Promise<Template> {
-    const main = await this.#parse(path, delimiters, undefined);
+  async compile(
+    path: string,
+    directory: string,
+    { delimiters, functions }: CompileOptions = {},
+  ): Promise<Template> {
+    const syntax = { delimiters, functions };
+    const main = await this.#parse(path, syntax, undefined);
     const files = new Set([path]);
-    const library = new IncludeLibrary(delimiters);
+    const library = new IncludeLibrary(syntax);
     const mainPath = path.startsWith(`${directory}/`) ? path.slice(directory.length + 1) : undefined;
     const queue = findIncludeCalls(main);
     let computed: IncludeCall | undefined;
@@ -109,7 +115,7 @@ export class GoTemplateEngine implements TemplateEngine {
    */
   async #parseIncluded(path: string, call: IncludeCall): Promise<Program | undefined> {
     try {
-      return await this.#parse(path, call.source.delimiters, call);
+      return await this.#parse(path, call.source, call);
     } catch (error) {
       if (call.isConditional && error instanceof Error && systemCode(error.cause) === 'ENOENT')
         return undefined;
@@ -120,10 +126,10 @@ export class GoTemplateEngine implements TemplateEngine {
   /** `includedAt` is the call that includes this file; undefined for the main file. */
   async #parse(
     path: string,
-    delimiters: Delimiters | undefined,
+    { delimiters, functions }: Syntax,
     includedAt: IncludeCall | undefined,
   ): Promise<Program> {
-    const source = { name: basename(path), text: await this.#read(path, includedAt), delimiters };
+    const source = { name: basename(path), text: await this.#read(path, includedAt), delimiters, functions };
     try {
       return new Program(source);
     } catch (error) {

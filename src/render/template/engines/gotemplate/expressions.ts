@@ -1,8 +1,9 @@
+import type { CompileOptions } from '../../template-engine.js';
 import { isMap, isTruthy, Time, type Value } from '../../values.js';
 import { type Call, compileCall, compileShortCircuit, untypedConstant } from './calls.js';
 import { argumentsError, evaluateField, timeMethods } from './fields.js';
 import { type Command, type Evaluate, type Frame, UNSET } from './frame.js';
-import { goFunctions } from './functions.js';
+import { findFunction } from './functions.js';
 import { type CommandNode, formatNode, type Node, type OperandNode, type PipeNode } from './parse/nodes.js';
 import type { VariableScope } from './scope.js';
 
@@ -18,8 +19,10 @@ type Chain = (frame: Frame, receiver: Value, boxed: boolean, piped: Value) => Va
  */
 export class PipelineCompiler {
   readonly #scope: VariableScope;
+  readonly #functions: CompileOptions['functions'];
 
-  constructor(scope: VariableScope) {
+  constructor(scope: VariableScope, functions: CompileOptions['functions']) {
+    this.#functions = functions;
     this.#scope = scope;
   }
 
@@ -155,7 +158,7 @@ export class PipelineCompiler {
       return compileShortCircuit((value) => !isTruthy(value), name, args, hasPiped, this.#operand);
     }
     if (name === 'or') return compileShortCircuit(isTruthy, name, args, hasPiped, this.#operand);
-    const fn = goFunctions.get(name);
+    const fn = findFunction(name, this.#functions);
     if (fn === undefined) return (frame) => frame.run.fail(`"${name}" is not a defined function`);
     return compileCall(fn, errorNode, args, hasPiped, this.#operand);
   }

@@ -85,6 +85,9 @@ export const goFunctions: ReadonlyMap<string, GoFunction> = new Map(
   ].map((entry) => [entry.name, entry]),
 );
 
-export function isFunction(name: string): boolean {
-  return goFunctions.has(name) || name === 'and' || name === 'or';
+/** Finds a function among those of `CompileOptions.functions`. */
+export function findFunction(name: string, available = functions): GoFunction | undefined {
+  // Even a built-in name is looked up there: see `CompileOptions.functions`.
+  const fn = available.get(name);
+  return goFunctions.get(name) ?? (fn && toGoFunction(fn));
 }

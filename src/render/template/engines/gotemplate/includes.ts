@@ -1,9 +1,9 @@
 import { posix } from 'node:path';
 import { messageOf, systemCode } from '../../../../lib/index.js';
 import { FunctionError } from '../../function.js';
-import type { Delimiters, TemplateDisk } from '../../types.js';
+import type { TemplateDisk } from '../../types.js';
 import { allNodes } from './parse/nodes.js';
-import { ParseError, type TemplateSource } from './parse/token-stream.js';
+import { ParseError, type Syntax, type TemplateSource } from './parse/token-stream.js';
 import { Program } from './program.js';
 
 /** Limits for a directory whose files may be included by a computed name. */
@@ -22,10 +22,10 @@ export type FileContents = { readonly text: string } | { readonly error: string 
 export class IncludeLibrary {
   readonly #programs = new Map<string, Program>();
   readonly #contents = new Map<string, FileContents>();
-  readonly #delimiters: Delimiters | undefined;
+  readonly #syntax: Syntax;
 
-  constructor(delimiters: Delimiters | undefined) {
-    this.#delimiters = delimiters;
+  constructor(syntax: Syntax) {
+    this.#syntax = syntax;
   }
 
   add(path: string, program: Program): void {
@@ -47,11 +47,7 @@ export class IncludeLibrary {
     if (parsed !== undefined || contents === undefined) return parsed;
     if ('error' in contents) throw new FunctionError(`include ${path}: ${contents.error}`);
     try {
-      const program = new Program({
-        name: posix.basename(path),
-        text: contents.text,
-        delimiters: this.#delimiters,
-      });
+      const program = new Program({ ...this.#syntax, name: posix.basename(path), text: contents.text });
       this.#programs.set(path, program);
       return program;
     } catch (error) {

@@ -24,7 +24,7 @@ export class Program {
     this.trees = parseGoTemplate(source);
     const call: CallTemplate = (run, name, dot) => this.call(run, name, dot);
     for (const [name, root] of this.trees) {
-      this.#templates.set(name, { activeTemplate: { name, source }, body: compileBody(root, call) });
+      this.#templates.set(name, { activeTemplate: { name, source }, body: compileBody(root, call, source) });
     }
   }
 

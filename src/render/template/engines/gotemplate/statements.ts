@@ -1,4 +1,5 @@
 import { sortedEntries } from '../../fmt/format.js';
+import type { CompileOptions } from '../../template-engine.js';
 import { isList, isMap, isTruthy, listType, type Value } from '../../values.js';
 import { printValue } from './builtins/text.js';
 import { PipelineCompiler } from './expressions.js';
@@ -16,9 +17,13 @@ export interface CompiledBody {
   readonly variables: number;
 }
 
-export function compileBody(root: Statements, call: CallTemplate): CompiledBody {
+export function compileBody(
+  root: Statements,
+  call: CallTemplate,
+  { functions }: CompileOptions,
+): CompiledBody {
   const scope = new VariableScope();
-  const step = new StatementCompiler(scope, call).list(root);
+  const step = new StatementCompiler(scope, call, new PipelineCompiler(scope, functions)).list(root);
   return { step, variables: scope.size };
 }
 
@@ -27,10 +32,10 @@ class StatementCompiler {
   readonly #call: CallTemplate;
   readonly #expressions: PipelineCompiler;
 
-  constructor(scope: VariableScope, call: CallTemplate) {
+  constructor(scope: VariableScope, call: CallTemplate, expressions: PipelineCompiler) {
     this.#scope = scope;
     this.#call = call;
-    this.#expressions = new PipelineCompiler(scope);
+    this.#expressions = expressions;
   }
 
   list(nodes: Statements): Step {

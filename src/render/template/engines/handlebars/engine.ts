@@ -1,4 +1,5 @@
-import type { CompileOptions, Template, TemplateDisk, TemplateEngine } from '../../types.js';
+import type { CompileOptions, TemplateEngine } from '../../template-engine.js';
+import type { Template, TemplateDisk } from '../../types.js';
 import { MAX_FILES, readTemplateFile } from '../files.js';
 import { LocationTable, type PartialReference, type SourceLocation, templateError } from './locations.js';
 import { parseHandlebars } from './parse.js';

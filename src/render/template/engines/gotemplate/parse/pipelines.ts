@@ -1,6 +1,6 @@
 import { goQuote, unquote } from '../../../../../lib/text/index.js';
 import { suggestFunction } from '../../../functions/suggestions.js';
-import { goFunctions, isFunction } from '../functions.js';
+import { findFunction, goFunctions } from '../functions.js';
 import { VariableScope } from '../scope.js';
 import { type CommandNode, formatNode, type OperandNode, type PipeNode, type VariableNode } from './nodes.js';
 import { parseNumber } from './numbers.js';
@@ -113,10 +113,13 @@ export class PipelineParser {
     const { offset, value } = token;
     const type: string = token.type;
     switch (type) {
-      case 'identifier':
-        if (!isFunction(value))
-          tokens.fail(`function ${goQuote(value)} not defined${suggestFunction(value, goFunctions.keys())}`);
-        return { type: 'identifier', offset, name: value };
+      case 'identifier': {
+        const { functions } = tokens.source;
+        if (findFunction(value, functions) !== undefined) return { type: 'identifier', offset, name: value };
+        return tokens.fail(
+          `function ${goQuote(value)} not defined${suggestFunction(value, (functions ?? goFunctions).keys())}`,
+        );
+      }
       case '.':
         return { type: 'dot', offset };
       case 'nil':

@@ -1,15 +1,17 @@
 import type { ErrorPosition } from '../../../../../lib/index.js';
 import { truncated } from '../../../../../lib/text/index.js';
-import type { Delimiters } from '../../../types.js';
+import type { CompileOptions } from '../../../template-engine.js';
 import { tokenize } from './lexer.js';
 import { formatToken, type Token, type TokenType } from './tokens.js';
 
 /** A template file: its name in errors, and its text. */
-export interface TemplateSource {
+export interface TemplateSource extends Syntax {
   readonly name: string;
   readonly text: string;
-  readonly delimiters?: Delimiters | undefined;
 }
+
+/** What a template shares with the files that it includes. */
+export type Syntax = Pick<CompileOptions, 'delimiters' | 'functions'>;
 
 /** Maximum nesting of blocks and parentheses, which is safe for the call stack during both parsing and rendering. */
 export const MAX_NESTING = 400;

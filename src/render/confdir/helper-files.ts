@@ -1,0 +1,29 @@
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import type { ReservedDirectory } from './ownership.js';
+
+/** Whether an entry of CONFDIR/helpers is loaded. Editors and Kubernetes create hidden ones. */
+export function isHelperFile(name: string): boolean {
+  return /^[^.].*\.c?js$/.test(name);
+}
+
+/**
+ * The paths at which a rendered file would be loaded as code: the directory, and its entries that are links, since they
+ * may lead out of it.
+ */
+export function reservedForHelpers(directory: string): readonly ReservedDirectory[] {
+  return [
+    { directory, name: 'the helpers directory' },
+    ...linksIn(directory).map((name) => ({ directory: join(directory, name), name: 'the linked helper' })),
+  ];
+}
+
+function linksIn(directory: string): readonly string[] {
+  try {
+    const entries = readdirSync(directory, { withFileTypes: true });
+    return entries.filter((entry) => entry.isSymbolicLink()).map(({ name }) => name);
+  } catch {
+    // Then no helper is loaded either.
+    return [];
+  }
+}
