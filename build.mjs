@@ -107,6 +107,7 @@ const programs = await build({
     'snapshot-thread': 'src/main/threads/snapshot/thread.ts',
     'bcrypt-thread': 'src/main/threads/bcrypt/thread.ts',
     // Child processes, likewise.
+    'account-helper': 'src/main/account-helper.ts',
     'mount-helper': 'src/main/mount-helper.ts',
     'sandbox-helper': 'src/main/sandbox-helper.ts',
     ...Object.fromEntries(LAZY_PACKAGES.map((name) => [`package-${name.split('/')[0]}`, name])),

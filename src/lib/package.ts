@@ -35,7 +35,9 @@ export function listPackageFiles(directory: string): string[] {
 }
 
 /** The command that starts a helper process. The names are entries in build.mjs. */
-export function helperCommand(name: 'mount-helper' | 'sandbox-helper'): [program: string, script: string] {
+export function helperCommand(
+  name: `${'account' | 'mount' | 'sandbox'}-helper`,
+): [program: string, script: string] {
   if (!isExecutable()) return [process.execPath, join(PACKAGE_ROOT, `dist/main/${name}.cjs`)];
   // After an update, the file at the executable's path may speak another protocol.
   const running = `/proc/${readlinkSync('/proc/self')}/exe`;

@@ -42,6 +42,7 @@ export { SdNotify } from './sd-notify.js';
 export { serverName } from './server-name.js';
 export type { ConnectionOwner } from './socket-owner.js';
 export { logToStderr, writeStderr, writeStdout } from './stdio.js';
+export { switchAccount } from './switch-account.js';
 export { makeTemporaryDirectory, openMemoryFile } from './temporary.js';
 export { jsonLog, textLog } from './text-log.js';
 export { untrustedDirectoryWarning } from './untrusted-directory.js';

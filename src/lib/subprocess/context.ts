@@ -1,8 +1,9 @@
 import { givenEnvironment } from '../masked-variables.js';
 import { shellQuote } from '../text/shell-quote.js';
 import { commandEnvironment, searchPath } from './environment.js';
+import { dropPrivileges } from './setpriv.js';
 import { argvOf } from './shell.js';
-import type { CommandContext, CommandSpec, Credentials } from './types.js';
+import type { CommandContext, CommandSpec } from './types.js';
 
 /** Carries the script that sets the variables and the directory. Unlike arguments, it is hidden from other accounts. */
 const SETUP = 'CONFETD_SETUP';
@@ -47,17 +48,4 @@ export function invocationOf(
 
 export function isVariableName(name: string): boolean {
   return /^[A-Za-z_]\w*$/.test(name);
-}
-
-/** Node.js can start a program as another user, but not with supplementary groups or capabilities. */
-export function dropPrivileges({ uid, gid, groups, capabilities }: Credentials): readonly string[] {
-  const kept = capabilities.map((name) => `+${name}`).join(',');
-  return [
-    'setpriv',
-    `--reuid=${uid}`,
-    `--regid=${gid}`,
-    groups.length === 0 ? '--clear-groups' : `--groups=${groups.join(',')}`,
-    ...(kept === '' ? [] : [`--inh-caps=${kept}`, `--ambient-caps=${kept}`]),
-    '--',
-  ];
 }

@@ -16,11 +16,12 @@ export {
   type StartChild,
   shellExitCode,
 } from './child.js';
-export { dropPrivileges, invocationOf, isVariableName } from './context.js';
+export { invocationOf, isVariableName } from './context.js';
 export { commandEnvironment, fitsEnvironmentVariable, searchPath } from './environment.js';
 export { describeExit, type Exit } from './exit.js';
 export { killProcessGroup } from './process-group.js';
 export { commandRunner } from './run.js';
+export { dropPrivileges } from './setpriv.js';
 export { loadSpawn } from './spawn.js';
 export {
   commandText,

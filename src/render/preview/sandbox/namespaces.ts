@@ -62,8 +62,12 @@ export async function runInNamespaces(
     },
   );
   const lines = Buffer.concat(chunks).toString('utf8').split('\n').slice(0, -1);
-  if (!lines.includes(READY) && !signal.aborted)
+  if (!lines.includes(READY) && !signal.aborted) {
+    // BusyBox's unshare lacks some of the options, and prints its help.
+    if (exit.type === 'notFound' || output.includes('BusyBox'))
+      return { unavailable: 'it needs unshare from util-linux' };
     return { unavailable: output.trimEnd().split('\n').at(-1) || describeExit(exit) };
+  }
   // Only the helper writes here, but Node.js may add warnings.
   const results = lines
     .filter((line) => line.startsWith('{'))
