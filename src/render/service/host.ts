@@ -72,6 +72,8 @@ export interface HostAccounts {
 export interface Processes {
   /** Whether processes can be seen at all: false without /proc. */
   visible(): Promise<boolean>;
+  /** Whether any process has this ID. Like `uptimeMs`, it works without /proc. */
+  exists(pid: number): boolean;
   /** Resolves with undefined if the process has exited. */
   find(pid: number): Promise<ProcessInfo | undefined>;
   all(): Promise<readonly ProcessInfo[]>;

@@ -44,6 +44,7 @@ import type {
   ServiceWarning,
   WarningSource,
 } from './types.js';
+import { applyWithoutProc, NO_PROC } from './without-proc/apply.js';
 
 /** Timeout for inspecting a service without changing it. */
 const INSPECT_TIMEOUT_MS = 5_000;
@@ -51,7 +52,6 @@ const INSPECT_TIMEOUT_MS = 5_000;
 const DRAIN_TIMEOUT_MS = 30_000;
 
 const PLAIN_RELOAD: Preparation = { method: 'reload', pressure: undefined, conflicts: new Map() };
-const NO_PROC = 'this host has no /proc, so confetd sees no processes';
 
 /** Creates the registry of a host's services, which lives as long as the renderer. */
 export function createServices(host: Host, driverOf: CreateDriver = createDriver): Services {
@@ -266,6 +266,7 @@ class ManagedService implements Service {
   }
 
   async #prepare(files: readonly FileChange[], signal: AbortSignal): Promise<Preparation> {
+    if (!(await this.#host.processes.visible())) return PLAIN_RELOAD;
     const service = await this.#observe(signal);
     const { spec, lookup } = service;
     const plan = await planChange(this.#driver, service, { files, purpose: 'change' }, undefined, signal);
@@ -320,8 +321,21 @@ class ManagedService implements Service {
     const steps = new StepRecorder(host.clock);
     try {
       if (!(await host.processes.visible())) {
-        const reason = `${NO_PROC} and has not reloaded it: mount /proc, or set a reload_cmd`;
-        return { status: 'unverified', reason, output: '', notified: false, steps: [] };
+        const spec = await this.#locate();
+        const isPidFileStated =
+          spec.givenSettings?.includes('pid_file') || spec.pidFile !== this.#spec.pidFile;
+        const preSwapProbe = preparation?.baseline?.probe;
+        const inspector = this.#inspector;
+        return await applyWithoutProc({
+          spec,
+          isPidFileStated,
+          host,
+          inspector,
+          steps,
+          change,
+          preSwapProbe,
+          signal,
+        });
       }
       const service = await this.#observe(signal);
       const { spec, lookup, sockets } = service;

@@ -1,5 +1,5 @@
 import { lstatSync, readdirSync, readFileSync, readlinkSync, realpathSync, statSync } from 'node:fs';
-import { constants } from 'node:os';
+import { constants, uptime } from 'node:os';
 import { setImmediate } from 'node:timers/promises';
 import { systemCode } from '../../../lib/index.js';
 import { isTrusted } from '../../../lib/node/index.js';
@@ -20,6 +20,14 @@ const HOST_PID_NAMESPACE = 'pid:[4026531836]';
 /** Processes as /proc shows them. */
 export const linuxProcesses: Processes = {
   visible: () => Promise.resolve(read('/proc/self/stat') !== ''),
+
+  exists(pid) {
+    try {
+      return process.kill(pid, 0);
+    } catch (error) {
+      return systemCode(error) === 'EPERM';
+    }
+  },
 
   find: (pid) => Promise.resolve(find(pid)),
 
@@ -117,7 +125,7 @@ function masksWith(signal: NodeJS.Signals, status: string): readonly string[] {
 }
 
 function sinceBootMs(): number {
-  return Number.parseFloat(read('/proc/uptime')) * 1000;
+  return (Number.parseFloat(read('/proc/uptime')) || uptime()) * 1000;
 }
 
 /**
@@ -183,7 +191,7 @@ async function listOpenFiles(
 }
 
 async function all(): Promise<readonly ProcessInfo[]> {
-  const names = readdirSync('/proc').filter((name) => /^\d+$/.test(name));
+  const names = orElse(() => readdirSync('/proc'), []).filter((name) => /^\d+$/.test(name));
   return mapInBatches(names, (name) => find(Number(name)));
 }
 

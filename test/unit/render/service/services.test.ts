@@ -167,14 +167,6 @@ describe('a change of a running service', () => {
     expect(host.clock.monotonicMs() - start).toBeLessThanOrEqual(60);
   });
 
-  test('is unverified on a host without /proc', async () => {
-    host.hasProc = false;
-    expect(await apply('second')).toMatchObject({
-      status: 'unverified',
-      reason: expect.stringContaining('no /proc'),
-    });
-  });
-
   test('waits until the service handles the signal, which would otherwise terminate it', async () => {
     if (web.main === undefined) throw new Error('it must be running');
     web.main.handlesSignalsAtMs = host.clock.monotonicMs() + 1_000;

@@ -161,6 +161,7 @@ export class SimulatedHost implements Host {
 
   readonly processes: Host['processes'] = {
     visible: () => Promise.resolve(this.hasProc),
+    exists: (pid) => this.running.has(pid),
     find: (pid) => Promise.resolve(this.running.get(pid)),
     all: () => Promise.resolve([...this.running.values()]),
     children: (pid) => Promise.resolve([...this.running.values()].filter(({ parent }) => parent === pid)),

@@ -1,0 +1,110 @@
+// Without /proc, as on macOS, confetd sees no processes. It can reload a service, but neither verify that nor start it.
+import { sleep } from '../../../lib/io/index.js';
+import type { StartInspector } from '../check/inspector.js';
+import type { Host } from '../host.js';
+import { BASELINE_ATTEMPTS, type ProbeResult, probe } from '../probe.js';
+import { type ReloadResult, reloadByCommand } from '../reload.js';
+import { type Load, planLoads } from '../roles.js';
+import type { StepRecorder } from '../steps.js';
+import type { ServiceChange, ServiceResult, ServiceSpec } from '../types.js';
+import { lookUpPidFile, type PidFileLookup } from './pid-file.js';
+
+export const NO_PROC = 'this host has no /proc, so confetd sees no processes';
+
+/** Any group will do for sending a signal. */
+const NOGROUP = 65_534;
+
+interface Task {
+  readonly spec: ServiceSpec;
+  /** Whether the resource or the service's own configuration states the PID file, so that it isn't just a default. */
+  readonly isPidFileStated: boolean;
+  readonly host: Host;
+  readonly inspector: StartInspector;
+  readonly steps: StepRecorder;
+  readonly change: ServiceChange;
+  /** The result of the probe before the files were replaced, if it has run then. */
+  readonly preSwapProbe: ProbeResult | undefined;
+  readonly signal: AbortSignal;
+}
+
+/** Reloads a service through its PID file or its command. The best result is `unverified`. Rejects if the file can't be read. */
+export async function applyWithoutProc(task: Task): Promise<ServiceResult> {
+  const { spec, host, steps, change, signal } = task;
+  let [output, notified] = ['', false];
+  const result = (status: ServiceResult['status'], reason: string): ServiceResult => ({
+    status,
+    reason,
+    output,
+    notified,
+    steps: steps.recorded,
+    ...(status === 'rejected' && !notified && { mayHeal: true }),
+  });
+
+  const before = await lookUpPidFile(spec, host, signal);
+  if (before.state !== 'running' && (await isStopped(task, before)))
+    return result('stopped', `it wasn't running when the file changed: ${before.reason}`);
+  const check = change.purpose === 'change' ? spec.probe : undefined;
+  const baseline = check && (task.preSwapProbe ?? (await probe(check, host, signal, BASELINE_ATTEMPTS)));
+
+  for (const load of planLoads(spec, change.files)) {
+    const reloaded = await steps.record('reload', () => reload(load, before, task));
+    output += reloaded.output;
+    notified ||= reloaded.notified;
+    if (!reloaded.ok) return result('rejected', reloaded.text);
+  }
+  const done = steps.recorded.map(({ text }) => text).join('; ');
+
+  await sleep(host.clock, Math.max(spec.healthyForMs, change.healthyForMs ?? 0), signal);
+  if (check !== undefined && baseline?.ok === true) {
+    const { ok, text } = await steps.record('probe', () => probe(check, host, signal));
+    if (!ok && !signal.aborted) return result('rejected', `the probe failed: ${text}`);
+  }
+  if (before.state === 'running' && !host.processes.exists(before.pid)) {
+    // Some services continue in a new process.
+    const after = await lookUpPidFile(spec, host, signal);
+    if (after.state !== 'running') return result('rejected', `${done}, and it has exited`);
+  }
+  return result('unverified', `${done}, but ${NO_PROC}`);
+}
+
+/** A service that lacks the default PID file may be running with another one. */
+async function isStopped(
+  { spec, isPidFileStated, host, change }: Task,
+  { state }: PidFileLookup,
+): Promise<boolean> {
+  if (state !== 'missing') return state === 'stopped';
+  if (isPidFileStated || (host.startsCommand === true && spec.pidFile !== undefined)) return true;
+  if (change.files.some(({ role, isNew }) => role === 'main' && isNew)) return true;
+  const installed = await Promise.all(spec.programs.map((program) => host.files.hasProgram(program)));
+  return installed.length > 0 && !installed.includes(true);
+}
+
+async function reload({ spec, files }: Load, lookup: PidFileLookup, task: Task): Promise<ReloadResult> {
+  const { host, inspector, signal } = task;
+  const { reload: method } = spec;
+  const refusal = (text: string): ReloadResult => ({ ok: false, text, output: '', notified: false });
+  if (method === undefined)
+    return { ok: true, text: 'the service reads the file by itself', output: '', notified: true };
+  if (method === 'restart') return refusal(`it has to be restarted, but ${NO_PROC}: set a reload_cmd`);
+  if ('command' in method)
+    return reloadByCommand(method, { spec, host, inspector, change: { files } }, undefined, signal);
+  if (lookup.state !== 'running') {
+    const advice =
+      lookup.state === 'missing'
+        ? `start it, or set its pid_file, as in service = { name = "${spec.name}", pid_file = "…" }`
+        : 'remove the file if it is left over, or set a reload_cmd';
+    return refusal(`${lookup.reason}, and ${NO_PROC}: ${advice}`);
+  }
+
+  // With the account of the file's owner, so that the kernel keeps that user from directing a signal at others.
+  const { pid, owner } = lookup;
+  const { ok, output } = await host.run(`kill -s ${method.signal.replace(/^SIG/, '')} ${pid}`, {
+    ...(owner !== undefined && { uid: owner, gid: NOGROUP }),
+    timeoutMs: spec.reloadTimeoutMs,
+    signal,
+  });
+  const target = `${method.signal} to process ${pid}`;
+  if (ok) return { ok, text: target, output, notified: true };
+  const sender = owner === undefined ? '' : ` as user ${owner}, who owns the PID file`;
+  return { ...refusal(`can't send ${target}${sender}`), output };
+}
