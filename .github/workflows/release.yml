@@ -13,13 +13,13 @@ jobs:
     timeout-minutes: 30
     permissions:
       contents: read
-    # The package's dependencies are computed from the libraries of this system, the oldest that it supports.
+    # The oldest Debian that the package supports.
     container: node:20-bookworm
     steps:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
-      - run: apt-get update && apt-get install -y --no-install-recommends debhelper
+      - run: apt-get update && apt-get install -y --no-install-recommends debhelper binutils-aarch64-linux-gnu
       - run: |
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
           npm ci

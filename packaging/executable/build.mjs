@@ -1,10 +1,10 @@
 // Builds the executable for this machine's architecture: out/confetd, and out/confetd.notices with the licences of what it
 // contains. Needs `strip` from binutils. Run by `npm run executable`.
+// `--arch amd64` or `--arch arm64` builds out/confetd-ARCH instead. For another architecture, that needs its binutils.
 // `--quick FILE` is for tests: it uses dist/ as it is, which other tests are using, and doesn't strip.
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import {
   copyFileSync,
-  existsSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -19,6 +19,7 @@ import { parseArgs } from 'node:util';
 import { build } from 'rolldown';
 import { minifySync } from 'rolldown/utils';
 import { bundledPackages, notices } from '../notices.mjs';
+import { platformPackage } from './platform-package.mjs';
 import { train } from './train.mjs';
 
 /** The executable always runs with these, and ignores NODE_OPTIONS, which in a container is meant for another program. */
@@ -29,24 +30,27 @@ const NODE_FLAGS = [
   '--v8-pool-size=2',
 ];
 
-const { quick } = parseArgs({ options: { quick: { type: 'string' } } }).values;
+/** By Debian's name: the name in Node.js, and the prefix of binutils. */
+const ARCHITECTURES = {
+  amd64: { cpu: 'x64', triplet: 'x86_64-linux-gnu' },
+  arm64: { cpu: 'arm64', triplet: 'aarch64-linux-gnu' },
+};
+
+const { quick, arch } = parseArgs({
+  options: { quick: { type: 'string' }, arch: { type: 'string' } },
+}).values;
+const native = Object.values(ARCHITECTURES).find(({ cpu }) => cpu === process.arch);
+if (process.platform !== 'linux' || native === undefined)
+  throw new Error('the executable can be built only on Linux, on amd64 or arm64');
+const target = arch === undefined ? native : ARCHITECTURES[arch];
+if (target === undefined) throw new Error(`--arch is ${arch}: expected amd64 or arm64`);
 const root = resolve(import.meta.dirname, '../..');
-const output = resolve(quick ?? join(root, 'out/confetd'));
+const output = resolve(quick ?? join(root, arch === undefined ? 'out/confetd' : `out/confetd-${arch}`));
 const run = (program, args, cwd = root) =>
   execFileSync(program, args, { cwd, stdio: ['ignore', 'ignore', 'inherit'] });
 
-/** Installs the pinned Node.js if necessary, and returns the directory of its package. */
-function installRuntime() {
-  const name = `node-linux-${process.arch}`;
-  const directory = join(root, 'packaging/runtime/node_modules', name);
-  const manifest = (path) => JSON.parse(readFileSync(join(path, 'package.json'), 'utf8'));
-  const pinned = manifest(join(root, 'packaging/runtime')).optionalDependencies[name];
-  if (process.platform !== 'linux' || pinned === undefined)
-    throw new Error('the executable can be built only on Linux, for x64 or arm64');
-  if (!existsSync(directory) || manifest(directory).version !== pinned)
-    run('npm', ['ci', '--silent', '--prefer-offline', '--no-audit', '--prefix', 'packaging/runtime']);
-  return directory;
-}
+/** The directory of the pinned Node.js. */
+const runtimeFor = ({ cpu }) => platformPackage(join(root, 'packaging/runtime'), `node-linux-${cpu}`);
 
 /** lmdb's JavaScript, with the loader of its addon replaced. msgpackr's addon is optional, and confetd doesn't use it. */
 function bundleLmdb() {
@@ -83,8 +87,15 @@ function filesBelow(directory) {
   return names.filter((name) => statSync(join(root, name)).isFile()).sort();
 }
 
-const runtime = installRuntime();
-const node = join(runtime, 'bin/node');
+const { cpu, triplet } = target;
+const runtime = runtimeFor(target);
+const targetNode = join(runtime, 'bin/node');
+const node = join(runtimeFor(native), 'bin/node');
+const strip = target === native ? 'strip' : `${triplet}-strip`;
+if (quick === undefined && spawnSync(strip, ['--version']).error !== undefined)
+  throw new Error(
+    `${strip} is missing: apt install ${target === native ? 'binutils' : `binutils-${triplet.replace('_', '-')}`}`,
+  );
 if (quick === undefined) run('npm', ['run', '--silent', 'prepack']);
 mkdirSync(dirname(output), { recursive: true });
 const stage = mkdtempSync(`${output}.build-`);
@@ -92,8 +103,8 @@ try {
   /** The file that each asset is made from. */
   const assets = {
     'loader.cjs': join(import.meta.dirname, 'loader.cjs'),
-    koffi: join(root, `node_modules/@koromix/koffi-linux-${process.arch}/linux_${process.arch}/koffi.node`),
-    'lmdb.node': join(root, `node_modules/@lmdb/lmdb-linux-${process.arch}/node.napi.glibc.node`),
+    koffi: join(platformPackage(root, `@koromix/koffi-linux-${cpu}`), `linux_${cpu}/koffi.node`),
+    'lmdb.node': join(platformPackage(root, `@lmdb/lmdb-linux-${cpu}`), 'node.napi.glibc.node'),
   };
   for (const path of ['package.json', ...['dist/ui', 'services', 'starters'].flatMap(filesBelow)])
     assets[path] = join(root, path);
@@ -111,11 +122,11 @@ try {
   }
 
   // Afterwards, `strip` would damage the assets.
-  if (quick === undefined) run('strip', ['-o', 'node', node], stage);
+  if (quick === undefined) run(strip, ['-o', 'node', targetNode], stage);
   copyFileSync(assets['loader.cjs'], join(stage, 'loader'));
   const config = {
     main: 'loader',
-    executable: quick === undefined ? 'node' : node,
+    executable: quick === undefined ? 'node' : targetNode,
     output: 'confetd',
     assets,
     execArgv: NODE_FLAGS,
@@ -123,7 +134,8 @@ try {
     disableExperimentalSEAWarning: true,
   };
   writeFileSync(join(stage, 'sea.json'), JSON.stringify(config));
-  await train([node, ...NODE_FLAGS], stage);
+  // V8 doesn't promise that its compiled code suits another architecture.
+  if (target === native) await train([node, ...NODE_FLAGS], stage);
   run(node, ['--build-sea', 'sea.json'], stage);
   // An older build may be running.
   renameSync(join(stage, 'confetd'), output);

@@ -1,0 +1,13 @@
+import { join } from 'node:path';
+import { succeed } from '../../support/builds.js';
+import { scratch } from '../../support/daemon.js';
+
+/** Set by .ci/parts/packaging, which installs the programs and builds out/confetd-amd64 and out/confetd-arm64. */
+export const TESTS_PLATFORMS = process.env.TEST_PLATFORMS === '1';
+
+/** Returns a new directory with what `COPY --from` adds to an image. */
+export async function portable(architecture: 'amd64' | 'arm64'): Promise<string> {
+  const root = join(scratch(), 'root');
+  await succeed('packaging/executable/portable', [`out/confetd-${architecture}`, root]);
+  return root;
+}
