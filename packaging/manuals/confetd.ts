@@ -18,6 +18,15 @@ const TEMPLATE_WITHOUT_CONFD = section(
   paragraph(
     'With `confetd render --template IN:OUT`, the template sees all keys. Partials and includes are looked for next to IN. OUT is replaced atomically, and keeps its mode and owner. With --diff or --exit-code, it is only compared. If one of several templates fails, nothing is printed or written.',
   ),
+  paragraph(
+    'A new OUT gets the mode that the umask allows, and is executable if IN is. If no template reads a key, no backend is contacted. After a success, confetd becomes the command after `--`, if there is one.',
+  ),
+  paragraph(
+    'If IN is `-`, the template comes from standard input, and its partials from the working directory. It is Handlebars, unless you add `--language go`.',
+  ),
+  paragraph(
+    'If IN is a directory, each file below it is rendered to the same path below OUT, without the extension `.hbs` or `.tmpl`. Partials and includes are looked for in IN, and a file that another one includes by name is not rendered by itself. Hidden directories are skipped. If OUT is IN, or inside it, only files with those extensions are rendered.',
+  ),
 );
 
 const SUPERVISED_COMMAND = section(

@@ -6,6 +6,8 @@ export const EXIT = {
   invalidInput: 3,
   badFeature: 4,
   interrupted: 5,
+  /** Not etcdctl's: for `apply --exit-code`. */
+  wouldChange: 6,
   badArguments: 128,
 } as const;
 

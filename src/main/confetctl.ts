@@ -35,6 +35,7 @@ const deps: CliDeps = {
   status: statusStream(process.stderr),
   readFile: (path) => readFile(path),
   streamFile: (path) => createReadStream(path),
+  listKeyFiles: async (path) => (await import('./adapters/key-files.js')).listKeyFiles(path),
   snapshots: async () => (await import('./adapters/snapshot-files.js')).snapshotFiles,
   configDigest: async (confdir) =>
     (await import('../render/confdir/index.js')).requireConfigDigest(confdir, clock),

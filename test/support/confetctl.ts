@@ -6,6 +6,7 @@ import type { Timer } from '../../src/lib/io/clock.js';
 import { NodeClock } from '../../src/lib/node/clock.js';
 import { nodeDns } from '../../src/lib/node/dns.js';
 import { NodeRandom } from '../../src/lib/node/random.js';
+import { listKeyFiles } from '../../src/render/backends/index.js';
 
 export interface Run {
   readonly exitCode: number;
@@ -130,6 +131,7 @@ export class RunningCommand {
       isTerminal: false,
       readFile: () => Promise.reject(Object.assign(new Error('ENOENT'), { code: 'ENOENT' })),
       streamFile: (path) => createReadStream(path),
+      listKeyFiles,
       snapshots: async () => (await import('../../src/main/adapters/snapshot-files.js')).snapshotFiles,
       services: async () => {
         const { loadServiceDeps } = await import('../../src/main/adapters/service-deps.js');

@@ -80,6 +80,8 @@ export interface CliDeps {
   readFile(path: string): Promise<Buffer>;
   /** Reads a file of any size in chunks. */
   streamFile(path: string): AsyncIterable<Buffer>;
+  /** The file itself, or the files of a directory that the file backend would read, in its order. */
+  listKeyFiles(path: string): Promise<readonly string[]>;
   /** `snapshots`, `services` and `serviceHost` load their modules on first use. */
   snapshots(): Promise<SnapshotFiles>;
   services(): Promise<RegisterDeps>;

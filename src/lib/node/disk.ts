@@ -83,8 +83,8 @@ export class NodeDisk implements Disk {
     }
   }
 
-  async makeDirectory(path: string): Promise<void> {
-    await mkdir(path, { recursive: true, mode: 0o700 });
+  async makeDirectory(path: string, mode = 0o700): Promise<void> {
+    await mkdir(path, { recursive: true, mode });
   }
 
   async open(path: string, mode: OpenMode): Promise<DiskFile> {

@@ -7,14 +7,14 @@ import {
   isPrinted,
   load,
   type Resource,
-  rejectLinkedOverlaps,
+  readsStandardInput,
   requireDefinitions,
-  resourcesFromArguments,
 } from '../../render/confdir/index.js';
-import { usesColor } from '../../render/index.js';
+import { type RenderDeps, usesColor } from '../../render/index.js';
 import type { RenderCommandOutput, RenderRequest } from '../../render/preview/index.js';
 import {
   changedDests,
+  Keyless,
   Previewer,
   printRenderResult,
   renderAtRevision,
@@ -23,12 +23,15 @@ import {
 } from '../../render/preview/index.js';
 import { renderDeps } from '../adapters/render-deps.js';
 import { confdirOptions } from '../flags/config.js';
+import { backendNames } from '../flags/layers.js';
 import type { PreviewCommandLine } from '../flags/preview-flags.js';
 import { parseRevisionRange, RENDER_FLAGS } from '../flags/preview-flags.js';
 import { mockSourceSpec, onetimeSourceSpec } from '../flags/source-spec.js';
 import type { Subcommand } from '../subcommands.js';
+import { execAtExit } from './exec.js';
 import { messageLog } from './log.js';
 import { runPreviewCommand } from './preview-command.js';
+import { loadTemplateArguments } from './render-arguments.js';
 import { writeOutputs } from './render-outputs.js';
 import { abortOnSignals, abortOnTimeout, openCommandSource, waitForSrvNodes } from './source.js';
 
@@ -40,7 +43,8 @@ Usage:
   confetd render --at-revision N      render the keys of revision N
   confetd render --between N M        print how each file changed between revisions N and M
   confetd render --mock FILE          render the keys in FILE; no store is used
-  confetd render --template IN[:OUT]  render one template without conf.d; print it, or write OUT
+  confetd render --template IN[:OUT]  render a template or a directory without conf.d; print it, or write OUT
+  confetd render --template … -- CMD  then become the command
 
 DEST is a destination path or a file of conf.d; default: all. Only the etcdv3 and embedded backends have revisions.
 Exit codes: 0; 2 with --exit-code if a file would change; 1 if a file failed or is blocked.
@@ -54,12 +58,16 @@ export const renderSubcommand: Subcommand = { usage: USAGE, flags: RENDER_FLAGS,
 
 /** Runs `confetd render`. Returns the exit code. */
 function renderCommand(argv: readonly string[], env: NodeJS.ProcessEnv): Promise<number> {
-  const run = async (commandLine: RenderCommandLine) => (await runRender(commandLine, env)).exitCode;
+  const run = async (commandLine: RenderCommandLine): Promise<number> => {
+    const { exitCode } = await runRender(commandLine, env);
+    if (exitCode === 0 && commandLine.command !== undefined) execAtExit(commandLine.command);
+    return exitCode;
+  };
   const command = { name: 'render', usage: USAGE, flags: RENDER_FLAGS, check: rejectConflictingFlags, run };
   return runPreviewCommand(command, argv, env);
 }
 
-function rejectConflictingFlags({ commandFlags, args }: RenderCommandLine): void {
+function rejectConflictingFlags({ commandFlags, args, command }: RenderCommandLine): void {
   const hasRange = parseRevisionRange(commandFlags.between) !== undefined;
   const hasRevision = commandFlags['at-revision'] !== 0;
   const hasMock = commandFlags.mock !== '';
@@ -68,9 +76,19 @@ function rejectConflictingFlags({ commandFlags, args }: RenderCommandLine): void
   if (hasRange && hasRevision) throw conflict('--between', '--at-revision');
   if (hasMock && hasRevision) throw conflict('--mock', '--at-revision');
   if (hasMock && hasRange) throw conflict('--mock', '--between');
+  if (commandFlags.language === 'go' && !commandFlags.template.some(readsStandardInput))
+    throw new ConfetdError(
+      'usage',
+      '--language is only for --template -: the name of a file selects its language',
+    );
   if (commandFlags.template.length === 0) return;
   if (commandFlags.resource !== '') throw conflict('--template', '--resource');
   if (args[0] !== undefined) throw conflict('--template', `the argument ${args[0]}`);
+  if (command === undefined) return;
+  if (!command[0])
+    throw new ConfetdError('usage', '-- is followed by no command: add a command, or remove --');
+  const comparison = (['diff', 'exit-code', 'between'] as const).find((name) => commandFlags[name]);
+  if (comparison !== undefined) throw conflict(`--${comparison}`, 'a command');
 }
 
 /**
@@ -82,7 +100,7 @@ export async function runRender(
   commandLine: RenderCommandLine,
   env: NodeJS.ProcessEnv,
 ): Promise<{ readonly exitCode: number; readonly changed: readonly string[] }> {
-  const { commandFlags, args } = commandLine;
+  const { flags, commandFlags, args } = commandLine;
   const { mock, 'at-revision': revision } = commandFlags;
   const between = parseRevisionRange(commandFlags.between);
   const json = commandFlags.output === 'json';
@@ -90,17 +108,16 @@ export async function runRender(
   const progress = new OnetimeProgress(clock, commandFlags.output);
   const log = progress.log(messageLog());
   for (const warning of commandLine.warnings) log.warn({}, warning);
-  const flags = mock === '' ? await waitForSrvNodes(commandLine.flags, log) : commandLine.flags;
+  const hostDeps = { ...renderDeps(clock, log), env };
   const loadConfdir = async () => {
     const generation = await load(flags.confdir, confdirOptions(flags));
     if (!commandFlags['exit-code']) return generation;
     return { ...generation, problems: requireDefinitions(flags.confdir, generation) };
   };
   const isFromArguments = commandFlags.template.length > 0;
-  const { resources, problems } = isFromArguments
-    ? { resources: resourcesFromArguments(commandFlags.template, confdirOptions(flags)), problems: [] }
-    : await loadConfdir();
-  if (isFromArguments) await rejectLinkedOverlaps(resources);
+  const { resources, problems, deps } = isFromArguments
+    ? { ...(await loadTemplateArguments(commandLine, hostDeps)), problems: [] }
+    : { ...(await loadConfdir()), deps: hostDeps };
   const disk = commandFlags.diff || commandFlags['exit-code'];
   if (isFromArguments && disk && resources.some(isPrinted))
     throw new ConfetdError('usage', 'there is no file to compare with: write --template IN:OUT');
@@ -134,41 +151,66 @@ export async function runRender(
     select(resources);
     return report(EMPTY_RESULT);
   }
-  const spec = mock === '' ? onetimeSourceSpec(flags, env) : mockSourceSpec(mock);
-  const source = await openCommandSource(spec, env);
   const abort = new AbortController();
-  const removeSignalListeners = abortOnSignals(abort);
-  const timeout = abortOnTimeout(abort, clock, flags.timeout);
-  const usesSavedState = !isFromArguments && mock === '' && revision === 0 && between === undefined;
-  const deps = { ...renderDeps(clock, log), env };
-  const request: RenderRequest = {
-    source,
-    previewer: new Previewer({
-      deps,
+  const { signal } = abort;
+  const { strict } = flags;
+  const readsLatest = mock === '' && revision === 0 && between === undefined;
+  // The renderer's saved state describes conf.d with the latest keys only.
+  const usesSavedState = !isFromArguments && readsLatest && flags['state-dir'] !== '';
+  const requestFor = (
+    source: RenderRequest['source'],
+    withDeps: RenderDeps,
+    onKeysLoaded = () => {},
+  ): RenderRequest => {
+    const previewer = new Previewer({
+      deps: withDeps,
       confdir: isFromArguments ? undefined : resolve(flags.confdir),
-      // The renderer's saved state describes conf.d with the latest keys only.
-      stateDirectory: usesSavedState && flags['state-dir'] !== '' ? resolve(flags['state-dir']) : undefined,
-      strict: flags.strict,
-      signal: abort.signal,
+      stateDirectory: usesSavedState ? resolve(flags['state-dir']) : undefined,
+      strict,
+      signal,
       onActivity: progress.onActivity,
-    }),
-    resources,
-    select,
-    context: flags['diff-context'],
-    signal: abort.signal,
-    onKeysLoaded: () => timeout.cancel(),
+    });
+    return { source, previewer, resources, select, context: flags['diff-context'], signal, onKeysLoaded };
   };
-  try {
-    progress.loading(spec);
-    if (between !== undefined) return report(await renderBetweenRevisions(request, between));
-    const result = await renderAtRevision(request, { revision, disk });
+  const finish = async (result: Parameters<typeof writeOutputs>[0], withDeps: RenderDeps) => {
     if (!isFromArguments || disk) return report(result);
     progress.done();
-    return report(await writeOutputs(result, deps, { strict: flags.strict, signal: abort.signal }));
-  } finally {
-    progress.done();
-    timeout.cancel();
-    removeSignalListeners();
-    await source.close();
-  }
+    return report(await writeOutputs(result, withDeps, { strict, signal }));
+  };
+
+  const renderFromBackend = async () => {
+    const spec =
+      mock === '' ? onetimeSourceSpec(await waitForSrvNodes(flags, log), env) : mockSourceSpec(mock);
+    const source = await openCommandSource(spec, env);
+    const removeSignalListeners = abortOnSignals(abort);
+    const timeout = abortOnTimeout(abort, clock, flags.timeout);
+    try {
+      const request = requestFor(source, deps, () => timeout.cancel());
+      progress.loading(spec);
+      if (between !== undefined) return report(await renderBetweenRevisions(request, between));
+      return await finish(await renderAtRevision(request, { revision, disk }), deps);
+    } finally {
+      progress.done();
+      timeout.cancel();
+      removeSignalListeners();
+      await source.close();
+    }
+  };
+
+  /** Returns undefined if a template reads a key. */
+  const renderWithoutKeys = async () => {
+    const keyless = new Keyless(deps);
+    const removeSignalListeners = abortOnSignals(abort);
+    try {
+      const result = await renderAtRevision(requestFor(keyless.source, keyless.deps), { revision, disk });
+      signal.throwIfAborted();
+      return keyless.needsStore ? undefined : await finish(result, keyless.deps);
+    } finally {
+      removeSignalListeners();
+    }
+  };
+
+  // The environment is always there, so nothing would be gained.
+  const mayNeedNoStore = isFromArguments && readsLatest && backendNames(flags) !== 'env';
+  return (mayNeedNoStore ? await renderWithoutKeys() : undefined) ?? (await renderFromBackend());
 }

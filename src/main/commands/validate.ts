@@ -28,7 +28,8 @@ Usage:
   confetd validate --mock FILE [flags]  also render with the keys in FILE, and run the check commands on the output
   confetd validate --check-backend …    also read each resource's keys; without this flag, no store is used
 
-Checks run in a sandbox that has all rendered files; destinations are not changed and services not reloaded.
+Checks run in a sandbox that has all rendered files, or else on copies. Services are not reloaded, and destinations
+are not changed without --disposable-host.
 Exit codes: 0; 1 if there are errors or no resources (with --strict, also for warnings).
 `;
 
@@ -78,7 +79,16 @@ export async function runValidate(commandLine: ValidateCommandLine, env: NodeJS.
     const removeSignalListeners = abortOnSignals(abort);
     try {
       const { signal } = abort;
-      const previewer = new Previewer({ deps, confdir, strict: flags.strict, emulatesRoot: true, signal });
+      const isHostDisposable = commandFlags['disposable-host'];
+      const { strict } = flags;
+      const previewer = new Previewer({
+        deps,
+        confdir,
+        strict,
+        emulatesRoot: true,
+        isHostDisposable,
+        signal,
+      });
       const path = commandFlags.mock;
       const keys = await loadMockKeys(path, signal);
       const checked = await checkMockOutput(previewer, resources, {

@@ -37,8 +37,12 @@ const CONNECTION_FLAGS = {
 
 export const RENDER_FLAGS = {
   template: flag.list(
-    'render the template IN instead of conf.d, and print it; with IN:OUT, write OUT; may be repeated',
+    'render IN instead of conf.d: a template, a directory, or - for standard input; print it, or with IN:OUT, write OUT; may be repeated',
   ),
+  language: flag.string('the language of a template on standard input: handlebars or go', {
+    default: 'handlebars',
+    oneOf: ['handlebars', 'go'],
+  }),
   diff: flag.boolean('show how the files on disk would change'),
   'at-revision': flag.integer('render the keys of this revision instead of the latest', { min: 1 }),
   between: flag.string('compare each file at two revisions, as in --between 5 9'),
@@ -63,6 +67,9 @@ export const VALIDATE_FLAGS = {
   ),
   'sync-only': flag.boolean('with --mock: do not run the check commands'),
   'skip-missing-programs': flag.boolean('with --mock: only warn if the program of a check is not installed'),
+  'disposable-host': flag.boolean(
+    'with --mock: without a sandbox, write the files to their real destinations for the checks; only for a CI container',
+  ),
   'check-dest': flag.boolean('also check that the directory of each dest exists on this host'),
   'check-backend': flag.boolean('also check that the backend responds and has keys for each resource'),
   output: OUTPUT,
@@ -88,6 +95,8 @@ export interface PreviewCommandLine<Flags extends FlagSet> {
   readonly commandFlags: FlagValues<Flags>;
   /** The arguments that aren't flags. */
   readonly args: readonly string[];
+  /** With --template: the words after `--`, if it is there. */
+  readonly command?: readonly string[] | undefined;
   /** Messages to show to the user. */
   readonly warnings: readonly string[];
 }
@@ -105,9 +114,10 @@ export function parsePreviewCommandLine<Flags extends FlagSet>(
     interspersed: true,
   });
   if (given.help) return undefined;
-  const { rest } = given;
+  const dashes = given.given.has('template') ? given.restBeforeDashes : undefined;
+  const rest = given.rest.slice(0, dashes);
   // A file with the same name as a backend must be written as `./env`.
-  const backendName = backendArgument(given);
+  const backendName = backendArgument({ ...given, rest });
   const withBackend =
     backendName === undefined
       ? given
@@ -117,6 +127,7 @@ export function parsePreviewCommandLine<Flags extends FlagSet>(
     flags: withEtcdctlEndpoints({ ...values, ...implied }, env),
     commandFlags: resolveSettings(flagSet, given).values,
     args: backendName === undefined ? rest : rest.slice(1),
+    command: dashes === undefined ? undefined : given.rest.slice(dashes),
     warnings,
   };
 }

@@ -21,6 +21,7 @@ export type { ClusterClient } from './etcdv3/client.js';
 export { RelayedClient, type RelayMethods, RelayServer, type WatchNotice } from './etcdv3/relay.js';
 export { formatKeysFile } from './file/format.js';
 export { MAX_STRICT_BYTES, parseKeysFile, TOO_LARGE } from './file/keys-file.js';
+export { listKeyFiles } from './file/read.js';
 export { flatten } from './flatten.js';
 export { consulVariables, vaultVariables } from './hashicorp-variables.js';
 export { withStoreChanges } from './layered/stack.js';

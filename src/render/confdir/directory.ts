@@ -19,10 +19,16 @@ export function findTomlFiles(directory: string): Promise<{ files: string[]; pro
   return findFiles(directory, (path) => path.endsWith('.toml'));
 }
 
-/** Like {@link findTomlFiles}, for the files whose paths pass a test. */
+/** Like {@link findTomlFiles}, for all files. Hidden ones count, such as `.env.hbs`, but not what editors leave behind. */
+export function listFiles(directory: string): Promise<{ files: string[]; problems: Problem[] }> {
+  return findFiles(directory, (path) => !/(?:~|\.sw[op]|\.DS_Store)$/.test(path), /^\.[^.#_]/);
+}
+
+/** Like {@link findTomlFiles}, for the files whose paths pass a test. Of hidden files, only those count whose names match. */
 export async function findFiles(
   directory: string,
   isWanted: (path: string) => boolean,
+  hiddenFiles = /^\.[^.#_].*\.toml$/,
 ): Promise<{ files: string[]; problems: Problem[] }> {
   const files: string[] = [];
   const problems: Problem[] = [];
@@ -33,7 +39,7 @@ export async function findFiles(
     const currentPath = join(directory, current.path);
     let entries: Awaited<ReturnType<typeof listEntries>>;
     try {
-      entries = await listEntries(currentPath);
+      entries = await listEntries(currentPath, hiddenFiles);
     } catch (error) {
       if (current.path === '') throw error;
       problem(currentPath, `the directory can't be read: ${messageOf(error)}`);
@@ -57,16 +63,18 @@ export async function findFiles(
       }
     }
     if (files.length > MAX_FILES) {
-      problem(directory, `contains more than ${MAX_FILES} .toml files: only those read first are used`);
+      problem(directory, `contains more than ${MAX_FILES} files: only those read first are used`);
       return { files: files.slice(0, MAX_FILES).sort(), problems };
     }
   }
   return { files: files.sort(), problems };
 }
 
-async function listEntries(directory: string) {
+async function listEntries(directory: string, hiddenFiles: RegExp) {
   const entries = await readdir(directory, { withFileTypes: true });
-  return entries.filter(({ name }) => !name.startsWith('.') || /^\.[^.#_].*\.toml$/.test(name));
+  return entries.filter(
+    (entry) => !entry.name.startsWith('.') || (hiddenFiles.test(entry.name) && !entry.isDirectory()),
+  );
 }
 
 /**

@@ -40,7 +40,7 @@ export { resolveGeneration } from './resolve.js';
 export { MAX_OUTPUT_BYTES } from './resource.js';
 export { checkUserOf, inRole } from './roles.js';
 export { confdSchema } from './schema/schema.js';
-export { isPrinted, rejectLinkedOverlaps, resourcesFromArguments } from './template-argument.js';
+export { isPrinted, readsStandardInput, resourcesFromArguments } from './template-argument.js';
 export { areDelimiters, type TemplateSpec, templateId } from './template-spec.js';
 export { Fields, openDocument } from './toml/fields.js';
 export { parseToml, type TomlTable } from './toml/parse.js';

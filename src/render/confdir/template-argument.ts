@@ -1,6 +1,8 @@
-import { basename, dirname, resolve } from 'node:path';
-import { ConfetdError, isWithin } from '../../lib/index.js';
+import { statSync } from 'node:fs';
+import { basename, dirname, join, relative, resolve } from 'node:path';
+import { ConfetdError, isWithin, messageOf } from '../../lib/index.js';
 import { realPath, realPaths } from '../../lib/node/index.js';
+import { listFiles } from './directory.js';
 import { reservedForHelpers } from './helper-files.js';
 import { type LoadOptions, optionsContext } from './load.js';
 import { recipesFromCopies } from './recipes/recipes.js';
@@ -9,54 +11,38 @@ import { Fields } from './toml/fields.js';
 import { Positions } from './toml/positions.js';
 import type { Resource } from './types.js';
 
+const STANDARD_INPUT = ['-', '/dev/stdin'];
 const STANDARD_OUTPUT = ['-', '/dev/stdout'];
+const EXTENSION = /(?<=[^/])\.(?:hbs|tmpl)$/;
+
+export interface ArgumentOptions extends LoadOptions {
+  /** The path that stands for standard input. */
+  readonly stdinPath: string;
+  readonly umask: number;
+  /** The files that a template includes by name. */
+  readonly includesOf: (resource: Resource) => Promise<readonly string[]>;
+}
+
+/** Whether the IN of an `IN[:OUT]` is standard input. */
+export function readsStandardInput(arg: string): boolean {
+  return STANDARD_INPUT.includes(arg.split(':')[0] ?? '');
+}
 
 /**
- * Makes a resource from each `IN[:OUT]`: a `[template]` that has only `src` and `dest`, and so sees all keys. Those with
- * an OUT are one group, which changes together or not at all.
+ * Makes a resource for each template of each `IN[:OUT]`: a `[template]` that has only `src` and `dest`, and so sees all
+ * keys. Those with an OUT are one group, which changes together or not at all.
  * @throws `usage`
  */
-export function resourcesFromArguments(args: readonly string[], options: LoadOptions): readonly Resource[] {
-  const resources = args.map((arg) => resourceFromArgument(arg, options));
-  rejectOverlaps(resources, (path) => path);
+export async function resourcesFromArguments(
+  args: readonly string[],
+  options: ArgumentOptions,
+): Promise<readonly Resource[]> {
+  const resources: Resource[] = [];
+  for (const arg of args) resources.push(...(await resourcesFromArgument(arg, options)));
+  await rejectOverlaps(resources);
+  if (options.helpersDirectory !== undefined)
+    await rejectHelpersAsOutput(resources, options.helpersDirectory);
   return resources;
-}
-
-/**
- * Finds the overlaps of {@link resourcesFromArguments} that only links reveal.
- * @throws `usage`
- */
-export async function rejectLinkedOverlaps(resources: readonly Resource[]): Promise<void> {
-  const real = await realPaths(resources.flatMap(({ srcPath, dest }) => [srcPath, dest]));
-  rejectOverlaps(resources, (path) => real.get(path) ?? path);
-  for (const resource of resources) if (!isPrinted(resource)) await rejectHelperAsOutput(resource);
-}
-
-async function rejectHelperAsOutput({ dest, helpersDirectory }: Resource): Promise<void> {
-  for (const { directory, name } of helpersDirectory === undefined
-    ? []
-    : reservedForHelpers(helpersDirectory)) {
-    if (isWithin(await realPath(directory), await realPath(dest)))
-      throw new ConfetdError(
-        'usage',
-        `--template: ${dest} lies inside ${name} ${directory}: choose another place`,
-      );
-  }
-}
-
-function rejectOverlaps(resources: readonly Resource[], real: (path: string) => string): void {
-  for (const resource of resources) {
-    const dest = real(resource.dest);
-    const others = resources.filter((other) => other !== resource);
-    if (!isPrinted(resource) && dest === real(resource.srcPath))
-      throw new ConfetdError(
-        'usage',
-        `--template: ${resource.dest} would replace the template: choose another name`,
-      );
-    const isOverwritten = !isPrinted(resource) && others.some(({ srcPath }) => real(srcPath) === dest);
-    if (isOverwritten || others.some((other) => real(other.dest) === dest))
-      throw new ConfetdError('usage', `--template names ${dest} twice: remove one of them`);
-  }
 }
 
 /** Whether a resource of {@link resourcesFromArguments} has no OUT. It goes by the path of its template then. */
@@ -64,25 +50,61 @@ export function isPrinted({ dest, srcPath }: Resource): boolean {
   return dest === srcPath;
 }
 
-function resourceFromArgument(arg: string, options: LoadOptions): Resource {
-  const invalid = (problem: string) => new ConfetdError('usage', `--template ${arg}: ${problem}`);
+async function resourcesFromArgument(arg: string, options: ArgumentOptions): Promise<readonly Resource[]> {
   const [input = '', output = '-', ...rest] = arg.split(':');
   if (input === '' || output === '' || rest.length > 0)
-    throw invalid('expected IN or IN:OUT, such as app.conf.hbs:app.conf');
-  if (output.endsWith('/')) throw invalid(`${output} is a directory: add the file's name`);
-  const context = optionsContext(options);
-  const srcPath = resolve(context.cwd, input);
-  const hasOutput = !STANDARD_OUTPUT.includes(output);
-  const dest = hasOutput ? resolve(context.cwd, output) : srcPath;
-  if (hasOutput && dest === srcPath)
-    throw invalid('the output would replace the template: choose another name');
+    throw invalid(arg, 'expected IN or IN:OUT, such as app.conf.hbs:app.conf');
+  const { cwd } = optionsContext(options);
+  const srcPath = readsStandardInput(arg) ? options.stdinPath : resolve(cwd, input);
+  const dest = STANDARD_OUTPUT.includes(output) ? undefined : resolve(cwd, output);
+  if (inspect(srcPath)?.isDirectory()) {
+    if (dest === undefined)
+      throw invalid(arg, `${input} is a directory: add the directory to write to, as in ${input}:out`);
+    return await resourcesFromDirectory(arg, srcPath, dest, options);
+  }
+  if (output.endsWith('/')) throw invalid(arg, `${output} is a directory: add the file's name`);
+  if (dest === srcPath) throw invalid(arg, 'the output would replace the template: choose another name');
+  return [resourceFor(input, srcPath, dest, options)];
+}
 
+/** Each file goes to its relative path below `output`, without the extension of its language. Partials are left out. */
+async function resourcesFromDirectory(
+  arg: string,
+  input: string,
+  output: string,
+  options: ArgumentOptions,
+): Promise<readonly Resource[]> {
+  const { files, problems } = await listFiles(input).catch((error: unknown) => {
+    throw invalid(arg, messageOf(error));
+  });
+  if (problems[0] !== undefined) throw invalid(arg, `${problems[0].file}: ${problems[0].message}`);
+  // Otherwise, a second run would take the results of the first for templates.
+  const names = isWithin(input, output) ? files.filter((name) => EXTENSION.test(name)) : files;
+  const all = names.map((name): Resource => {
+    const srcPath = join(input, name);
+    const dest = join(output, name.replace(EXTENSION, ''));
+    const resource = resourceFor(relative(optionsContext(options).cwd, srcPath), srcPath, dest, options);
+    return { ...resource, src: name, includeDirectory: input, createDestDirs: true };
+  });
+  const included = new Set<string>();
+  for (const resource of all) for (const path of await options.includesOf(resource)) included.add(path);
+  const resources = all.filter(({ srcPath }) => !included.has(srcPath));
+  if (resources.length === 0) throw invalid(arg, `${input} has no templates`);
+  return resources;
+}
+
+function resourceFor(
+  name: string,
+  srcPath: string,
+  dest: string | undefined,
+  options: ArgumentOptions,
+): Resource {
   // The paths are set afterwards, because conf.d's rules for them don't apply: the shell has expanded the variables.
   const fields = new Fields({ src: 'in', dest: 'out' }, [], srcPath, new Positions(''), []);
   const defaults = readResource(fields, {
-    ...context,
+    ...optionsContext(options),
     file: srcPath,
-    name: input,
+    name,
     templates: dirname(srcPath),
     env: {},
     recipes: recipesFromCopies([]),
@@ -92,11 +114,55 @@ function resourceFromArgument(arg: string, options: LoadOptions): Resource {
     ...defaults,
     src: basename(srcPath),
     srcPath,
-    dest,
     helpersDirectory: options.helpersDirectory,
   };
-  // The permissions of a template say nothing about its output.
-  return hasOutput
-    ? { ...resource, groupName: '--template' }
-    : { ...resource, sensitive: defaults.sensitive ?? false };
+  // Who may read a template says nothing about its output.
+  if (dest === undefined) return { ...resource, dest: srcPath, sensitive: defaults.sensitive ?? false };
+  const isScript = ((inspect(srcPath)?.mode ?? 0) & 0o100) !== 0;
+  const mode = inspect(dest) === undefined ? (isScript ? 0o777 : 0o666) & ~options.umask : undefined;
+  return { ...resource, dest, mode, groupName: '--template' };
+}
+
+async function rejectOverlaps(resources: readonly Resource[]): Promise<void> {
+  const paths = await realPaths(resources.flatMap(({ srcPath, dest }) => [srcPath, dest]));
+  const real = (path: string): string => paths.get(path) ?? path;
+  const templates = new Set(resources.map(({ srcPath }) => real(srcPath)));
+  const dests = new Set<string>();
+  for (const resource of resources) {
+    const dest = real(resource.dest);
+    if (!isPrinted(resource) && templates.has(dest))
+      throw new ConfetdError(
+        'usage',
+        `--template: ${resource.dest} would replace the template: choose another name`,
+      );
+    if (dests.has(dest))
+      throw new ConfetdError('usage', `--template names ${dest} twice: remove one of them`);
+    dests.add(dest);
+  }
+}
+
+async function rejectHelpersAsOutput(resources: readonly Resource[], helpers: string): Promise<void> {
+  const dests = await realPaths(resources.filter((resource) => !isPrinted(resource)).map(({ dest }) => dest));
+  for (const { directory, name } of reservedForHelpers(helpers)) {
+    const reserved = await realPath(directory);
+    for (const [dest, real] of dests)
+      if (isWithin(reserved, real))
+        throw new ConfetdError(
+          'usage',
+          `--template: ${dest} lies inside ${name} ${directory}: choose another place`,
+        );
+  }
+}
+
+function invalid(arg: string, problem: string): ConfetdError {
+  return new ConfetdError('usage', `--template ${arg}: ${problem}`);
+}
+
+/** Reading or writing the file reports why it can't be reached. */
+function inspect(path: string) {
+  try {
+    return statSync(path);
+  } catch {
+    return undefined;
+  }
 }

@@ -3,7 +3,10 @@ import type { Fields } from './toml/fields.js';
 import type { Resource } from './types.js';
 
 /** The settings of a resource that determine its compiled template. */
-export type TemplateSpec = Pick<Resource, 'srcPath' | 'delimiters' | 'helpersDirectory'> &
+export type TemplateSpec = Pick<
+  Resource,
+  'srcPath' | 'delimiters' | 'helpersDirectory' | 'includeDirectory'
+> &
   Partial<Pick<Resource, 'renderTimeoutMs'>>;
 
 /** Identifies a compiled template: resources that read one file with different delimiters don't share it. */

@@ -42,6 +42,8 @@ export interface Resource extends ReloadSettings {
   /** Path of the template as written, relative to templates/. */
   readonly src: string;
   readonly srcPath: string;
+  /** Where its partials and includes are, if it isn't in CONFDIR/templates; by default next to it. */
+  readonly includeDirectory?: string;
   /** Set if the template isn't in CONFDIR/templates, beside which the helpers otherwise are. */
   readonly helpersDirectory?: string | undefined;
   /** Replace `{{` and `}}` in a Go template and the files that it includes. */

@@ -23,7 +23,7 @@ export type Verdict =
   /** `warnings` are those of the service that are new with the files, one in each line. */
   | { readonly result: 'passed'; readonly warnings?: string }
   | { readonly result: 'failed'; readonly detail: string; readonly missingProgram: boolean }
-  | { readonly result: 'unchecked'; readonly detail: string };
+  | { readonly result: 'unchecked'; readonly detail: string; readonly lacksSandbox?: true | undefined };
 
 /** A file as it would be; without content, it would be removed. */
 export type ProposedFile = Pick<PreviewFile, 'resource' | 'content' | 'isSensitive'>;
@@ -185,7 +185,8 @@ function verdictOf(
   redact: Redact,
   { skipsMissingPrograms }: Pick<CheckRequest, 'skipsMissingPrograms'>,
 ): Verdict {
-  if (result.type === 'skipped') return { result: 'unchecked', detail: result.reason };
+  if (result.type === 'skipped')
+    return { result: 'unchecked', detail: result.reason, lacksSandbox: result.lacksSandbox };
   if (result.type === 'unfinished')
     return { result: 'failed', detail: `its check didn't finish: ${result.reason}`, missingProgram: false };
   if (result.ok) return { result: 'passed' };
@@ -193,6 +194,7 @@ function verdictOf(
     return {
       result: 'unchecked',
       detail: `its check found no error before it needed privileges: ${redact(lastLines(result.output))}`,
+      lacksSandbox: result.lacksSandbox,
     };
   const program = missingProgram(result.exit, result.output);
   if (program !== undefined && skipsMissingPrograms)

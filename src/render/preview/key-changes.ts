@@ -2,7 +2,7 @@ import { ConfetdError, mapConcurrently } from '../../lib/index.js';
 import type { History, Snapshot, Source } from '../backends/index.js';
 
 /** Returns the source's history. Fails with `source` if it keeps none; `flag` is the flag that requires it. */
-export function requireHistory(source: Source, flag: string): History {
+export function requireHistory(source: Pick<Source, 'name' | 'history'>, flag: string): History {
   const { history, name } = source;
   if (history !== undefined) return history;
   throw new ConfetdError(

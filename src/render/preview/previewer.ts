@@ -24,6 +24,8 @@ export interface PreviewOptions {
   readonly strict: boolean;
   /** Whether checks stand for those of a daemon that runs as root, even if this process doesn't. */
   readonly emulatesRoot?: boolean;
+  /** Whether checks may write the destinations if the host has no namespaces. */
+  readonly isHostDisposable?: boolean;
   /** Replaces the host's sandbox in tests. */
   readonly sandbox?: Sandbox;
   /** Aborts lookups and checks. */
@@ -75,7 +77,12 @@ export class Previewer {
   async check(request: CheckRequest): Promise<ReadonlyMap<string, Verdict>> {
     const {
       emulatesRoot = false,
-      sandbox = hostSandbox(this.#deps, { emulatesRoot }),
+      isHostDisposable = false,
+      sandbox = hostSandbox(
+        isHostDisposable ? this.#options.deps : this.#deps,
+        { emulatesRoot },
+        isHostDisposable,
+      ),
       signal,
     } = this.#options;
     const verdicts = await checkFiles({ ...this.#deps, sandbox }, request, signal);

@@ -19,7 +19,7 @@ import type { PreviewFile } from './previewer.js';
 import { byDest, type Previewer } from './previewer.js';
 
 export interface RenderRequest {
-  readonly source: Source;
+  readonly source: Pick<Source, 'name' | 'load' | 'history'>;
   readonly previewer: Previewer;
   readonly resources: readonly Resource[];
   /** Given all resources, with the items of `for_each`, returns a filter for the requested ones. */
@@ -177,9 +177,10 @@ function printDifferences(
   writeStdout(Buffer.from(diffs.filter((diff) => diff !== '').join('\n')));
   if (!ok || files.length === 0 || differences.some(({ status }) => status !== 'up to date')) return;
   const filesAre = files.length === 1 ? '1 file is' : `${files.length} files are`;
+  const keys = mockPath || (revision === 0 ? '' : `revision ${revision}`);
   writeStderr(
     between === undefined
-      ? `confetd: nothing would change: ${filesAre} up to date with ${mockPath || `revision ${revision}`}\n`
+      ? `confetd: nothing would change: ${filesAre} up to date${keys && ` with ${keys}`}\n`
       : `confetd: no file changed: ${filesAre} the same at both revisions\n`,
   );
 }

@@ -261,10 +261,13 @@ function verdictProblems({ dest, position }: Resource, verdict: Verdict | undefi
       ...position,
       message: `${dest}: ${line}`,
     }));
-  if (verdict.result === 'unchecked')
-    return [
-      { severity: severityOf('unchecked'), ...position, message: `${dest} is unchecked: ${verdict.detail}` },
-    ];
+  if (verdict.result === 'unchecked') {
+    const remedy = verdict.lacksSandbox
+      ? '\nIn a container that is discarded afterwards, --disposable-host checks it at its destination'
+      : '';
+    const message = `${dest} is unchecked: ${verdict.detail}${remedy}`;
+    return [{ severity: severityOf('unchecked'), ...position, message }];
+  }
   const advice = verdict.missingProgram ? '\nInstall the program, or add --skip-missing-programs' : '';
   return [{ severity: 'error', ...position, message: `${dest}: ${verdict.detail}${advice}` }];
 }

@@ -63,6 +63,25 @@ describe.skipIf(!peers('etcd'))('export and apply against a real etcd', () => {
     );
   });
 
+  test('apply takes directories and several files, and a dry run can say whether the store differs', async () => {
+    const directory = scratch();
+    writeFiles(directory, {
+      'keys/a.yaml': 'a: 1\nb: 1',
+      'keys/sub/b.json': '{"b": 2}',
+      'c.yaml': 'c: 3',
+      'empty/.hidden': '',
+    });
+    const args = ['apply', join(directory, 'keys'), join(directory, 'c.yaml')];
+    const compare = async () => (await ctl([...args, '--dry-run', '--exit-code'])).exitCode;
+    expect([await compare(), await stored()]).toEqual([6, {}]);
+    await ctl(args);
+    expect([await compare(), await stored()]).toEqual([0, { '/a': '1', '/b': '2', '/c': '3' }]);
+    expect(await ctl(['apply', join(directory, 'empty'), '--prefix=/', '--prune'])).toMatchObject({
+      exitCode: 1,
+      stderr: expect.stringContaining('has no files'),
+    });
+  });
+
   test('export followed by apply changes nothing, and restores any keys and bytes', async () => {
     const bytes = fc.oneof(fc.uint8Array({ maxLength: 4 }), anyText(4)).map((data) => Buffer.from(data));
     const path = anyText(3).map((name) => Buffer.from(`/d/${name}`));

@@ -1,4 +1,4 @@
-import { mkdirSync, readFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { run } from '../../support/child.js';
@@ -40,6 +40,13 @@ function confdir(settings: string, template = '{{getv "/a" "none"}}\n'): string 
 
 const COMMANDS = `check_cmd = "test -s {{src}}"\nreload_cmd = "cat out/a.conf >out/reloaded"`;
 
+test('of the directories that a member creates, only its own is private', async () => {
+  const cwd = scratch();
+  await (await Daemon.start({ cwd, args: ['--data-dir', 'out/store'] })).stop();
+  const modes = ['out', 'out/store'].map((path) => statSync(join(cwd, path)).mode & 0o777);
+  expect(modes).toEqual([0o755 & ~process.umask(), 0o700]);
+});
+
 describe.skipIf(!hasContainers)('with a read-only root', () => {
   const program = inContainer(CONFETD, readOnlyRoot('out', 'data'));
 
@@ -55,6 +62,20 @@ describe.skipIf(!hasContainers)('with a read-only root', () => {
       env: { A: '1' },
     });
     expect(result, result.stderr).toMatchObject({ code: 0, stdout: '1\nread-only\n' });
+  });
+
+  test('a one-shot checks a writable file next to its neighbors, overwrites it, and rolls it back', async () => {
+    const cwd = confdir(
+      `check_cmd = "cat {{src}} $(dirname {{src}})/included"\nverify_cmd = "! grep bad out/a.conf"`,
+    );
+    writeFiles(cwd, { 'out/included': '' });
+    const withFile = inContainer(CONFETD, `${readOnlyRoot('out/a.conf')}\nmount -t tmpfs none /dev/shm`);
+    const render = async (value: string) => {
+      const { code, stderr } = await run(...withArguments(withFile, ONE_SHOT), { cwd, env: { A: value } });
+      return [code, readFileSync(join(cwd, 'out/a.conf'), 'utf8'), stderr];
+    };
+    expect(await render('1')).toEqual([0, '1\n', expect.any(String)]);
+    expect(await render('bad')).toEqual([1, '1\n', expect.stringContaining('restored')]);
   });
 
   test('a member checks, replaces and reloads a file', async () => {

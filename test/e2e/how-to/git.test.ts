@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { chmodSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { writeFiles } from '../../support/daemon.js';
@@ -39,3 +39,19 @@ test.skipIf(!peers('nginx')).each(eachStore())(
     expect(read('keys.yaml')).toContain('keepalive: "65s"');
   },
 );
+
+test.skipIf(!peers('nginx'))('the command for a container needs no namespaces', async () => {
+  const reader = await Reader.open('git', [8080]);
+  writeFiles(reader.directory, { 'bin/unshare': '#!/bin/sh\nexit 1\n' });
+  chmodSync(join(reader.directory, 'bin/unshare'), 0o755);
+  const commands = `PATH=$PWD/bin:$PATH\n${reader.block('container')}`;
+  expect(await reader.run(commands)).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining('no problems'),
+  });
+  expect(await reader.run(`sed -i s/65s/banana/ keys.yaml\n${commands}`)).toMatchObject({
+    code: 1,
+    stdout: expect.stringContaining('"keepalive_timeout" directive invalid value'),
+  });
+  expect(existsSync(join(reader.directory, 'nginx.conf'))).toBe(false);
+});

@@ -2,8 +2,9 @@ import { spawnSync } from 'node:child_process';
 import { chmodSync, readdirSync, readFileSync, statSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
-import { CONFETD } from '../../support/programs.js';
+import { run } from '../../support/child.js';
+import { claimPort, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+import { CONFETD, inShell } from '../../support/programs.js';
 
 function workspace() {
   const cwd = scratch();
@@ -17,6 +18,11 @@ function workspace() {
   const env = { APP_PORT: '80', OTHER: 'x' };
   return {
     cwd,
+    /** Runs a script in which `render` is the command. */
+    sh: (script: string) => {
+      const all = `render() { ${inShell(CONFETD)} render "$@"; }\n${script}`;
+      return run('/bin/sh', ['-ec', all], { cwd, env });
+    },
     out: () => readFileSync(join(cwd, 'out'), 'utf8'),
     render: (templates: readonly string[], ...more: readonly string[]) =>
       runConfetd(['render', 'env', ...templates.map((one) => `--template=${one}`), ...more], { cwd, env }),
@@ -78,4 +84,64 @@ test('a full disk behind standard output is an error of one line', () => {
     1,
     expect.stringMatching(/^confetd: can't write the output: ENOSPC.*\n$/),
   ]);
+});
+
+test('--template - reads standard input, in either language', async () => {
+  const { sh, out } = workspace();
+  expect(await sh(`echo 'p={{> a/port}}' | render env --template -`)).toMatchObject({
+    code: 0,
+    stdout: 'p=80\n\n',
+  });
+  const go = `echo '{{"x" | toUpper}}{{with 1}}{{.}}{{end}}' | render env --template -:out`;
+  expect(await sh(go)).toMatchObject({ code: 1, stderr: expect.stringContaining('add --language go') });
+  expect(await sh(': | render env --template -:out')).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('standard input is empty'),
+  });
+  expect(out()).toBe('old\n');
+  await sh(`${go} --language go`);
+  expect(out()).toBe('X1\n');
+});
+
+test('a directory is rendered without its partials, with the umask, and then the command runs', async () => {
+  const { cwd, sh } = workspace();
+  writeFiles(cwd, { 'a/sub/.env.hbs': '{{> port}}', 'a/run.sh': '{{getv "/other"}}\n', 'a/.git/x': '{{' });
+  chmodSync(join(cwd, 'a/run.sh'), 0o755);
+  // The command has the name of a backend.
+  const list = `env sh -c 'cd new; stat -c "%n %a" $(find . | LC_ALL=C sort); cat in run.sh sub/.env; exit 7'`;
+  expect(await sh(`umask 027; render --backend env --template a:new -- ${list}`)).toMatchObject({
+    code: 7,
+    stdout: '. 750\n./in 640\n./run.sh 750\n./sub 750\n./sub/.env 640\na=80\nx\n80\n',
+  });
+  expect(await sh('render env --template missing.tmpl -- echo ran')).toMatchObject({ code: 1, stdout: '' });
+});
+
+test('a directory can be rendered into itself repeatedly', async () => {
+  const { sh } = workspace();
+  const script = 'render env --template a:a; APP_PORT=81 render env --template a:a -- cat a/in';
+  expect(await sh(script)).toMatchObject({ code: 0, stdout: 'a=81\n' });
+});
+
+test('only a template that asks for no key is rendered without the store', async () => {
+  const { cwd, sh, out } = workspace();
+  const render = `render --node 127.0.0.1:${await claimPort()} --timeout 100ms`;
+  writeFiles(cwd, {
+    'none.hbs': '{{#each (split "a,b" ",")}}{{this}}{{/each}}{{#if (getenv "UNSET")}}{{getv "/a"}}{{/if}}',
+    'none.tmpl': '{{getenv "OTHER"}}',
+    'default.hbs': '{{getv "/a" "default"}}',
+    'list.tmpl': '{{range ls "/"}}{{.}}{{end}}',
+    'revision.hbs': '{{@revision}}',
+  });
+  for (const name of ['default.hbs', 'list.tmpl', 'revision.hbs'])
+    expect(await sh(`${render} --template none.tmpl --template ${name}:out`), name).toMatchObject({
+      code: 1,
+      stdout: '',
+      stderr: expect.stringMatching(/nothing listens|--timeout/),
+    });
+  expect(out()).toBe('old\n');
+  expect(await sh(`${render} --template none.tmpl --template none.hbs:out`)).toMatchObject({
+    code: 0,
+    stdout: 'x',
+  });
+  expect(out()).toBe('ab');
 });

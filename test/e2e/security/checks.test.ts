@@ -1,9 +1,9 @@
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
-import { chmodSync, chownSync, existsSync, readdirSync, readFileSync } from 'node:fs';
+import { chmodSync, chownSync, existsSync, readdirSync, readFileSync, statSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { run } from '../../support/child.js';
-import { Daemon, eventually, scratch, withArguments, writeFiles } from '../../support/daemon.js';
+import { Daemon, eventually, runConfetd, scratch, withArguments, writeFiles } from '../../support/daemon.js';
 import { CAN_ISOLATE } from '../../support/isolated-host.js';
 import { peer } from '../../support/peers.js';
 import { CONFETCTL, CONFETD, inShell } from '../../support/programs.js';
@@ -26,14 +26,19 @@ interface Host {
   readonly hasNamespaces: boolean;
 }
 
-async function validate({ isRoot, hasNamespaces }: Host, cwd: string, keys: object): Promise<string> {
+async function validate(
+  { isRoot, hasNamespaces }: Host,
+  cwd: string,
+  keys: object,
+  ...flags: readonly string[]
+): Promise<string> {
   writeFiles(cwd, {
     'keys.json': JSON.stringify(keys),
     'bin/unshare': '#!/bin/sh\necho no namespaces; exit 1\n',
   });
   chmodSync(join(cwd, 'bin/unshare'), 0o755);
   const env = { PATH: `${hasNamespaces ? '' : `${cwd}/bin:`}/usr/bin:/bin`, TMPDIR: '/tmp' };
-  const command = [...CONFETD, 'validate', '--confdir', '.', '--mock', 'keys.json'];
+  const command = [...CONFETD, 'validate', '--confdir', '.', '--mock', 'keys.json', ...flags];
   const { code, stdout, stderr } = await run('setpriv', [...(isRoot ? [] : AS_USER), ...command], {
     cwd,
     env,
@@ -75,9 +80,10 @@ describe.skipIf(!CAN_ISOLATE || peer('nginx') === undefined)('checks of proposed
     const pair = keyPair();
     const good = await validate(host, cwd, { tls: pair });
     if (host.hasNamespaces) expect(good).toMatch(/no problems\nexit 0$/);
+    // Some hosts let every account bind port 80.
     else
       expect(good).toMatch(
-        /nginx\.conf is unchecked: .*syntax is ok.*site\.crt is unchecked: .*no namespaces.*exit 0$/s,
+        /(?:nginx\.conf is unchecked: .*syntax is ok.*--disposable-host.*|no problems\n)exit 0$/s,
       );
     expect(await validate(host, cwd, { tls: pair, line: 'bogus;' })).toMatch(
       /nginx\.conf:2: unknown directive "bogus".*exit 1$/s,
@@ -86,6 +92,64 @@ describe.skipIf(!CAN_ISOLATE || peer('nginx') === undefined)('checks of proposed
       /key values mismatch.*exit 1$/s,
     );
     expect(existsSync(tls)).toBe(false);
+  });
+
+  test.for([true, false])('without namespaces, the starters pass; as root: %s', async (isRoot) => {
+    const cwd = directoryWith({});
+    for (const kind of ['nginx', 'env', 'hook', ...(peer('haproxy') === undefined ? [] : ['haproxy'])])
+      await runConfetd(['init', kind], { cwd });
+    expect(await validate({ isRoot, hasNamespaces: false }, cwd, {}, '--strict')).toMatch(
+      /no problems\nexit 0$/,
+    );
+    expect(existsSync(join(cwd, 'out'))).toBe(false);
+  });
+
+  test.for([
+    { isRoot: true, flags: [] },
+    { isRoot: false, flags: [] },
+    { isRoot: true, flags: ['--disposable-host'] },
+  ])('without namespaces, fragments are checked with the host’s main file: %j', async ({ isRoot, flags }) => {
+    const cwd = directoryWith({
+      'templates/new': '{{getv "/new" "#"}}',
+      'templates/site': '{{getv "/site" "#"}}',
+      'n/available/site': 'old;',
+      'n/enabled/other': '',
+    });
+    const service = `service = { name = "nginx", config = "${cwd}/n/nginx.conf" }`;
+    const temporary = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
+      (name) => `${name}_temp_path tmp;`,
+    );
+    writeFiles(cwd, {
+      'n/nginx.conf': `pid ${cwd}/nginx.pid; error_log error.log; events {}
+        http { access_log off; ${temporary.join(' ')} include conf.d/*.conf; include ${cwd}/n/enabled/*; }`,
+      'conf.d/n.toml':
+        resource('new', 'n/conf.d/new.conf', service) + resource('site', 'n/available/site', service),
+    });
+    symlinkSync(join(cwd, 'n/available/site'), join(cwd, 'n/enabled/site'));
+    const check = (keys: object) => validate({ isRoot, hasNamespaces: false }, cwd, keys, ...flags);
+    const { ctimeMs } = statSync(join(cwd, 'n/available/site'));
+    expect(await check({})).toMatch(/no problems\nexit 0$/);
+    expect(await check({ new: 'bogus;' })).toMatch(/unknown directive "bogus".*exit 1$/s);
+    expect(await check({ site: 'bogus;' })).toMatch(/unknown directive "bogus".*exit 1$/s);
+    expect(readFileSync(join(cwd, 'n/available/site'), 'utf8')).toBe('old;');
+    expect(existsSync(join(cwd, 'n/conf.d/new.conf'))).toBe(false);
+    if (flags.length > 0) return;
+    expect(statSync(join(cwd, 'n/available/site')).ctimeMs).toBe(ctimeMs);
+    expect(readdirSync(join(cwd, 'n')).sort()).toEqual(['available', 'enabled', 'nginx.conf']);
+  });
+
+  test('an account that may write only the file has it checked and overwritten', async () => {
+    const cwd = directoryWith({
+      'templates/a': 'new',
+      'conf.d/a.toml': resource('a', 'a.out', 'check_cmd = "grep new {{.src}}"'),
+      'a.out': 'old',
+    });
+    chmodSync(join(cwd, 'a.out'), 0o666);
+    const command = [...AS_USER, ...CONFETD, 'env', '--onetime', '--confdir', '.', '--', 'cat', 'a.out'];
+    expect(await run('setpriv', command, { cwd, env: { TMPDIR: '/tmp' } })).toMatchObject({
+      code: 0,
+      stdout: 'new',
+    });
   });
 
   test('a check leaves no file and no process behind, and can’t change the mounts', async () => {

@@ -36,7 +36,7 @@ export async function readKeys(
   try {
     for (const path of paths) {
       current = root = path;
-      for (const file of await listFiles(path, names)) {
+      for (const file of await listKeyFiles(path, names)) {
         current = file;
         const options = { name: file, isJson: file.endsWith('.json'), strict };
         const parsed = await parseKeysFile(await readText(file, strict), options);
@@ -55,7 +55,7 @@ export async function readKeys(
  * Returns the file itself, or the files of a directory whose names match, sorted by name. Hidden files need a pattern
  * that begins with a dot. Hidden directories and the backups of editors are skipped.
  */
-async function listFiles(path: string, names: Glob): Promise<string[]> {
+export async function listKeyFiles(path: string, names: Glob = ANY_NAME): Promise<string[]> {
   if (!(await stat(path)).isDirectory()) return [path];
   const files: string[] = [];
   const walk = async (directory: string, depth: number): Promise<void> => {

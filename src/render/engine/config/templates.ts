@@ -40,7 +40,7 @@ type TemplateDeps = Pick<RenderDeps, 'engine'> & HelperDeps;
 
 /** The templates of one directory, by `templateId`. Each is compiled again only when one of its files, or a helper, has changed. */
 export class Templates {
-  /** Where partials and includes are. If undefined, they are next to each template. */
+  /** Where partials and includes are. If undefined, each template says that. */
   readonly #directory: string | undefined;
   readonly #deps: TemplateDeps;
   readonly #kept = new Map<string, Kept>();
@@ -75,9 +75,7 @@ export class Templates {
       // The versions are read before the files, so a file that changes meanwhile is compiled again the next time.
       const before = await this.#versionsByFile(kept?.template.files ?? [path]);
       if (before.get(path) === 'missing') throw new ConfetdError('template', `Missing template: ${path}`);
-      const template = await compileWith(helpers, engine, path, this.#directory ?? dirname(path), {
-        delimiters,
-      });
+      const template = await compileWith(helpers, engine, path, this.#directoryOf(spec), { delimiters });
       const texts = await readTexts(template.files, this.#deps.files, new Map());
       const isEmpty = texts.get(path) === '';
       if (isEmpty && this.#hadText(spec)) {
@@ -177,9 +175,7 @@ export class Templates {
       if (engine === undefined) return undefined;
       const code = new Map([...copy.texts].filter(([file]) => dirname(file) === this.#helperDirectory?.path));
       const helpers = code.size === 0 ? undefined : await this.#deps.loadHelpers?.(code, timeoutOf(spec));
-      const template = await compileWith(helpers, engine, path, this.#directory ?? dirname(path), {
-        delimiters,
-      });
+      const template = await compileWith(helpers, engine, path, this.#directoryOf(spec), { delimiters });
       this.#kept.set(id, {
         template,
         digest: digestOf(copy.texts),
@@ -193,6 +189,10 @@ export class Templates {
       // This version of confetd no longer accepts the copy. The error in the newest text is reported anyway.
       return undefined;
     }
+  }
+
+  #directoryOf({ srcPath, includeDirectory }: TemplateSpec): string {
+    return this.#directory ?? includeDirectory ?? dirname(srcPath);
   }
 
   /** Whether the last valid version of a template wasn't empty. */

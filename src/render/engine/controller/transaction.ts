@@ -222,7 +222,7 @@ export class Transaction {
   ): Promise<Staged | undefined> {
     const { writer, checker, log, options } = this.#deps;
     const copy = await writer.copyForCheck(file.resource, observed, content);
-    const staged = copy === undefined ? await writer.stage(file.resource, observed, content) : undefined;
+    const staged = copy === undefined ? await writer.stageFile(file.resource, observed, content) : undefined;
     const path = copy?.path ?? staged?.temporary ?? '';
     try {
       const { command, failure } = await checker.check(file, path, content, desired.revision, resource);

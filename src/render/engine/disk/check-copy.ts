@@ -1,7 +1,7 @@
-import { chmodSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
+import { accessSync, chmodSync, constants, mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { ConfetdError, messageOf } from '../../../lib/index.js';
+import { ConfetdError, messageOf, systemCode } from '../../../lib/index.js';
 import {
   type Directory,
   describeWriter,
@@ -12,12 +12,13 @@ import {
 } from '../../../lib/node/index.js';
 import type { Attributes } from './files.js';
 
-// Where a check that runs as root reads a new file, if another account could edit or exchange the staged file.
+// Where a check reads a new file if it can't be staged, or if the check runs as root and another account could edit or
+// exchange the staged file.
 
 /** Maximum number of neighbors that a copy in a temporary directory gets. Each check creates and removes their links. */
 const MAX_NEIGHBORS = 256;
 
-/** Where and how to create the copy. It belongs to root, and only root can write it. */
+/** Where and how to create the copy. It belongs to this process's user, and nobody else can write it. */
 export interface CopyPlan {
   /** The temporary directory that was created for it; undefined if it takes the place of the staged file. */
   readonly temporary: string | undefined;
@@ -27,30 +28,52 @@ export interface CopyPlan {
   readonly gids: readonly number[];
 }
 
-/** Returns undefined if a file with these attributes, staged in `directory`, is safe from other accounts. */
+/** For root. Returns undefined if a file with these attributes can be staged in `directory`, and is safe there from other accounts. */
 export function planCopy(directory: string, { mode, uid = 0 }: Attributes): CopyPlan | undefined {
   return withEntry(`${directory}/.`, { follow: true }, (entry) => {
     const [writer] = writersOf(entry.directory);
     const uids = isTrusted(uid) ? [] : [uid];
-    if (writer === undefined) {
+    if (writer === undefined && !isReadOnly(entry)) {
       const isWritable = uids.length > 0 || (mode & 0o022) !== 0;
       return isWritable ? { temporary: undefined, mode: mode & 0o755, uids, gids: [] } : undefined;
     }
-    let temporary: string;
-    try {
-      temporary = makeTemporary(entry);
-    } catch (error) {
-      throw new ConfetdError(
-        'config',
-        `${describeWriter(writer)} can write to ${writer.directory}, so check_cmd needs a copy elsewhere, but ${messageOf(error)}: set TMPDIR or stage_dir to a directory that only root can write to`,
-      );
-    }
+    const temporary = temporaryFor(
+      entry,
+      writer && `${describeWriter(writer)} can write to ${writer.directory}`,
+    );
     const gate = closedAncestor(entry.directory)?.stats;
     if (gate === undefined || (mode & 0o004) === 0) return { temporary, mode: mode & 0o755, uids, gids: [] };
     // Only that directory keeps others from reading the file.
     const gids = (gate.mode & 0o010) === 0 ? [] : [gate.gid];
     return { temporary, mode: mode & 0o750, uids: [...uids, gate.uid], gids };
   });
+}
+
+/** For other accounts than root. Returns undefined if a file can be staged in `directory`. */
+export function planOwnCopy(directory: string): CopyPlan | undefined {
+  return withEntry(`${directory}/.`, { follow: true }, (entry) =>
+    isReadOnly(entry) ? { temporary: temporaryFor(entry), mode: 0o600, uids: [], gids: [] } : undefined,
+  );
+}
+
+function isReadOnly({ handle }: Entry): boolean {
+  try {
+    accessSync(handle, constants.W_OK);
+    return false;
+  } catch (error) {
+    return ['EROFS', 'EACCES'].includes(systemCode(error) ?? '');
+  }
+}
+
+function temporaryFor(entry: Entry, why = `${entry.path} is read-only`): string {
+  try {
+    return makeTemporary(entry);
+  } catch (error) {
+    throw new ConfetdError(
+      'config',
+      `${why}, so check_cmd needs a copy elsewhere, but ${messageOf(error)}: set TMPDIR or stage_dir to a directory that no other account can write to`,
+    );
+  }
 }
 
 /** Removes a copy that isn't in the place of the staged file, with its temporary directory. */

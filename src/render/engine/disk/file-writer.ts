@@ -15,11 +15,17 @@ interface WriteTarget extends Pick<Resource, 'stageDir' | 'inPlace'> {
   readonly path: string;
 }
 
-/** A temporary file that is ready to replace a destination. Its content is durable, its name isn't. */
+/** What is ready to replace a destination. */
 export interface Staged extends WriteTarget {
-  readonly temporary: string;
+  /** Undefined if the directory takes no new file: the destination is overwritten then. */
+  readonly temporary: string | undefined;
   readonly attributes: Attributes;
   readonly content: Buffer;
+}
+
+/** Its content is durable, its name isn't. */
+interface StagedFile extends Staged {
+  readonly temporary: string;
 }
 
 type Previous = Pick<FileNow, 'content' | 'mode' | 'uid' | 'gid'>;
@@ -57,8 +63,22 @@ export class FileWriter {
     this.#stale = new StaleFiles(deps.files);
   }
 
+  /** Like {@link stageFile}, but an existing file in a read-only directory needs no temporary one. */
+  stage(resource: Resource, observed: Observed, content: Buffer): Promise<Staged> {
+    const { stageDir, inPlace } = resource;
+    const { path, file, wanted: attributes } = observed;
+    return this.stageFile(resource, observed, content).catch((error: unknown) => {
+      if (file === undefined || !isReadOnlyDirectory(error, resource)) throw error;
+      return { path, stageDir, inPlace, temporary: undefined, attributes, content };
+    });
+  }
+
   /** Writes a temporary file with its final mode and owner. */
-  async stage(resource: Resource, { path, file, wanted }: Observed, content: Buffer): Promise<Staged> {
+  async stageFile(
+    resource: Resource,
+    { path, file, wanted }: Observed,
+    content: Buffer,
+  ): Promise<StagedFile> {
     const { stageDir, inPlace, uid, gid, owner, group } = resource;
     if (stageDir !== undefined) await this.#checkStageDir(resource, stageDir, path);
     return this.#stage(
@@ -70,7 +90,7 @@ export class FileWriter {
     );
   }
 
-  /** Like {@link stage}, but only if other accounts could change the staged file: see `createCheckCopy`. */
+  /** Like {@link stageFile}, but only if the staged file isn't fit for a check: see `createCheckCopy`. */
   async copyForCheck(
     resource: Resource,
     { path, file, wanted }: Observed,
@@ -86,6 +106,7 @@ export class FileWriter {
    * Copies the previous version before a swap that may be undone, so that a restore is a rename and needs no free space.
    * Without a journal, the copy also tells the next process that the change is unfinished: see {@link recover}. Returns its
    * path. It isn't a hard link, which `RenderFiles` refuses in other accounts' directories and `in_place` would overwrite.
+   * There is none if it would be in a read-only directory.
    */
   async secure(
     destination: WriteTarget,
@@ -102,7 +123,10 @@ export class FileWriter {
       attributes,
       content,
       false,
-    );
+    ).catch((error: unknown) => {
+      if (!isReadOnlyDirectory(error, { stageDir })) throw error;
+    });
+    if (staged === undefined) return undefined;
     const { directory, beginning } = placeOf(destination.path, stageDir);
     const copy = join(directory, `${beginning}${hex(random.uint32()).slice(1)}${endingOf(previous, next)}`);
     try {
@@ -124,8 +148,8 @@ export class FileWriter {
   }
 
   /** Never fails: a temporary file that remains is removed at the next start. */
-  discard({ temporary }: Pick<Staged, 'temporary'>): Promise<void> {
-    return this.#deps.files.remove(temporary).catch(() => undefined);
+  async discard({ temporary }: Pick<Staged, 'temporary'>): Promise<void> {
+    if (temporary !== undefined) await this.#deps.files.remove(temporary).catch(() => undefined);
   }
 
   /** Replaces the destination. That is durable after {@link sync}. */
@@ -135,6 +159,7 @@ export class FileWriter {
     // From 1.27.4 on, nginx keeps a certificate or key over a reload if its file has the same inode and mtime in seconds.
     // An inode is reused as soon as it is free.
     const isLater = isPem(content);
+    if (temporary === undefined) return await files.overwrite(path, attributes, content, isLater);
     try {
       if (!inPlace) return await files.rename(temporary, path, isLater);
       await files.overwrite(path, attributes, content, isLater);
@@ -298,7 +323,12 @@ export class FileWriter {
 
   async #replace(destination: WriteTarget, exists: boolean, previous: Previous): Promise<void> {
     const { content, ...attributes } = previous;
-    const staged = await this.#stage(destination, exists, attributes, content, false);
+    const staged = await this.#stage(destination, exists, attributes, content, false).catch(
+      (error: unknown): Staged => {
+        if (!exists || !isReadOnlyDirectory(error, destination)) throw error;
+        return { ...destination, temporary: undefined, attributes, content };
+      },
+    );
     await this.swap(staged).catch(async (error: unknown) => {
       await this.discard(staged);
       throw error;
@@ -311,7 +341,7 @@ export class FileWriter {
     attributes: Attributes,
     content: Buffer,
     needsOwner: boolean,
-  ): Promise<Staged> {
+  ): Promise<StagedFile> {
     const { files } = this.#deps;
     const temporary = this.#temporaryPath(path, stageDir);
     // It inherits the ACL and extended attributes, which a file that is overwritten in place keeps anyway.
@@ -372,6 +402,11 @@ function endingOf(...versions: readonly (Pick<Previous, 'content' | 'mode'> | un
     (file) => file && ((file.mode & 0o004) === 0 ? file.content.length : sha256(file.content)),
   );
   return `${hash('sha256', parts.join()).slice(0, 8)}~`;
+}
+
+/** Whether staging has failed because the directory of the destination takes no new file. */
+function isReadOnlyDirectory(error: unknown, { stageDir }: Pick<Resource, 'stageDir'>): boolean {
+  return stageDir === undefined && ['EROFS', 'EACCES'].includes(systemCode(error) ?? '');
 }
 
 function unlessMissing(error: unknown): undefined {

@@ -23,7 +23,7 @@ export function withoutSetId(mode: number): number {
   return mode & ~0o6000;
 }
 
-/** A file that only root can change or exchange. */
+/** A file that no other account can change or exchange. */
 export interface CheckCopy {
   readonly path: string;
   remove(): Promise<void>;
@@ -56,8 +56,9 @@ export interface RenderFiles {
    */
   create(path: string, attributes: Attributes, content: Buffer, like?: string): Promise<void>;
   /**
-   * Takes the arguments with which `create` would stage a file. If this process is root and another account could edit
-   * or exchange that file, creates a copy for the check, which the same accounts can read. Otherwise returns undefined.
+   * Takes the arguments with which `create` would stage a file. Creates a copy for the check if the directory is
+   * read-only, or if this process is root and another account could edit or exchange that file. The same accounts can
+   * read a copy of root's. Otherwise returns undefined.
    */
   createCheckCopy(
     staged: string,

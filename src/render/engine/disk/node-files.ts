@@ -35,7 +35,7 @@ import {
   renameFile,
   withEntry,
 } from '../../../lib/node/index.js';
-import { planCopy, removeTemporary } from './check-copy.js';
+import { planCopy, planOwnCopy, removeTemporary } from './check-copy.js';
 import { allowReading, copyAttributes } from './extended-attributes.js';
 import { type Attributes, type CheckCopy, type FileNow, MAX_FILE_BYTES, type RenderFiles } from './files.js';
 
@@ -111,15 +111,16 @@ export class NodeRenderFiles implements RenderFiles {
     content: Buffer,
     like?: string,
   ): Promise<CheckCopy | undefined> {
-    const plan = this.isRoot ? planCopy(dirname(staged), attributes) : undefined;
+    const plan = this.isRoot ? planCopy(dirname(staged), attributes) : planOwnCopy(dirname(staged));
     if (plan === undefined) return undefined;
     const { temporary, mode, uids, gids } = plan;
+    const gid = this.isRoot ? attributes.gid : undefined;
     const path = temporary === undefined ? staged : join(temporary, basename(staged));
     const remove = async (): Promise<void> =>
       temporary === undefined ? this.remove(path) : removeTemporary(path);
     try {
       await this.#limit(() =>
-        this.#create(path, { mode, uid: undefined, gid: attributes.gid }, like, async (file) => {
+        this.#create(path, { mode, uid: undefined, gid }, like, async (file) => {
           allowReading(file, uids, gids);
           writeFileSync(file, content);
         }),

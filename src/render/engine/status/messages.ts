@@ -326,11 +326,11 @@ function lines(...parts: readonly (string | undefined)[]): string {
   return parts.filter((part) => part !== undefined && part !== '').join('\n');
 }
 
-/** The system's message names only a temporary file, which doesn't show that its directory is the cause. */
+/** The system's message may name only a temporary file, and doesn't say what to change. */
 function writeAdvice(errno: string | undefined): string {
   if (errno === 'EACCES')
-    return ': run confetd as a user who may write to the directory of dest, or change dest';
+    return ': run confetd as a user who may write to dest or its directory, or change dest';
   return errno === 'EROFS'
-    ? ": mount a writable volume at the directory of dest, add it to ReadWritePaths= if confetd's unit protects it (as it does /home), or change dest"
+    ? ": mount a writable volume at dest or its directory, add it to ReadWritePaths= if confetd's unit protects it (as it does /home), or change dest"
     : '';
 }

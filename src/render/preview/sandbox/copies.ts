@@ -1,100 +1,98 @@
-import { chmod, chown, mkdir, readdir, rm, symlink, writeFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { normalize } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { makeTemporaryDirectory } from '../../../lib/node/index.js';
 import { commandText, hasSrcPlaceholder, type RunCommand } from '../../../lib/subprocess/index.js';
-import type { RenderDeps } from '../../engine/index.js';
+import { missingProgram, type RenderDeps } from '../../engine/index.js';
 import { runForFiles } from '../../service/index.js';
+import { CopyTree, pathsIn } from './copy-tree.js';
 import { wasDenied, wasNotExecutable } from './privileges.js';
+import { ReadWatch } from './reads.js';
 import { OUT_OF_TIME, type SandboxCommand, type SandboxFile, type SandboxResult } from './types.js';
 
 /** The account and group `nobody`, which root becomes. */
 const NOBODY = { uid: 65_534, gid: 65_534 };
-/** Maximum number of entries of a directory that are linked next to the copies. */
-const MAX_NEIGHBORS = 4_096;
+const CLEANUP_TIMEOUT_MS = 10_000;
+const READS_DESTINATIONS = 'its check reads the files at their destinations';
+
+export type CopiesDeps = Pick<RenderDeps, 'run' | 'files' | 'isWorldReadable'>;
 
 /**
  * Runs the commands without privileges, on copies in a temporary directory, for a host on which `unavailable` is the
  * reason why there are no namespaces. Commands that would read the destinations are skipped: they would see the old files.
  */
 export async function runOnCopies(
-  { run, files: { isRoot } }: Pick<RenderDeps, 'run' | 'files'>,
+  deps: CopiesDeps,
   files: readonly SandboxFile[],
   commands: readonly SandboxCommand[],
   unavailable: string,
   signal: AbortSignal,
 ): Promise<readonly SandboxResult[]> {
+  const { isRoot } = deps.files;
   // Other processes run as nobody too.
   const omitted = new Set(files.filter(({ isSensitive }) => isRoot && isSensitive).map(({ dest }) => dest));
-  const runUnprivileged: RunCommand = (spec, options) => run(spec, { ...options, ...(isRoot && NOBODY) });
+  const run: RunCommand = (spec, options) => deps.run(spec, { ...options, ...(isRoot && NOBODY) });
   const skip = (why: string): SandboxResult => ({
     type: 'skipped',
     reason: `${why}, and there is no sandbox here (${unavailable})`,
+    lacksSandbox: true,
   });
+  const copies = new Map([
+    ...(await readMainFiles(deps, commands)),
+    ...files.map(({ dest, content }) => [dest, omitted.has(dest) ? undefined : content] as const),
+  ]);
   const root = await makeTemporaryDirectory('confetd-check-');
+  const tree = new CopyTree(root, copies, isRoot ? NOBODY.gid : undefined);
 
-  const runCommand = async ({ kind, command, dests, revision, timeoutMs }: SandboxCommand) => {
-    const [dest = ''] = dests;
-    if (kind === 'verify' || !(hasSrcPlaceholder(command) || commandText(command).includes('CONFETD_SRC')))
-      return skip('its check reads the files at their destinations');
-    if (omitted.has(dest)) return skip('it is sensitive');
-    const target = { dests, revision, staged: root + dest };
-    const result = await runForFiles(runUnprivileged, command, target, { timeoutMs, signal });
-    if (signal.aborted) return { type: 'unfinished', reason: OUT_OF_TIME } as const;
-    const other = result.ok ? undefined : [...omitted].find((path) => result.output.includes(path));
-    if (other !== undefined) return skip('its check needs a sensitive file');
-    const isDenied = wasDenied(result) || (isRoot && wasNotExecutable(result));
-    return {
-      ...result,
-      type: isDenied ? 'denied' : 'ran',
-      output: result.output.replaceAll(root, ''),
-    } as const;
+  const runCommand = async (planned: SandboxCommand): Promise<SandboxResult> => {
+    const { dests, revision, timeoutMs } = planned;
+    // Only of a recipe's command is it known that its paths are those of the configuration.
+    const command = planned.context === undefined ? planned.command : tree.relocate(planned.command);
+    const staged = takesCopy(planned) ? root + dests[0] : undefined;
+    if (staged === undefined && isDeepStrictEqual(command, planned.command)) return skip(READS_DESTINATIONS);
+    if (dests.every((dest) => omitted.has(dest))) return skip('it is sensitive');
+    const reads = new ReadWatch(staged === undefined ? dests.map((dest) => root + dest) : []);
+    const result = await runForFiles(run, command, { dests, revision, staged }, { timeoutMs, signal });
+    if (signal.aborted) return { type: 'unfinished', reason: OUT_OF_TIME };
+    if (!result.ok && [...omitted].some((path) => result.output.includes(path)))
+      return skip('its check needs a sensitive file');
+    const shown = { ...result, output: result.output.replaceAll(root, '') };
+    if (wasDenied(result) || (isRoot && wasNotExecutable(result)))
+      return { ...shown, type: 'denied', lacksSandbox: true };
+    if (reads.hasMissedAll && missingProgram(result.exit, result.output) === undefined)
+      return skip(READS_DESTINATIONS);
+    const unread = reads.unread.map((path) => path.slice(root.length));
+    return { ...shown, type: 'ran', unread: [...unread, ...omitted] };
   };
 
   try {
-    await writeCopies(root, files, omitted);
-    if (isRoot) {
-      // The directories remain root's, so that nothing can be exchanged while root removes them.
-      await chown(root, 0, NOBODY.gid);
-      await chmod(root, 0o750);
-    }
+    await tree.write();
     const results: SandboxResult[] = [];
     for (const command of commands) results.push(await runCommand(command));
     return results;
   } finally {
-    await rm(root, { recursive: true, force: true });
+    await run(['rm', '-rf', root], { timeoutMs: CLEANUP_TIMEOUT_MS, signal: new AbortController().signal });
+    await tree.remove();
   }
 }
 
-/**
- * Writes each file to its path below `root`, next to links to its neighbors on the host, so that relative includes work.
- * Where a file names another one, by its path or by a glob, its copy names the other copy.
- */
-async function writeCopies(
-  root: string,
-  files: readonly SandboxFile[],
-  omitted: ReadonlySet<string>,
-): Promise<void> {
-  const dests = new Set(files.map(({ dest }) => dest));
-  const directories = new Set(files.map(({ dest }) => dirname(dest)));
-  for (const directory of directories) {
-    await mkdir(root + directory, { recursive: true });
-    // Whatever the umask is.
-    for (let path = directory; path !== '/'; path = dirname(path)) await chmod(root + path, 0o755);
+function takesCopy({ kind, command }: SandboxCommand): boolean {
+  return kind === 'check' && (hasSrcPlaceholder(command) || commandText(command).includes('CONFETD_SRC'));
+}
+
+/** The host's files that the recipes' commands name. With a copy of such a file, a service reads the copies of its fragments. */
+async function readMainFiles(
+  { files, isWorldReadable }: CopiesDeps,
+  commands: readonly SandboxCommand[],
+): Promise<ReadonlyMap<string, Buffer>> {
+  const named = commands
+    .filter((command) => command.context !== undefined && !takesCopy(command))
+    .flatMap(({ command }) => pathsIn(commandText(command)));
+  const found = new Map<string, Buffer>();
+  for (const path of new Set(named)) {
+    if (path !== normalize(path) || (files.isRoot && !(await isWorldReadable(path, '/')))) continue;
+    const file = await files.read(path).catch(() => undefined);
+    const isProgram = file !== undefined && (file.mode & 0o111) !== 0;
+    if (file !== undefined && !isProgram) found.set(path, file.content);
   }
-  const relocate = (path: string): string =>
-    dests.has(path) || (path.includes('*') && directories.has(dirname(path))) ? root + path : path;
-  for (const { dest, content } of files) {
-    if (content === undefined || omitted.has(dest)) continue;
-    const text = content.toString('latin1').replace(/(?<![\w./-])\/[\w@%+./*-]+/g, relocate);
-    await writeFile(root + dest, text, 'latin1');
-    await chmod(root + dest, 0o644);
-  }
-  for (const directory of directories) {
-    const present = new Set(await readdir(root + directory));
-    const neighbors = new Set((await readdir(directory).catch(() => [])).slice(0, MAX_NEIGHBORS));
-    for (const name of neighbors) {
-      const path = join(directory, name);
-      if (!present.has(name) && !dests.has(path)) await symlink(path, root + path);
-    }
-  }
+  return found;
 }

@@ -1,9 +1,9 @@
-import { statSync, utimesSync } from 'node:fs';
 import { text } from 'node:stream/consumers';
 import type { RunCommand } from '../../../lib/subprocess/index.js';
 import { runForFiles } from '../../service/index.js';
 import { type Linux, loadLinux } from './linux.js';
 import { lacksCapability, wasDenied } from './privileges.js';
+import { ReadWatch } from './reads.js';
 import { ThrowawayRoot } from './root.js';
 import {
   type HelperJob,
@@ -66,10 +66,10 @@ async function runCommand(
 ): Promise<SandboxResult> {
   const target = { dests, revision, context, staged: kind === 'check' ? dests[0] : undefined };
   const limits = { timeoutMs, signal: new AbortController().signal };
-  const unread = watchReads(dests);
+  const reads = new ReadWatch(dests);
   const result = await runForFiles(run, command, target, limits);
   if (isRoot && lacksCapability(result)) return { type: 'denied', ...result };
-  if (isRoot || !wasDenied(result)) return { type: 'ran', ...result, unread: unread() };
+  if (isRoot || !wasDenied(result)) return { type: 'ran', ...result, unread: reads.unread };
   // An ordinary account can bind port 80 in a network of its own. That comes second, because no name resolves there.
   const inOwnNetwork: RunCommand = (spec, options) =>
     run(
@@ -84,17 +84,5 @@ async function runCommand(
   linux.setAmbientCapabilities(Object.values(CAPABILITIES));
   if (!second.ok) return { type: 'denied', ...result };
   // The host's network has denied it, as it would deny the check of a daemon with this account.
-  return { type: 'ran', ...(emulatesRoot ? second : result), unread: unread() };
-}
-
-/**
- * Returns a function that lists the files that nothing has read since, by their access times. A command may succeed
- * without examining a file: the main file doesn't include it, or the command asks the running service.
- */
-function watchReads(paths: readonly string[]): () => readonly string[] {
-  const inspect = (path: string) => statSync(path, { throwIfNoEntry: false });
-  // A program needn't read an empty file to know its content.
-  const watched = paths.filter((path) => (inspect(path)?.size ?? 0) > 0);
-  for (const path of watched) utimesSync(path, 0, new Date());
-  return () => watched.filter((path) => inspect(path)?.atimeMs === 0);
+  return { type: 'ran', ...(emulatesRoot ? second : result), unread: reads.unread };
 }

@@ -27,7 +27,7 @@ import {
   MS_REC,
   MS_REMOUNT,
 } from './linux.js';
-import type { HelperFile } from './types.js';
+import { type HelperFile, PID_OR_LOG } from './types.js';
 
 /** Where the tmpfs is mounted while the new root is built. It hides nothing that the sandbox needs. */
 const STAGE = '/dev/pts';
@@ -41,8 +41,6 @@ const DEVICE_LINKS = { fd: '', stdin: '/0', stdout: '/1', stderr: '/2' };
 /** Services create files in these directories and their subdirectories, even when they only check. */
 const STATE_DIRECTORIES = ['/var/lib', '/var/cache'];
 const PID_AND_LOG_DIRECTORIES = ['/run', '/var/log'];
-/** Checks open these files for writing. Where the host's can't be written, an empty one takes its place. */
-const PID_OR_LOG = /\.(?:pid|log)$/;
 
 /**
  * Replaces the root directory of this mount namespace with one that looks like the host's, except that it has the

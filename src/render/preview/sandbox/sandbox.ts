@@ -1,16 +1,20 @@
 // Runs the services' checks on files that are only proposed: see docs/decisions/0018-checks-of-proposed-files.md.
 import { messageOf } from '../../../lib/index.js';
-import type { RenderDeps } from '../../engine/index.js';
-import { runOnCopies } from './copies.js';
+import { type CopiesDeps, runOnCopies } from './copies.js';
+import { runAtDestinations } from './destinations.js';
 import { runInNamespaces } from './namespaces.js';
 import type { Sandbox, SandboxOptions } from './types.js';
 
-/** The best sandbox that this host allows. No command runs as root outside of namespaces. Never rejects. */
-export function hostSandbox(deps: Pick<RenderDeps, 'run' | 'files'>, options: SandboxOptions): Sandbox {
+/**
+ * The best sandbox that this host allows. Unless the host is disposable, no destination is written, and no command runs as
+ * root outside of namespaces. Never rejects.
+ */
+export function hostSandbox(deps: CopiesDeps, options: SandboxOptions, isDisposable = false): Sandbox {
   return async (files, commands, signal) => {
     try {
       const attempt = await runInNamespaces(deps, files, commands, options, signal);
       if ('results' in attempt) return attempt.results;
+      if (isDisposable) return await runAtDestinations(deps, files, commands, signal);
       return await runOnCopies(deps, files, commands, attempt.unavailable, signal);
     } catch (error) {
       return commands.map(() => ({

@@ -20,7 +20,7 @@ export interface SandboxCommand {
   readonly dests: readonly string[];
   readonly revision: number;
   readonly timeoutMs: number;
-  /** For the check of a recipe. It is used only in namespaces: elsewhere, other processes could read its secrets. */
+  /** For the check of a recipe. It isn't used on copies, where other processes could read its secrets. */
   readonly context?: CheckContext | undefined;
 }
 
@@ -30,9 +30,9 @@ export type SandboxResult =
    * command is known not to have read.
    */
   | ({ readonly type: 'ran'; readonly unread?: readonly string[] } & CommandResult)
-  /** It has failed for lack of privileges, which says nothing about the files. */
-  | ({ readonly type: 'denied' } & CommandResult)
-  | { readonly type: 'skipped'; readonly reason: string }
+  /** It has failed for lack of privileges, which says nothing about the files. With `lacksSandbox`, namespaces may have helped. */
+  | ({ readonly type: 'denied'; readonly lacksSandbox?: true } & CommandResult)
+  | { readonly type: 'skipped'; readonly reason: string; readonly lacksSandbox?: true }
   /** It should have run, but didn't get to its end. The files may be the cause. */
   | { readonly type: 'unfinished'; readonly reason: string };
 
@@ -62,5 +62,8 @@ export interface HelperFile extends Pick<SandboxFile, 'mode' | 'uid' | 'gid'> {
 
 /** The helper prints this line once the files are in place, and then each {@link SandboxResult} as a line of JSON. Empty lines mean nothing. */
 export const READY = 'ready';
+
+/** Checks open these files for writing. Where the host's can't be written, another file takes its place. */
+export const PID_OR_LOG = /\.(?:pid|log)$/;
 
 export const OUT_OF_TIME = 'the time for all checks has run out';

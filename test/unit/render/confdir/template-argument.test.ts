@@ -1,27 +1,35 @@
 import { expect, test } from 'vitest';
 import { isPrinted, resourcesFromArguments } from '../../../../src/render/confdir/template-argument.js';
 
-const make = (...args: readonly string[]) => resourcesFromArguments(args, { cwd: '/srv' });
+const OPTIONS = { cwd: '/srv', stdinPath: '/srv/<stdin>.hbs', umask: 0o22, includesOf: async () => [] };
+const make = (...args: readonly string[]) => resourcesFromArguments(args, OPTIONS);
 
-test('paths are taken literally, relative to the working directory', () => {
+test('paths are taken literally, relative to the working directory', async () => {
   // biome-ignore lint/suspicious/noTemplateCurlyInString: this is conf.d's syntax for a variable
   const name = '${HOME}';
-  expect(make(`../${name}.hbs:${name}`)).toMatchObject([
+  expect(await make(`../${name}.hbs:${name}`)).toMatchObject([
     { srcPath: `/${name}.hbs`, dest: `/srv/${name}`, subtrees: [''] },
   ]);
 });
 
-test('a template without a file is printed', () => {
-  expect(make('a', 'b:-', 'c:/dev/stdout', 'd:out').map(isPrinted)).toEqual([true, true, true, false]);
+test('a template without a file is printed', async () => {
+  expect((await make('a', 'b:-', 'c:/dev/stdout', 'd:out')).map(isPrinted)).toEqual([
+    true,
+    true,
+    true,
+    false,
+  ]);
 });
 
-test('the errors of a printed template are redacted only if the backend holds secrets', () => {
-  expect(make('a')).toMatchObject([{ sensitive: false }]);
-  expect(resourcesFromArguments(['a'], { secrets: 'all' })).toMatchObject([{ sensitive: true }]);
+test('the errors of a printed template are redacted only if the backend holds secrets', async () => {
+  expect(await make('a')).toMatchObject([{ sensitive: false }]);
+  expect(await resourcesFromArguments(['a'], { ...OPTIONS, secrets: 'all' })).toMatchObject([
+    { sensitive: true },
+  ]);
 });
 
-test('one template may be printed and written', () => {
-  expect(make('a', 'a:out')).toHaveLength(2);
+test('one template may be printed and written', async () => {
+  expect(await make('a', 'a:out')).toHaveLength(2);
 });
 
 test.each([
@@ -31,7 +39,8 @@ test.each([
   [['a:b/'], /b\/ is a directory/],
   [['a:./a'], /would replace the template/],
   [['a:out', 'b:out'], /names \/srv\/out twice/],
-  [['a:b', 'b:out'], /names \/srv\/b twice/],
-])('%j is rejected', (args, message) => {
-  expect(() => make(...args)).toThrow(message);
+  [['a:b', 'b:out'], /\/srv\/b would replace the template/],
+  [['/'], /is a directory: add the directory to write to/],
+])('%j is rejected', async (args, message) => {
+  await expect(make(...args)).rejects.toThrow(message);
 });

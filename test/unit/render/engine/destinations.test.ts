@@ -5,7 +5,7 @@ import { Rig, resource, sourceOf } from './rig.js';
 describe('destinations', () => {
   it.each([
     ['ENOSPC', 'write'],
-    ['EACCES', 'create'],
+    ['EDQUOT', 'create'],
     ['EIO', 'sync'],
   ])('leaves the destination alone on %s, shows it, and tries again', async (code, step) => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
@@ -25,10 +25,10 @@ describe('destinations', () => {
   });
 
   it.each([
-    ['EACCES', 'run confetd as a user who may write to the directory of dest, or change dest'],
+    ['EACCES', 'run confetd as a user who may write to dest or its directory, or change dest'],
     [
       'EROFS',
-      "mount a writable volume at the directory of dest, add it to ReadWritePaths= if confetd's unit protects it (as it does /home), or change dest",
+      "mount a writable volume at dest or its directory, add it to ReadWritePaths= if confetd's unit protects it (as it does /home), or change dest",
     ],
   ])('says what to do about %s', async (code, advice) => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
@@ -37,6 +37,24 @@ describe('destinations', () => {
     await rig.start(resource('x'));
     expect(rig.status('x').lastError).toContain(advice);
   });
+
+  it.each(['EACCES', 'EROFS'])(
+    'overwrites a file whose directory fails with %s, and rolls it back',
+    async (code) => {
+      const rig = new Rig({ source: sourceOf({ '/a': '1' }), stateDirectory: undefined }).template(
+        'x',
+        '$/a',
+      );
+      rig.files.put('/out/x', 'old');
+      rig.files.fail = (step, path) =>
+        step === 'create' && path.startsWith('/out') ? systemError(code, path) : undefined;
+      rig.onRun = () => (rig.out('x') === 'bad' ? 1 : 0);
+      await rig.start(resource('x', { verifyCmd: 'verify', reloadCmd: 'reload' }));
+      expect([rig.out('x'), rig.commands]).toEqual(['1', ['verify', 'reload']]);
+      await rig.put({ '/a': 'bad' });
+      expect([rig.out('x'), rig.status('x').state]).toEqual(['1', 'failed']);
+    },
+  );
 
   it('does not swap what it could not record', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');

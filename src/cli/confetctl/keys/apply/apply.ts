@@ -1,10 +1,9 @@
 import { flag } from '../../../../lib/flags/index.js';
 import { messageOf } from '../../../../lib/index.js';
 import { plural } from '../../../../lib/text/index.js';
-import { failure } from '../../../exit-error.js';
+import { EXIT, ExitError, failure } from '../../../exit-error.js';
 import { textOrJson } from '../../../output/printer.js';
 import { progressBar } from '../../../progress.js';
-import { onlyArgument } from '../../arguments.js';
 import { badArguments, command, type Invocation } from '../../command.js';
 import { withReport } from '../../report.js';
 import { explainPrefixDenial, MAX_TXN_OPS_FLAG, rangesUnder, revisionsText } from '../bulk.js';
@@ -23,9 +22,9 @@ import {
 } from './write.js';
 
 export const apply = command({
-  synopsis: 'FILE|- [--prefix P [--prune]] [--dry-run] [--wait] [--strict]',
+  synopsis: 'PATH… [--prefix P [--prune]] [--dry-run [--exit-code]] [--wait] [--strict]',
   description:
-    'The file is YAML or JSON, such as `export` writes. First shows how keys and rendered files would change, and has the host at the endpoint run the services’ checks. Writes nothing if a check fails, or if a key is changed meanwhile.',
+    'A PATH is a YAML or JSON file, such as `export` writes, a directory of them, or - for standard input. First shows how keys and rendered files would change, and has the host at the endpoint run the services’ checks. Writes nothing if a check fails, or if a key is changed meanwhile.',
   flags: {
     prefix: flag.string('the path under which all keys of the file must be'),
     prune: flag.boolean('delete the other keys under --prefix, except leased ones'),
@@ -34,6 +33,7 @@ export const apply = command({
       { default: true },
     ),
     'dry-run': flag.boolean('show and check the changes without writing them'),
+    'exit-code': flag.boolean(`with --dry-run: exit ${EXIT.wouldChange} if a key would change`),
     wait: flag.boolean('wait until all hosts have applied the change'),
     drain: WAIT_FLAGS.drain,
     hosts: WAIT_FLAGS.hosts,
@@ -43,8 +43,9 @@ export const apply = command({
     ...MAX_TXN_OPS_FLAG,
   },
   async run(invocation, flags, origins) {
-    const { deps, globals } = invocation;
-    const path = onlyArgument(invocation, 'apply needs one file, or - for standard input');
+    const { deps, globals, args: paths } = invocation;
+    if (paths.length === 0) throw badArguments('apply needs a file, a directory, or - for standard input');
+    if (flags['exit-code'] && !flags['dry-run']) throw badArguments('--exit-code needs --dry-run');
     if (flags.prune && flags.prefix === '')
       throw badArguments('--prune needs --prefix, the path under which keys may be deleted');
     validateWaitFlags({ ...flags, fleet: flags.wait }, origins);
@@ -58,7 +59,7 @@ export const apply = command({
     };
     // Fails for other formats before anything is written.
     textOrJson(globals['write-out'], 'text', 'json');
-    const desired = await readInput(deps, path, flags.prefix);
+    const desired = await readInput(deps, paths, flags.prefix);
     const limits = transactionLimits(flags['max-txn-ops'], globals['max-request-bytes']);
     const client = await invocation.client();
     const pruned = flags.prune ? rangesUnder(flags.prefix) : [];
@@ -95,7 +96,11 @@ export const apply = command({
         await deps.stderr(
           `warning: ${count} transactions are not atomic: hosts may render the states between them\n`,
         );
-      if (flags['dry-run']) return await report(`dry run, nothing was written: ${countsText(plan)}\n`, {});
+      if (flags['dry-run']) {
+        await report(`dry run, nothing was written: ${countsText(plan)}\n`, {});
+        if (flags['exit-code']) throw new ExitError(EXIT.wouldChange, '');
+        return;
+      }
 
       const keys = plan.changes.map(({ key }) => key);
       const undo = (firstRevision: number) => undoAdvice(keys, firstRevision - 1, globals);

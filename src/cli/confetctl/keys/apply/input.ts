@@ -6,12 +6,28 @@ import { failure } from '../../../exit-error.js';
 import type { CliDeps } from '../../deps.js';
 import { isUnder } from '../bulk.js';
 
-/** Reads the keys that `apply` is given; the path `-` is standard input. All of them must be under the prefix. */
+type InputDeps = Pick<CliDeps, 'stdin' | 'streamFile' | 'listKeyFiles'>;
+
+/**
+ * Reads the keys that `apply` is given; the path `-` is standard input. All of them must be under the prefix. As in the
+ * file backend, a later file overrides an earlier one.
+ */
 export async function readInput(
-  deps: Pick<CliDeps, 'stdin' | 'streamFile'>,
-  path: string,
+  deps: InputDeps,
+  paths: readonly string[],
   prefix: string,
 ): Promise<ReadonlyMap<string, string>> {
+  const keys = new Map<string, string>();
+  for (const path of paths) {
+    const files = path === '-' ? [path] : await deps.listKeyFiles(path).catch(unreadable(path));
+    if (files.length === 0) throw failure(`${path} has no files: if you mean no keys, write {} into one`);
+    for (const file of files)
+      for (const [key, value] of await readFile(deps, file, prefix)) keys.set(key, value);
+  }
+  return keys;
+}
+
+async function readFile(deps: InputDeps, path: string, prefix: string): Promise<ReadonlyMap<string, string>> {
   const name = path === '-' ? 'standard input' : path;
   const text = await readText(path === '-' ? deps.stdin : deps.streamFile(path), name);
   const options = { name, isJson: path.endsWith('.json'), strict: true };
@@ -40,11 +56,17 @@ async function readText(stream: AsyncIterable<Buffer | string>, name: string): P
       if (size > MAX_STRICT_BYTES) break;
     }
   } catch (error) {
-    throw failure(`${name}: ${systemCode(error) === 'ENOENT' ? 'no such file' : messageOf(error)}`);
+    unreadable(name)(error);
   }
   if (size > MAX_STRICT_BYTES) throw failure(`${name}: ${TOO_LARGE}`);
   const bytes = Buffer.concat(chunks);
   if (isUtf8(bytes)) return new TextDecoder().decode(bytes);
   const { line, column } = invalidUtf8Position(bytes);
   throw failure(`${name}:${line}:${column}: not UTF-8 text: save the file in that encoding`);
+}
+
+function unreadable(name: string): (error: unknown) => never {
+  return (error) => {
+    throw failure(`${name}: ${systemCode(error) === 'ENOENT' ? 'no such file' : messageOf(error)}`);
+  };
 }

@@ -69,7 +69,7 @@ function fileLines({ dest, effect, problem, skipped, check, diff, sensitive }: P
   const verdict = check?.detail ? `${result}: ${check.detail}` : result;
   const details = [
     sensitive
-      ? '(sensitive: no diff is shown)'
+      ? '(no diff is shown: the file is sensitive, by its setting, its mode, its directory or its backend)'
       : (diff ?? '(too large for a diff, or not text)').replace(DIFF_HEADER, ''),
     problem?.message ?? '',
     effect === Effect.FAILED || effect === Effect.UNCHANGED ? '' : verdict,

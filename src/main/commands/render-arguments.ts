@@ -1,0 +1,72 @@
+// The templates of `confetd render --template`.
+
+import { resolve } from 'node:path';
+import { ConfetdError } from '../../lib/index.js';
+import { blockingDisk } from '../../lib/node/index.js';
+import { byteText } from '../../lib/text/index.js';
+import { type Resource, readsStandardInput, resourcesFromArguments } from '../../render/confdir/index.js';
+import { type RenderDeps, Templates, TextDisk } from '../../render/engine/index.js';
+import type { TemplateDisk } from '../../render/template/index.js';
+import { confdirOptions } from '../flags/config.js';
+import type { PreviewCommandLine, RENDER_FLAGS } from '../flags/preview-flags.js';
+
+/** That of a template file. */
+const MAX_INPUT_BYTES = 4 * 1024 * 1024;
+
+/**
+ * Returns the resources, and the dependencies that render them: these have standard input as a file in the working
+ * directory, where its partials are.
+ * @throws `usage`, or `template` if standard input isn't Handlebars although it should be.
+ */
+export async function loadTemplateArguments(
+  { flags, commandFlags: { template: args, language } }: PreviewCommandLine<typeof RENDER_FLAGS>,
+  hostDeps: RenderDeps,
+): Promise<{ readonly resources: readonly Resource[]; readonly deps: RenderDeps }> {
+  const stdinPath = resolve(language === 'go' ? '<stdin>.tmpl' : '<stdin>.hbs');
+  const deps = args.some(readsStandardInput) ? withFile(hostDeps, stdinPath, await readInput()) : hostDeps;
+  const templates = new Templates(undefined, deps);
+  const includesOf = async (resource: Resource): Promise<readonly string[]> => {
+    const { template } = await templates.compile(resource);
+    return (template?.namedFiles ?? template?.files ?? []).filter((path) => path !== resource.srcPath);
+  };
+  const options = { ...confdirOptions(flags), stdinPath, umask: process.umask(), includesOf };
+  const resources = await resourcesFromArguments(args, options);
+  const piped = resources.find(({ srcPath }) => srcPath === stdinPath);
+  if (piped !== undefined && language !== 'go') {
+    const { error } = await templates.compile(piped);
+    if (error !== undefined)
+      throw new ConfetdError('template', `${error}\nFor a Go template on standard input, add --language go`);
+  }
+  return { resources, deps };
+}
+
+async function readInput(): Promise<Buffer> {
+  const chunks: Buffer[] = [];
+  let size = 0;
+  for await (const chunk of process.stdin as AsyncIterable<Buffer>) {
+    chunks.push(chunk);
+    size += chunk.length;
+    if (size > MAX_INPUT_BYTES)
+      throw new ConfetdError('usage', `--template: standard input is larger than ${MAX_INPUT_BYTES} bytes`);
+  }
+  // This is what a failed command leaves in a pipe.
+  if (size === 0) throw new ConfetdError('usage', '--template: standard input is empty: expected a template');
+  return Buffer.concat(chunks);
+}
+
+/** Adds a template that exists only in memory. */
+function withFile(deps: RenderDeps, path: string, content: Buffer): RenderDeps {
+  const memory = new TextDisk(new Map([[path, byteText(content)]]));
+  const disk: TemplateDisk = {
+    list: blockingDisk.list,
+    open: (name, mode) => (name === path ? memory.open(name) : blockingDisk.open(name, mode)),
+  };
+  return {
+    ...deps,
+    files: {
+      ...deps.files,
+      version: async (name) => (name === path ? 'in memory' : deps.files.version(name)),
+    },
+    engine: (extension) => deps.engine(extension, disk),
+  };
+}
