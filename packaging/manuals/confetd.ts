@@ -77,7 +77,7 @@ const SUPERVISED_COMMAND = section(
 const SIGNALS = section(
   'Signals',
   terms([
-    ['SIGHUP', 'reads conf.d, templates and services again'],
+    ['SIGHUP', 'reads conf.d, templates, helpers and services again'],
     [
       'SIGTERM, SIGINT',
       'shuts down, and gives a running reload --shutdown-timeout. An interrupted reload stays due. A second signal ends confetd immediately',

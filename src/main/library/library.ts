@@ -69,8 +69,12 @@ export const render: typeof api.render = async (options) => {
       monotonicMs: () => clock.monotonicMs(),
     };
     const limits = { clock, timeoutMs: LOOKUP_TIMEOUT_MS };
-    const { text, warnings } = await renderWithLookups(template, context, deps.resolver, limits);
-    for (const warning of warnings) options.onWarning?.(warning);
+    const {
+      text,
+      warnings,
+      mistakes = [],
+    } = await renderWithLookups(template, context, deps.resolver, limits);
+    for (const warning of [...warnings, ...mistakes]) options.onWarning?.(warning);
     return text;
   } catch (error) {
     throw codeOf(error) === 'template' ? new TemplateError(error, path) : error;

@@ -142,6 +142,7 @@ export enum Reason_Code {
   KEYS_RETAINED = 112,
   NOT_INCLUDED = 113,
   SERVICE_WARNING = 114,
+  TEMPLATE_MISTAKE = 115,
   HOOK_GAP = 120,
   HOOK_VALUE_OMITTED = 125,
   CERTIFICATE_PROBLEM = 130,
@@ -555,7 +556,7 @@ export interface RenderStatusResponse {
   changedRevision: number;
   /** The resources of conf.d. One with a for_each is listed once, however many items it has. */
   declared: DeclaredResource[];
-  /** Identifies the contents of conf.d, templates and services when they were last loaded; empty before that. */
+  /** Identifies the contents of conf.d, templates, helpers and services when they were last loaded; empty before that. */
   configDigest: string;
 }
 

@@ -1,5 +1,11 @@
 import { positionAt } from '../../lib/text/index.js';
-import { allNodes, type CommandNode, type CompileOptions, parseGoTemplate } from '../template/index.js';
+import {
+  allNodes,
+  type CommandNode,
+  type CompileOptions,
+  parseGoTemplate,
+  type Statements,
+} from '../template/index.js';
 import { type KeyReference, readsKeys } from './references.js';
 
 interface GoReferences {
@@ -8,6 +14,8 @@ interface GoReferences {
    * `{{template "name"}}` calls of names that the file doesn't define. Go reports these only when they are executed.
    */
   readonly undefinedTemplates: readonly Omit<KeyReference, 'key'>[];
+  /** Fields that the file's own template certainly takes from the data with which it is called, other than `.Env`. */
+  readonly topLevelFields: readonly Omit<KeyReference, 'key'>[];
 }
 
 /** Finds the literal names that a `.tmpl` file refers to. Throws if it doesn't parse. */
@@ -27,7 +35,24 @@ export function goReferences(text: string, fileName: string, options: CompileOpt
       }
     }
   }
-  return { keys, undefinedTemplates };
+  const topLevelFields = [...allNodes([withSameDot(trees.get(fileName) ?? [])])].flatMap((node) => {
+    const [name = 'Env'] = node.type === 'field' ? node.fields : [];
+    return node.type === 'field' && name !== 'Env' ? [{ name, ...positionAt(text, node.offset) }] : [];
+  });
+  return { keys, undefinedTemplates, topLevelFields };
+}
+
+/** Leaves out the bodies of `range` and `with`, in which the dot is another value. */
+function withSameDot(statements: Statements): Statements {
+  return statements.map((node) =>
+    'elseList' in node
+      ? {
+          ...node,
+          list: node.type === 'if' ? withSameDot(node.list) : [],
+          elseList: withSameDot(node.elseList),
+        }
+      : node,
+  );
 }
 
 /** Returns a literal first argument, given directly or piped into the function. */

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { dirname, isAbsolute, join } from 'node:path';
 import { ConfetdError, messageOf } from '../../lib/index.js';
 import { writeStdout } from '../../lib/node/index.js';
-import { goQuote, plural } from '../../lib/text/index.js';
+import { goQuote, plural, truncatedList } from '../../lib/text/index.js';
 import { type Finding, isFailure } from '../../proto/index.js';
 import { cleanKey, type Snapshot, type Source } from '../backends/index.js';
 import {
@@ -25,6 +25,9 @@ import { printDocument } from './output.js';
 import { type Previewer, type PreviewFile, type PreviewOptions, problemOf } from './previewer.js';
 import { namesOutside, unreadNames } from './proposal.js';
 import { validateTemplates } from './validation.js';
+
+/** Maximum number of keys that the warning about unread ones names. */
+const MAX_UNREAD_NAMES = 20;
 
 export interface ValidationRequest {
   readonly deps: PreviewOptions['deps'];
@@ -203,10 +206,13 @@ export async function checkMockOutput(
     problems.push({ severity: 'warning', ...position, message });
   }
   const names = keys.pairs.map(({ key }) => cleanKey(key));
-  const [unread, ...more] = namesOutside(mock.otherReaders ?? [], unreadNames(names, rendered));
-  if (unread !== undefined && problems.every(({ severity }) => severity !== 'error')) {
-    const rest = more.length === 0 ? '' : ` and ${plural(more.length, 'other key')}`;
-    problems.push(fileProblem(path, `no file or hook reads ${goQuote(unread)}${rest}`, severityOf('unread')));
+  const unread = namesOutside(mock.otherReaders ?? [], unreadNames(names, rendered));
+  if (unread.length > 0 && problems.every(({ severity }) => severity !== 'error')) {
+    const named = truncatedList(
+      unread.map((name) => goQuote(name)),
+      MAX_UNREAD_NAMES,
+    );
+    problems.push(fileProblem(path, `no file or hook reads ${named}`, severityOf('unread')));
   }
   return { files, problems };
 }

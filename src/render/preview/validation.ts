@@ -116,6 +116,12 @@ async function referenceProblems(
       const { goReferences } = await import('./go-references.js');
       const found = goReferences(text, basename(file), options);
       keys = found.keys;
+      // An included file gets its data from the template that includes it.
+      const hasNoData = resources.some(({ srcPath }) => srcPath === file);
+      for (const { name, line, column } of hasNoData ? found.topLevelFields : []) {
+        const message = `.${name} has no value, because the top-level value has no field but .Env: read a key with getv`;
+        problems.push({ severity: 'warning', file, line, column, message });
+      }
       for (const { name, line, column } of found.undefinedTemplates) {
         const message = `there is no template ${JSON.stringify(name)}: {{define}} it in this file, or include a file by its name`;
         problems.push({ severity: 'error', file, line, column, message });

@@ -21,6 +21,11 @@ export interface FunctionContext {
   nowMs(name: string): number;
   /** Renders another template of the same directory. */
   include(name: string, data: Value): string;
+  /**
+   * For a result that is well-defined, but can't be what was meant. Handlebars throws. A Go template goes on as in confd,
+   * with a warning. The message must give the fix, and quote no value.
+   */
+  reportMistake(message: string): void;
   /** Must be called before creating `size` characters or elements; throws if that exceeds the render's output limit. */
   reserve(size: number): void;
   /** Must be called in loops; throws after the render's deadline, or if it uses too much memory. */

@@ -11,7 +11,7 @@
  * Start with types.ts and template-engine.ts, then read function.ts and the engine.ts of either language. Each engine is loaded on first use.
  */
 
-export { allNodes, type CommandNode } from './engines/gotemplate/parse/nodes.js';
+export { allNodes, type CommandNode, type Statements } from './engines/gotemplate/parse/nodes.js';
 export { parseGoTemplate } from './engines/gotemplate/parse/parser.js';
 export { Handlebars, parseHandlebars } from './engines/handlebars/parse.js';
 export { bracesInKey, keyArgument } from './functions/key-arguments.js';

@@ -83,6 +83,10 @@ export abstract class RenderRun implements FunctionContext {
     return this.#context.nowMs;
   }
 
+  reportMistake(message: string): void {
+    throw new FunctionError(message, { summary: message });
+  }
+
   reserve(size: number): void {
     if (size > this.maxSize) throw new FunctionError(this.#outputLimitMessage());
   }

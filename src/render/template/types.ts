@@ -76,6 +76,8 @@ export interface RenderResult {
   readonly warnings: readonly string[];
   /** All of those keys, by `SkippedKey.key`; absent if there are none. */
   readonly skipped?: ReadonlyMap<string, SkippedKey>;
+  /** The first few mistakes of a Go template, each with its position and without values; absent if there are none. */
+  readonly mistakes?: readonly string[];
 }
 
 /** A key that a function such as `validGets` has left out. */

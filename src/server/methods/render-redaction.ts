@@ -60,6 +60,7 @@ const OWN_FILE_CODES: ReadonlySet<Code> = new Set([
   Code.STATE_FAILED,
   Code.KEYS_SKIPPED,
   Code.NONDETERMINISTIC,
+  Code.TEMPLATE_MISTAKE,
 ]);
 
 /** What remains of the messages that most often need redaction. */

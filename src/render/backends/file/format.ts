@@ -1,5 +1,12 @@
 import { loadPackage } from '../../../lib/index.js';
-import { bytesOf, goQuote, hasLoneBytes, printable, printableJson } from '../../../lib/text/index.js';
+import {
+  bytesOf,
+  goQuote,
+  hasLoneBytes,
+  itemsOfList,
+  printable,
+  printableJson,
+} from '../../../lib/text/index.js';
 import { ancestorIn } from './keys-file.js';
 import { plainScalar } from './parse.js';
 
@@ -22,7 +29,7 @@ export async function formatKeysFile(
   format: 'yaml' | 'json',
 ): Promise<FormattedKeys> {
   const flatBecause = whyNotNested(keys);
-  const root = flatBecause === undefined ? nestedForm(keys) : flatForm(keys);
+  const root = flatBecause === undefined ? withLists(nestedForm(keys)) : flatForm(keys);
   const text = format === 'json' ? `${JSON.stringify(root, undefined, 2)}\n` : await formatYaml(root);
   // Control characters occur only in double quotes, where YAML has the escapes of JSON.
   return { text: printableJson(text), flatBecause };
@@ -65,6 +72,16 @@ function nestedForm(keys: ReadonlyMap<string, string>): Directory {
   return root;
 }
 
+/** Turns the subdirectories whose names are 0, 1, 2 and so on into lists. A list at the top would be the flat form. */
+function withLists(directory: Directory): Readonly<Record<string, unknown>> {
+  const convert = (entry: Directory | string): unknown => {
+    if (typeof entry === 'string') return entry;
+    const map = withLists(entry);
+    return itemsOfList(map) ?? map;
+  };
+  return Object.fromEntries(Object.entries(directory).map(([name, entry]) => [name, convert(entry)]));
+}
+
 function flatForm(keys: ReadonlyMap<string, string>): readonly object[] {
   const field = (name: string, text: string) =>
     hasLoneBytes(text) ? { [`${name}_base64`]: bytesOf(text).toString('base64') } : { [name]: text };
@@ -78,7 +95,7 @@ async function formatYaml(root: object): Promise<string> {
     Scalar(role, node) {
       const text = String(node.value);
       if (isPlain(text)) node.type = 'PLAIN';
-      else node.type = role === 'value' && isBlock(text) ? 'BLOCK_LITERAL' : 'QUOTE_DOUBLE';
+      else node.type = role !== 'key' && isBlock(text) ? 'BLOCK_LITERAL' : 'QUOTE_DOUBLE';
     },
   });
   return document.toString({ lineWidth: 0, doubleQuotedAsJSON: true });

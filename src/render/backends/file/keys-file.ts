@@ -20,7 +20,7 @@ export interface KeysFileOptions {
   readonly isJson: boolean;
   /**
    * Rejects what confd accepts but is probably a mistake: a duplicate, a value beside children in the nested form, and a
-   * second YAML document.
+   * second YAML document. Values keep their text, where confd would turn `1.10` into `1.1`.
    */
   readonly strict?: boolean;
 }

@@ -10,7 +10,7 @@ export type ParsedText =
 
 /**
  * Parses JSON or YAML as confd's file backend does. With `strict`, a name that occurs twice in a map and a second document
- * are errors. Never throws.
+ * are errors, and a value such as `1.10` or `off` keeps its text. Never throws.
  */
 export async function parseText(text: string, isJson: boolean, strict = false): Promise<ParsedText> {
   if (isJson) {
@@ -72,7 +72,7 @@ async function parseYaml(text: string, strict: boolean): Promise<ParsedText> {
           node.tag === undefined &&
           typeof node.value === 'string'
         )
-          node.value = plainScalar(node.value);
+          node.value = strict && !NULL.has(node.value) ? node.value : plainScalar(node.value);
       },
     });
     if (duplicate !== undefined) return { error: duplicate };

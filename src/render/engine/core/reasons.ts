@@ -237,6 +237,8 @@ export type Warning =
   | { readonly code: 'KeysDeleted'; readonly keys: readonly string[]; readonly backend?: string | undefined }
   /** All leased keys of these directories have expired within one TTL, and the file keeps `count` of them. */
   | { readonly code: 'KeysRetained'; readonly keys: readonly string[]; readonly count: number }
+  /** A Go template renders as in confd, but that can't be what was meant. `detail` names each position. */
+  | { readonly code: 'TemplateMistake'; readonly detail: string }
   /** The same keys give different texts, because the template calls `clock`, or because `lookups` keep changing. */
   | {
       readonly code: 'Nondeterministic';

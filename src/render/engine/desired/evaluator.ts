@@ -129,12 +129,16 @@ export class Evaluator {
     hasKeyChange: boolean,
     found: Evaluation,
   ): Promise<Desired> {
-    const { clock, sensitivity, reporter } = this.#deps;
+    const { clock, sensitivity, reporter, options } = this.#deps;
     const { definition, renderer, guard } = file;
     const { resource, template, templateError } = definition;
     const { dest, subtrees, minEntries, refuseEmpty, absent } = resource;
     const { revision } = keys;
-    found.warnings.set('skipped keys', undefined).set('certificate', undefined).set('lost names', undefined);
+    found.warnings
+      .set('skipped keys', undefined)
+      .set('certificate', undefined)
+      .set('lost names', undefined)
+      .set('mistakes', undefined);
     reporter.activity({ type: 'rendering', dest, revision });
     await sensitivity.assess(resource);
     if (absent) {
@@ -151,7 +155,16 @@ export class Evaluator {
     );
 
     const state = { hasKeyChange, isEdited: isRedefined(definition, record.applied) };
-    const { content, stamp } = await renderer.render({ resource, template, keys }, record.applied, state);
+    const { content, stamp, mistakes } = await renderer.render(
+      { resource, template, keys },
+      record.applied,
+      state,
+    );
+    if (mistakes !== undefined) {
+      const detail = mistakes.join('; ');
+      if (options.strict) throw new ConfetdError('template', `--strict: ${detail}`);
+      found.warnings.set('mistakes', { code: 'TemplateMistake', detail });
+    }
     const validity = isPem(content) ? validityOf(await file.certificates.parse(content)) : undefined;
     const version = { ...versionOf(file, keys, stamp), ...(validity && { expiresAtMs: validity.validToMs }) };
     found.desired = { content, version, revision };

@@ -27,6 +27,7 @@ export type Stamp = Pick<FileVersion, 'revision' | 'nowMs' | 'sha256'>;
 export interface Rendered {
   readonly content: Buffer;
   readonly stamp: Stamp;
+  readonly mistakes: RenderResult['mistakes'];
 }
 
 /** The keys must not change, because a render with lookups is asynchronous. */
@@ -149,7 +150,7 @@ export class FileRenderer {
       const content = bytesOf(result.text);
       this.#stamp = { revision, nowMs, sha256: sha256(content) };
       this.#skipped = result.skipped ?? NONE_SKIPPED;
-      return { content, stamp: this.#stamp };
+      return { content, stamp: this.#stamp, mistakes: result.mistakes };
     } catch (thrown) {
       this.#skipped = NONE_SKIPPED;
       const error = withVariable(sensitivity.redactError(resource, thrown), view.missing);

@@ -28,6 +28,7 @@ export type WarningTopic =
   | 'lost names'
   | 'inclusion'
   | 'nondeterminism'
+  | 'mistakes'
   | `${'deleted' | 'skipped' | 'unused' | 'absent' | 'retained'} keys`;
 
 /** How a reconcile has ended for a file. */

@@ -126,5 +126,6 @@ const CODES: Readonly<Record<(Reason | Warning)['code'], api.Reason_Code>> = {
   KeysUnused: api.Reason_Code.KEYS_UNUSED,
   KeysAbsent: api.Reason_Code.KEYS_ABSENT,
   KeysRetained: api.Reason_Code.KEYS_RETAINED,
+  TemplateMistake: api.Reason_Code.TEMPLATE_MISTAKE,
   Nondeterministic: api.Reason_Code.NONDETERMINISTIC,
 };

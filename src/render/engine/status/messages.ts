@@ -143,6 +143,7 @@ export function describeReason(reason: Reason | Warning, dest: string): string {
       return `check skipped: ${reason.program === undefined ? '--sync-only runs no commands' : `${reason.program} is not installed`}`;
     case 'ConfigIgnored':
     case 'KeysSkipped':
+    case 'TemplateMistake':
       return reason.detail;
     case 'KeysUnused':
       return `since its template or resource was edited, ${dest} gets no key from ${reason.keys.map((key) => key || '/').join(', ')}: check the names in the template, and keys and prefix. If that is what you meant, take it out of keys`;

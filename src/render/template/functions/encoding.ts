@@ -3,7 +3,7 @@ import { bytesOf, byteText, goQuote, parseBool } from '../../../lib/text/index.j
 import { marshalJson, unmarshalJson } from '../encoding/json.js';
 import { marshalToml } from '../encoding/toml.js';
 import { marshalYaml, unmarshalYaml } from '../encoding/yaml.js';
-import { define, FunctionError, goErrorPrefix, hint } from '../function.js';
+import { define, type FunctionContext, FunctionError, goErrorPrefix, hint } from '../function.js';
 import { Float64, newMap } from '../values.js';
 import { parseInt64 } from './numbers.js';
 
@@ -15,21 +15,16 @@ export const encodingFunctions = [
   define('toJson', ['any'], 'string', (context, value) => marshalJson(context, value)),
   define('toJSON', ['any'], 'string', (context, value) => marshalJson(context, value)),
   define('toYAML', ['any'], 'string', (context, value) => marshalYaml(context, value)),
+  define('toYaml', ['any'], 'string', (context, value) => marshalYaml(context, value)),
   define('toTOML', ['any'], 'string', (context, value) => marshalToml(context, value)),
   define('toPrettyJson', ['any'], 'string', (context, value) => marshalJson(context, value, '  ')),
-  define('base64Encode', ['string'], 'string', (context, text) => {
-    context.reserve(text.length * 2);
-    return bytesOf(text).toString('base64');
-  }),
-  define('base64Decode', ['string'], 'string', (context, text) => {
-    const offset = base64ErrorOffset(text);
-    if (offset === undefined) return byteText(Buffer.from(text, 'base64'));
-    throw new FunctionError(
-      `illegal base64 data at input byte ${offset}${hint(context, 'standard base64 with its padding was expected')}`,
-    );
-  }),
+  define('base64Encode', ['string'], 'string', encodeBase64),
+  define('b64enc', ['string'], 'string', encodeBase64),
+  define('base64Decode', ['string'], 'string', decodeBase64),
+  define('b64dec', ['string'], 'string', decodeBase64),
   define('parseBool', ['string'], 'boolean', (context, text) => {
-    const value = parseBool(text);
+    const value =
+      parseBool(text) ?? (context.language === 'go' ? undefined : SWITCHES.get(text.toLowerCase()));
     if (value !== undefined) return value;
     const message = `strconv.ParseBool: parsing ${goQuote(text)}: invalid syntax`;
     throw new FunctionError(message + hint(context, 'true or false was expected'));
@@ -72,6 +67,24 @@ export const encodingFunctions = [
     createHmac('sha256', bytesOf(key)).update(bytesOf(message)).digest('hex'),
   ),
 ];
+
+/** What `parseBool` also accepts in Handlebars, where these texts can't be conditions by themselves. */
+const SWITCHES = new Map(
+  Object.entries({ true: true, on: true, yes: true, false: false, off: false, no: false }),
+);
+
+function encodeBase64(context: FunctionContext, text: string): string {
+  context.reserve(text.length * 2);
+  return bytesOf(text).toString('base64');
+}
+
+function decodeBase64(context: FunctionContext, text: string): string {
+  const offset = base64ErrorOffset(text);
+  if (offset === undefined) return byteText(Buffer.from(text, 'base64'));
+  throw new FunctionError(
+    `illegal base64 data at input byte ${offset}${hint(context, 'standard base64 with its padding was expected')}`,
+  );
+}
 
 /**
  * Returns the offset of the first invalid byte in standard base64 with padding, as Go reports it; undefined if there is

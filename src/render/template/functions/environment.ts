@@ -12,6 +12,7 @@ export const environmentFunctions = [
     'string',
     ({ env }, name, fallback = '') => readVariable(env, name) || fallback,
   ),
+  define('env', ['string'], 'string', ({ env }, name) => readVariable(env, name) ?? ''),
   define('mustEnv', ['string'], 'string', ({ env }, name) => {
     const value = readVariable(env, name);
     if (!value) throw new FunctionError(`required environment variable ${name} is empty`);

@@ -1,3 +1,5 @@
+import type { FunctionContext } from '../function.js';
+
 type KeyArgument = 'key' | 'glob' | 'directory';
 
 /** The template functions that read the store, and the kind of their first argument. */
@@ -33,4 +35,17 @@ export function bracesInKey(key: string): string | undefined {
   });
   if (expressions.length === 0) return undefined;
   return `{{…}} is not replaced inside quotes: write (printf ${JSON.stringify(format)} ${expressions.join(' ')})`;
+}
+
+/** Reports a path that no key can match, so that a default or an empty list doesn't hide it. */
+export function checkKeyPath(context: FunctionContext, path: string, kind: KeyArgument): void {
+  // A directory may end with slashes, and a pattern may begin with what matches a slash or nothing.
+  const isRoot = kind === 'directory' ? /^\/*$/.test(path) : path === '/';
+  if (isRoot) return;
+  if (!(kind === 'glob' ? /^[/*[\\]/ : /^\//).test(path))
+    context.reportMistake("the path can't match any key: begin it with a slash");
+  else if (kind === 'directory' ? /\/\/[^/]/.test(path) : path.endsWith('/') || path.includes('//'))
+    context.reportMistake(
+      "the path can't match any key, because a part of it is empty: remove the extra slash, or check what is inserted there",
+    );
 }

@@ -1,7 +1,7 @@
-import { compareBytes } from '../../../lib/text/index.js';
+import { compareBytes, itemsOfList } from '../../../lib/text/index.js';
 import { define, type FunctionContext, FunctionError } from '../function.js';
 import type { KeyView } from '../types.js';
-import { describeValue, KeyValue, newMap, type Value, type ValueMap } from '../values.js';
+import { describeValue, isMap, KeyValue, newMap, type Value, type ValueMap } from '../values.js';
 
 /** consul-template's functions that read the store. As there, a path may omit its leading slash. */
 export const treeFunctions = [
@@ -19,7 +19,7 @@ export const treeFunctions = [
   define('safeTree', ['string'], 'pairs', (context, path) =>
     requireNonEmpty(listDescendants(context, toDirectory(path)), path),
   ),
-  define('explode', ['list'], 'any', (context, pairs) => explode(context, pairs.map(asPair))),
+  define('explode', ['list'], 'any', (context, pairs) => withLists(explode(context, pairs.map(asPair)))),
   define('byKey', ['list'], 'any', (_, pairs) => groupByKey(pairs.map(asPair))),
 ];
 
@@ -90,6 +90,13 @@ function explode({ language }: FunctionContext, pairs: readonly KeyValue[]): Val
     if (last !== '') inner[last] = value;
   }
   return root;
+}
+
+/** Turns each map whose names are 0, 1, 2 and so on into the list that it was before it was stored. */
+function withLists(value: Value): Value {
+  if (!isMap(value)) return value;
+  const map = newMap(Object.entries(value).map(([name, entry]) => [name, withLists(entry)] as const));
+  return itemsOfList(map) ?? map;
 }
 
 /** Groups pairs by the first segment of their paths, and then by the rest. Paths with one segment are omitted. */

@@ -1,16 +1,28 @@
 import { compareBytes } from '../../../lib/text/index.js';
-import { define, FunctionError } from '../function.js';
+import { define, type FunctionContext, FunctionError } from '../function.js';
 import { describeValue, Float64, isAbsent, isTruthy, type Value } from '../values.js';
+import { isDecimal } from './numbers.js';
 import { toText } from './print.js';
+
+export const NUMBERS_AS_TEXT =
+  'numbers are compared as text, where "10" is less than "9": convert both with (atoi …) or (parseFloat …)';
 
 /**
  * Functions for conditions and comparisons. From `and` on they are only for Handlebars: Go templates have their own
  * (engines/gotemplate/builtins).
  */
 export const logicFunctions = [
-  define('default', ['any', 'any'], 'any', (_, fallback, value) => (isTruthy(value) ? value : fallback), {
-    acceptsAbsent: true,
-  }),
+  define(
+    'default',
+    ['any', 'any'],
+    'any',
+    ({ language }, fallback, value) => {
+      // With another fallback, a text such as `off` is a value like any other.
+      const isCondition = language === 'handlebars' && typeof fallback === 'boolean';
+      return (isCondition ? strictTruthy(value) : isTruthy(value)) ? value : fallback;
+    },
+    { acceptsAbsent: true },
+  ),
   define('ifAbsent', ['any', 'any'], 'any', (_, fallback, value) => value ?? fallback, {
     acceptsAbsent: true,
   }),
@@ -33,19 +45,22 @@ export const logicFunctions = [
     },
     { acceptsAbsent: true },
   ),
+  // The last operand is the result whatever it is, so it isn't a condition.
   define('and', ['any', 'any...'], 'operand', (_, ...values) =>
-    values.at(values.findIndex((value) => !strictTruthy(value))),
+    values.at(values.slice(0, -1).findIndex((value) => !strictTruthy(value))),
   ),
-  define('or', ['any', 'any...'], 'operand', (_, ...values) => values.at(values.findIndex(strictTruthy))),
+  define('or', ['any', 'any...'], 'operand', (_, ...values) =>
+    values.at(values.slice(0, -1).findIndex(strictTruthy)),
+  ),
   define('not', ['any'], 'boolean', (_, value) => !strictTruthy(value)),
   define('eq', ['any', 'any', 'any...'], 'boolean', (_, first, ...others) =>
     others.some((other) => equal(first, other)),
   ),
   define('ne', ['any', 'any'], 'boolean', (_, a, b) => !equal(a, b)),
-  define('lt', ['any', 'any'], 'boolean', (_, a, b) => compare(a, b) < 0),
-  define('le', ['any', 'any'], 'boolean', (_, a, b) => compare(a, b) <= 0),
-  define('gt', ['any', 'any'], 'boolean', (_, a, b) => compare(a, b) > 0),
-  define('ge', ['any', 'any'], 'boolean', (_, a, b) => compare(a, b) >= 0),
+  define('lt', ['any', 'any'], 'boolean', (context, a, b) => compare(context, a, b) < 0),
+  define('le', ['any', 'any'], 'boolean', (context, a, b) => compare(context, a, b) <= 0),
+  define('gt', ['any', 'any'], 'boolean', (context, a, b) => compare(context, a, b) > 0),
+  define('ge', ['any', 'any'], 'boolean', (context, a, b) => compare(context, a, b) >= 0),
 ];
 
 /** Whether a value is a text such as `false`, `Off` or `0`, which counts as true although that is hardly ever intended. */
@@ -86,7 +101,8 @@ function equal(a: Value, b: Value): boolean {
   return unwrapFloat(a) === unwrapFloat(b);
 }
 
-function compare(a: Value, b: Value): number {
+function compare(context: FunctionContext, a: Value, b: Value): number {
+  if (isDecimal(a) && isDecimal(b)) context.reportMistake(NUMBERS_AS_TEXT);
   if (basicKind(a) !== basicKind(b)) throw mismatchError(a, b);
   const left = unwrapFloat(a);
   const right = unwrapFloat(b);

@@ -20,6 +20,10 @@ export const numberFunctions = [
     values.map((value) => truncate(context, value)).reduce((a, b) => (b < a ? b : a)),
   ),
   define('seq', ['int', 'int'], 'numbers', (context, first, last) => integerRange(context, first, last + 1)),
+  // As in Sprig, a negative count counts down.
+  define('until', ['int'], 'numbers', (context, count) =>
+    integerRange(context, 0, Math.abs(count)).map((number) => (count < 0 ? 0 - number : number)),
+  ),
   // As in consul-template: counts up to the number, or from the first number up to the second, which is excluded.
   define('loop', ['any', 'any?'], 'numbers', (context, first, second) => {
     const from = second === undefined ? 0 : loopBound(context, first);
@@ -77,6 +81,11 @@ function integerRange(context: FunctionContext, first: number, end: number): num
     numbers.push(number);
   }
   return numbers;
+}
+
+/** Whether a value is a decimal number as text, as the value of a key often is. */
+export function isDecimal(value: Value): value is string {
+  return typeof value === 'string' && /^[+-]?\d+(\.\d+)?$/.test(value);
 }
 
 /** Parses decimal text as a 64-bit integer; returns undefined if it doesn't fit. */

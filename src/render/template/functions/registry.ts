@@ -11,6 +11,7 @@ import { numberFunctions } from './numbers.js';
 import { pathFunctions } from './paths.js';
 import { printFunctions } from './print.js';
 import { regexFunctions } from './regex.js';
+import { sortingFunctions } from './sorting.js';
 import { storeFunctions } from './store.js';
 import { stringFunctions } from './strings.js';
 import { validationFunctions } from './validation.js';
@@ -24,6 +25,7 @@ export const functions: ReadonlyMap<string, TemplateFunction> = new Map(
     ...numberFunctions,
     ...collectionFunctions,
     ...listFunctions,
+    ...sortingFunctions,
     ...networkFunctions,
     ...addressFunctions,
     ...pathFunctions,

@@ -3,18 +3,23 @@ import { sortAsBytes } from '../../../lib/text/index.js';
 import type { Pair } from '../../backends/index.js';
 import { define, type FunctionContext, FunctionError, hint } from '../function.js';
 import { KeyValue } from '../values.js';
+import { checkKeyPath } from './key-arguments.js';
 
 /**
  * Functions that read the store. `context.keys` records each lookup as a dependency, including those that find nothing.
  */
 export const storeFunctions = [
-  define('exists', ['string'], 'boolean', ({ keys }, key) => keys.get(key) !== undefined),
+  define('exists', ['string'], 'boolean', (context, key) => {
+    checkKeyPath(context, key, 'key');
+    return context.keys.get(key) !== undefined;
+  }),
   define('get', ['string'], 'pair', (context, key) => {
     const { keys } = context;
     const pair = keys.get(key);
     if (pair !== undefined) return new KeyValue(pair.key, pair.value);
-    if (keys.missingKey === 'zero') return new KeyValue(key, '');
-    throw missingKeyError(context, key);
+    if (keys.missingKey !== 'zero') throw missingKeyError(context, key);
+    checkKeyPath(context, key, 'key');
+    return new KeyValue(key, '');
   }),
   define('gets', ['string'], 'pairs', (context, pattern) => {
     return globPairs(context, pattern).map((pair) => new KeyValue(pair.key, pair.value));
@@ -23,6 +28,7 @@ export const storeFunctions = [
     const { keys } = context;
     const value = keys.get(key)?.value ?? fallback ?? (keys.missingKey === 'zero' ? '' : undefined);
     if (value === undefined) throw missingKeyError(context, key);
+    checkKeyPath(context, key, 'key');
     return value;
   }),
   define('getvs', ['string'], 'strings', (context, pattern) => {
@@ -30,17 +36,21 @@ export const storeFunctions = [
   }),
   // In confd, `ls ""`, `lsdir "/"` and `lsdir "/a//"` return nothing, and `ls "/"` returns only keys. Go templates keep
   // this behavior.
-  define('ls', ['string'], 'strings', ({ keys, language }, path) => {
+  define('ls', ['string'], 'strings', (context, path) => {
+    const { keys, language } = context;
+    checkKeyPath(context, path, 'directory');
     if (language === 'handlebars' || !/^\/*$/.test(path)) return keys.ls(path);
     return path === '' ? [] : keys.ls('/').filter((name) => keys.get(`/${name}`) !== undefined);
   }),
-  define('lsdir', ['string'], 'strings', ({ keys, language }, path) =>
-    language === 'handlebars' || !/^\/?$|\/\//.test(path) ? keys.lsdir(path) : [],
-  ),
+  define('lsdir', ['string'], 'strings', (context, path) => {
+    checkKeyPath(context, path, 'directory');
+    return context.language === 'handlebars' || !/^\/?$|\/\//.test(path) ? context.keys.lsdir(path) : [];
+  }),
 ];
 
 /** Validates the pattern first, so that the error names the function. Go's error doesn't contain the pattern. */
-export function globPairs({ keys, language }: FunctionContext, pattern: string): readonly Pair[] {
+export function globPairs(context: FunctionContext, pattern: string): readonly Pair[] {
+  const { keys, language } = context;
   try {
     compileGlob(pattern);
   } catch (error) {
@@ -48,6 +58,7 @@ export function globPairs({ keys, language }: FunctionContext, pattern: string):
       cause: error,
     });
   }
+  checkKeyPath(context, pattern, 'glob');
   return keys.glob(pattern);
 }
 

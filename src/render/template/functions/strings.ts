@@ -1,4 +1,4 @@
-import { goQuote, wellFormed } from '../../../lib/text/index.js';
+import { bytesOf, byteText, goQuote, wellFormed } from '../../../lib/text/index.js';
 import { define, type FunctionContext, FunctionError } from '../function.js';
 import { describeValue, Float64, newMap, type Value } from '../values.js';
 import { toText } from './print.js';
@@ -56,6 +56,10 @@ export const stringFunctions = [
     context.reserve(count * text.length);
     return text.repeat(Math.max(count, 0));
   }),
+  // As in Sprig, this counts bytes, and a negative length keeps the end.
+  define('trunc', ['int', 'string'], 'string', (_, length, text) =>
+    byteText(length < 0 ? bytesOf(text).subarray(length) : bytesOf(text).subarray(0, length)),
+  ),
   define('nospace', ['string'], 'string', (_, text) => text.replace(SPACE, '')),
   define('snakecase', ['string'], 'string', (_, text) => lowerWords(text).join('_')),
   define('kebabcase', ['string'], 'string', (_, text) => lowerWords(text).join('-')),

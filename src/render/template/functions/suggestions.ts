@@ -4,12 +4,9 @@ import { didYouMean } from '../../../lib/text/index.js';
 const EQUIVALENTS: ReadonlyMap<string, string> = new Map([
   ['key', 'getv'],
   ['keyExists', 'exists'],
-  ['env', 'getenv'],
   ['trimSpace', 'trim'],
   ['toTitle', 'title'],
   ['replaceAll', 'replace'],
-  ['b64enc', 'base64Encode'],
-  ['b64dec', 'base64Decode'],
   ['fromYaml', 'parseYAML'],
 ]);
 

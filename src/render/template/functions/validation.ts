@@ -2,6 +2,7 @@ import { define, type FunctionContext, FunctionError } from '../function.js';
 import { quotedKey } from '../skipped-keys.js';
 import { NAME, parseValueType } from '../value-types.js';
 import { KeyValue } from '../values.js';
+import { checkKeyPath } from './key-arguments.js';
 import { globPairs, missingKeyError } from './store.js';
 
 /** Functions that read the store like `gets`, `getv`, `ls` and `lsdir`, but skip what isn't safe to print. */
@@ -28,6 +29,7 @@ export const validationFunctions = [
       const message = `invalid key ${quotedKey(context.keys, key)}: ${error}`;
       throw new FunctionError(message, { summary: message });
     }
+    checkKeyPath(context, key, 'key');
     if (error !== undefined) context.skipped.add(key, error);
     return fallback;
   }),
@@ -58,6 +60,7 @@ function validateKey(key: string, literals: readonly (string | undefined)[]): st
  */
 function validNames(context: FunctionContext, path: string, names: readonly string[]): readonly string[] {
   const { keys, skipped } = context;
+  checkKeyPath(context, path, 'directory');
   const directory = path.replace(/\/*$/, '/');
   const canonicalNames = new Map<string, string>();
   for (const name of names) {

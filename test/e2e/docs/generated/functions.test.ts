@@ -107,7 +107,7 @@ test('docs/reference/functions.md is up to date; otherwise run `npm run docs`', 
 
 Both [template languages](templates.md) have these functions. Brackets mark an optional argument, and \`…\` any number of them. A type follows a parameter after a colon, and the result's type follows the arrow. Where neither the name nor a type says more, it varies. A *pair* is a key with its value; *texts*, *numbers* and *pairs* are lists.
 
-Unlike in Sprig, \`contains\`, \`split\`, \`join\`, \`replace\`, \`trimPrefix\` and \`trimSuffix\` take the text or list first.
+Unlike in Sprig, \`contains\`, \`split\`, \`join\`, \`replace\`, \`trimPrefix\` and \`trimSuffix\` take the text or list first. Sprig also accepts more: arguments of any type, which it converts, and any number of them for functions such as \`add\`, \`quote\` and \`keys\`. Here those are errors, and so is input that Sprig takes for 0 or nothing, as in \`atoi\` and \`fromJson\`. For anything else, write [your own helper](helpers.md).
 
 The examples omit the braces, show lists, maps and white space as JSON, and use [these keys](#the-keys-of-the-examples) on a fictional host.
 `;

@@ -3,7 +3,7 @@
 # Its result is computed with the keys and the host of ../template-examples.md.
 
 - title: Keys
-  introduction: A key begins with a slash. In a pattern, `*` matches anything but a slash, `?` one character, and `[a-z]` one of those listed.
+  introduction: A key begins with a slash. A path without it, or with an empty part, is an error in Handlebars and a warning in Go; only `keyOrDefault`, `tree` and the `safe` functions add the slash. In a pattern, `*` matches anything but a slash, `?` one character, and `[a-z]` one of those listed.
   functions:
     - signature: exists KEY
       description: Whether the key exists; a directory isn't a key.
@@ -12,10 +12,10 @@
       description: The key's value. Without a default, a missing key is an error.
       example: getv "/app/none" "x"
     - signature: get KEY
-      description: "The key with its value: `key` and `value` in Handlebars, `.Key` and `.Value` in Go."
+      description: 'The key with its value: `key` and `value` in Handlebars, `.Key` and `.Value` in Go. Sprig''s `get` is `index` here.'
       example: get "/app/name"
     - signature: gets PATTERN
-      description: The matching pairs, sorted by key.
+      description: 'The matching pairs, sorted by key as text: `10` precedes `2`. For a list, use `explode` or `sortBy`.'
       example: gets "/services/api/*"
     - signature: getvs PATTERN
       description: The matching values, sorted.
@@ -40,7 +40,7 @@
       description: Like `safeTree`, but only directly below.
       example: safeLs "/services/api"
     - signature: explode PAIRS
-      description: Turns pairs into nested maps.
+      description: Turns pairs into nested maps. Names that are 0, 1, 2 and so on become a list.
       example: explode (tree "/services/api")
     - signature: byKey PAIRS
       description: Groups pairs by the first part of their key.
@@ -71,7 +71,7 @@
       description: All but the last part.
       example: dir "/a/b"
     - signature: split TEXT SEPARATOR
-      description: Splits text.
+      description: Splits text into a list, like Sprig's `splitList`. Empty text gives one empty item, which `compact` removes.
       example: split "a,b" ","
     - signature: join LIST SEPARATOR
       description: Joins a list.
@@ -80,7 +80,7 @@
       description: Splits text into map entries.
       example: splitToMap ";" "=" "a=1;b=2"
     - signature: replace TEXT OLD NEW COUNT
-      description: Replaces `COUNT` occurrences; -1 means all.
+      description: Replaces `COUNT` occurrences; -1 means all. Sprig's has no count.
       example: replace "a.b.c" "." "-" 1
     - signature: toUpper TEXT
       alias: upper
@@ -94,13 +94,13 @@
       description: Capitalizes each word.
       example: title "web-shop"
     - signature: snakecase TEXT
-      description: Joins words with `_`.
+      description: Joins words with `_`. Unlike in Sprig, a digit begins no word, and only `_`, `-`, spaces and capitals separate words.
       example: snakecase "maxConns"
     - signature: kebabcase TEXT
-      description: Joins words with `-`.
+      description: Like `snakecase`, with `-`.
       example: kebabcase "maxConns"
     - signature: camelcase TEXT
-      description: Joins words with capitals.
+      description: Joins the same words with capitals. Unlike in Sprig, the first is lower-case.
       example: camelcase "max_conns"
     - signature: contains TEXT PART
       description: Whether the part occurs.
@@ -123,11 +123,14 @@
     - signature: repeat COUNT TEXT
       description: Repeats text.
       example: repeat 3 "ab"
+    - signature: trunc LENGTH TEXT
+      description: The first bytes, or the last if `LENGTH` is negative.
+      example: trunc 3 "abcdef"
     - signature: nospace TEXT
-      description: Removes all white space.
+      description: Removes all white space. Unlike Sprig's, keeps characters outside of ASCII intact.
       example: nospace "a b"
     - signature: indent SPACES TEXT
-      description: Indents each line.
+      description: Indents each line. Unlike in Sprig, empty text stays empty.
       example: indent 1 "a"
     - signature: nindent SPACES TEXT
       description: Like `indent`, after a line break.
@@ -136,7 +139,7 @@
       description: Double quotes, with Go's escapes.
       example: quote "a\"b"
     - signature: squote TEXT
-      description: Single quotes, for YAML and SQL.
+      description: Single quotes, for YAML and SQL. Unlike Sprig's, doubles those in the text.
       example: squote "it's"
     - signature: shquote TEXT
       description: One shell word.
@@ -191,8 +194,11 @@
       description: Parses a number; empty text is 0.
       example: parseFloat "2.50"
     - signature: seq FIRST LAST
-      description: Counts up to and including `LAST`.
+      description: Counts up to and including `LAST`. Unlike Sprig's, gives a list, and never counts down.
       example: seq 1 3
+    - signature: until END
+      description: Counts from 0 towards `END`, which is excluded.
+      example: until 3
     - signature: loop FROM-OR-END END
       description: Counts up to but excluding `END`, by default from 0.
       example: loop 3
@@ -230,8 +236,11 @@
       description: Reverses the order.
       example: reverse (ls "/services")
     - signature: sortAlpha LIST
-      description: Sorts as text.
+      description: Sorts as text. Unlike Sprig's, omits absent items.
       example: sortAlpha (list 9 10)
+    - signature: sortBy FIELD ITEMS
+      description: Sorts a list, or the values of a map, by a field such as `meta.weight`, or pairs by `key` or `value`. Numbers are compared as numbers, also within text. Equal items keep their order.
+      example: sortBy "n" (list (dict "n" "10") (dict "n" "9"))
     - signature: sortByLength LIST
       description: Sorts texts, shortest first.
       example: sortByLength (split "aa,b" ",")
@@ -245,7 +254,7 @@
       description: An item, counted from 0, or a map entry. Further steps go deeper.
       example: index (ls "/services") 1
     - signature: slice VALUE FROM TO
-      description: Part of a list or text, excluding `TO`.
+      description: Part of a list or text, excluding `TO`. Sprig's takes only lists.
       example: slice "abcdef" 2 4
     - signature: dict KEY-AND-VALUE
       alias: map
@@ -255,10 +264,10 @@
       description: Whether the entry exists.
       example: hasKey (dict) "a"
     - signature: keys MAP
-      description: The keys, sorted.
+      description: The keys; unlike in Sprig, sorted.
       example: keys (dict "a" 1)
     - signature: values MAP
-      description: The values, sorted by key.
+      description: The values; unlike in Sprig, sorted by key.
       example: values (dict "a" 1)
     - signature: pluck KEY MAP
       description: This entry of each map that has it.
@@ -271,7 +280,7 @@
       example: merge (dict "a" 0) (dict "a" 1)
 
 - title: Logic
-  introduction: A value is *absent* if it is a missing field or `null`. It is *empty* if it is absent, `false`, 0, or has no length. Only values of the same type can be compared.
+  introduction: A value is *absent* if it is a missing field or `null`. It is *empty* if it is absent, `false`, 0, or has no length. Only values of the same type can be compared. The texts `false`, `off`, `no` and `0`, in any case, aren't empty, so using one as a condition is an error in Handlebars and a warning in Go.
   functions:
     - signature: eq A B OTHER
       description: Whether `A` equals any other.
@@ -280,8 +289,8 @@
       description: Not equal.
       example: ne 1 2
     - signature: lt A B
-      description: Less than; text is compared by bytes.
-      example: lt "9" "10"
+      description: Less than. Text is compared by bytes, but two numbers as text are an error in Handlebars, and a warning in Go if that changes the result. Convert them with `atoi`.
+      example: lt (atoi "9") 10
     - signature: le A B
       description: Less or equal.
       example: le 2 2
@@ -324,7 +333,7 @@
       description: Selects a value; both are evaluated.
       example: ternary "on" "off" true
     - signature: parseBool TEXT
-      description: Parses `1`, `t`, `T`, `true`, `True`, `TRUE` and their opposites.
+      description: Parses `1`, `t`, `T`, `true`, `True`, `TRUE` and their opposites. In Handlebars, also `on`, `off`, `yes` and `no`, in any case.
       example: parseBool "0"
 
 - title: Data formats
@@ -353,6 +362,7 @@
       description: Parses any YAML value.
       example: parseYAML "[a,b]"
     - signature: toYAML VALUE
+      alias: toYaml
       description: Writes YAML, and quotes ambiguous text.
       example: toYAML (dict "debug" "off")
     - signature: toTOML MAP
@@ -385,10 +395,12 @@
       description: HMAC, in hexadecimal.
       example: slice (hmacSHA256Hex "message" "secret") 0 8
     - signature: base64Encode TEXT
+      alias: b64enc
       description: Encodes standard Base64.
       example: base64Encode "shop"
     - signature: base64Decode TEXT
-      description: Decodes it; padding is required.
+      alias: b64dec
+      description: Decodes it; padding is required. Invalid input is an error, where Sprig returns the message as text.
       example: base64Decode "c2hvcA=="
     - signature: html VALUE
       description: Escapes for HTML.
@@ -450,6 +462,9 @@
     - signature: getenv NAME DEFAULT
       description: A variable, or the default if it is unset or empty.
       example: getenv "REGION"
+    - signature: env NAME
+      description: A variable, or empty text.
+      example: env "REGION"
     - signature: envOrDefault NAME DEFAULT
       description: Like `getenv`, but keeps an empty value.
       example: envOrDefault "NONE" "x"

@@ -79,7 +79,7 @@ function throwCallError(run: GoRun, errorNode: Node, name: string, error: unknow
 
 /** Compiles `and` and `or`: the first decisive argument is the result, and later ones aren't evaluated. */
 export function compileShortCircuit(
-  isDecisive: (value: Value) => boolean,
+  isDecisive: (run: GoRun, value: Value) => boolean,
   name: string,
   operands: readonly OperandNode[],
   hasPiped: boolean,
@@ -88,15 +88,16 @@ export function compileShortCircuit(
   if (operands.length === 0 && !hasPiped) {
     return (frame) => frame.run.fail(`wrong number of args for ${name}: want at least 1 got 0`);
   }
-  const args = operands.map((operand) => compileArgument(operand, 'value', compile));
+  const conditions = operands.map((operand) => compileArgument(operand, 'value', compile));
+  // The last argument is the result whatever it is.
+  const last = hasPiped ? undefined : conditions.pop();
   return (frame, piped) => {
     frame.run.tick();
-    let value: Value;
-    for (const arg of args) {
-      value = arg(frame);
-      if (isDecisive(value)) return value;
+    for (const arg of conditions) {
+      const value = arg(frame);
+      if (isDecisive(frame.run, value)) return value;
     }
-    return hasPiped ? piped : value;
+    return last === undefined ? piped : last(frame);
   };
 }
 

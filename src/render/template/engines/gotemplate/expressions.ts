@@ -1,9 +1,10 @@
 import type { CompileOptions } from '../../template-engine.js';
 import { isMap, isTruthy, Time, type Value } from '../../values.js';
 import { type Call, compileCall, compileShortCircuit, untypedConstant } from './calls.js';
-import { argumentsError, evaluateField, timeMethods } from './fields.js';
+import { argumentsError, evaluateField, orTopLevel, timeMethods } from './fields.js';
 import { type Command, type Evaluate, type Frame, UNSET } from './frame.js';
 import { findFunction } from './functions.js';
+import { isReversedDefault, isTrue } from './mistakes.js';
 import { type CommandNode, formatNode, type Node, type OperandNode, type PipeNode } from './parse/nodes.js';
 import type { VariableScope } from './scope.js';
 
@@ -74,7 +75,7 @@ export class PipelineCompiler {
         const chain = this.#chain(first.fields, first, args, hasPiped);
         return (frame, piped) => {
           frame.run.node = first;
-          return chain(frame, frame.dot, frame.dotBoxed, piped);
+          return chain(frame, orTopLevel(frame.run, frame.dot, first.fields), frame.dotBoxed, piped);
         };
       }
       case 'chain': {
@@ -155,12 +156,22 @@ export class PipelineCompiler {
 
   #call(name: string, errorNode: Node, args: readonly OperandNode[], hasPiped: boolean): Call {
     if (name === 'and') {
-      return compileShortCircuit((value) => !isTruthy(value), name, args, hasPiped, this.#operand);
+      return compileShortCircuit((run, value) => !isTrue(run, value), name, args, hasPiped, this.#operand);
     }
-    if (name === 'or') return compileShortCircuit(isTruthy, name, args, hasPiped, this.#operand);
+    // `or` also selects a value, as in `or (getenv "GZIP") "on"`. If its result is a condition, that is examined.
+    if (name === 'or')
+      return compileShortCircuit((_, value) => isTruthy(value), name, args, hasPiped, this.#operand);
     const fn = findFunction(name, this.#functions);
     if (fn === undefined) return (frame) => frame.run.fail(`"${name}" is not a defined function`);
-    return compileCall(fn, errorNode, args, hasPiped, this.#operand);
+    const call = compileCall(fn, errorNode, args, hasPiped, this.#operand);
+    if (!isReversedDefault(name, args)) return call;
+    return (frame, piped) => {
+      frame.run.reportMistake(
+        'this ignores its first argument: default takes the fallback first, and then the value',
+        errorNode,
+      );
+      return call(frame, piped);
+    };
   }
 
   #variable(name: string): Evaluate {
@@ -186,7 +197,8 @@ export class PipelineCompiler {
     const slot = this.#scope.findSlot(node.name) ?? 0;
     return (frame, piped) => {
       frame.run.node = node;
-      return chain(frame, read(frame), frame.boxed[slot] === true, piped);
+      const receiver = node.name === '$' ? orTopLevel(frame.run, read(frame), node.fields) : read(frame);
+      return chain(frame, receiver, frame.boxed[slot] === true, piped);
     };
   }
 

@@ -1,7 +1,9 @@
+import { didYouMean } from '../../../../lib/text/index.js';
 import { structFields } from '../../fmt/format.js';
 import { formatTimeLayout } from '../../fmt/time.js';
 import { FunctionError } from '../../function.js';
-import { type Int, isMap, KeyValue, SrvRecord, Time, type Value } from '../../values.js';
+import { type Int, isMap, KeyValue, newMap, SrvRecord, Time, type Value } from '../../values.js';
+import { NO_DATA } from './mistakes.js';
 import type { GoRun } from './run.js';
 import { formatValueType, type GoFunction, type GoType, goFunction } from './signature.js';
 
@@ -19,9 +21,30 @@ export function evaluateField(run: GoRun, receiver: Value, name: string, boxed: 
     const field = structFields(receiver).find(([fieldName]) => fieldName === name);
     if (field !== undefined) return field[1];
   } else if (isMap(receiver)) {
-    return Object.hasOwn(receiver, name) ? receiver[name] : undefined;
+    if (Object.hasOwn(receiver, name)) return receiver[name];
+    run.missingField = { name, map: receiver };
+    return undefined;
   }
-  return run.fail(`can't evaluate field ${name} in type ${formatValueType(receiver, boxed)}`);
+  const suggestion = didYouMean(name, fieldNames(receiver));
+  return run.fail(`can't evaluate field ${name} in type ${formatValueType(receiver, boxed)}${suggestion}`);
+}
+
+function fieldNames(receiver: Value): Iterable<string> {
+  if (receiver instanceof Time) return timeMethods.keys();
+  const isStruct = receiver instanceof KeyValue || receiver instanceof SrvRecord;
+  return isStruct ? structFields(receiver).map(([name]) => name) : [];
+}
+
+/**
+ * Returns the receiver for fields of `.` or `$`. In confd, a template starts without data. So it does here, except that
+ * `.Env` has the environment, as in dockerize and gomplate.
+ */
+export function orTopLevel(run: GoRun, data: Value, [name = '']: readonly string[]): Value {
+  if (data !== undefined) return data;
+  if (name === 'Env') return newMap([[name, run.variables]]);
+  // The data of an included template may be optional.
+  if (run.depth === 1) run.reportMistake(() => NO_DATA + didYouMean(name, ['Env']));
+  return undefined;
 }
 
 /** Returns Go's error for passing arguments to a field; undefined if the receiver has no such field. */

@@ -10,12 +10,16 @@ import {
 import { summaryAt } from '../../function.js';
 import { RenderRun } from '../../render-run.js';
 import type { RenderContext } from '../../types.js';
-import type { Value } from '../../values.js';
+import type { Value, ValueMap } from '../../values.js';
 import { formatNode, type Node } from './parse/nodes.js';
 import { lineAt, type TemplateSource } from './parse/token-stream.js';
 
 /** Maximum length of a node, or of the message, in an error. */
 const MAX_SHOWN_LENGTH = 8192;
+
+/** Maximum number of mistakes that one render reports, and the length of the code that each quotes. */
+const MAX_MISTAKES = 5;
+const MAX_MISTAKE_CODE = 80;
 
 /** A render error with Go's message and position. */
 export class ExecError extends Error {
@@ -53,6 +57,10 @@ export class GoRun extends RenderRun {
   depth = 0;
   /** Files that are currently being included, outermost first. */
   readonly including: string[] = [];
+  /** The field that was last found to be missing in a map. */
+  missingField: { readonly name: string; readonly map: ValueMap } | undefined;
+  readonly #mistakes = new Map<Node | undefined, string>();
+  #variables: ValueMap | undefined;
   #text = '';
 
   constructor(context: RenderContext, activeTemplate: ActiveTemplate, include: IncludeTemplate) {
@@ -64,6 +72,27 @@ export class GoRun extends RenderRun {
   /** The output. Bytes that were printed separately but form valid UTF-8 together are decoded. */
   get text(): string {
     return hasLoneBytes(this.#text) ? byteText(bytesOf(this.#text)) : this.#text;
+  }
+
+  get mistakes(): readonly string[] {
+    return [...new Set(this.#mistakes.values())];
+  }
+
+  /** `.Env`. It is no copy, because the variables that a render reads are recorded. */
+  get variables(): ValueMap {
+    this.#variables ??= new Proxy(this.env, {
+      get: (env, name) => (typeof name === 'string' && Object.hasOwn(env, name) ? env[name] : undefined),
+    });
+    return this.#variables;
+  }
+
+  /** Each node is reported once, even in a loop. A message that takes long to build can be a function. */
+  override reportMistake(message: string | (() => string), node = this.node): void {
+    if (this.#mistakes.has(node) || this.#mistakes.size >= MAX_MISTAKES) return;
+    const { name, text } = this.activeTemplate.source;
+    const place =
+      node && `${name}:${lineAt(text, node.offset)}: at <${truncated(formatNode(node), MAX_MISTAKE_CODE)}>`;
+    this.#mistakes.set(node, `${place ?? name}: ${typeof message === 'string' ? message : message()}`);
   }
 
   include(name: string, data: Value): string {

@@ -4,6 +4,7 @@ import { isList, isMap, isTruthy, listType, type Value } from '../../values.js';
 import { printValue } from './builtins/text.js';
 import { PipelineCompiler } from './expressions.js';
 import { BREAK, CONTINUE, type ControlFlow, type Evaluate, type Frame, NEXT, type Step } from './frame.js';
+import { isTrue, reportNoValue } from './mistakes.js';
 import type { BranchNode, StatementNode, Statements, TemplateNode } from './parse/nodes.js';
 import type { GoRun } from './run.js';
 import { VariableScope } from './scope.js';
@@ -75,8 +76,10 @@ class StatementCompiler {
         const pipeline = this.#expressions.pipeline(node.pipe);
         const prints = node.pipe.variables.length === 0;
         return (frame) => {
+          frame.run.missingField = undefined;
           const value = pipeline(frame);
           if (prints) {
+            if (value === undefined) reportNoValue(frame.run, node.pipe);
             frame.run.node = node;
             frame.run.write(printValue(frame.run, value));
           }
@@ -103,7 +106,8 @@ class StatementCompiler {
     const body = this.#scoped(node.list);
     const elseBody = this.list(node.elseList);
     this.#scope.pop(mark);
-    if (node.type === 'if') return (frame) => (isTruthy(pipeline(frame)) ? body(frame) : elseBody(frame));
+    if (node.type === 'if')
+      return (frame) => (isTrue(frame.run, pipeline(frame), node.pipe) ? body(frame) : elseBody(frame));
     return (frame) => {
       const value = pipeline(frame);
       return isTruthy(value) ? withDot(frame, value, false, body) : elseBody(frame);

@@ -23,13 +23,15 @@ export function goTemplate(
   function render(context: RenderContext): RenderResult {
     const { source } = main;
     const run = new GoRun(context, { name: source.name, source }, include);
-    return run.complete(
+    const result = run.complete(
       () => {
         main.call(run, source.name, () => undefined);
         return run.text;
       },
       (error) => toRenderError(run, error),
     );
+    const { mistakes } = run;
+    return mistakes.length === 0 ? result : { ...result, mistakes };
   }
 
   function include(run: GoRun, name: string, data: Value): string {

@@ -31,7 +31,7 @@ test('the nested form quotes only what would be read as something else', async (
     QUJD
     -----END X-----
   ports:
-    0: 80
+    - 80
 `,
   });
 });

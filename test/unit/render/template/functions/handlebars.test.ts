@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { Float64, newMap, type Value } from '../../../../../src/render/template/values.js';
 import { render as renderGo } from '../engines/gotemplate/support.js';
-import { render, renderError } from '../support.js';
+import { renderError } from '../support.js';
 import { callWith, contextFor, go } from './support.js';
 
 const hbs = (name: string, ...args: readonly Value[]): Value =>
@@ -96,6 +96,6 @@ describe('error messages', () => {
     expect(await renderError('{{getv "app/name"}}', { keys: { '/app/name': 'x' } })).toContain(message);
     expect(await renderError('{{#with (get "app/name")}}{{key}}{{/with}}')).toContain(message);
     expect(() => go('getv', 'app/name')).toThrow(/^key does not exist: app\/name$/);
-    expect(await render('{{getv "app/name" "d"}}')).toBe('d');
+    expect(await renderError('{{getv "app/name" "d"}}')).toContain('begin it with a slash');
   });
 });

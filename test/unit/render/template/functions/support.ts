@@ -16,6 +16,7 @@ export function contextFor(language: 'handlebars' | 'go', setup: RenderSetup = {
     skipped: new SkippedKeys(keys),
     maxSize: Number.POSITIVE_INFINITY,
     include: (name) => `<${name}>`,
+    reportMistake: () => {},
     reserve: () => {},
     tick: () => {},
   };

@@ -2,6 +2,8 @@ import { compareBytes } from '../../../../../lib/text/index.js';
 import { typeName } from '../../../fmt/format.js';
 import { sprintf } from '../../../fmt/printf.js';
 import { FunctionError } from '../../../function.js';
+import { NUMBERS_AS_TEXT } from '../../../functions/logic.js';
+import { isDecimal } from '../../../functions/numbers.js';
 import {
   Complex128,
   Float64,
@@ -102,8 +104,14 @@ function less(a: Value, b: Value): boolean {
 
 const lessOrEqual = (a: Value, b: Value): boolean => less(a, b) || equal(a, b);
 
-function pairwise(name: string, compare: (a: Value, b: Value) => boolean): GoFunction {
-  return goFunction(name, ['value', 'value'], (_, [a, b]) => compare(a, b));
+/** Numbers that are compared as text are a certain mistake only if that changes the result. */
+function ordering(name: string, compare: (a: Value, b: Value) => boolean): GoFunction {
+  return goFunction(name, ['value', 'value'], (run, [a, b]) => {
+    const result = compare(a, b);
+    if (isDecimal(a) && isDecimal(b) && result !== compare(new Float64(Number(a)), new Float64(Number(b))))
+      run.reportMistake(`${name}: ${NUMBERS_AS_TEXT}`);
+    return result;
+  });
 }
 
 export const compareBuiltins = [
@@ -111,9 +119,9 @@ export const compareBuiltins = [
     if (args.length === 1) throw new FunctionError('missing argument for comparison');
     return args.some((arg, index) => index > 0 && equal(args[0], arg));
   }),
-  pairwise('ne', (a, b) => !equal(a, b)),
-  pairwise('lt', less),
-  pairwise('le', lessOrEqual),
-  pairwise('gt', (a, b) => !lessOrEqual(a, b)),
-  pairwise('ge', (a, b) => !less(a, b)),
+  goFunction('ne', ['value', 'value'], (_, [a, b]) => !equal(a, b)),
+  ordering('lt', less),
+  ordering('le', lessOrEqual),
+  ordering('gt', (a, b) => !lessOrEqual(a, b)),
+  ordering('ge', (a, b) => !less(a, b)),
 ];

@@ -1,7 +1,8 @@
 import { formatPlain } from '../../../fmt/format.js';
 import { sprint, sprintf, sprintln } from '../../../fmt/printf.js';
 import { escapeHtml, escapeJs, escapeQuery } from '../../../functions/print.js';
-import { isTruthy, type Value } from '../../../values.js';
+import type { Value } from '../../../values.js';
+import { isTrue } from '../mistakes.js';
 import type { GoRun } from '../run.js';
 import { type GoFunction, goFunction } from '../signature.js';
 
@@ -35,7 +36,7 @@ export const textBuiltins = [
   escaper('html', escapeHtml),
   escaper('js', escapeJs),
   escaper('urlquery', escapeQuery),
-  goFunction('not', ['value'], (_, [value]) => !isTruthy(value)),
+  goFunction('not', ['value'], (run, [value]) => !isTrue(run, value)),
 ];
 
 /** Formats a value as an action prints it. */

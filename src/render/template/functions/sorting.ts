@@ -1,0 +1,67 @@
+import { compareBytes } from '../../../lib/text/index.js';
+import { sortedEntries } from '../fmt/format.js';
+import { define, FunctionError } from '../function.js';
+import {
+  describeValue,
+  Float64,
+  isList,
+  isMap,
+  KeyValue,
+  listType,
+  SrvRecord,
+  typedList,
+  type Value,
+} from '../values.js';
+import { isDecimal } from './numbers.js';
+
+export const sortingFunctions = [
+  define('sortBy', ['string', 'any'], 'list', (context, field, items) => {
+    const list = isMap(items) ? sortedEntries(items).map(([, item]) => item) : items;
+    if (!isList(list)) throw new FunctionError(`a list or a map was expected, not ${describeValue(items)}`);
+    const path = field.split('.');
+    const rows = list.map((item, index) => {
+      const value = path.reduce(fieldOf, item);
+      const key = value instanceof Float64 ? value.value : value;
+      if (typeof key !== 'string' && typeof key !== 'number' && typeof key !== 'bigint')
+        throw new FunctionError(
+          `the field ${field} must be text or a number, but in item ${index} it is ${describeValue(key)}`,
+        );
+      return {
+        item,
+        text: String(key),
+        number: typeof key !== 'string' || isDecimal(key) ? Number(key) : undefined,
+      };
+    });
+    const areNumbers = rows.every(({ number }) => number !== undefined);
+    rows.sort((a, b) => {
+      context.tick();
+      return areNumbers ? Number(a.number) - Number(b.number) : compareNaturally(a.text, b.text);
+    });
+    return typedList(
+      listType(list),
+      rows.map(({ item }) => item),
+    );
+  }),
+];
+
+/** The fields of pairs and records are lower-case in Handlebars and capitalized in Go. */
+function fieldOf(value: Value, name: string): Value {
+  if (value instanceof KeyValue || value instanceof SrvRecord)
+    return Object.entries(value).find(([field]) => field === name.toLowerCase())?.[1];
+  return isMap(value) && Object.hasOwn(value, name) ? value[name] : undefined;
+}
+
+/** Compares by bytes, but runs of digits by their value: `web2` precedes `web10`. */
+function compareNaturally(a: string, b: string): number {
+  // Text is at the even positions, and digits without their leading zeros are at the odd ones.
+  const [left = [], right = []] = [a, b].map((text) =>
+    text.split(/(\d+)/).map((part) => part.replace(/^0+(?=\d)/, '')),
+  );
+  for (const [index, part] of left.entries()) {
+    const other = right[index];
+    if (other === undefined) return 1;
+    const order = (index % 2 === 1 && part.length - other.length) || compareBytes(part, other);
+    if (order !== 0) return order;
+  }
+  return left.length - right.length;
+}
