@@ -1,7 +1,7 @@
 // A stand-in for module.enableCompileCache, for the program's own files (*.cjs). Delete it when support for Node.js 20
 // ends.
 const { readFileSync, renameSync, rmSync, statSync, writeFileSync } = require('node:fs');
-const { createRequire } = require('node:module');
+const Module = require('node:module');
 const paths = require('node:path');
 const { Script } = require('node:vm');
 const { crc32 } = require('node:zlib');
@@ -10,6 +10,7 @@ const { crc32 } = require('node:zlib');
  * Cache file names don't depend on where the package is installed, so the cache doesn't grow with each installation.
  */
 const ROOT = paths.dirname(__dirname);
+const BUNDLE = `${ROOT}/dist/main`;
 
 exports.enable = (directory) => {
   // Node.js 20 finds no source maps for such files.
@@ -24,15 +25,22 @@ exports.enable = (directory) => {
   require.extensions['.cjs'] = (module, filename) => {
     const source = readFileSync(filename);
     // Packages have files with the same name.
-    const path = `${directory}/${paths.relative(ROOT, filename).replaceAll('/', '-')}`;
+    const isBundled = module.path === BUNDLE;
+    const name = isBundled ? filename.slice(ROOT.length + 1) : paths.relative(ROOT, filename);
+    const path = `${directory}/${name.replaceAll('/', '-')}`;
     const sum = crc32(source, runtime);
     const wrapped = `(function (exports, require, module, __filename, __dirname) {${source.toString()}\n})`;
     const script = new Script(wrapped, { filename, cachedData: read(path, sum) });
     if (script.cachedDataRejected !== false) compiled.push({ path, sum, script });
     const { exports } = module;
     const run = script.runInThisContext();
-    run.call(exports, exports, createRequire(filename), module, filename, paths.dirname(filename));
+    const load = isBundled ? (id) => module.require(id) : Module.createRequire(filename);
+    run.call(exports, exports, load, module, filename, module.path);
   };
+  // The files of the bundle name each other exactly. Node's search for one would take longer than loading it.
+  const search = Module._resolveFilename;
+  Module._resolveFilename = (id, parent, ...rest) =>
+    parent?.path === BUNDLE && id.startsWith('./') ? BUNDLE + id.slice(1) : search(id, parent, ...rest);
   // By then, V8 has also compiled the functions that a run calls.
   process.once('exit', () => compiled.forEach(write));
 };

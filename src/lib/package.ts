@@ -2,7 +2,7 @@
  * Access to confetd's own files and code. They are in the directory of the npm package, or they are assets of the
  * executable (docs/decisions/0028), which has no directory.
  */
-import { readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
 import sea from 'node:sea';
@@ -59,7 +59,25 @@ interface LazyPackages {
 export function loadPackage<Name extends keyof LazyPackages>(name: Name): LazyPackages[Name] {
   // Tests run src/ as ES modules.
   if (!import.meta.filename.endsWith('.cjs')) return createRequire(import.meta.url)(name);
-  return require(name === 'koffi' ? name : `./package-${name.split('/')[0]}.cjs`);
+  if (name !== 'koffi') return require(`./package-${name.split('/')[0]}.cjs`);
+  koffi ??= koffiAddon() ?? require(name);
+  return koffi as LazyPackages[Name];
+}
+
+const MAPS = '/proc/self/maps';
+let koffi: unknown;
+
+/**
+ * koffi's scripts only find its addon, which takes them five times as long as loading it. Undefined unless this process
+ * has glibc and the addon is where npm puts it.
+ */
+function koffiAddon(): unknown {
+  const { arch } = process;
+  if (isExecutable() || !existsSync(MAPS) || !readFileSync(MAPS, 'latin1').includes('/libc.so.6\n'))
+    return undefined;
+  const path = `@koromix/koffi-linux-${arch}/linux_${arch}/koffi.node`;
+  const found = [`node_modules/${path}`, `../${path}`].map((one) => join(PACKAGE_ROOT, one)).find(existsSync);
+  return found && require(found);
 }
 
 declare module 'node:sea' {

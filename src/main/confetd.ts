@@ -75,7 +75,11 @@ async function run(): Promise<number> {
     const { PREVIEW_ALIASES } = await import('./flags/settings.js');
     if (PREVIEW_ALIASES.some((name) => flags[name]))
       return await (await import('./commands/aliases.js')).runAlias(config, givenEnvironment());
-    if (flags.onetime) return await (await import('./commands/onetime.js')).onetime(config);
+    if (flags.onetime) {
+      // Nothing is left to do by then, but Node.js would still free its memory piece by piece.
+      process.once('beforeExit', () => process.exit());
+      return await (await import('./commands/onetime.js')).onetime(config);
+    }
     const removeEarlyListeners = handleEarlySignals();
     const { daemon } = await import('./daemon/daemon.js');
     return await daemon(config, removeEarlyListeners).finally(scheduleForcedExit);

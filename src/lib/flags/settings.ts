@@ -50,17 +50,17 @@ export function resolveSettings<Flags extends FlagSet>(
   const values: Record<string, FlagValue> = {};
   const origins: Record<string, Origin> = {};
   const conflicts: string[] = [];
+  const prefixes = prefixesInUse(envPrefixes, env);
+  const defaultPrefixes = prefixesInUse(defaultPrefix === undefined ? [] : [defaultPrefix], env);
   for (const [name, spec] of Object.entries(flags)) {
     const fromCommandLine = given.get(name);
     const sources: readonly Source[] = [
       ...(fromCommandLine === undefined ? [] : [{ origin: 'flag' as const, read: () => fromCommandLine }]),
-      ...variableSources(name, spec, env, envPrefixes),
+      ...variableSources(name, spec, env, prefixes),
       ...fileSources(name, spec, file),
     ];
     const [winner, ...others] =
-      sources.length > 0 || defaultPrefix === undefined
-        ? sources
-        : variableSources(name, spec, env, [defaultPrefix]);
+      sources.length > 0 ? sources : variableSources(name, spec, env, defaultPrefixes);
     const [value, origin] =
       winner === undefined ? [spec.default, 'default' as const] : [winner.read(), winner.origin];
     values[name] = value;
@@ -111,13 +111,22 @@ function variablesOf(
   return prefixes.flatMap((prefix) => [name, ...aliases].map((alias) => prefix + variableName(alias)));
 }
 
+/** Most runs have no such variable, and needn't build the names for hundreds of flags. */
+function prefixesInUse(
+  prefixes: readonly string[],
+  env: NonNullable<SettingsOptions['env']>,
+): readonly string[] {
+  const variables = Object.keys(env);
+  return prefixes.filter((prefix) => variables.some((variable) => variable.startsWith(prefix)));
+}
+
 function variableSources(
   name: string,
   spec: FlagSpec,
   env: NonNullable<SettingsOptions['env']>,
   prefixes: readonly string[],
 ): readonly Source[] {
-  if (isAction(spec)) return [];
+  if (prefixes.length === 0 || isAction(spec)) return [];
   return variablesOf(name, spec, prefixes).flatMap((variable) => {
     const text = env[variable];
     // An empty variable counts as unset, as in etcd: `ETCD_NAME=` in a unit file keeps the default.
@@ -137,6 +146,7 @@ function unusedVariableWarnings(
   { env = {}, envPrefixes = [], defaultPrefix, knownVariables = [] }: SettingsOptions,
 ): readonly string[] {
   const prefixes = defaultPrefix === undefined ? envPrefixes : [defaultPrefix, ...envPrefixes];
+  if (prefixesInUse(prefixes, env).length === 0) return [];
   const known = new Set(knownVariables);
   const actions = new Map<string, string>();
   for (const [name, spec] of Object.entries(flags)) {

@@ -15,6 +15,7 @@ export { lockDirectory } from './directory-lock.js';
 export { NodeDisk } from './disk.js';
 export { nodeDns } from './dns.js';
 export { exec } from './exec.js';
+export { readdir, realpath, stat } from './fs-promises.js';
 export { type ClientTlsOptions, HttpTimeoutError, HttpTransport, httpClient } from './http.js';
 export {
   importCloseOnExec,

@@ -1,5 +1,5 @@
-import { realpath } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
+import { realpath } from './fs-promises.js';
 import { linkTarget } from './link-target.js';
 import { isOnRemoteMount, isolate } from './mounts/isolate.js';
 import type { PathOperation } from './mounts/protocol.js';

@@ -1,7 +1,7 @@
 import { closeSync, constants, fstatSync, openSync, readFileSync } from 'node:fs';
-import { readdir, realpath, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { messageOf, systemCode } from '../../lib/index.js';
+import { readdir, realpath, stat } from '../../lib/node/index.js';
 import { fileProblem, type Problem } from './types.js';
 
 /** Limits for a directory tree; files beyond them are skipped, with a problem. */

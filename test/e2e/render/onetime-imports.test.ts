@@ -60,6 +60,14 @@ test.each([
   expect(loaded.filter((name) => /^NativeModule (child_process|dgram|dns|http|tls)$/.test(name))).toEqual([]);
 });
 
+test.skipIf(!readFileSync('/proc/self/maps', 'latin1').includes('/libc.so.6\n'))(
+  'a one-shot loads the addon of koffi without its scripts',
+  async () => {
+    const loaded = await loadedBy('--backend', 'env');
+    expect(loaded.filter((path) => path.includes('koffi'))).toEqual([expect.stringMatching(/koffi\.node$/)]);
+  },
+);
+
 test('a one-shot from etcdv3 loads only the KV protocol', async () => {
   const loaded = await loadedBy('--backend', 'etcdv3', '--node', `http://127.0.0.1:${await claimPort()}`);
   const protocol = loaded.flatMap((path) => /^proto\/generated\/(\w+)\.ts$/.exec(path)?.[1] ?? []);

@@ -88,7 +88,7 @@ const SINGLE_CHARACTER_TOKENS: ReadonlyMap<string, TokenType> = new Map([
 
 // These patterns are sticky, so that they match only at a given offset.
 const WHITESPACE = /[ \t\r\n]*/y;
-const ALPHANUMERICS = /[\p{L}\p{Nd}_]*/uy;
+const ASCII_ALPHANUMERICS = /\w*/y;
 const STRING = /"[^"\\\n]*(?:\\[^\n][^"\\\n]*)*"/y;
 const CHARACTER = /'[^'\\\n]*(?:\\[^\n][^'\\\n]*)*'/y;
 /** Also accepts invalid numbers such as `0x0.2` and `089`, which the parser rejects. */
@@ -130,7 +130,7 @@ function scan(text: string, offset: number, closer: string): ScanResult {
   if (char === '.' && after < text.length && !isDigit(charAt(text, after)))
     return scanName(text, after, closer, 'field', '.');
   if (char === '.' || char === '+' || char === '-' || isDigit(char)) return scanNumber(text, offset);
-  const end = matchEnd(ALPHANUMERICS, text, offset);
+  const end = alphanumericsEnd(text, offset);
   if (end > offset) return scanIdentifier(text, offset, end, closer);
   return char >= ' ' && char <= '~'
     ? ['char', after]
@@ -151,7 +151,7 @@ function scanName(
   bareType: TokenType,
 ): ScanResult {
   if (isTerminated(text, offset, closer)) return [bareType, offset];
-  const end = matchEnd(ALPHANUMERICS, text, offset);
+  const end = alphanumericsEnd(text, offset);
   return isTerminated(text, end, closer) ? [type, end] : `bad character ${formatRune(charAt(text, end))}`;
 }
 
@@ -194,8 +194,14 @@ function isDigit(char: string): boolean {
   return char >= '0' && char <= '9';
 }
 
+/** The pattern with Unicode properties takes a millisecond to compile, and few templates need it. */
+function alphanumericsEnd(text: string, offset: number): number {
+  const end = matchEnd(ASCII_ALPHANUMERICS, text, offset);
+  return text.charCodeAt(end) > 0x7f ? matchEnd(/[\p{L}\p{Nd}_]*/uy, text, end) : end;
+}
+
 function isAlphanumeric(text: string, offset: number): boolean {
-  return matchEnd(ALPHANUMERICS, text, offset) > offset;
+  return alphanumericsEnd(text, offset) > offset;
 }
 
 /** Whether `- ` follows a left delimiter. */
