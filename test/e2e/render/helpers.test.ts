@@ -6,7 +6,7 @@ import { Daemon, eventually, scratch, withArguments, writeFiles } from '../../su
 import { CONFETD } from '../../support/programs.js';
 
 const helper = (suffix: string): string =>
-  `const { basename } = require('node:path');
+  `const { basename } = require('./lib/paths.js');
 exports.loud = (text) => {
   while (text === 'loop');
   return basename(text).toUpperCase() + '${suffix}';
@@ -17,6 +17,7 @@ const FILES = {
   'conf.d/a.toml': '[template]\nsrc = "a.tmpl"\ndest = "a.out"\nmode = "0644"\nrender_timeout = "3s"\n',
   'templates/a.tmpl': '{{loud (getv "/name" "shop")}}',
   'helpers/loud.js': helper('!'),
+  'helpers/lib/paths.js': "exports.basename = require('node:path').basename;",
 };
 
 test('a daemon follows a helper’s file, and stops a helper that loops', async () => {

@@ -1,4 +1,3 @@
-import { createRequire } from 'node:module';
 import { basename, dirname, extname } from 'node:path';
 import { types } from 'node:util';
 import { compileFunction } from 'node:vm';
@@ -75,7 +74,8 @@ function evaluate({ path, text }: HelperSource): [string, unknown][] {
   const module: { exports: unknown } = { exports: {} };
   const variables = {
     exports: module.exports,
-    require: createRequire(path),
+    // In the executable, an import of node:module gets a stand-in that finds only confetd's own files.
+    require: process.getBuiltinModule('node:module').createRequire(path),
     module,
     __filename: path,
     __dirname: dirname(path),

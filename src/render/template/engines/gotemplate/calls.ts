@@ -56,6 +56,7 @@ export function compileCall(
     for (const arg of args) values.push(arg(frame));
     if (hasPiped) values.push(checkArgument(run, piped, pipedType));
     run.beforeCall(values);
+    run.call = errorNode;
     try {
       const result = fn.run(run, values);
       run.afterCall(result);

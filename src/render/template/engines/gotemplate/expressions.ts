@@ -156,7 +156,13 @@ export class PipelineCompiler {
 
   #call(name: string, errorNode: Node, args: readonly OperandNode[], hasPiped: boolean): Call {
     if (name === 'and') {
-      return compileShortCircuit((run, value) => !isTrue(run, value), name, args, hasPiped, this.#operand);
+      return compileShortCircuit(
+        (run, value) => !isTrue(run, value, errorNode),
+        name,
+        args,
+        hasPiped,
+        this.#operand,
+      );
     }
     // `or` also selects a value, as in `or (getenv "GZIP") "on"`. If its result is a condition, that is examined.
     if (name === 'or')

@@ -43,7 +43,7 @@ export function orTopLevel(run: GoRun, data: Value, [name = '']: readonly string
   if (data !== undefined) return data;
   if (name === 'Env') return newMap([[name, run.variables]]);
   // The data of an included template may be optional.
-  if (run.depth === 1) run.reportMistake(() => NO_DATA + didYouMean(name, ['Env']));
+  if (run.depth === 1) run.reportMistake(() => NO_DATA + didYouMean(name, ['Env']), run.node);
   return undefined;
 }
 

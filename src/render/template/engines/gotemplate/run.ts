@@ -52,6 +52,8 @@ export class GoRun extends RenderRun {
   readonly #include: IncludeTemplate;
   /** The node that was evaluated last, to which errors refer. */
   node: Node | undefined;
+  /** The call that began last, to which the mistakes of functions refer. */
+  call: Node | undefined;
   activeTemplate: ActiveTemplate;
   /** Current depth of template calls. */
   depth = 0;
@@ -59,7 +61,7 @@ export class GoRun extends RenderRun {
   readonly including: string[] = [];
   /** The field that was last found to be missing in a map. */
   missingField: { readonly name: string; readonly map: ValueMap } | undefined;
-  readonly #mistakes = new Map<Node | undefined, string>();
+  readonly #mistakes = new Map<string, string>();
   #variables: ValueMap | undefined;
   #text = '';
 
@@ -75,7 +77,7 @@ export class GoRun extends RenderRun {
   }
 
   get mistakes(): readonly string[] {
-    return [...new Set(this.#mistakes.values())];
+    return [...this.#mistakes.values()];
   }
 
   /** `.Env`. It is no copy, because the variables that a render reads are recorded. */
@@ -86,13 +88,14 @@ export class GoRun extends RenderRun {
     return this.#variables;
   }
 
-  /** Each node is reported once, even in a loop. A message that takes long to build can be a function. */
-  override reportMistake(message: string | (() => string), node = this.node): void {
-    if (this.#mistakes.has(node) || this.#mistakes.size >= MAX_MISTAKES) return;
+  /** Each position is reported once, even in a loop. A message that takes long to build can be a function. */
+  override reportMistake(message: string | (() => string), node = this.call): void {
     const { name, text } = this.activeTemplate.source;
+    const id = `${name}:${node?.offset}`;
+    if (this.#mistakes.has(id) || this.#mistakes.size >= MAX_MISTAKES) return;
     const place =
       node && `${name}:${lineAt(text, node.offset)}: at <${truncated(formatNode(node), MAX_MISTAKE_CODE)}>`;
-    this.#mistakes.set(node, `${place ?? name}: ${typeof message === 'string' ? message : message()}`);
+    this.#mistakes.set(id, `${place ?? name}: ${typeof message === 'string' ? message : message()}`);
   }
 
   include(name: string, data: Value): string {

@@ -58,6 +58,8 @@ describe('a Go template', () => {
     ['{{if getv "/app/tls"}}on{{end}}', 'on', 'counts as true'],
     ['{{if .Debug}}on{{end}}', '', 'no field but .Env'],
     ['{{range 9}}{{if $.env}}on{{end}}{{end}}', '', '(did you mean Env?)'],
+    ['{{.Name}}', '<no value>', 'at <.Name>: the top-level value'],
+    ['{{getv "a" "d"}}', 'd', 'at <getv "a" "d">: the path'],
     ['{{.Env.NONE}}', '<no value>', 'set the variable NONE'],
     ['{{(json (getv "/app/db")).hots}}', '<no value>', 'no field hots (did you mean host?)'],
     ['{{default .Env.PW "d"}}', 'd', 'takes the fallback first'],
