@@ -2,10 +2,12 @@ import type { TlsOptions } from '../../client/index.js';
 import { type Clock, type HttpResponse, retryFor } from '../../lib/io/index.js';
 import type { HttpTransport } from '../../lib/node/index.js';
 import { goQuote } from '../output/text.js';
-import { badArguments, RequestError } from './errors.js';
+import { badArguments, explanationOf, RequestError } from './errors.js';
 import { createTransport, sendHttp } from './http.js';
 
 const MAX_REDIRECTS = 10;
+/** The server doesn't accept the host name, and hasn't looked at the request. */
+const MISDIRECTED = 421;
 
 /** Undefined parameters are omitted. */
 export type RequestParameters = Readonly<Record<string, string | Buffer | undefined>>;
@@ -160,6 +162,7 @@ export class V2Client {
         signal,
       });
       if (response.status >= 500) throw serverError(endpoint, response.status);
+      if (response.status === MISDIRECTED) throw new RequestError(explanationOf(response));
       if (response.status < 300 || response.status >= 400) return response;
       const { location } = response.headers;
       if (typeof location !== 'string') throw new RequestError('location header not set');

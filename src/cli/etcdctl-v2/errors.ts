@@ -1,3 +1,5 @@
+import type { HttpResponse } from '../../lib/io/index.js';
+import { fieldsOf, parseJson } from '../../lib/text/index.js';
 import { ExitError } from '../exit-error.js';
 
 /** Exit codes of etcdctl's API 2. */
@@ -39,4 +41,14 @@ export class RequestError extends Error {
     const { detail } = this.info;
     return new ExitError(exitCode, `Error:  ${this.message}${detail === undefined ? '' : `\n${detail}`}`);
   }
+}
+
+const MAX_EXPLANATION_LENGTH = 500;
+
+/** What a response that isn't from the v2 API says: its JSON's `message`, or else its status and its first line. */
+export function explanationOf({ status, text }: HttpResponse): string {
+  const { message } = fieldsOf(parseJson(text));
+  if (typeof message === 'string') return message;
+  const line = /^\P{Cc}*/u.exec(text.slice(0, MAX_EXPLANATION_LENGTH))?.[0] ?? '';
+  return `unexpected status code ${status}${line === '' ? '' : `: ${line}`}`;
 }

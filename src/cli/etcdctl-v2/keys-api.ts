@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import type { HttpResponse } from '../../lib/io/index.js';
 import { parseJson } from '../../lib/text/index.js';
 import type { ApiRequest, V2Client } from './client.js';
-import { RequestError } from './errors.js';
+import { explanationOf, RequestError } from './errors.js';
 
 /** A key or a directory. The server omits empty fields. */
 export interface KeyNode {
@@ -75,7 +75,8 @@ function send(client: V2Client, { key, ...request }: KeysRequest): Promise<HttpR
   return client.send({ ...request, path: `/v2/keys${posix.normalize(`/${key}`)}` });
 }
 
-function decode({ status, headers, text }: HttpResponse): KeysResponse {
+function decode(response: HttpResponse): KeysResponse {
+  const { status, headers, text } = response;
   const json = parseJson(text);
   if (status === 200 || status === 201) {
     const result = v.safeParse(SuccessBody, json);
@@ -89,6 +90,8 @@ function decode({ status, headers, text }: HttpResponse): KeysResponse {
       const { errorCode, message, cause, index } = result.output;
       throw new RequestError(`${errorCode}: ${String(message)} (${String(cause)}) [${String(index)}]`);
     }
+    // A server without the v2 API answers 404, for which scripts know etcdctl's message.
+    if (status !== 404) throw new RequestError(explanationOf(response));
   }
   throw new RequestError(
     'client: response is invalid json. The endpoint is probably not valid etcd cluster endpoint',

@@ -41,7 +41,7 @@ export const ETCD_FLAGS = {
     default: 300,
   }),
   'host-whitelist': flag.values(
-    'hosts to which HTTP clients may send requests without TLS; *: all. By default, IP addresses, names without a dot, and this host’s own and advertised names',
+    'hosts to which HTTP clients may send requests without TLS; *: all. By default, IP addresses, names without a dot, names that end in .svc or .svc.cluster.local, and this host’s own and advertised names',
   ),
   'listen-client-http-urls': flag.values('additional URLs to listen on for clients'),
   'enable-grpc-gateway': flag.boolean('serve the v3 API as JSON, too', { default: true }),

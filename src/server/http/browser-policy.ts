@@ -82,11 +82,17 @@ export type HostRule = (host: string) => boolean;
 const HOST = /^\[?(.*?)\]?(?::\d*)?$/s;
 const ABSOLUTE_TARGET = /^[a-z]+:\/\/([^/?]*)/i;
 
-/** Accepts the hosts that no web site can own: IP addresses, names without a dot, and the given names of this host. */
+/** A Service or a pod of Kubernetes. The public DNS has neither of these top-level domains. */
+const KUBERNETES_NAME = /\.svc(?:\.cluster\.local)?\.?$/;
+
+/**
+ * Accepts the hosts that no web site can own: IP addresses, names without a dot, those of Kubernetes, and the given names
+ * of this host.
+ */
 export function ownHosts(names: readonly string[]): HostRule {
   const isOwn = listedHosts(['localhost', ...names.filter((name) => name !== '*')]);
   // `name.` is a top-level domain, so it doesn't count as a name without a dot.
-  return (host) => !host.includes('.') || isIP(host) !== 0 || isOwn(host);
+  return (host) => !host.includes('.') || isIP(host) !== 0 || KUBERNETES_NAME.test(host) || isOwn(host);
 }
 
 /** Accepts only these names and addresses, in any case and with or without a final dot; with `*`, all. */

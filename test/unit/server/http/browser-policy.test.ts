@@ -53,11 +53,16 @@ test('by default, only hosts that no web site can own are served', async () => {
     '[::ffff:1.2.3.4]',
     'etcd:2379',
     'LOCALHOST.',
+    'confetd.default.svc:2379',
+    'confetd-0.members.shop.SVC.cluster.local.:2379',
     'web1.EXAMPLE.com.:1',
   ];
   const others = [
     'evil.example',
     'evil.',
+    'confetd.app',
+    'confetd.default.svc.example',
+    'confetd.default.svc.cluster.local.example',
     '10.0.0.1.evil.example',
     'web1.example.com.evil.example',
     'a:1@b.c',
