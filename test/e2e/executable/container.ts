@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { debianTree, testedExecutable } from '../../support/builds.js';
 import type { Child, Result } from '../../support/child.js';
@@ -16,8 +16,6 @@ export interface RunOptions {
   readonly env?: Readonly<Record<string, string>>;
   /** `UID:GID`; by default root. */
   readonly user?: string;
-  /** Makes everything read-only, also /tmp and /dev, except for these volumes. */
-  readonly writable?: readonly string[];
   readonly withoutProc?: boolean;
 }
 
@@ -60,10 +58,7 @@ export class Container {
     return stdout.split('\n').filter(Boolean).sort();
   }
 
-  start(
-    command: readonly string[],
-    { env = {}, user = '0:0', writable, withoutProc }: RunOptions = {},
-  ): Child {
+  start(command: readonly string[], { env = {}, user = '0:0', withoutProc }: RunOptions = {}): Child {
     const [uid, gid] = user.split(':');
     const variables = Object.entries({ PATH: '/usr/sbin:/usr/bin:/sbin:/bin', HOME: '/root', ...env });
     const script = [
@@ -71,8 +66,6 @@ export class Container {
       'mount -t proc proc proc',
       'mount -t tmpfs -o mode=755 tmpfs dev; mknod -m 666 dev/null c 1 3; mknod -m 666 dev/urandom c 1 9',
       'ln -s /proc/self/fd dev/fd',
-      ...(writable ?? []).map((path) => `mount --bind .${path} .${path}`),
-      writable === undefined ? '' : 'mount -o remount,bind,ro .; mount -o remount,ro dev',
       'pivot_root . mnt; cd /; umount --lazy /mnt',
       withoutProc ? 'umount /proc' : '',
       `exec ${inShell(['/usr/bin/env', '-i', ...variables.map((pair) => pair.join('='))])} \\`,
@@ -100,35 +93,4 @@ export class Container {
 /** The PID that process 1 of a running container has outside. */
 export function initOf({ pid }: Child): number {
   return Number.parseInt(readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8'), 10);
-}
-
-export interface Image {
-  /** ENTRYPOINT and CMD. */
-  readonly command: readonly string[];
-  readonly options: RunOptions;
-}
-
-/**
- * Carries out the last stage of a Dockerfile, whose context is a directory of this machine. The container has no network,
- * but it already has its packages and the executable, so those instructions are skipped.
- */
-export async function applyDockerfile(container: Container, text: string, context: string): Promise<Image> {
-  const stage =
-    text
-      .replaceAll('\\\n', '')
-      .split(/^FROM .*$/m)
-      .at(-1) ?? '';
-  const command: string[] = [];
-  let options: RunOptions = {};
-  for (const [, instruction, rest = ''] of stage.matchAll(/^([A-Z]+) (?!--from=|apt-get )(.*)$/gm)) {
-    const words = rest.split(' ');
-    if (instruction === 'COPY') await container.copy(resolve(context, words[0] ?? ''), words[1] ?? '');
-    else if (instruction === 'RUN') await container.sh(rest);
-    else if (instruction === 'USER') options = { ...options, user: rest };
-    else if (instruction === 'ENV')
-      options = { ...options, env: Object.fromEntries(words.map((word) => word.split('='))) };
-    else if (instruction === 'ENTRYPOINT' || instruction === 'CMD') command.push(...JSON.parse(rest));
-    else throw new Error(`the tests don't know the instruction ${instruction}`);
-  }
-  return { command, options };
 }

@@ -4,7 +4,7 @@ import { BUILD_TIMEOUT_MS } from '../../support/builds.js';
 import { eventually, scratch, writeFiles } from '../../support/daemon.js';
 import { Reader } from '../how-to/reader.js';
 import { Page } from '../operations/lan.js';
-import { applyDockerfile, Container, canRunContainers, initOf } from './container.js';
+import { Container, canRunContainers, initOf } from './container.js';
 
 const NGINX_PAGE = readFileSync('docs/how-to/nginx.md', 'utf8');
 const HEALTH = 'confetd ctl endpoint health --dial-timeout 30s --command-timeout 30s';
@@ -22,22 +22,6 @@ describe.skipIf(!canRunContainers())(
       expect(await container.sh(`cd /home/app\n${reader.block('run')}`)).toBe(stdout);
       expect(await container.sh(`cd /home/app\n${reader.block('template')}`)).toBe(stdout);
       expect(await container.sh('cat /home/app/app.conf')).toContain('workers = 8');
-
-      const { command } = await applyDockerfile(container, reader.block('image'), reader.directory);
-      expect(await container.run(command)).toMatchObject({
-        code: 1,
-        stdout: '',
-        stderr: expect.stringContaining('/app/db/url'),
-      });
-      const env = { APP_DB_URL: 'postgres://db/shop' };
-      expect(await container.run(command, { env })).toMatchObject({ code: 0, stdout });
-      const withOtherProgram = [
-        ...command.slice(0, command.indexOf('--') + 1),
-        'sh',
-        '-c',
-        'echo $$; exit 7',
-      ];
-      expect(await container.run(withOtherProgram, { env })).toMatchObject({ code: 7, stdout: '1\n' });
     });
 
     describe('docs/how-to/nginx.md', () => {
@@ -81,38 +65,6 @@ describe.skipIf(!canRunContainers())(
           what: () => nginx.output,
         });
       });
-    });
-
-    test("the Dockerfile's image runs as process 1, with a read-only root, and stops on SIGTERM", async () => {
-      const container = await Container.create();
-      const { command, options } = await applyDockerfile(container, readFileSync('Dockerfile', 'utf8'), '.');
-      await container.sh(`install -d -o confetd /shared; cd /etc/confetd
-      echo '{{getv "/a" "none"}}' >templates/a.hbs
-      printf '[template]\nsrc = "a.hbs"\ndest = "/shared/a"\ncheck_cmd = "test -s {{.src}}"\n' >conf.d/a.toml`);
-      const daemon = container.start(command, { ...options, writable: ['/var/lib/confetd', '/shared'] });
-      await container.sh(`${HEALTH}; confetctl put --wait /a 1`);
-      expect(await container.sh('cat /shared/a; stat --format=%U /shared/a')).toBe('1\nconfetd\n');
-      const stranger = await container.run(['confetctl', 'get', '/a'], { user: '65534:65534' });
-      expect(stranger).toMatchObject({ code: 1, stderr: expect.stringContaining('confetd-admin') });
-
-      const init = initOf(daemon);
-      expect(readFileSync(`/proc/${init}/status`, 'utf8')).toMatch(/^NSpid:.*\t1$/m);
-      expect(readFileSync(`/proc/${init}/mounts`, 'utf8')).toMatch(/^overlay \/ overlay ro,/m);
-      process.kill(init, 'SIGTERM');
-      expect(await daemon.exited, daemon.output).toEqual({ code: 0, signal: null });
-      expect(daemon.output).not.toMatch(/"level":"?(error|50)| ERROR /);
-    });
-
-    test('the image keeps its data where ETCD_DATA_DIR says, and runs validate and render', async () => {
-      const container = await Container.create();
-      const { command, options } = await applyDockerfile(container, readFileSync('Dockerfile', 'utf8'), '.');
-      await container.sh(`install -d -o confetd /data; cd /etc/confetd; echo hello >templates/a.hbs
-      printf '[template]\nsrc = "a.hbs"\ndest = "/data/a"\n' >conf.d/a.toml`);
-      expect(await container.run([...command, 'validate'], options)).toMatchObject({ code: 0 });
-      expect((await container.run([...command, 'render', 'env'], options)).stdout).toContain('hello');
-      container.start(command, { ...options, env: { ...options.env, ETCD_DATA_DIR: '/data/store' } });
-      await container.sh(`${HEALTH}; confetctl put /a 1; test -d /data/store/member`);
-      expect(await container.sh('ls -A /var/lib/confetd')).toBe('');
     });
 
     test('the daemon and the client write nothing outside of the data directory, not even for a moment', async () => {

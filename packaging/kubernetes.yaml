@@ -1,0 +1,91 @@
+# Three members, for any namespace. Clients use http://confetd:2379. See docs/how-to/containers.md.
+# There are no certificates: every pod that reaches the ports 2379 or 2380 can change all keys.
+apiVersion: v1
+kind: Service
+metadata: { name: confetd }
+spec:
+  selector: { app: confetd }
+  ports: [{ name: client, port: 2379 }]
+---
+# Gives each member its name. None is ready before it has found another one.
+apiVersion: v1
+kind: Service
+metadata: { name: confetd-members }
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: { app: confetd }
+  ports: [{ name: client, port: 2379 }, { name: peer, port: 2380 }]
+---
+# Draining nodes leaves a majority.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: { name: confetd }
+spec:
+  maxUnavailable: 1
+  selector: { matchLabels: { app: confetd } }
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: { name: confetd }
+spec:
+  serviceName: confetd-members
+  # Those of ETCD_INITIAL_CLUSTER. Scaling neither adds nor removes a member.
+  replicas: 3
+  # By default, the second pod would wait until the first is ready.
+  podManagementPolicy: Parallel
+  selector: { matchLabels: { app: confetd } }
+  template:
+    metadata: { labels: { app: confetd } }
+    spec:
+      automountServiceAccountToken: false
+      securityContext:
+        runAsNonRoot: true
+        fsGroup: 900
+        # Otherwise, each start would open all files to the group.
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector: { matchLabels: { app: confetd } }
+      containers:
+        - name: confetd
+          # Push the image to your registry, and name it here.
+          image: confetd
+          imagePullPolicy: IfNotPresent
+          env:
+            - { name: ETCD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
+            - { name: DOMAIN, value: 'confetd-members.$(NAMESPACE).svc' }
+            # The volume itself belongs to root.
+            - { name: ETCD_DATA_DIR, value: /var/lib/confetd/data }
+            - { name: ETCD_LISTEN_CLIENT_URLS, value: 'http://0.0.0.0:2379' }
+            - { name: ETCD_LISTEN_PEER_URLS, value: 'http://0.0.0.0:2380' }
+            # For the probes: a new member opens its client port only when there is a majority.
+            - { name: ETCD_LISTEN_METRICS_URLS, value: 'http://0.0.0.0:2381' }
+            - { name: ETCD_ADVERTISE_CLIENT_URLS, value: 'http://$(ETCD_NAME).$(DOMAIN):2379' }
+            - { name: ETCD_INITIAL_ADVERTISE_PEER_URLS, value: 'http://$(ETCD_NAME).$(DOMAIN):2380' }
+            - name: ETCD_INITIAL_CLUSTER
+              value: confetd-0=http://confetd-0.$(DOMAIN):2380,confetd-1=http://confetd-1.$(DOMAIN):2380,confetd-2=http://confetd-2.$(DOMAIN):2380
+          ports:
+            - { name: client, containerPort: 2379 }
+            - { name: peer, containerPort: 2380 }
+            - { name: metrics, containerPort: 2381 }
+          startupProbe: { httpGet: { path: /livez, port: metrics }, periodSeconds: 2, failureThreshold: 150 }
+          livenessProbe: { httpGet: { path: /livez, port: metrics }, timeoutSeconds: 5, failureThreshold: 6 }
+          readinessProbe: { httpGet: { path: /readyz, port: metrics }, timeoutSeconds: 5, periodSeconds: 5 }
+          resources: { requests: { cpu: 100m, memory: 256Mi } }
+          securityContext:
+            readOnlyRootFilesystem: true
+            allowPrivilegeEscalation: false
+            capabilities: { drop: [ALL] }
+          volumeMounts: [{ name: data, mountPath: /var/lib/confetd }]
+  volumeClaimTemplates:
+    - metadata: { name: data }
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources: { requests: { storage: 8Gi } }
