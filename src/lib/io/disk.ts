@@ -9,8 +9,8 @@ export interface Disk {
   /** Names in a directory, sorted. */
   list(directory: string): Promise<string[]>;
   exists(path: string): Promise<boolean>;
-  /** Creates a directory and its missing parents; an existing one is not an error. By default, they are private. */
-  makeDirectory(path: string, mode?: number): Promise<void>;
+  /** Creates a directory and its missing parents; an existing one is not an error. All are private, unless `parentMode` is given. */
+  makeDirectory(path: string, parentMode?: number): Promise<void>;
   open(path: string, mode: OpenMode): Promise<DiskFile>;
   /**
    * Reads a whole file, which may have gigabytes, with little impact on other I/O and without allocating for each

@@ -1,5 +1,6 @@
 import { constants, writeSync } from 'node:fs';
 import { type FileHandle, mkdir, open, readdir, rename, rm, stat, unlink } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import { assert } from '../assert.js';
 import { systemCode } from '../errors.js';
 import type { Disk, DiskFile, OpenMode } from '../io/disk.js';
@@ -83,8 +84,9 @@ export class NodeDisk implements Disk {
     }
   }
 
-  async makeDirectory(path: string, mode = 0o700): Promise<void> {
-    await mkdir(path, { recursive: true, mode });
+  async makeDirectory(path: string, parentMode?: number): Promise<void> {
+    if (parentMode !== undefined) await mkdir(dirname(path), { recursive: true, mode: parentMode });
+    await mkdir(path, { recursive: true, mode: 0o700 });
   }
 
   async open(path: string, mode: OpenMode): Promise<DiskFile> {

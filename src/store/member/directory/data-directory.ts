@@ -209,12 +209,8 @@ export async function prepareDirectory(disk: Disk, directory: string): Promise<v
   const path = resolve(directory);
   const isNew = !(await disk.exists(path));
   if (isNew) {
-    const create = async (): Promise<void> => {
-      // Rendered files may go there too, and in a private directory they would count as sensitive.
-      if (!(await disk.exists(dirname(path)))) await disk.makeDirectory(dirname(path), 0o755);
-      await disk.makeDirectory(path);
-    };
-    await create().catch((error: unknown) => {
+    // Rendered files may go into the parents too, and in a private directory they would count as sensitive.
+    await disk.makeDirectory(path, 0o755).catch((error: unknown) => {
       // Node.js reports ENOENT for a read-only file system.
       if (systemCode(error) !== 'EROFS' && systemCode(error) !== 'ENOENT') throw error;
       throw new ConfetdError(
