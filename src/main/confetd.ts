@@ -54,7 +54,9 @@ async function run(): Promise<number> {
   } catch (error) {
     // A setting that is well-formed but rejected is not a usage error: exit code 1, as in confd.
     const isRejected = codeOf(error) === 'config';
-    const advice = (await import('./help.js')).referToConfetctl(first) ?? 'Try confetd --help.\n';
+    const advice = argv.some((word) => /^--template(?:=|$)/.test(word))
+      ? '--template is a flag of confetd render, as in: confetd render env --template IN:OUT -- COMMAND\n'
+      : ((await import('./help.js')).referToConfetctl(first) ?? 'Try confetd --help.\n');
     logToStderr(`confetd: ${messageOf(error)}\n${advice}`, 'error');
     return isRejected ? 1 : 2;
   }

@@ -145,3 +145,8 @@ test('only a template that asks for no key is rendered without the store', async
   });
   expect(out()).toBe('ab');
 });
+
+test('--template without render names that command', async () => {
+  const { stderr } = await runConfetd(['env', '--onetime', '--template', 'a:b']);
+  expect(stderr).toContain('confetd render env --template');
+});
