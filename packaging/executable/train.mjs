@@ -7,7 +7,8 @@ import { promisify } from 'node:util';
 
 const TEMPLATES = {
   'a.tmpl': '{{range gets "/web/*"}}{{base .Key}} {{.Value}}\n{{end}}{{getv "/web/a" "none"}}\n',
-  'b.hbs': '{{#each (gets "/web/*")}}{{base key}} {{value}}\n{{/each}}{{getv "/web/a" "none"}}\n',
+  'b.hbs':
+    '{{#each (gets "/web/*")}}{{base key}} {{value}}\n{{/each}}{{#each web}}{{@key}}{{else}}{{/each}}{{default "none" web.a}}\n',
 };
 /** Only a limit for what hangs: the machine may be busy. */
 const TIMEOUT = '5m';

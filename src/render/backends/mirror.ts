@@ -106,7 +106,13 @@ export class Mirror {
 
   /** Whether any name begins with `prefix`. */
   hasPrefix(prefix: string): boolean {
-    return this.#seek(prefix)?.key.startsWith(prefix) === true;
+    return this.first(prefix) !== undefined;
+  }
+
+  /** Returns the first pair whose name begins with `prefix`. */
+  first(prefix: string): Pair | undefined {
+    const pair = this.#seek(prefix);
+    return pair?.key.startsWith(prefix) ? pair : undefined;
   }
 
   /** Whether there is a key with this name, or one below it. */
@@ -158,22 +164,31 @@ export class Mirror {
    * names, not of pairs below them.
    */
   children(directory: string): Children {
+    const from = directory.length + (directory.endsWith('/') ? 0 : 1);
+    const { pairs, directories } = this.contents(directory);
+    return { leaves: pairs.map(({ key }) => key.slice(from)), directories };
+  }
+
+  /** Like {@link children}, but with the pairs of the leaves. */
+  contents(directory: string): { readonly pairs: readonly Pair[]; readonly directories: readonly string[] } {
     const base = directory.endsWith('/') ? directory : `${directory}/`;
-    const leaves: string[] = [];
+    const end = base.slice(0, -1) + AFTER_SLASH;
+    const pairs: Pair[] = [];
     const directories: string[] = [];
-    let pair = this.#seek(base);
-    while (pair?.key.startsWith(base)) {
-      const slash = pair.key.indexOf('/', base.length);
-      if (slash < 0) {
-        if (pair.key !== base) leaves.push(pair.key.slice(base.length));
-        pair = this.#pairs.nextHigherPair(pair.key)?.[1];
-      } else {
-        directories.push(pair.key.slice(base.length, slash));
-        pair = this.#seek(`${pair.key.slice(0, slash)}${AFTER_SLASH}`);
+    // Stops at a subdirectory, and returns the first name after it.
+    const visit = (key: string, pair: Pair): { break: string } | undefined => {
+      const slash = key.indexOf('/', base.length);
+      if (slash >= 0) {
+        directories.push(key.slice(base.length, slash));
+        return { break: key.slice(0, slash) + AFTER_SLASH };
       }
-    }
+      if (key.length > base.length) pairs.push(pair);
+      return undefined;
+    };
+    let next: string | number = base;
+    while (typeof next === 'string') next = this.#pairs.forRange<string>(next, end, false, visit);
     // Sorted again, because `a-b/x` sorts before `a/x` although `a` sorts before `a-b`.
-    return { leaves, directories: directories.sort() };
+    return { pairs, directories: directories.sort() };
   }
 
   /** Returns a copy that stays at this revision. Both share the tree until one of them changes. */

@@ -1,7 +1,7 @@
 import { compileGlob, messageOf } from '../../lib/index.js';
 import { inSubtrees } from '../backends/index.js';
-import type { Resource } from '../confdir/index.js';
-import { bracesInKey, keyArgument } from '../template/index.js';
+import type { Problem, Resource } from '../confdir/index.js';
+import { bracesInKey, type KeyPath, keyArgument } from '../template/index.js';
 
 /** A call that looks up a literal key, glob or directory in the store. Lines and columns start at 1. */
 export interface KeyReference {
@@ -46,4 +46,16 @@ export function checkReference(
   const visible = subtrees.map((subtree) => subtree || '/').join(', ');
   const message = `${call} finds nothing: ${fullKey} lies outside the keys that ${resource} sees (${visible})`;
   return { severity: 'warning', message };
+}
+
+/** Warns of a name in a Handlebars template that stands for a key which the resource doesn't see. */
+export function checkKeyPath(
+  { file, line, column, text, key }: KeyPath,
+  { prefix, subtrees, name }: Pick<Resource, 'prefix' | 'subtrees' | 'name'>,
+): readonly Problem[] {
+  const fullKey = prefix + key;
+  if (inSubtrees(subtrees, fullKey) || subtrees.some((subtree) => subtree.startsWith(`${fullKey}/`)))
+    return [];
+  const message = `${text} can't match any key: ${fullKey} lies outside the keys that ${name} sees (${subtrees.join(', ')})`;
+  return [{ severity: 'warning', file, line, column, message }];
 }

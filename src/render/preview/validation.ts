@@ -7,7 +7,7 @@ import { compileWith, Templates } from '../engine/index.js';
 import type { CompileOptions } from '../template/index.js';
 import { locateError, problemAt } from './locate-error.js';
 import { readOnly } from './read-only-files.js';
-import { checkReference, type KeyReference } from './references.js';
+import { checkKeyPath, checkReference, type KeyReference } from './references.js';
 
 /** Maximum number of files in a template directory. */
 const MAX_FILES = 10_000;
@@ -46,6 +46,7 @@ export async function validateTemplates(options: ValidationOptions): Promise<Val
       failed.add(resource);
       problems.push(locateError(error, errorPosition, resource));
     }
+    for (const path of template?.keyPaths ?? []) problems.push(...checkKeyPath(path, resource));
     for (const file of template?.files ?? [resource.srcPath])
       if (dirname(file) !== join(confdir, 'helpers'))
         resourcesByFile.set(file, [...(resourcesByFile.get(file) ?? []), resource]);
@@ -87,10 +88,15 @@ export async function validateTemplates(options: ValidationOptions): Promise<Val
       problems.push(
         ...(await referenceProblems(file, text, { delimiters, functions: helpers?.functions }, includers)),
       );
-    } else if (includers.some(({ srcPath }) => srcPath !== file) && (await files.version(file)) === 'missing')
-      problems.push(
-        fileProblem(file, 'does not exist, so a render that reaches its include fails', 'warning'),
-      );
+    } else if (
+      includers.some(({ srcPath }) => srcPath !== file) &&
+      (await files.version(file)) === 'missing'
+    ) {
+      const effect = file.endsWith('.hbs')
+        ? 'the content of its partial block is used'
+        : 'a render that reaches its include fails';
+      problems.push(fileProblem(file, `does not exist, so ${effect}`, 'warning'));
+    }
   }
   return { templates: [...resourcesByFile.keys()].sort(), problems: distinct(problems), failed };
 }

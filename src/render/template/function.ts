@@ -107,7 +107,12 @@ export interface TemplateFunction {
   param(index: number): ParamType;
   /** @throws {FunctionError} If the arguments are invalid or a limit of the render is exceeded. */
   run(context: FunctionContext, args: readonly Value[]): Value;
+  /** Only the user's helpers have it. With it, Handlebars gives them a `this` and `options`. */
+  readonly callPlain?: PlainCall;
 }
+
+/** Calls JavaScript code with plain data as `this` and as its arguments. */
+export type PlainCall = (context: FunctionContext, self: unknown, args: unknown[]) => Value;
 
 /** A parameter such as `string`, an optional one such as `string?`, or any number of further arguments: `string...`. */
 type Param = ParamType | `${ParamType}?` | `${ParamType}...`;

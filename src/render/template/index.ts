@@ -1,5 +1,5 @@
 /**
- * The two template languages: Go's text/template as confd uses it (`.tmpl`), and a strict Handlebars (`.hbs`). Both
+ * The two template languages: Go's text/template as confd uses it (`.tmpl`), and Handlebars (`.hbs`). Both
  * call the same functions (functions/) on the same values (values.ts). fmt/ and encoding/ reproduce Go's output.
  * helpers/ loads the user's own functions.
  *
@@ -27,6 +27,8 @@ export type { CompileOptions, TemplateEngine } from './template-engine.js';
 export type {
   Delimiters,
   Dependencies,
+  KeyEntry,
+  KeyPath,
   KeyView,
   RenderContext,
   RenderResult,

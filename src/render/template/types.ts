@@ -21,6 +21,14 @@ export interface KeyView {
   ls(path: string): readonly string[];
   /** Returns the sorted names of the directories directly under a path. */
   lsdir(path: string): readonly string[];
+  /** Returns what a name in a directory stands for. The directory has no trailing slash; '' is the root. */
+  entry(directory: string, name: string): KeyEntry;
+  /** Returns everything that is directly in a directory, sorted by name. */
+  entries(directory: string): readonly KeyEntry[];
+  /** Returns the names of those entries. It is only for messages, so it isn't recorded. */
+  names(directory: string): readonly string[];
+  /** Whether the template would see this key or one below it, if that existed. */
+  canExist(key: string): boolean;
   /**
    * Returns the revision of the last put of a key or, for a path with a trailing slash, of any key below it; 0 if there
    * is none. It is only for messages, so it isn't recorded.
@@ -30,6 +38,15 @@ export interface KeyView {
   keysWithValue(value: string): readonly string[];
 }
 
+/** A name in a directory. It can be a key, a directory, both or neither. */
+export interface KeyEntry {
+  readonly name: string;
+  /** The directory's path, a slash and the name. */
+  readonly key: string;
+  readonly value: string | undefined;
+  readonly isDirectory: boolean;
+}
+
 /** The keys that a render has read. A change that affects none of them can't change the output. */
 export interface Dependencies {
   isAffectedBy(key: string): boolean;
@@ -37,6 +54,10 @@ export interface Dependencies {
   readonly keys: ReadonlySet<string>;
   readonly directories: ReadonlySet<string>;
   readonly patterns: Iterable<string>;
+  /** Names, with the prefix, of which the render has asked whether they are directories. Any key below them counts. */
+  readonly trees: ReadonlySet<string>;
+  /** For each directory that was only found to exist: its name and one of its keys, with the prefix. */
+  readonly markers: ReadonlySet<string>;
   /** The names and patterns that lack a leading slash, and so never match a key, as the template wrote them. */
   readonly relative: ReadonlySet<string>;
   /** Whether any of the lookups found a key. */
@@ -89,12 +110,23 @@ export interface SkippedKey {
   readonly revision: number;
 }
 
+/** A name in a template, such as `app.name`, that always stands for the same key or directory. */
+export interface KeyPath {
+  readonly file: string;
+  readonly line: number;
+  readonly column: number;
+  readonly text: string;
+  /** Without the prefix. */
+  readonly key: string;
+}
+
 /** A compiled template. Rendering is synchronous and depends only on the context. */
 export interface Template {
   /** The files to watch: the template itself first, then those it includes. */
   readonly files: readonly string[];
   /** The template and the files that it includes by a literal name. A computed name adds a whole directory to `files`. */
   readonly namedFiles?: readonly string[] | undefined;
+  readonly keyPaths?: readonly KeyPath[];
   /**
    * @throws {ConfetdError} `template`, with a message that names the file and the position.
    * @throws {MissingLookups} If the result of a lookup isn't in the context's cache.

@@ -1,7 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { goFunctions } from '../../../src/render/template/engines/gotemplate/functions.js';
 import { isKeyword } from '../../../src/render/template/engines/gotemplate/parse/tokens.js';
-import { helperNames } from '../../../src/render/template/engines/handlebars/helpers.js';
 import { functions } from '../../../src/render/template/functions/registry.js';
 import { renderError } from '../../unit/render/template/support.js';
 import {
@@ -120,14 +119,11 @@ describe('every function has examples in the fixture', () => {
 describe('every block and action is documented', () => {
   const blocks = fixture.entries.filter(isBlockEntry);
   const names = blocks.flatMap(({ heading }) => blockNames(heading));
-  /** Helpers that only `makeStrict` inserts. */
-  const internal = ['#print', '#raw', '#field', '#enter'];
   const actions = ['block', 'break', 'continue', 'define', 'else', 'end', 'if', 'range', 'template', 'with'];
 
   test('in Handlebars', () => {
     const found = names.filter(({ language }) => language === 'hbs').map(({ name }) => `#${name}`);
-    const known = helperNames.filter((name) => !name.startsWith('#call:') && !internal.includes(name));
-    expect(found.toSorted()).toEqual(known.toSorted());
+    expect(found.toSorted()).toEqual(['#each', '#if', '#unless', '#with']);
   });
 
   test('in Go', () => {
@@ -155,7 +151,7 @@ describe('every block and action is documented', () => {
 
 test('every variable that begins with @ is on the page', async () => {
   const errorText = await renderError('{{@nothing}}');
-  const known = errorText.slice(errorText.indexOf('there are ')).match(/@\w+/g) ?? [];
+  const known = errorText.slice(errorText.indexOf('there are ')).match(/@[\w-]+/g) ?? [];
   expect(known.length).toBeGreaterThan(8);
   for (const name of known) expect(markdown).toContain(`\`${name}\``);
 });

@@ -231,7 +231,7 @@ export class KeyGuard {
     return {
       subtrees: resource.subtrees,
       populated: populatedEntries(keys, resource),
-      named: [...(dependencies?.keys ?? [])],
+      named: [...(dependencies?.keys ?? []), ...(dependencies?.markers ?? [])],
       listed: [...listedDirectories(lookups)],
       relative: [...(dependencies?.relative ?? [])],
       found: isUnknown(record) && this.#foundOnlyRegistered(lookups) ? 'own' : found,
@@ -273,8 +273,9 @@ function isUnknown({ applied, accepted }: FileRecord): boolean {
 
 /** The entries of the resource's `keys` in which the render has looked. */
 export function entriesRead(lookups: KeyLookups): readonly string[] {
+  const { keys = [], markers = [] } = lookups.dependencies ?? {};
   return lookups.resource.subtrees.filter((subtree) => {
-    for (const names of [listedDirectories(lookups), lookups.dependencies?.keys ?? []])
+    for (const names of [listedDirectories(lookups), keys, markers])
       for (const name of names) if (overlaps(subtree, name)) return true;
     return false;
   });

@@ -14,16 +14,19 @@ const MAX_LOOKUPS = 256;
 export function selectorOf({ prefix, subtrees }: Visible, lookups: Dependencies | undefined): Selector {
   const visible = selectorOfSubtrees(subtrees);
   if (lookups === undefined) return visible;
-  const { keys, directories } = lookups;
+  const { keys, directories, trees, markers } = lookups;
   const patterns = [...lookups.patterns];
-  if (keys.size + directories.size + patterns.length > MAX_LOOKUPS) return visible;
+  if (keys.size + markers.size + directories.size + patterns.length > MAX_LOOKUPS) return visible;
   const searched = intersect(visible, [
-    ...[...directories].map((directory) => `${directory}/`),
+    ...[...directories, ...trees].map((directory) => `${directory}/`),
     ...patterns.map((pattern) => prefix + compileGlob(pattern).literal),
   ]);
   // The key that is named like the prefix is `/` to a pattern.
   const root = patterns.length > 0 ? [prefix] : [];
-  return { keys: [...keys, ...directories, ...root, ...searched.keys], prefixes: searched.prefixes };
+  return {
+    keys: [...keys, ...markers, ...directories, ...root, ...searched.keys],
+    prefixes: searched.prefixes,
+  };
 }
 
 function selectorOfSubtrees(subtrees: readonly Subtree[]): Selector {

@@ -10,7 +10,7 @@ import {
   variableFor,
   variableOfKey,
 } from '../../backends/index.js';
-import type { Dependencies, KeyView } from '../../template/index.js';
+import type { Dependencies, KeyEntry, KeyView } from '../../template/index.js';
 import { pathBase } from '../../template/index.js';
 
 /** The part of the mirror that a resource's template may see. */
@@ -118,6 +118,42 @@ export class MirrorView implements KeyView {
     return sortAsBytes([...names]);
   }
 
+  entry(directory: string, name: string): KeyEntry {
+    const key = `${directory}/${name}`;
+    const full = this.#prefix + key;
+    const pair = this.#pair(full);
+    if (pair !== undefined) this.#lookups.read(pair);
+    const first = this.#isVisible(full) ? this.#mirror.first(`${full}/`) : undefined;
+    const isDirectory = first !== undefined || (!this.#isVisible(full) && this.#hasVisibleKeys(full));
+    const { keys, trees, markers } = this.#lookups;
+    // A directory exists for as long as one of its keys does, so changes of the others don't matter.
+    if (first === undefined) trees.add(full);
+    else markers.add(first.key);
+    (isDirectory && pair === undefined ? markers : keys).add(full);
+    this.#lookups.found ||= isDirectory;
+    return { name, key, value: pair?.value, isDirectory };
+  }
+
+  entries(directory: string): readonly KeyEntry[] {
+    const full = this.#prefix + directory;
+    this.#lookups.directories.add(full);
+    const { entries, pairs } = this.#contents(full);
+    for (const pair of pairs) this.#lookups.read(pair);
+    if (pairs.length > 0) this.#lookups.listings.add(`${directory.replace(/[\\*?[]/g, '\\$&')}/*`);
+    this.#lookups.found ||= entries.length > 0;
+    return entries;
+  }
+
+  names(directory: string): readonly string[] {
+    return this.#contents(this.#prefix + directory).entries.map(({ name }) => name);
+  }
+
+  canExist(key: string): boolean {
+    const name = this.#prefix + key;
+    const isAbove = this.#subtrees.some((subtree) => subtree.startsWith(`${name}/`));
+    return isAbove || this.#isVisible(name) || this.#environmentFor(name) !== undefined;
+  }
+
   modRevision(path: string): number {
     const name = this.#prefix + path;
     if (!name.endsWith('/')) return this.#mirror.get(name)?.modRevision ?? 0;
@@ -125,14 +161,35 @@ export class MirrorView implements KeyView {
   }
 
   keysWithValue(value: string): readonly string[] {
-    const { keys, globs } = this.#lookups;
+    const { keys, patterns } = this.#lookups;
     const found = new Set<string>();
     const add = (pair: Pair | undefined): void => {
       if (pair?.value === value) found.add(this.#trimmed(pair).key);
     };
     for (const name of keys) add(this.#pair(name));
-    for (const [pattern, glob] of globs) for (const pair of this.#matching(pattern, glob)) add(pair);
+    for (const pattern of patterns)
+      for (const pair of this.#matching(pattern, compileGlob(pattern))) add(pair);
     return sortAsBytes([...found]);
+  }
+
+  /** The visible entries of a directory, and the pairs of those that are keys. */
+  #contents(directory: string): { entries: KeyEntry[]; pairs: readonly Pair[] } {
+    const all = this.#mirror.contents(directory);
+    const areAllVisible = this.#isVisible(directory);
+    const pairs = areAllVisible ? all.pairs : all.pairs.filter(({ key }) => this.#isVisible(key));
+    const entryOf = (full: string, value: string | undefined, isDirectory: boolean): KeyEntry => ({
+      name: full.slice(directory.length + 1),
+      key: full.slice(this.#prefix.length),
+      value,
+      isDirectory,
+    });
+    const paths = all.directories.map((name) => `${directory}/${name}`);
+    const subdirectories = new Set(areAllVisible ? paths : paths.filter((path) => this.#hasVisibleKeys(path)));
+    const hasSubdirectories = subdirectories.size > 0;
+    const entries = pairs.map(({ key, value }) => entryOf(key, value, hasSubdirectories && subdirectories.delete(key)));
+    for (const path of subdirectories) entries.push(entryOf(path, undefined, true));
+    if (hasSubdirectories) entries.sort((a, b) => (a.name < b.name ? -1 : 1));
+    return { entries, pairs };
   }
 
   #pair(name: string): Pair | undefined {
@@ -233,6 +290,10 @@ class RecordedLookups implements Dependencies {
   /** By pattern. They match trimmed keys. */
   readonly globs = new Map<string, Glob>();
   readonly directories = new Set<string>();
+  /** A pattern for the keys in each of `directories` whose values were read. They need no matching of their own. */
+  readonly listings = new Set<string>();
+  readonly trees = new Set<string>();
+  readonly markers = new Set<string>();
   readonly relative = new Set<string>();
   found = false;
   newest = 0;
@@ -240,7 +301,7 @@ class RecordedLookups implements Dependencies {
   readonly #subtrees: readonly string[] | undefined;
 
   get patterns(): Iterable<string> {
-    return this.globs.keys();
+    return new Set([...this.globs.keys(), ...this.listings]);
   }
 
   constructor(prefix: string, subtrees: readonly string[] | undefined) {
@@ -255,14 +316,15 @@ class RecordedLookups implements Dependencies {
 
   isAffectedBy(name: string): boolean {
     if (this.#subtrees !== undefined && !inSubtrees(this.#subtrees, name)) return false;
-    if (this.keys.has(name)) return true;
+    if (this.keys.has(name) || this.markers.has(name)) return true;
     const key = this.#trim(name);
     if (key === undefined) return false;
     for (const glob of this.globs.values()) if (glob.matches(key)) return true;
     // A directory's listing can change with any key under it, and with a key that has the directory's name.
-    if (this.directories.size === 0) return false;
+    if (this.directories.size + this.trees.size === 0) return false;
     for (let end = name.length; end >= 0; end = end === 0 ? -1 : name.lastIndexOf('/', end - 1)) {
-      if (this.directories.has(name.slice(0, end))) return true;
+      const ancestor = name.slice(0, end);
+      if (this.directories.has(ancestor) || this.trees.has(ancestor)) return true;
     }
     return false;
   }

@@ -23,3 +23,16 @@ export async function readTemplateFile(
   if (bytes.length > MAX_FILE_BYTES) throw createError(`is larger than ${MAX_FILE_BYTES} bytes`);
   return byteText(bytes);
 }
+
+/** Returns undefined if the path isn't a directory. */
+export async function listDirectory(
+  disk: TemplateDisk,
+  path: string,
+): Promise<readonly string[] | undefined> {
+  try {
+    return await disk.list(path);
+  } catch (error) {
+    if (systemCode(error) === 'ENOTDIR' || systemCode(error) === 'ENOENT') return undefined;
+    throw new Error(`${path} can't be read: ${messageOf(error)}`, { cause: error });
+  }
+}

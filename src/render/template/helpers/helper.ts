@@ -24,9 +24,12 @@ export class Helper {
   constructor(name: string, code: HelperCode, source: HelperSource, stack: CallStack) {
     this.name = name;
     this.position = { file: source.path, line: lineOfFunction(source, code), column: 1 };
-    this.function = define(name, ['any...'], 'any', (context, ...args) =>
-      this.call(context, undefined, args.map(toPlain)),
-    );
+    this.function = {
+      ...define(name, ['any...'], 'any', (context, ...args) =>
+        this.#call(context, undefined, args.map(toPlain)),
+      ),
+      callPlain: (context, self, args) => this.#call(context, self, args),
+    };
     this.#code = code;
     this.#source = source;
     this.#stack = stack;
@@ -36,7 +39,7 @@ export class Helper {
    * `self` and `args` are plain data.
    * @throws {FunctionError} With the file and the line, if the helper throws or returns something other than data.
    */
-  call(context: FunctionContext, self: unknown, args: unknown[]): Value {
+  #call(context: FunctionContext, self: unknown, args: unknown[]): Value {
     this.#stack.push(this);
     try {
       return fromPlain(context, this.#code.apply(self, args));

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { goReferences } from '../../../../src/render/preview/go-references.js';
 import { handlebarsReferences } from '../../../../src/render/preview/handlebars-references.js';
-import { checkReference } from '../../../../src/render/preview/references.js';
+import { checkKeyPath, checkReference } from '../../../../src/render/preview/references.js';
 
 describe('literal keys of a template', () => {
   it('.tmpl: as an argument of a function, or piped into it, at any depth', () => {
@@ -42,6 +42,13 @@ describe('a literal key', () => {
   const restricted = { name: 'r', prefix: '/p', subtrees: ['/p/app', '/p/sites/main'] };
   const check = (name: string, key: string, resource = restricted) =>
     checkReference({ name, key, line: 1, column: 1 }, resource);
+
+  it('that a name in Handlebars stands for must be visible, or a directory above what is', () => {
+    const problems = (key: string) =>
+      checkKeyPath({ file: 'a.hbs', line: 1, column: 1, text: 'x', key }, restricted);
+    expect(['/app/x', '/sites'].flatMap(problems)).toEqual([]);
+    expect(problems('/site')[0]?.message).toContain("x can't match any key: /p/site lies outside");
+  });
 
   it('with braces in it is a warning', () => {
     expect(check('gets', '/app/{{.}}/*')?.message).toContain('write (printf "/app/%s/*" .)');

@@ -1,7 +1,7 @@
 import { posix } from 'node:path';
-import { messageOf, systemCode } from '../../../../lib/index.js';
 import { FunctionError } from '../../function.js';
 import type { TemplateDisk } from '../../types.js';
+import { listDirectory } from '../files.js';
 import { allNodes } from './parse/nodes.js';
 import { ParseError, type Syntax, type TemplateSource } from './parse/token-stream.js';
 import { Program } from './program.js';
@@ -100,16 +100,6 @@ export class IncludeLibrary {
       paths.push(fullPath);
     }
     return paths;
-  }
-}
-
-/** Returns undefined if the path isn't a directory. */
-async function listDirectory(disk: TemplateDisk, path: string): Promise<readonly string[] | undefined> {
-  try {
-    return await disk.list(path);
-  } catch (error) {
-    if (systemCode(error) === 'ENOTDIR' || systemCode(error) === 'ENOENT') return undefined;
-    throw new Error(`${path} can't be read: ${messageOf(error)}`, { cause: error });
   }
 }
 

@@ -1,12 +1,22 @@
+import { systemCode } from '../../../../lib/index.js';
+import type { TemplateFunction } from '../../function.js';
+import { functions as builtInFunctions } from '../../functions/registry.js';
 import type { CompileOptions, TemplateEngine } from '../../template-engine.js';
 import type { Template, TemplateDisk } from '../../types.js';
-import { MAX_FILES, readTemplateFile } from '../files.js';
-import { LocationTable, type PartialReference, type SourceLocation, templateError } from './locations.js';
-import { parseHandlebars } from './parse.js';
-import { makeStrict } from './strict.js';
-import { handlebarsTemplate } from './template.js';
+import { listDirectory, MAX_FILES, readTemplateFile } from '../files.js';
+import { type SourceLocation, templateError } from './locations.js';
+import { Handlebars, parseHandlebars } from './parse.js';
+import { HandlebarsRun, type Program, SITE_HELPER } from './run.js';
+import { Findings, type PartialReference, Sites } from './sites.js';
+import { addChecks } from './statements.js';
 
-/** The engine for `.hbs` files: Handlebars, but unknown names and mismatched types are errors (strict.ts). */
+/** Maximum number of files and directories that are searched for the partials that a computed name can mean. */
+const MAX_DIRECTORY_ENTRIES = 1000;
+
+/**
+ * The engine for `.hbs` files: Handlebars with the keys as data (directory.ts). It doesn't escape HTML, and a value
+ * that is missing or ambiguous is an error. statements.ts and expressions.ts add the checks, and run.ts renders.
+ */
 export class HandlebarsEngine implements TemplateEngine {
   readonly extension = '.hbs';
   readonly #disk: TemplateDisk;
@@ -15,46 +25,120 @@ export class HandlebarsEngine implements TemplateEngine {
     this.#disk = disk;
   }
 
-  async compile(
+  compile(
     path: string,
     directory: string,
-    { isPartial = false }: CompileOptions = {},
+    { isPartial = false, functions = builtInFunctions }: CompileOptions = {},
   ): Promise<Template> {
-    const locations = new LocationTable();
-    const rootType = isPartial ? 'unknown' : 'root';
-    const main = makeStrict(
-      parseHandlebars(await this.#read(path, undefined), path),
-      path,
-      locations,
-      rootType,
-    );
-    const files = [path];
-    const partials = new Map<string, hbs.AST.Program>();
-    const queue: PartialReference[] = [...main.references];
-    for (let reference = queue.shift(); reference !== undefined; reference = queue.shift()) {
-      const { name, location } = reference;
-      if (partials.has(name)) continue;
-      if (partials.size >= MAX_FILES)
-        throw templateError(location, `the template includes more than ${MAX_FILES} files`);
-      const file = `${directory}/${name}.hbs`;
-      const partial = makeStrict(
-        parseHandlebars(await this.#read(file, location), file),
-        file,
-        locations,
-        'unknown',
-      );
-      partials.set(name, partial.program);
-      files.push(file);
-      queue.push(...partial.references);
-    }
-    return handlebarsTemplate(files, main.program, partials, locations);
+    return new Compilation(this.#disk, directory, functions).template(path, isPartial);
+  }
+}
+
+/** Compiles a template and its partials. */
+class Compilation {
+  readonly #disk: TemplateDisk;
+  readonly #directory: string;
+  readonly #functions: ReadonlyMap<string, TemplateFunction>;
+  readonly #findings = new Findings();
+  readonly #partials = new Map<string, Program>();
+  readonly #files = new Set<string>();
+
+  constructor(disk: TemplateDisk, directory: string, functions: ReadonlyMap<string, TemplateFunction>) {
+    this.#disk = disk;
+    this.#directory = directory;
+    this.#functions = functions;
   }
 
-  /** `includedAt` is the position that includes this file; undefined for the main file. */
-  #read(path: string, includedAt: SourceLocation | undefined): Promise<string> {
-    const location = includedAt ?? { file: path, line: 1, column: 1, text: '' };
-    return readTemplateFile(this.#disk, path, (reason, cause) =>
+  async template(path: string, isPartial: boolean): Promise<Template> {
+    const { sites, references, inlinePartials, keyPaths } = this.#findings;
+    const start = { file: path, line: 1, column: 1, text: '' };
+    const main = await this.#file(path, start, isPartial);
+    const missing: { reference: PartialReference; error: unknown }[] = [];
+    // The list grows while the files are compiled.
+    for (const reference of references) {
+      await this.#addPartial(reference).catch((error: unknown) => {
+        if (fileOf(reference.name) !== undefined && !isMissingFile(error)) throw error;
+        missing.push({ reference, error });
+      });
+    }
+    for (const { reference, error } of missing) {
+      // A layout can use an inline partial that the including file defines.
+      if (inlinePartials.has(reference.name)) continue;
+      const file = fileOf(reference.name);
+      if (file === undefined || !(reference.hasFallback || isPartial)) throw error;
+      if (reference.hasFallback) this.#files.add(`${this.#directory}/${file}`);
+    }
+    const namedFiles = [...this.#files];
+    const namedPaths = [...keyPaths];
+    const { dynamicPartial } = this.#findings;
+    if (dynamicPartial !== undefined) await this.#addDirectory(dynamicPartial);
+    const compiled = { start, main, partials: this.#partials, sites };
+    return {
+      files: [...this.#files],
+      namedFiles,
+      keyPaths: namedPaths,
+      render: (context) => new HandlebarsRun(context, compiled).render(),
+    };
+  }
+
+  async #addPartial({ name, location }: Pick<PartialReference, 'name' | 'location'>): Promise<void> {
+    if (this.#partials.has(name)) return;
+    const file = fileOf(name);
+    if (file === undefined)
+      throw templateError(location, `${JSON.stringify(name)} is not a path under the templates directory`);
+    if (this.#partials.size >= MAX_FILES)
+      throw templateError(location, `the template includes more than ${MAX_FILES} files`);
+    this.#partials.set(name, await this.#file(`${this.#directory}/${file}`, location, true));
+  }
+
+  /** Adds every `.hbs` file as a partial. An error in one of them only fails a render that uses it. */
+  async #addDirectory(location: SourceLocation): Promise<void> {
+    const paths = [this.#directory];
+    for (const path of paths) {
+      const names = await listDirectory(this.#disk, path);
+      if (names !== undefined || path.endsWith('.hbs')) this.#files.add(path);
+      paths.push(...(names ?? []).filter((name) => !name.startsWith('.')).map((name) => `${path}/${name}`));
+      if (paths.length > MAX_DIRECTORY_ENTRIES) {
+        const reason = `${this.#directory} has more than ${MAX_DIRECTORY_ENTRIES} files`;
+        throw templateError(location, `the name of this partial can't be computed, because ${reason}`);
+      }
+      if (names !== undefined || !path.endsWith('.hbs')) continue;
+      const name = path.slice(this.#directory.length + 1, -'.hbs'.length);
+      await this.#addPartial({ name, location }).catch((error: unknown) => {
+        this.#partials.set(name, () => {
+          throw error;
+        });
+      });
+    }
+    // A file may name another one with its extension.
+    for (const { name } of this.#findings.references) {
+      const program = this.#partials.get(name.replace(/\.hbs$/, ''));
+      if (program !== undefined) this.#partials.set(name, program);
+    }
+  }
+
+  /** `location` is where an error in reading the file is reported. */
+  async #file(path: string, location: SourceLocation, isPartial: boolean): Promise<Program> {
+    const source = await readTemplateFile(this.#disk, path, (reason, cause) =>
       templateError(location, `${path} ${reason}`, cause),
     );
+    this.#files.add(path);
+    const sites = new Sites(path, this.#findings);
+    const program = addChecks(parseHandlebars(source, path), sites, this.#functions, isPartial);
+    return Handlebars.compile(program, {
+      noEscape: true,
+      knownHelpersOnly: true,
+      knownHelpers: { [SITE_HELPER]: true },
+    });
   }
+}
+
+/** Returns a partial's path below the templates directory; undefined if its name would lead out of that. */
+function fileOf(name: string): string | undefined {
+  if (name.split('/').some((segment) => /^\.*$|[\0\\]/.test(segment))) return undefined;
+  return name.endsWith('.hbs') ? name : `${name}.hbs`;
+}
+
+function isMissingFile(error: unknown): boolean {
+  return error instanceof Error && systemCode(error.cause) === 'ENOENT';
 }

@@ -70,9 +70,13 @@ function describeSyntaxError(message: string, source: string, line: number, colu
     const open = findUnclosedBlock(source);
     return open === undefined ? 'the file ends inside {{ }}' : `the file ends before {{/${open}}}`;
   }
-  if (token === 'OPEN_ENDBLOCK') return 'this closes a block that was not opened';
+  if (token === 'OPEN_ENDBLOCK') {
+    const key = /^\{\{\/([\w-]+\/[\w/-]+)\}\}/.exec(rest)?.[1];
+    return `this closes a block that was not opened${key ? `: for a key write {{${key.replaceAll('/', '.')}}}` : ''}`;
+  }
   if (token === 'INVERSE' || token === 'OPEN_INVERSE_CHAIN')
     return '{{else}} without a block that could have one';
+  if (/\w\.$/.test(before) && /^\d/.test(rest)) return 'put a number in brackets, as in list.[0]';
   if (/^(\.|\$?\w+\s*:?=)/.test(rest) || /\{\{-?\s*(range|end|define|template)\b/.test(before)) {
     return 'this looks like a Go template: give it the extension .tmpl';
   }
@@ -129,7 +133,7 @@ function findExcessiveNesting(source: string): number | undefined {
   return undefined;
 }
 
-/** Far above the nesting limit that `makeStrict` enforces, because this scan can misinterpret the source. */
+/** Far above the nesting limit that `addChecks` enforces, because this scan can misinterpret the source. */
 const MAX_DEPTH = 400;
 
 /**

@@ -1,37 +1,167 @@
+import { assert, ConfetdError, messageOf } from '../../../../lib/index.js';
+import { truncatedList } from '../../../../lib/text/index.js';
 import { FunctionError } from '../../function.js';
+import { MissingLookups } from '../../lookups.js';
 import { RenderRun } from '../../render-run.js';
-import type { RenderContext } from '../../types.js';
+import type { RenderContext, RenderResult } from '../../types.js';
 import type { Value } from '../../values.js';
+import type { Data } from './data.js';
+import { Directory } from './directory.js';
+import { describeLocation, type SourceLocation, templateError } from './locations.js';
+import { Handlebars } from './parse.js';
 
 /** Maximum nesting of partials, which may be recursive if their data allows it. */
 const MAX_PARTIAL_DEPTH = 32;
+/** Maximum number of calls of partials that an error names. */
+const MAX_NAMED_CALLS = 3;
 
-/** Renders a partial of the template. */
-type Include = (name: string, data: Value) => string;
+/** The only helper besides Handlebars' own. `{{# N …}}` evaluates site number N; no template can spell this. */
+export const SITE_HELPER = '#';
 
-/** The state of one render of a Handlebars template. */
+/**
+ * The context that Handlebars passes around. It wraps the data, because Handlebars compares contexts with `!=` to count
+ * the levels of `../`: it would skip a level if an item equals that of the enclosing loop.
+ */
+export class Scope {
+  readonly data: Data;
+  /** That of the enclosing block, for messages. */
+  readonly outer: Scope | undefined;
+
+  constructor(data: Data, outer?: Scope) {
+    this.data = data;
+    this.outer = outer;
+  }
+}
+
+/** A compiled file, or a part of a block. */
+export type Program = (scope: Scope, options?: RuntimeOptions) => string;
+
+/** What Handlebars passes to a helper. Only a block has `fn` and `inverse`. */
+export interface Options {
+  readonly hash: Readonly<Record<string, Data>>;
+  readonly data: object;
+  readonly fn: Program;
+  readonly inverse: Program;
+}
+
+/** Computes the result of a site from the arguments that Handlebars has evaluated. */
+export type Evaluate<Result = Data> = (run: HandlebarsRun, args: Data[], options: Options) => Result;
+
+/** A place in a template at which a name is resolved, a function is called, or a block or partial begins. */
+export interface Site {
+  readonly location: SourceLocation;
+  readonly evaluate: Evaluate<Data | Scope>;
+}
+
+export interface CompiledTemplate {
+  readonly start: SourceLocation;
+  readonly main: Program;
+  /** The files that it includes, by the names that it uses for them. */
+  readonly partials: ReadonlyMap<string, Program>;
+  readonly sites: readonly Site[];
+}
+
+/** The state of one render of a Handlebars template. An error leaves it as it was, so it tells where that happened. */
 export class HandlebarsRun extends RenderRun {
   readonly language = 'handlebars';
-  readonly include: Include;
-  #partialDepth = 0;
+  /** The context of the current site. */
+  scope: Scope;
+  /** The function that is running, or ''. */
+  callee = '';
+  #location: SourceLocation;
+  /** Where the partials that are running were called, outermost first. */
+  readonly #calls: SourceLocation[] = [];
+  readonly #root: Scope;
+  readonly #main: Program;
+  readonly #partials: Record<string, Program> = Object.create(null);
+  readonly #options: RuntimeOptions;
 
-  constructor(context: RenderContext, include: Include) {
+  constructor(context: RenderContext, { start, main, partials, sites }: CompiledTemplate) {
     super(context);
-    this.include = include;
+    this.#root = new Scope(new Directory(context.keys, ''));
+    this.scope = this.#root;
+    this.#location = start;
+    this.#main = main;
+    for (const [name, program] of partials) this.#partials[name] = this.#asPartial(program);
+    // Handlebars only uses a helper's `call`. It would wrap a real function, which slows every call down.
+    const helper = {
+      call: (scope: Scope, id: number, ...args: unknown[]): Data | Scope => {
+        const site = sites[id];
+        assert(site !== undefined, 'the template refers to an unknown site');
+        this.scope = scope;
+        this.callee = '';
+        this.#location = site.location;
+        const options = args.pop() as Options;
+        return site.evaluate(this, args as Data[], options);
+      },
+    };
+    const { keys, src, dest, item } = context;
+    const variables = { revision: keys.revision, src, dest, item: item?.key, name: item?.name };
+    this.#options = {
+      data: { ...variables, root: this.#root.data, nl: '\n', tab: '\t' },
+      partials: this.#partials,
+      helpers: { [SITE_HELPER]: helper as unknown as () => unknown },
+      decorators: {
+        inline: (program: Program, props: object, container: object, options: Options): unknown =>
+          Handlebars.decorators.inline?.(program, props, container, {
+            ...options,
+            fn: this.#asPartial(options.fn),
+          }),
+      },
+    };
   }
 
-  enterPartial(): void {
-    this.checkLimits();
-    if (this.#partialDepth >= MAX_PARTIAL_DEPTH)
-      this.abort(`more than ${MAX_PARTIAL_DEPTH} nested partials: do they include themselves?`);
-    this.#partialDepth++;
+  get isInPartial(): boolean {
+    return this.#calls.length > 0;
   }
 
-  leavePartial(): void {
-    this.#partialDepth--;
+  render(): RenderResult {
+    return this.complete(
+      () => this.#main(this.#root, this.#options),
+      (error) => this.withPosition(error),
+    );
+  }
+
+  include(name: string, data: Value): string {
+    const partial = this.#partials[name];
+    if (partial === undefined) throw new FunctionError(`there is no ${name}`);
+    return this.nested(partial, data === undefined ? this.#root : new Scope(data), this.#options);
+  }
+
+  /** Renders a partial or a part of a block, and then continues at the current site. */
+  nested(program: Program, scope: Scope, options?: RuntimeOptions): string {
+    const { scope: outer, callee } = this;
+    const location = this.#location;
+    const text = program(scope, options);
+    this.scope = outer;
+    this.callee = callee;
+    this.#location = location;
+    return text;
+  }
+
+  /** Adds the current position to an error, unless it has one or requests a lookup. */
+  withPosition(error: unknown): Error {
+    if (error instanceof ConfetdError || error instanceof MissingLookups) return error;
+    const reason = error instanceof RangeError ? 'too deeply nested, or too large' : messageOf(error);
+    const calls = [...new Set(this.#calls.map(describeLocation))].reverse();
+    const callers = calls.length === 0 ? '' : ` (called from ${truncatedList(calls, MAX_NAMED_CALLS)})`;
+    return templateError(this.#location, `${this.callee && `${this.callee}: `}${reason}${callers}`, error);
   }
 
   protected abort(message: string): never {
     throw new FunctionError(message);
+  }
+
+  #asPartial(program: Program): Program {
+    return (scope, options) => {
+      this.checkLimits();
+      if (this.#calls.length >= MAX_PARTIAL_DEPTH)
+        this.abort(`more than ${MAX_PARTIAL_DEPTH} nested partials: do they include themselves?`);
+      this.#calls.push(this.#location);
+      const text = this.nested(program, scope, options);
+      this.#calls.pop();
+      this.reserve(text.length);
+      return text;
+    };
   }
 }

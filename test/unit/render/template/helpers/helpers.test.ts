@@ -46,7 +46,7 @@ async function outcome(name: string, deadlineMs = LONG_MS): Promise<string> {
   }
 }
 
-describe.each(['t.tmpl'])('in %s', (name) => {
+describe.each(['t.tmpl', 't.hbs'])('in %s', (name) => {
   const run = (code: string, text = '{{f 1}}', deadlineMs?: number): Promise<string> => {
     put('helpers/h.js', code);
     put(`templates/${name}`, text);
@@ -169,4 +169,36 @@ it('validate reports an unused broken helper, and destinations that would be loa
     { message: expect.stringContaining('inside the linked helper') },
     { file: join(confdir, 'helpers/h.js'), line: 2, message: expect.stringMatching(/^SyntaxError/) },
   ]);
+});
+
+describe('as in the guide of Handlebars', () => {
+  const code = `
+    exports.keysOf = (data) => Array.isArray(data) + Object.keys(data).join();
+    exports.size = function () { return this.cache.megabytes; };
+    exports.wrap = (text, { hash }) => hash.left + text + hash.right.a;
+    exports.bold = function (options) { return '*' + options.fn(this) + '*'; };
+    exports.times = (n, { fn, inverse }) =>
+      n === 0 ? inverse() : [...Array(n).keys()].map((index) => fn({ n }, { data: { index }, blockParams: [-index] })).join();
+    exports.never = () => undefined;
+    exports.swallow = function ({ fn }) { try { return fn(this); } catch { return 'wrong'; } };`;
+
+  it.each([
+    ['{{keysOf s}} {{size}}', 'falsea,b 200'],
+    ['{{wrap s.a left="<" right=s}}', '<11'],
+    ['{{#each s}}{{#bold}}{{this}}{{@key}}{{../s.b}}{{/bold}}{{/each}}', '*1a2**2b2*'],
+    [
+      '{{#times 2 as |m|}}{{n}}{{@index}}{{m}}{{../s.a}}{{/times}} {{#times 0}}{{else}}{{s.b}}{{/times}}',
+      '2001,21-11 2',
+    ],
+    ['{{{{bold}}}}{{x}}{{{{/bold}}}}{{#never}}x{{/never}}', '*{{x}}*'],
+    ['{{#swallow}}\n{{s.c}}{{/swallow}}', expect.stringMatching(/^templates\/t\.hbs:2:3: s\.c is absent/)],
+    [
+      '{{#with (dict "size" 1)}}{{size}}{{/with}}',
+      expect.stringContaining('size is both a field and a function'),
+    ],
+  ])('%s', async (text, expected) => {
+    put('helpers/h.js', code);
+    put('templates/t.hbs', text);
+    expect(await outcome('t.hbs')).toEqual(expected);
+  });
 });

@@ -13,15 +13,19 @@ describe('a field with the name of a function', () => {
     );
   });
 
-  test('does not hide the function, and does not open a block', async () => {
+  test('does not hide the function, and opens a section', async () => {
     expect(await render('{{#with (dict "base" "/a/b")}}{{base base}}{{/with}}')).toBe('b');
-    expect(await compileError('{{#with (dict "exists" true)}}{{#exists}}x{{/exists}}{{/with}}')).toContain(
-      'unknown block exists: for a value write',
-    );
+    expect(
+      await render(
+        '{{#with (dict "exists" true "list" (list 1))}}{{#exists}}x{{/exists}}{{#each list}}{{.}}{{/each}}{{/with}}',
+      ),
+    ).toBe('x1');
   });
 
-  test('never replaces a function that needs no arguments', async () => {
-    expect(await render('{{#with (dict "timestamp" "x")}}{{timestamp}}{{/with}}')).toMatch(/^2015-/);
+  test('is ambiguous if the function needs none', async () => {
+    const inside = (body: string): string => `{{#with (dict "timestamp" "x")}}${body}{{/with}}`;
+    expect(await renderError(inside('{{timestamp}}'))).toContain('timestamp is both a field and a function');
+    expect(await render(inside('{{this.timestamp}} {{print (timestamp)}}'))).toMatch(/^x 2015-/);
   });
 
   test('hostname is that of the URL inside its block', async () => {
@@ -44,9 +48,9 @@ test.each([
   ['{{concat "a" "b"}}', 'to join texts write (print …)'],
   ['{{#gets "/s/{{svc}}/*"}}{{/gets}}', 'not replaced inside quotes: write (printf "/s/%s/*" svc)'],
   ['{{getv "/1%/{{ base key }}/{{@name}}"}}', 'write (printf "/1%%/%s/%s" (base key) @name)'],
-  ['{{#gets "/*"}}{{#each (ls key)}}{{key}}{{/each}}{{/gets}}', 'enclosing pair write ../key'],
+  ['{{#gets "/*"}}{{#each (ls key)}}{{key}}{{/each}}{{/gets}}', 'enclosing block write ../key'],
 ])('%s leads to its fix', async (source, advice) => {
-  expect(await compileError(source)).toContain(advice);
+  expect(await renderError(source)).toContain(advice);
 });
 
 test('key inside the block of a map is its field; if it has none, the error leads to the pair', async () => {
@@ -55,6 +59,6 @@ test('key inside the block of a map is its field; if it has none, the error lead
   expect(await render(nested('{{value}} {{base ../key}}'), setup)).toBe('v a');
   for (const body of ['{{base key}}', '{{#if true}}{{key}}{{/if}}'])
     expect(await renderError(nested(body), setup)).toContain(
-      'is absent: for that of the enclosing pair write ../key',
+      'is absent: for that of the enclosing block write ../key',
     );
 });

@@ -30,9 +30,7 @@ describe('partials', () => {
       'a=1 b=2 ',
     );
     expect(await render('{{> named name="x" value=5}}', { files })).toBe('x=5');
-    expect(await renderError('{{#each (ls "/s")}}{{> named name="x"}}{{/each}}', { files, keys })).toContain(
-      'need a map or a pair',
-    );
+    expect(await render('{{> named name=s.a}}', { files, keys: { ...keys, '/value': 'v' } })).toBe('1=v');
   });
 
   test('are indented like the line that includes them', async () => {
@@ -58,26 +56,54 @@ describe('partials', () => {
     );
   });
 
+  test('an error names the call, and the field that was probably meant', async () => {
+    expect(await renderError('{{> named name=1 value=2}}\n{{> named name=1 vlaue=2}}', { files })).toMatch(
+      /^templates\/named\.hbs:1:12: value is absent.* \(did you mean vlaue\?\) \(called from t\.hbs:2:5\)$/,
+    );
+  });
+
+  test('can be inline, have a block, and be the layout of inline ones', async () => {
+    const layout = { 'layout.hbs': '<{{> head}}|{{> @partial-block}}>' };
+    const source =
+      '{{#each s}}{{#> layout}}{{#*inline "head"}}{{.}}{{/inline}}{{../s.b}}{{/layout}}{{/each}}';
+    expect(await render(source, { files: layout, keys })).toBe('<1|2><2|2>');
+    expect(await renderError('{{#*inline "a"}}{{> a}}{{/inline}}{{> a}}')).toMatch(
+      /^t\.hbs:1:21: more than 32/,
+    );
+  });
+
+  test('can ask whether they have a block', async () => {
+    const optional = { 'p.hbs': '{{#if @partial-block}}{{> @partial-block}}{{else}}-{{/if}}' };
+    expect(await render('{{#> p}}{{s.a}}{{/p}}{{> p}}', { files: optional, keys })).toBe('1-');
+  });
+
+  test('a block is used if its partial is missing, which is watched', async () => {
+    const template = await compile('{{#> none}}x{{/none}}');
+    expect(template.render(renderContext({})).text).toBe('x');
+    expect(template.files).toEqual(['t.hbs', 'templates/none.hbs']);
+  });
+
+  test('a computed name finds the files of the directory, and only those', async () => {
+    const outcome = (name: string) =>
+      ['{{> (lookup . "p") (get "/p")}}', { files, keys: { '/p': name } }] as const;
+    expect(await render(...outcome('dir/inner'))).toBe('[server dir/inner; # p]');
+    expect(await renderError(...outcome('bad'))).toContain('templates/bad.hbs:2:4: unknown function gest');
+    for (const name of ['../t', 'constructor', '{{x}}'])
+      expect(await renderError(...outcome(name))).toMatch(/^t\.hbs:1:5: .*could not be found/);
+  });
+
   test('a missing partial is reported where it is included', async () => {
     expect(await compileError('a\n{{> dir/none}}', { files })).toContain(
       "t.hbs:2:5: templates/dir/none.hbs can't be read: there is no such file",
     );
   });
 
-  test.each([
-    '../x',
-    './x',
-    '"../x"',
-    '"/etc/x"',
-    '"a/../../x"',
-    '"a//b"',
-    '"a b"',
-    '".."',
-    '12',
-    '"x\\u0000"',
-  ])('{{> %s}} does not leave the directory', async (name) => {
-    expect(await compileError(`{{> ${name}}}`, { files })).toMatch(/under the templates directory/);
-  });
+  test.each(['../x', './x', '"../x"', '"/etc/x"', '"a/../../x"', '"a//b"', '".."', '"x\\u0000"'])(
+    '{{> %s}} does not leave the directory',
+    async (name) => {
+      expect(await compileError(`{{> ${name}}}`, { files })).toMatch(/under the templates directory/);
+    },
+  );
 
   test('recursion is bounded, and works within the bound', async () => {
     expect(await renderError('{{> loop}}', { files })).toContain('more than 32 nested partials');
@@ -97,10 +123,10 @@ describe('partials', () => {
     expect(template.render(renderContext({ keys })).text).toBe('server 1; # a');
   });
 
-  test('@index of a loop in another file is not known', async () => {
-    expect(
-      await compileError('{{#each (ls "/")}}{{> p}}{{/each}}', { files: { 'p.hbs': '{{@index}}' } }),
-    ).toContain('in the same file');
+  test('see the variables of the enclosing loop', async () => {
+    expect(await render('{{#each s}}{{> p}}{{/each}}', { files: { 'p.hbs': '{{@index}}' }, keys })).toBe(
+      '01',
+    );
   });
 });
 

@@ -18,32 +18,30 @@ describe('names', () => {
     ['{{gest "/x"}}', 't.hbs:1:3: unknown function gest (did you mean get?)'],
     ['{{gtev "/x"}}', 't.hbs:1:3: unknown function gtev (did you mean getv?)'],
     ['{{executeTemplate "a"}}', 'executeTemplate runs what a Go template defines'],
-    ['{{nothing}}', 't.hbs:1:3: unknown name nothing'],
     ['a\n {{ #gest "/x"}}{{/gest}}', 't.hbs:2:'],
     [
       '{{#with (get "/number")}}{{vlaue}}{{/with}}',
-      'a pair has .key and .value, and no .vlaue (did you mean value?)',
+      'a pair has no field vlaue: it has key, value (did you mean value?)',
     ],
-    ['{{#gets "/x/*"}}{{this.name}}{{/gets}}', 'a pair has .key and .value, and no .name'],
+    ['{{#gets "/x/*"}}{{this.name}}{{/gets}}', 'a pair has no field name'],
     ['{{#each (ls "/") as |name|}}{{name.key}}{{/each}}', 'text has no field key'],
-    ['{{valueOf}}', 'unknown name valueOf'],
-    ['{{constructor}}', 'unknown name constructor'],
-    ['{{#gets "/x/*"}}{{valueOf}}{{/gets}}', 'no .valueOf'],
-    ['{{#gets "/x/*"}}{{this.__proto__}}{{/gets}}', 'no .__proto__'],
-    ['{{lookup this "x"}}', 'write (index map key)'],
-    ['{{log "x"}}', 'unknown function log'],
+    ['{{#gets "/x/*"}}{{valueOf}}{{/gets}}', 'no field valueOf'],
+    ['{{#gets "/x/*"}}{{this.__proto__}}{{/gets}}', 'no field __proto__'],
     ['{{helperMissing "x"}}', 'unknown function helperMissing'],
-    ['{{#blockHelperMissing "x"}}{{/blockHelperMissing}}', 'unknown block blockHelperMissing'],
+    ['{{#blockHelperMissing "x"}}{{/blockHelperMissing}}', 'unknown function blockHelperMissing'],
+    ['{{#helperMissing}}{{/helperMissing}}', "helperMissing can't be called"],
     ['{{getv /number}}', 'put the key in quotes, as in {{getv "/number"}}'],
     ['{{range x}}', '.tmpl'],
-    ['{{end}}', '.tmpl'],
     ['{{.Key}}', '.tmpl'],
     ['{{if true}}', 'if is a block'],
     ['{{add (if true) 1}}', 'ternary'],
-    ['{{this}}', 'a template starts without data'],
     ['{{../x}}', 'leaves the template'],
   ])('%s is rejected at compile time', async (source, message) => {
     expect(await compileError(source)).toContain(message);
+  });
+
+  test.each(['nothing', 'valueOf', 'constructor', 'end'])('%s is a missing key', async (name) => {
+    expect(await renderError(`{{${name}}}`)).toContain(`t.hbs:1:3: ${name} is absent: key does not exist`);
   });
 
   test('a bare name is a block parameter, then a function, then a field', async () => {
@@ -53,15 +51,12 @@ describe('names', () => {
       await render('{{#each (ls "/") as |base|}}{{base}} {{/each}}', { keys: { '/a': '1', '/b': '2' } }),
     ).toBe('a b ');
     expect(await render('{{#each (list (dict "size" 3))}}{{size}}{{/each}}')).toBe('3');
-    expect(await compileError(`{{#each (ls "/")}}{{base}}{{/each}}`)).toContain(
-      'base takes 1 argument, not 0; for a field of that name write {{this.base}}',
-    );
+    expect(await compileError(`{{#each (ls "/")}}{{base}}{{/each}}`)).toContain('text has no field base');
   });
 
-  test('a block parameter can not be called', async () => {
-    expect(await compileError('{{#each (ls "/") as |base|}}{{base "/x"}}{{/each}}')).toContain('rename it');
-    expect(await compileError('{{#each (ls "/") as |base|}}{{print (base "/x")}}{{/each}}')).toContain(
-      'rename it',
+  test('a call with arguments means the function, even if a block parameter has its name', async () => {
+    expect(await render('{{#each (list "/a/b") as |base|}}{{base base}}{{print (base "/x")}}{{/each}}')).toBe(
+      'bx',
     );
   });
 
@@ -74,10 +69,9 @@ describe('names', () => {
         await renderError(`{{#with (json (getv "/json")) as |j|}}{{j.${name}}}{{/with}}`, { keys }),
       ).toContain('is absent');
     }
-    expect(await renderError('{{#with (list 1) as |l|}}{{l.length}}{{/with}}')).toContain('write (len …)');
-    expect(await renderError('{{#with (fromJson "\\"x\\"") as |t|}}{{t.length}}{{/with}}')).toContain(
-      'has no field length',
-    );
+    expect(await render('{{#with (list "abc") as |l|}}{{l.length}}{{l.[0].length}}{{/with}}')).toBe('13');
+    for (const name of ['l.map', 'l.constructor', 'l.[0].constructor'])
+      expect(await renderError(`{{#with (list "abc") as |l|}}{{${name}}}{{/with}}`)).toContain('is absent');
   });
 
   test('a field named __proto__ in JSON is a field', async () => {
@@ -100,16 +94,16 @@ describe('names', () => {
 
 describe('calls', () => {
   test.each([
-    ['{{getv}}', 'getv takes 1 or 2 arguments, not 0'],
+    ['{{print (getv)}}', 'getv takes 1 or 2 arguments, not 0'],
     ['{{getv "a" "b" "c"}}', 'getv takes 1 or 2 arguments, not 3'],
     ['{{add 1}}', 'add takes 2 arguments, not 1'],
-    ['{{#gets}}{{/gets}}', 'gets takes 1 argument, not 0'],
-    ['{{and}}', 'and takes 1 argument or more, not 0'],
+    ['{{#gets}}{{/gets}}', 'gets is a function that needs arguments'],
+    ['{{print (and)}}', 'and takes 1 argument or more, not 0'],
     ['{{getv "a" default="b"}}', 'getv takes no name=value arguments'],
     ['{{toUpper 5}}', 'argument 1 of toUpper must be text, and 5 is a number'],
     ['{{toUpper (gets "/x")}}', 'argument 1 of toUpper must be text, and (gets "/x") is a list'],
     ['{{join "a" ","}}', 'argument 1 of join must be a list'],
-    ['{{getv null}}', 'null and undefined are not supported'],
+    ['{{getv null}}', 'null and undefined are absent values'],
     ['{{add 1 99999999999999999999}}', 'exceeds 2^53'],
   ])('%s is rejected at compile time', async (source, message) => {
     expect(await compileError(source)).toContain(message);
@@ -117,10 +111,10 @@ describe('calls', () => {
 
   test('an absent argument is rejected, except by the functions that accept absent values', async () => {
     const inside = (body: string): string => `{{#with (dict "a" "x") as |m|}}${body}{{/with}}`;
-    expect(await renderError(inside('{{toUpper m.b}}'))).toContain('toUpper: argument 1 is absent');
-    expect(await renderError(inside('{{eq m.b "x"}}'))).toContain('argument 1 is absent');
-    expect(await renderError(inside('{{and m.b true}}'))).toContain('argument 1 is absent');
-    expect(await renderError(inside('{{toJson m.b}}'))).toContain('argument 1 is absent');
+    expect(await renderError(inside('{{toUpper m.b}}'))).toContain('m.b is absent');
+    expect(await renderError(inside('{{eq m.b "x"}}'))).toContain('m.b is absent');
+    expect(await renderError(inside('{{and m.b true}}'))).toContain('m.b is absent');
+    expect(await renderError(inside('{{toJson m.b}}'))).toContain('m.b is absent');
     expect(await render(inside('{{default "d" m.b}}{{coalesce m.b m.c "c"}}{{empty m.b}}'))).toBe('dctrue');
     expect(
       await render(
@@ -192,9 +186,10 @@ describe('print', () => {
     expect(await render('{{getv "/x"}}', { keys: { '/x': 'a\tb é 😀' } })).toBe('a\tb é 😀');
   });
 
-  test('a literal is rejected', async () => {
-    expect(await compileError('{{"x"}}')).toContain('write its text');
-    expect(await compileError('{{5}}')).toContain('write its text');
+  test('a literal is a name', async () => {
+    expect(await render('{{"a b"}}{{5}}{{[this]}}', { keys: { '/a b': 'x', '/5': 'y', '/this': 'z' } })).toBe(
+      'xyz',
+    );
   });
 
   test('@nl and @tab print', async () => {
@@ -209,10 +204,11 @@ describe('blocks', () => {
     );
     expect(await compileError('{{#each (get "/x")}}{{/each}}')).toContain('is a pair');
     expect(await renderError('{{#each (fromJson "3")}}{{/each}}')).toContain('not the number 3');
-    expect(await renderError('{{#each (fromJson "\\"a,b\\"")}}{{/each}}')).toContain('(split …)');
-    expect(await renderError('{{#each (index (dict "a" 1) "b")}}{{else}}x{{/each}}')).toContain(
-      'an absent value',
+    expect(await renderError('{{#each (fromJson "\\"a,b\\"")}}{{/each}}')).toContain(
+      '(split …) or (fromJson …)',
     );
+    expect(await renderError('{{#each (index (dict "a" 1) "b")}}{{/each}}')).toContain('is absent');
+    expect(await render('{{#each (index (dict "a" 1) "b")}}{{else}}x{{/each}}')).toBe('x');
   });
 
   test('each loops over lists and maps', async () => {
@@ -230,8 +226,18 @@ describe('blocks', () => {
     );
   });
 
-  test('@key of a list is absent', async () => {
-    expect(await renderError('{{#each (list 1)}}{{@key}}{{/each}}')).toContain('@key is absent');
+  test('@key of a list is its index, and @../index is that of the enclosing loop', async () => {
+    expect(
+      await render('{{#each (list 1 1)}}{{#each (list 1)}}{{@key}}{{@../index}}{{/each}}{{/each}}'),
+    ).toBe('0001');
+  });
+
+  test('includeZero makes 0 true', async () => {
+    expect(await render('{{#if (fromJson "0")}}a{{/if}}{{#if 0 includeZero=true}}b{{/if}}')).toBe('b');
+  });
+
+  test('a raw block prints its content, and log prints nothing', async () => {
+    expect(await render('{{{{raw}}}}{{x}}{{{{/raw}}}}{{log "x"}}')).toBe('{{x}}');
   });
 
   test('if rejects the texts false and 0', async () => {
@@ -268,19 +274,20 @@ describe('blocks', () => {
     expect(await compileError('{{#get "/x"}}{{/get}}')).toContain('{{#with (get …)}}');
   });
 
-  test('a value does not open a block by itself', async () => {
-    expect(await compileError('{{#each (gets "/x") as |i|}}{{#i}}{{/i}}{{/each}}')).toContain(
-      'write {{#each i}}',
+  test('a value opens a section', async () => {
+    const body = '{{#a}}{{.}}{{/a}} {{#b}}{{c}}{{/b}} {{#t}}{{a.length}}{{/t}} {{^e}}none{{/e}}';
+    expect(await render(`{{#with (json '{"a":[1,2],"b":{"c":3},"t":true,"e":[]}')}}${body}{{/with}}`)).toBe(
+      '12 3 2 none',
     );
   });
 
   test('block parameters must be distinct, and no more than the block provides', async () => {
     expect(await compileError('{{#each (ls "/") as |a b c|}}{{/each}}')).toContain(
-      'each gives 2 block parameters',
+      'gives 2 block parameters',
     );
-    expect(await compileError('{{#if true as |a|}}{{/if}}')).toContain('if gives 0 block parameters');
+    expect(await compileError('{{#if true as |a|}}{{/if}}')).toContain('gives 0 block parameters');
     expect(await compileError('{{#with (get "/x") as |a b|}}{{/with}}')).toContain(
-      'with gives 1 block parameters',
+      'gives 1 block parameters',
     );
     expect(await compileError('{{#each (ls "/") as |a a|}}{{/each}}')).toContain('uses the same name twice');
     expect(await compileError('{{^each (ls "/") as |a|}}{{/each}}')).toContain('else part');
@@ -298,26 +305,19 @@ describe('blocks', () => {
   });
 });
 
-describe('unsupported features of Handlebars', () => {
+describe('decorators and variables', () => {
   test.each([
-    ['{{* x}}', 'decorators'],
-    ['{{#*inline "x"}}{{/inline}}', 'inline partials'],
-    ['{{> (lookup . "x")}}', 'not a call'],
-    ['{{> @partial-block}}', 'a partial is named by its path'],
-    ['{{#> layout}}{{/layout}}', 'partials with a block'],
-    ['{{@root.x}}', 'unknown @root'],
+    ['{{* x}}', 'the only decorator'],
     [
       '{{@foo}}',
-      'unknown @foo: there are @revision @src @dest @item @name @nl @tab @index @key @first @last',
+      'unknown @foo: there are @root @revision @src @dest @item @name @nl @tab @index @key @first @last',
     ],
-    ['{{@index}}', '@index is known inside {{#each}} only'],
-    ['{{#each (ls "/")}}{{#each (ls "/")}}{{@../index}}{{/each}}{{/each}}', 'as |item index|'],
-    ['{{@src.x}}', '@src has no fields'],
   ])('%s is rejected at compile time', async (source, message) => {
     expect(await compileError(source)).toContain(message);
   });
 
   test('the data variables', async () => {
+    for (const name of ['@index', '@src.x']) expect(await renderError(`{{${name}}}`)).toContain('is absent');
     expect(await render('{{@revision}} {{@src}} {{@dest}}')).toBe('7 t.hbs /out/t');
   });
 });

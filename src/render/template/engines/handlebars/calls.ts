@@ -1,0 +1,71 @@
+import { FunctionError, type ParamType, type TemplateFunction } from '../../function.js';
+import { toInteger } from '../../functions/numbers.js';
+import { describeValue, isAbsent, isList, isMap, type Value } from '../../values.js';
+import { type Data, fieldOf, holderOf, toValue } from './data.js';
+import { Directory } from './directory.js';
+import type { HandlebarsRun } from './run.js';
+
+export const PARAM_DESCRIPTIONS: Record<ParamType, string> = {
+  string: 'text',
+  int: 'a whole decimal number',
+  bool: 'true or false',
+  list: 'a list',
+  map: 'a map',
+  any: 'a value',
+};
+
+/** Calls a function within the limits of the render. */
+export function callFunction(run: HandlebarsRun, fn: TemplateFunction, args: readonly Data[]): Value {
+  run.callee = fn.name;
+  const values = args.map((arg, index) => convertArgument(run, fn, index, arg));
+  run.beforeCall(values);
+  const result = fn.run(run, values);
+  run.afterCall(result);
+  run.callee = '';
+  return result;
+}
+
+/**
+ * Fails if the current context has a field with the name of a function that is called without parentheses. The keys at
+ * the top level don't count, so that a new key can't break a template there.
+ */
+export function rejectAmbiguousName({ scope }: HandlebarsRun, name: string): void {
+  const holder = holderOf(scope.data, name);
+  if ((holder instanceof Directory && holder.path === '') || fieldOf(holder, name) === undefined) return;
+  const message = `${name} is both a field and a function: write this.${name} for the field, or (${name}) for the function`;
+  throw new FunctionError(message, { summary: message });
+}
+
+/** Converts an argument to its parameter's type. An integer may be decimal text, because that is what a store contains. */
+function convertArgument(run: HandlebarsRun, fn: TemplateFunction, index: number, data: Data): Value {
+  const type = fn.param(index);
+  const value = typeof data === 'string' ? data : toValue(data, () => run.tick(), type);
+  if (isAbsent(value)) {
+    if (fn.acceptsAbsent) return value;
+    throw new FunctionError(`argument ${index + 1} is absent`);
+  }
+  const converted = type === 'int' ? toInteger(value) : value;
+  if (converted !== undefined && hasType(converted, type)) return converted;
+  const hint =
+    (type === 'bool' && typeof value === 'string' && ': write (parseBool …)') ||
+    (type === 'list' && isMap(value) && ': write (values …) or (keys …)');
+  throw new FunctionError(
+    `argument ${index + 1} must be ${PARAM_DESCRIPTIONS[type]}, and is ${describeValue(value)}${hint || ''}`,
+  );
+}
+
+function hasType(value: Value, type: ParamType): boolean {
+  switch (type) {
+    case 'string':
+      return typeof value === 'string';
+    case 'bool':
+      return typeof value === 'boolean';
+    case 'list':
+      return isList(value);
+    case 'map':
+      return isMap(value);
+    case 'int':
+    case 'any':
+      return true;
+  }
+}

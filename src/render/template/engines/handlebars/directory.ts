@@ -1,0 +1,81 @@
+import { FunctionError, type ParamType } from '../../function.js';
+import { quotedKey } from '../../skipped-keys.js';
+import type { KeyEntry, KeyView } from '../../types.js';
+import { newMap, type Value } from '../../values.js';
+
+/** The names of a list's items. */
+const INDEX = /^(0|[1-9]\d{0,14})$/;
+
+/** What a directory contains: numbers in their order first, as in a JavaScript object, and then the other names. */
+export interface Listing {
+  readonly entries: readonly KeyEntry[];
+  /** The names are 0, 1, 2 and so on, which is how a list is stored. */
+  readonly isList: boolean;
+}
+
+/** The keys below a path, as a template's data. It reads them on demand, so a file depends only on those that it uses. */
+export class Directory {
+  readonly keys: KeyView;
+  /** Without a trailing slash; '' is the root. */
+  readonly path: string;
+
+  constructor(keys: KeyView, path: string) {
+    this.keys = keys;
+    this.path = path;
+  }
+
+  /** Returns a subdirectory without reading whether it exists. */
+  child(name: string): Directory {
+    return new Directory(this.keys, `${this.path}/${name}`);
+  }
+
+  get(name: string): string | Directory | undefined {
+    // A name may come from a key's value, and must not lead into another directory.
+    if (name === '' || name.includes('/')) return undefined;
+    return this.dataOf(this.keys.entry(this.path, name));
+  }
+
+  dataOf({ key, value, isDirectory }: KeyEntry): string | Directory | undefined {
+    if (!isDirectory) return value;
+    // Consul stores a folder as a key without a value.
+    if (value === undefined || value === '') return new Directory(this.keys, key);
+    throw new FunctionError(
+      `${quotedKey(this.keys, key)} is both a value and a directory: delete one of them, or read them with getv and gets`,
+      { summary: 'a key is both a value and a directory' },
+    );
+  }
+
+  list(): Listing {
+    const all = this.keys.entries(this.path);
+    if (all.length === 0) return { entries: all, isList: false };
+    const items = new Array<KeyEntry>(all.length);
+    let count = 0;
+    for (const entry of all) {
+      const index = INDEX.test(entry.name) ? Number(entry.name) : all.length;
+      if (index >= all.length) break;
+      items[index] = entry;
+      count++;
+    }
+    if (count === all.length) return { entries: items, isList: true };
+    const numbered = all.filter(({ name }) => INDEX.test(name));
+    if (numbered.length === 0) return { entries: all, isList: false };
+    numbered.sort((a, b) => Number(a.name) - Number(b.name));
+    return { entries: numbered.concat(all.filter(({ name }) => !INDEX.test(name))), isList: false };
+  }
+
+  /**
+   * Reads all keys below the directory into lists and maps. Numbered entries can be either, as `wanted`: a list remains
+   * one after an item was deleted.
+   */
+  toValue(tick: () => void, wanted: ParamType = 'any'): Value {
+    const { entries, isList } = this.list();
+    const values = entries.map((entry) => {
+      tick();
+      const data = this.dataOf(entry);
+      return data instanceof Directory ? data.toValue(tick) : data;
+    });
+    if (wanted === 'list' ? entries.every(({ name }) => INDEX.test(name)) : isList && wanted !== 'map')
+      return values;
+    return newMap(entries.map(({ name }, index) => [name, values[index]]));
+  }
+}

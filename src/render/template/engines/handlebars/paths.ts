@@ -1,0 +1,152 @@
+import { closestMatch, printableLine, truncated, truncatedList } from '../../../../lib/text/index.js';
+import { FunctionError } from '../../function.js';
+import { quotedKey } from '../../skipped-keys.js';
+import { describeValue, isAbsent, isList } from '../../values.js';
+import { type Data, fieldNames, fieldOf, holderOf, WithArguments } from './data.js';
+import { Directory } from './directory.js';
+import type { HandlebarsRun, Scope } from './run.js';
+
+/** Whether a value may be absent, and whether a loop takes it. A list is optional if the loop has an else part. */
+export type Need = 'value' | 'optional value' | 'list' | 'optional list';
+
+export function isRequired(need: Need): boolean {
+  return need === 'value' || need === 'list';
+}
+
+/** The part of a name such as `../a.b` that follows its start, which Handlebars resolves. */
+export interface Path {
+  /** The whole name as it was written. */
+  readonly text: string;
+  readonly fields: readonly string[];
+  /** `implicit`: the context, without `this` or `..`. `named`: a block parameter or a variable. */
+  readonly start: 'implicit' | 'this' | 'named' | 'lookup';
+  readonly need: Need;
+  /** Functions, variables and block parameters that may have been meant. */
+  readonly alternatives?: () => readonly string[];
+}
+
+/** Bounds for the names that an error compares and shows. */
+const MAX_COMPARED_NAMES = 1000;
+const MAX_SHOWN_NAMES = 8;
+const MAX_NAME_LENGTH = 40;
+
+/** Follows a path from its start. Of the directories on the way, none is read unless the result is absent. */
+export function follow(run: HandlebarsRun, start: Data, path: Path): Data {
+  const { fields } = path;
+  let data = start;
+  for (let index = 0; index < fields.length; index++) {
+    const name = fields[index] ?? '';
+    const holder = holderOf(data, name);
+    const isLast = index === fields.length - 1;
+    if (!(holder instanceof Directory)) data = strictField(holder, name);
+    else if (!isLast && (index < fields.length - 2 || fields.at(-1) !== 'length')) data = holder.child(name);
+    else if (name === 'length' && isLast) data = lengthOf(holder, index === 0 ? path.start : 'named');
+    else data = holder.get(name);
+    if (data === undefined && holder instanceof Directory)
+      return missingKey(run, start, path, holder.child(name), index);
+  }
+  if ((data === undefined || data === null) && isRequired(path.need)) throw absentError(run, start, path, '');
+  return data;
+}
+
+/** `directory.length` is the number of entries. A key with that name is reached by `this.length` or `lookup`. */
+function lengthOf(directory: Directory, start: Path['start']): Data {
+  const entry = directory.get('length');
+  if (start === 'implicit' || start === 'lookup') return entry;
+  if (entry === undefined) return directory.list().entries.length;
+  if (start === 'this') return entry;
+  throw new FunctionError(
+    `.length is ambiguous, because ${quotedKey(directory.keys, `${directory.path}/length`)} exists: write (lookup … "length") for that key, or (len …) for the number of entries`,
+    { summary: '.length is ambiguous' },
+  );
+}
+
+/** Rejects a field of JSON that hasn't been parsed, which a condition would take for false. */
+function strictField(data: Data, name: string): Data {
+  const field = fieldOf(data, name);
+  if (field !== undefined || typeof data !== 'string' || !/^\s*\{\s*"/.test(data)) return field;
+  throw new FunctionError(`text has no field ${shown(name)}: parse it first, as in {{#with (json …)}}`);
+}
+
+/** Returns the result of a path whose field number `index` is the missing key `absent`, or throws. */
+function missingKey(run: HandlebarsRun, start: Data, path: Path, absent: Directory, index: number): Data {
+  const { keys } = run;
+  const key = quotedKey(keys, absent.path);
+  // A single name in a partial may be an argument that this call leaves out.
+  const mayBeArgument = run.isInPartial && path.fields.length === 1;
+  if (!mayBeArgument && path.start !== 'lookup' && !keys.canExist(absent.path)) {
+    const reason = `can't match any key: ${key} lies outside the keys of this resource`;
+    const advice = suggestion(run.scope, start, path) || ': add it to keys, or correct the name';
+    throw new FunctionError(`${path.text} ${reason}${advice}`, { summary: "it can't match any key" });
+  }
+  let below = absent.path;
+  for (const name of path.fields.slice(1, index + 1).reverse()) {
+    below = below.slice(0, -name.length - 1);
+    if (below !== '') strictField(keys.get(below)?.value, name);
+  }
+  // Guards have to know that the template has found an empty list.
+  if (path.need.endsWith('list')) absent.list();
+  if (!isRequired(path.need)) return undefined;
+  if (keys.missingKey === 'zero') return path.need === 'list' ? [] : '';
+  keys.onMissing?.(absent.path);
+  throw absentError(run, start, path, `: key does not exist: ${key}`);
+}
+
+function absentError(run: HandlebarsRun, start: Data, path: Path, reason: string): FunctionError {
+  const meant = suggestion(run.scope, start, path);
+  const forValue = meant === '' ? `: give it a default, as in (ifAbsent "…" ${path.text})` : '';
+  const remedy = path.need === 'list' ? ': add an {{else}} part if the list may be empty' : forValue;
+  const advice = (meant || existingFields(start, path)) + remedy;
+  return new FunctionError(`${path.text} is absent${reason}${advice}`, {
+    summary: reason === '' ? 'it is absent' : 'key does not exist',
+  });
+}
+
+/** Returns the field of an enclosing block or the similar name that was probably meant, or ''. */
+function suggestion(scope: Scope, start: Data, path: Path): string {
+  const { data, name, index } = firstAbsent(start, path.fields);
+  const isBare = index === 0 && path.start === 'implicit';
+  let up = '../';
+  for (let outer = isBare ? scope.outer : undefined; outer !== undefined; outer = outer.outer) {
+    if (fieldNames(outer.data).includes(name)) {
+      const isRoot = outer.data instanceof Directory && outer.data.path === '';
+      return `: for that of ${isRoot ? 'the top level write @root.' : `the enclosing block write ${up}`}${path.text}`;
+    }
+    up += '../';
+  }
+  const names = fieldNames(data).slice(0, MAX_COMPARED_NAMES);
+  if (name === 'length' && names.length > 0) return ': for the number of entries write (len …)';
+  const others = isBare ? (path.alternatives?.() ?? []) : [];
+  const match = others.includes(`@${name}`) ? `@${name}` : closestMatch(name, [...names, ...others]);
+  return match === undefined || match === name ? '' : ` (did you mean ${shown(match)}?)`;
+}
+
+/** Describes the value at which a path ends too early. */
+function existingFields(start: Data, { fields }: Path): string {
+  const { data, name } = firstAbsent(start, fields);
+  const names = fieldNames(data);
+  if (names.length > 0) {
+    const list = truncatedList(names.slice(0, MAX_SHOWN_NAMES).map(shown), MAX_SHOWN_NAMES, names.length);
+    return names.includes(name) ? '' : ` (there ${names.length === 1 ? 'is' : 'are'} ${list})`;
+  }
+  if (data instanceof Directory || data instanceof WithArguments || isAbsent(data)) return '';
+  return ` (${isList(data) ? `the list has ${data.length} items` : `${describeValue(data)} has no field ${shown(name)}`})`;
+}
+
+/** Returns the first field of a path that doesn't exist, and the data that lacks it. It reads no key. */
+function firstAbsent(start: Data, fields: readonly string[]): { data: Data; name: string; index: number } {
+  let data = start;
+  for (const [index, name] of fields.entries()) {
+    const holder = holderOf(data, name);
+    const isStored = holder instanceof Directory;
+    const next = isStored ? fieldNames(holder).includes(name) && holder.child(name) : fieldOf(holder, name);
+    if (next === undefined || next === false || index === fields.length - 1) return { data, name, index };
+    data = next;
+  }
+  return { data: undefined, name: '', index: -1 };
+}
+
+/** Names come from the store, so they may be long or contain control characters. */
+function shown(name: string): string {
+  return printableLine(truncated(name, MAX_NAME_LENGTH));
+}

@@ -1,0 +1,54 @@
+import { formatTime } from '../../fmt/time.js';
+import { FunctionError } from '../../function.js';
+import { quotedKey } from '../../skipped-keys.js';
+import { describeValue, Float64, isAbsent, isList, isMap, KeyValue, Time } from '../../values.js';
+import { type Data, WithArguments } from './data.js';
+import { Directory } from './directory.js';
+import type { HandlebarsRun } from './run.js';
+
+/**
+ * Characters that some parser of configuration files treats as a line break, and NUL, at which other parsers stop
+ * reading.
+ */
+const LINE_BREAK = /[\0\n\v\f\r\x85\u2028\u2029]/;
+
+/**
+ * Returns the output of `{{source}}`, which is a single line so that a value can't inject another one, or with `isRaw`
+ * that of `{{{source}}}`.
+ */
+export function print(run: HandlebarsRun, data: Data, source: string, isRaw: boolean): string {
+  const text = textOf(data, source);
+  if (!isRaw && LINE_BREAK.test(text)) {
+    throw new FunctionError(
+      `${source} contains a line break or a NUL, which {{…}} rejects: write {{{…}}} to print it unchanged`,
+    );
+  }
+  run.tick();
+  run.countOutput(text.length);
+  return text;
+}
+
+/** Converts text, a number or a boolean. `source` is the expression, for errors. */
+export function textOf(data: Data, source: string): string {
+  if (typeof data === 'string') return data;
+  if (typeof data === 'number' || typeof data === 'boolean') return String(data);
+  if (data instanceof Float64) return String(data.value);
+  if (data instanceof Time) return formatTime(data.unixMs);
+  if (data instanceof WithArguments) return textOf(data.base, source);
+  throw new FunctionError(`${source} is ${whyUnprintable(data, source)}`);
+}
+
+export const UNPRINTABLE = {
+  pair: 'a pair: print its .key or its .value',
+  list: 'a list: loop over it with {{#each …}}, or print (join … ",") or (toJson …)',
+  map: 'a map: print a field of it, or (toJson …)',
+};
+
+function whyUnprintable(data: Exclude<Data, WithArguments>, source: string): string {
+  if (data instanceof Directory)
+    return `the directory ${quotedKey(data.keys, `${data.path}/`)}: print a key in it, loop over it with {{#each …}}, or print (toJson …)`;
+  if (isAbsent(data)) return `absent: give it a default, as in (ifAbsent "…" ${source})`;
+  if (data instanceof KeyValue) return UNPRINTABLE.pair;
+  if (isList(data)) return UNPRINTABLE.list;
+  return isMap(data) ? UNPRINTABLE.map : `${describeValue(data)}: print a field of it`;
+}

@@ -1,0 +1,81 @@
+import type { KeyPath } from '../../types.js';
+import { locate, type SourceLocation, templateError } from './locations.js';
+import { type Evaluate, SITE_HELPER, type Site } from './run.js';
+
+/** What replaces a node of the syntax tree. */
+export interface Call<Result> {
+  /** The position and the source text for errors. */
+  readonly node: hbs.AST.Node;
+  readonly text: string;
+  /** What Handlebars evaluates first. */
+  readonly params: readonly hbs.AST.Expression[];
+  readonly hash?: hbs.AST.Hash | undefined;
+  readonly evaluate: Evaluate<Result>;
+  /** Set for a literal, which needs no site as an argument. */
+  readonly literal?: hbs.AST.Expression;
+}
+
+export interface PartialReference {
+  readonly name: string;
+  readonly location: SourceLocation;
+  /** It is that of a partial block, whose content is used if there is no such partial. */
+  readonly hasFallback: boolean;
+}
+
+/** What is collected from all files of a template. */
+export class Findings {
+  readonly sites: Site[] = [];
+  readonly references: PartialReference[] = [];
+  readonly inlinePartials = new Set<string>();
+  readonly keyPaths: KeyPath[] = [];
+  /** A place that computes the name of a partial. */
+  dynamicPartial: SourceLocation | undefined;
+}
+
+/** Registers the sites of one file, and creates the nodes that call them. */
+export class Sites {
+  readonly file: string;
+  readonly findings: Findings;
+
+  constructor(file: string, findings: Findings) {
+    this.file = file;
+    this.findings = findings;
+  }
+
+  /** Returns the name and the arguments for a mustache, a block or a subexpression. */
+  call({ node, text, params, hash, evaluate }: Call<ReturnType<Site['evaluate']>>): hbs.AST.SubExpression {
+    const id = this.findings.sites.push({ location: locate(this.file, node, text), evaluate }) - 1;
+    const idNode = { type: 'NumberLiteral', value: id, original: id };
+    const path = pathNode([SITE_HELPER], SITE_HELPER);
+    // Handlebars would create a copy of `loc` for every call, which costs more than the call itself.
+    const call = { type: 'SubExpression', path, params: [idNode, ...params], hash, loc: undefined };
+    return call as unknown as hbs.AST.SubExpression;
+  }
+
+  /** Returns an argument. */
+  node(call: Call<ReturnType<Site['evaluate']>>): hbs.AST.Expression {
+    return call.literal ?? this.call(call);
+  }
+
+  addPartial(node: hbs.AST.Node, name: string, hasFallback: boolean): void {
+    this.findings.references.push({ name, location: locate(this.file, node, name), hasFallback });
+  }
+
+  addInclude(name: hbs.AST.Expression): void {
+    if (name.type !== 'StringLiteral')
+      this.fail(name, 'include takes the name of its file in quotes, so that the file can be watched');
+    this.addPartial(name, (name as hbs.AST.StringLiteral).value, false);
+  }
+
+  addKey(name: hbs.AST.PathExpression, key: string): void {
+    this.findings.keyPaths.push({ ...locate(this.file, name, name.original), key });
+  }
+
+  fail(node: hbs.AST.Node, message: string): never {
+    throw templateError(locate(this.file, node), message);
+  }
+}
+
+export function pathNode(parts: string[], original: string): hbs.AST.PathExpression {
+  return { type: 'PathExpression', data: false, depth: 0, parts, original } as hbs.AST.PathExpression;
+}

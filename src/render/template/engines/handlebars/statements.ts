@@ -1,0 +1,256 @@
+import { FunctionError, type TemplateFunction } from '../../function.js';
+import { asCondition, type Block, eachBlock, section, withBlock } from './blocks.js';
+import { WithArguments } from './data.js';
+import { asPath, type Expression, Expressions, hasArguments } from './expressions.js';
+import { locate } from './locations.js';
+import { print, textOf } from './print.js';
+import { type Evaluate, Scope } from './run.js';
+import { pathNode, type Sites } from './sites.js';
+import { type Frame, type Known, ROOT, TRAITS, UNKNOWN } from './static-types.js';
+
+/**
+ * Adds strict checks to a syntax tree: every name and call becomes a call of a site, which fails instead of returning
+ * nothing. The statements stay what they are, so white space, conditions, partials, block parameters, variables and
+ * `../` are Handlebars' own work.
+ *
+ * @throws {ConfetdError} `template`, for a mistake that can be found without keys.
+ */
+export function addChecks(
+  program: hbs.AST.Program,
+  sites: Sites,
+  functions: ReadonlyMap<string, TemplateFunction>,
+  isPartial: boolean,
+): hbs.AST.Program {
+  const frame = { contexts: [isPartial ? UNKNOWN : ROOT], params: new Map(), depth: 0 };
+  return new Statements(sites, new Expressions(sites, functions)).program(program, frame);
+}
+
+/** Maximum nesting of blocks, which is safe for the call stack. */
+const MAX_DEPTH = 100;
+
+/** The block that `{{#function …}}` stands for, by the function's result type. */
+const FUNCTION_BLOCKS: Partial<Record<Known['type'], 'each' | 'if'>> = {
+  pairs: 'each',
+  strings: 'each',
+  numbers: 'each',
+  list: 'each',
+  boolean: 'if',
+  operand: 'if',
+};
+
+/** The opening of a block, and what is known inside of it. */
+interface Opening {
+  readonly call: Pick<hbs.AST.SubExpression, 'path' | 'params' | 'hash'>;
+  readonly contexts: Frame['contexts'];
+  /** The block parameters that it provides. */
+  readonly params: readonly Known[];
+}
+
+class Statements {
+  readonly #sites: Sites;
+  readonly #expressions: Expressions;
+
+  constructor(sites: Sites, expressions: Expressions) {
+    this.#sites = sites;
+    this.#expressions = expressions;
+  }
+
+  program(program: hbs.AST.Program, frame: Frame): hbs.AST.Program {
+    if (frame.depth > MAX_DEPTH) this.#sites.fail(program, `blocks are nested more than ${MAX_DEPTH} deep`);
+    return { ...program, body: program.body.map((statement) => this.#statement(statement, frame)) };
+  }
+
+  #statement(node: hbs.AST.Statement, frame: Frame): hbs.AST.Statement {
+    switch (node.type) {
+      case 'MustacheStatement':
+        return replaced(node, this.#mustache(node as hbs.AST.MustacheStatement, frame));
+      case 'BlockStatement':
+        return replaced(node, this.#block(node as hbs.AST.BlockStatement, frame));
+      case 'PartialStatement':
+      case 'PartialBlockStatement':
+        return replaced(node, this.#partial(node as hbs.AST.PartialBlockStatement, frame));
+      case 'Decorator':
+      case 'DecoratorBlock':
+        return replaced(node, this.#inlinePartial(node as hbs.AST.DecoratorBlock, frame));
+      default:
+        return node;
+    }
+  }
+
+  #mustache(node: hbs.AST.MustacheStatement, frame: Frame): object {
+    const name = asPath(node.path);
+    // Handlebars would write to standard output, which may be the rendered file, and values may be secrets.
+    if (name.original === 'log' && hasArguments(node))
+      return this.#sites.call({ node, text: 'log', params: [], evaluate: () => '' });
+    const value = this.#expressions.statement(node, frame, 'value');
+    const { text } = value;
+    const unprintable = TRAITS[value.known.type]?.unprintable;
+    if (unprintable !== undefined) this.#sites.fail(name, `${text} is ${unprintable}`);
+    const isRaw = !node.escaped || text === '@nl';
+    const evaluate: Evaluate = (run, args, options) =>
+      print(run, value.evaluate(run, args, options), text, isRaw);
+    return this.#sites.call({ ...value, evaluate });
+  }
+
+  #block(node: hbs.AST.BlockStatement, frame: Frame): object {
+    const { call, contexts, params } = this.#opening(node, frame);
+    const names = node.program?.blockParams ?? [];
+    if (names.length > params.length)
+      this.#sites.fail(node.path, `this block gives ${params.length} block parameters, not ${names.length}`);
+    if (new Set(names).size < names.length)
+      this.#sites.fail(node.path, `|${names.join(' ')}| uses the same name twice`);
+    if (node.inverse?.blockParams) this.#sites.fail(node.path, 'an else part has no block parameters');
+    const named = names.map((name, index) => [name, params[index] ?? UNKNOWN] as const);
+    const depth = frame.depth + 1;
+    const inner = { contexts, params: new Map([...frame.params, ...named]), depth };
+    return {
+      ...call,
+      program: node.program && this.program(node.program, inner),
+      inverse: node.inverse && this.program(node.inverse, { ...frame, depth }),
+    };
+  }
+
+  #opening(node: hbs.AST.BlockStatement, frame: Frame): Opening {
+    const name = asPath(node.path);
+    const block = name.original;
+    if (block === 'each' || block === 'with' || block === 'if' || block === 'unless') {
+      const [param] = node.params;
+      if (param === undefined || node.params.length > 1) {
+        const advice = `put a call in parentheses, as in {{#${block} (gets "/x/*")}}`;
+        this.#sites.fail(name, `${block} takes 1 argument, not ${node.params.length}: ${advice}`);
+      }
+      const isCondition = block === 'if' || block === 'unless';
+      for (const { key, value } of node.hash?.pairs ?? [])
+        if (!isCondition || key !== 'includeZero' || value.type !== 'BooleanLiteral')
+          this.#sites.fail(
+            node.hash,
+            `${block} takes no name=value arguments${isCondition ? ' but includeZero=true' : ''}`,
+          );
+      const need = block !== 'each' ? 'optional value' : node.inverse ? 'optional list' : 'list';
+      return this.#builtIn(block, this.#expressions.argument(param, frame, need), node, frame);
+    }
+    if (block === 'helperMissing') this.#sites.fail(name, "helperMissing can't be called");
+    const isParam = frame.params.has(block) && !hasArguments(node);
+    if (!isParam && this.#expressions.functionOf(name)?.callPlain !== undefined) {
+      const helper = this.#expressions.statement(node, frame, 'value');
+      const call = this.#withBlock((_, result) => textOf(result ?? '', helper.text), helper);
+      return { call, contexts: [UNKNOWN], params: (node.program?.blockParams ?? []).map(() => UNKNOWN) };
+    }
+    // Only a raw block, `{{{{name}}}}`, has no white space control. It prints its content.
+    if (node.openStrip.open === undefined && !hasArguments(node))
+      return this.#builtIn(
+        'if',
+        { node, text: block, known: UNKNOWN, params: [], evaluate: () => true },
+        node,
+        frame,
+      );
+    const value = this.#expressions.statement(node, frame, 'optional value');
+    if (!hasArguments(node))
+      return { call: this.#withBlock(section, value), contexts: [UNKNOWN], params: [UNKNOWN, UNKNOWN] };
+    const meant = FUNCTION_BLOCKS[value.known.type];
+    if (meant !== undefined) return this.#builtIn(meant, value, node, frame);
+    const advice = `write {{#if (${block} …)}} or {{#with (${block} …)}}`;
+    return this.#sites.fail(
+      name,
+      `${block} gives neither a list nor true or false, so it can't open a block: ${advice}`,
+    );
+  }
+
+  #builtIn(
+    block: 'each' | 'with' | 'if' | 'unless',
+    value: Expression,
+    { hash, inverse }: hbs.AST.BlockStatement,
+    frame: Frame,
+  ): Opening {
+    const { known } = value;
+    if (block === 'with')
+      return {
+        call: this.#withBlock(withBlock, value),
+        contexts: [known, ...frame.contexts],
+        params: [known],
+      };
+    if (block === 'each') {
+      const traits = TRAITS[known.type];
+      if (traits?.fits.some((type) => type === 'list' || type === 'map') === false)
+        this.#sites.fail(
+          value.node,
+          `each needs a list or a map, and ${value.text} is ${traits.description}`,
+        );
+      const item = { type: traits?.item ?? 'any' };
+      const call = this.#withBlock(eachBlock, inverse ? value : present(value));
+      return { call, contexts: [item, ...frame.contexts], params: [item, UNKNOWN] };
+    }
+    const evaluate: Evaluate = (run, args, options) => asCondition(run, value.evaluate(run, args, options));
+    const call = { path: pathNode([block], block), params: [this.#sites.call({ ...value, evaluate })], hash };
+    return { call, contexts: frame.contexts, params: [] };
+  }
+
+  #withBlock(block: Block, value: Expression): Opening['call'] {
+    const evaluate: Evaluate = (run, args, options) =>
+      block(run, value.evaluate(run, args, options), options);
+    return this.#sites.call({ ...value, evaluate });
+  }
+
+  #partial(node: hbs.AST.PartialBlockStatement, frame: Frame): object {
+    const [param, ...others] = node.params;
+    if (others.length > 0)
+      this.#sites.fail(node.name, `a partial takes 1 value at most, not ${node.params.length}`);
+    const pairs = node.hash?.pairs ?? [];
+    const values = [...(param ? [param] : []), ...pairs.map(({ value }) => value)];
+    const params = values.map((value) => this.#sites.node(this.#expressions.argument(value, frame, 'value')));
+    const evaluate: Evaluate<Scope> = ({ scope }, args) => {
+      if (args.length === 0) return scope;
+      const data = param ? args.shift() : scope.data;
+      const named = pairs.map(({ key }, index) => [key, args[index]] as const);
+      return new Scope(named.length === 0 ? data : new WithArguments(data, named));
+    };
+    return {
+      name: this.#partialName(node, frame),
+      params: [this.#sites.call({ node: node.name, text: '', params, evaluate })],
+      hash: undefined,
+      program: node.program && this.program(node.program, inOtherContext(frame)),
+    };
+  }
+
+  #partialName({ name, program }: hbs.AST.PartialBlockStatement, frame: Frame): hbs.AST.Expression {
+    if (name.type !== 'SubExpression') {
+      const { original } = asPath(name);
+      if (original !== '@partial-block') this.#sites.addPartial(name, original, program !== undefined);
+      return pathNode([original], original);
+    }
+    this.#sites.findings.dynamicPartial ??= locate(this.#sites.file, name);
+    const value = this.#expressions.argument(name, frame, 'value');
+    const evaluate: Evaluate = (run, args, options) => textOf(value.evaluate(run, args, options), value.text);
+    return this.#sites.call({ ...value, evaluate });
+  }
+
+  #inlinePartial(node: hbs.AST.DecoratorBlock, frame: Frame): object {
+    const [name, ...others] = node.params;
+    const isInline = asPath(node.path).original === 'inline' && node.program !== undefined && !node.hash;
+    if (!isInline || name?.type !== 'StringLiteral' || others.length > 0)
+      this.#sites.fail(node, 'the only decorator is {{#*inline "name"}}…{{/inline}}');
+    this.#sites.findings.inlinePartials.add((name as hbs.AST.StringLiteral).value);
+    // Handlebars would look up the wrong block parameters here, so their names mean fields, as in a file.
+    return { program: this.program(node.program, { ...inOtherContext(frame), params: new Map() }) };
+  }
+}
+
+/** Makes it an error if the list of a loop is absent. A name does that by itself, with better advice. */
+function present(list: Expression): Expression {
+  const evaluate: Evaluate = (run, args, options) => {
+    const data = list.evaluate(run, args, options);
+    if (data !== undefined && data !== null) return data;
+    throw new FunctionError(`${list.text} is absent: add an {{else}} part if the list may be missing`);
+  };
+  return { ...list, evaluate };
+}
+
+/** The frame of a program whose context is chosen elsewhere. */
+function inOtherContext({ params, depth }: Frame): Frame {
+  return { contexts: [UNKNOWN], params, depth: depth + 1 };
+}
+
+/** Returns a statement of the same type, with the same white space control, but other parts. */
+function replaced(node: hbs.AST.Statement, parts: object): hbs.AST.Statement {
+  return { ...node, loc: undefined, ...parts, type: node.type } as unknown as hbs.AST.Statement;
+}
