@@ -175,7 +175,7 @@ export class Mirror {
     const end = base.slice(0, -1) + AFTER_SLASH;
     const pairs: Pair[] = [];
     const directories: string[] = [];
-    // Stops at a subdirectory, and returns the first name after it.
+    // Stops at a subdirectory. `forRange` then returns the first name after that, although its type says otherwise.
     const visit = (key: string, pair: Pair): { break: string } | undefined => {
       const slash = key.indexOf('/', base.length);
       if (slash >= 0) {
@@ -186,7 +186,7 @@ export class Mirror {
       return undefined;
     };
     let next: string | number = base;
-    while (typeof next === 'string') next = this.#pairs.forRange<string>(next, end, false, visit);
+    while (typeof next === 'string') next = this.#pairs.forRange(next, end, false, visit);
     // Sorted again, because `a-b/x` sorts before `a/x` although `a` sorts before `a-b`.
     return { pairs, directories: directories.sort() };
   }

@@ -109,7 +109,7 @@ export function unreadNames(names: readonly string[], files: readonly PreviewFil
     const lookups = failure === undefined ? dependencies : undefined;
     if (resource.item !== undefined) unread.delete(resource.prefix + resource.item.key);
     for (const name of unread)
-      if (lookups?.isAffectedBy(name) ?? inSubtrees(resource.subtrees, name)) unread.delete(name);
+      if (lookups?.reads(name) ?? inSubtrees(resource.subtrees, name)) unread.delete(name);
   }
   return [...unread];
 }

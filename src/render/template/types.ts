@@ -50,6 +50,8 @@ export interface KeyEntry {
 /** The keys that a render has read. A change that affects none of them can't change the output. */
 export interface Dependencies {
   isAffectedBy(key: string): boolean;
+  /** Like that, but false for a key that only makes a directory exist of which other keys are read by name. */
+  reads(key: string): boolean;
   /** `keys` and `directories` include the prefix; `patterns` are globs that match keys without it. */
   readonly keys: ReadonlySet<string>;
   readonly directories: ReadonlySet<string>;

@@ -125,7 +125,8 @@ export class MirrorView implements KeyView {
     if (pair !== undefined) this.#lookups.read(pair);
     const first = this.#isVisible(full) ? this.#mirror.first(`${full}/`) : undefined;
     const isDirectory = first !== undefined || (!this.#isVisible(full) && this.#hasVisibleKeys(full));
-    const { keys, trees, markers } = this.#lookups;
+    const { keys, trees, markers, records } = this.#lookups;
+    records.add(this.#prefix + directory);
     // A directory exists for as long as one of its keys does, so changes of the others don't matter.
     if (first === undefined) trees.add(full);
     else markers.add(first.key);
@@ -184,9 +185,13 @@ export class MirrorView implements KeyView {
       isDirectory,
     });
     const paths = all.directories.map((name) => `${directory}/${name}`);
-    const subdirectories = new Set(areAllVisible ? paths : paths.filter((path) => this.#hasVisibleKeys(path)));
+    const subdirectories = new Set(
+      areAllVisible ? paths : paths.filter((path) => this.#hasVisibleKeys(path)),
+    );
     const hasSubdirectories = subdirectories.size > 0;
-    const entries = pairs.map(({ key, value }) => entryOf(key, value, hasSubdirectories && subdirectories.delete(key)));
+    const entries = pairs.map(({ key, value }) =>
+      entryOf(key, value, hasSubdirectories && subdirectories.delete(key)),
+    );
     for (const path of subdirectories) entries.push(entryOf(path, undefined, true));
     if (hasSubdirectories) entries.sort((a, b) => (a.name < b.name ? -1 : 1));
     return { entries, pairs };
@@ -292,6 +297,8 @@ class RecordedLookups implements Dependencies {
   readonly directories = new Set<string>();
   /** A pattern for the keys in each of `directories` whose values were read. They need no matching of their own. */
   readonly listings = new Set<string>();
+  /** The directories in which single entries were looked up. */
+  readonly records = new Set<string>();
   readonly trees = new Set<string>();
   readonly markers = new Set<string>();
   readonly relative = new Set<string>();
@@ -327,6 +334,13 @@ class RecordedLookups implements Dependencies {
       if (this.directories.has(ancestor) || this.trees.has(ancestor)) return true;
     }
     return false;
+  }
+
+  reads(name: string): boolean {
+    if (!this.isAffectedBy(name)) return false;
+    const parent = name.slice(0, name.lastIndexOf('/'));
+    if (!this.records.has(parent) || this.directories.has(parent) || this.keys.has(name)) return true;
+    return [...this.globs.values()].some((glob) => glob.matches(this.#trim(name) ?? ''));
   }
 
   /** The name as the template sees it; undefined if it is outside the prefix. */

@@ -48,7 +48,7 @@ export class Directory {
   list(): Listing {
     const all = this.keys.entries(this.path);
     if (all.length === 0) return { entries: all, isList: false };
-    const items = new Array<KeyEntry>(all.length);
+    const items = [...all];
     let count = 0;
     for (const entry of all) {
       const index = INDEX.test(entry.name) ? Number(entry.name) : all.length;

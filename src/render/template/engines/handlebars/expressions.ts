@@ -178,7 +178,7 @@ export class Expressions {
 
     const alternatives = (): string[] => [
       ...frame.params.keys(),
-      ...this.#functions.keys(),
+      ...(parts.length === 1 && need === 'value' ? this.#functions.keys() : []),
       ...VARIABLES.map((variable) => `@${variable}`),
     ];
     const start = isNamed ? 'named' : isImplicit ? 'implicit' : 'this';

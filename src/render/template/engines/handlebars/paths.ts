@@ -117,7 +117,8 @@ function suggestion(scope: Scope, start: Data, path: Path): string {
   const names = fieldNames(data).slice(0, MAX_COMPARED_NAMES);
   if (name === 'length' && names.length > 0) return ': for the number of entries write (len …)';
   const others = isBare ? (path.alternatives?.() ?? []) : [];
-  const match = others.includes(`@${name}`) ? `@${name}` : closestMatch(name, [...names, ...others]);
+  if (others.includes(`@${name}`)) return ` (did you mean @${name}?)`;
+  const match = closestMatch(name, [...names, ...others.filter((other) => !other.startsWith('@'))]);
   return match === undefined || match === name ? '' : ` (did you mean ${shown(match)}?)`;
 }
 

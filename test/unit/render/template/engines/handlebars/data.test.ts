@@ -177,6 +177,13 @@ describe('a render depends on what it reads', () => {
     expect(await affecting('{{#if services}}{{/if}}', names, setup)).toEqual(['/services/web/b']);
   });
 
+  test('a misspelt key of an item affects the loop, but counts as unread', async () => {
+    const context = renderContext({ keys });
+    (await compile('{{#each hosts}}{{title}}{{/each}}{{#each services}}{{@key}}{{/each}}')).render(context);
+    const names = ['/hosts/one/title', '/hosts/one/titel', '/services/web/a'];
+    expect(names.filter((name) => !context.keys.dependencies.reads(name))).toEqual(['/hosts/one/titel']);
+  });
+
   test('a listing, which guards see as one even if it is empty', async () => {
     const names = ['/services/web/z', '/services/web-x/c'];
     expect(await affecting('{{#each services.web}}{{/each}}', names)).toEqual(['/services/web/z']);
