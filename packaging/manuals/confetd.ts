@@ -5,6 +5,7 @@ import { flagRows } from '../../src/lib/flags/usage.js';
 import { CONFD_IGNORED_REASONS } from '../../src/main/flags/confd-fork-flags.js';
 import { ETCD_IGNORED_REASONS, FEATURE_GATES } from '../../src/main/flags/etcd-ignored-flags.js';
 import { DAEMON_FLAGS } from '../../src/main/flags/flags.js';
+import { UNSUPPORTED_BACKEND_FLAGS } from '../../src/main/flags/unsupported-backends.js';
 import { ABOUT, EXAMPLES, FLAG_SYNTAX, flagSections, splitFlags, USAGES } from '../../src/main/help.js';
 import { SUBCOMMANDS } from '../../src/main/subcommands.js';
 import { EXEC_DEFAULTS } from '../../src/render/service/supervisor/settings.js';
@@ -179,6 +180,9 @@ function compatibilityFlags(): readonly Block[] {
       'Flags that are refused',
       paragraph(
         '--discovery-token, --discovery-endpoints, --ca-file, --peer-ca-file. The error says what to use instead.',
+      ),
+      paragraph(
+        `Of unsupported backends: ${flagList(Object.keys(UNSUPPORTED_BACKEND_FLAGS))}. In a file or the environment, these only get a warning, except with --strict.`,
       ),
     ),
   ];

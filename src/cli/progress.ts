@@ -79,11 +79,6 @@ export class Progress {
     return write();
   }
 
-  /** Writes to standard output, clearing the status line first. */
-  readonly write = (text: string): void => {
-    this.withLineCleared(() => process.stdout.write(text));
-  };
-
   /** Wraps a log so that the status line is cleared before each entry. */
   log(log: Log): Log {
     if (!this.enabled) return log;

@@ -65,6 +65,11 @@ export class DaemonProgress extends Progress {
     super({ stream, clock, env, enabled: isEnabled });
   }
 
+  /** Writes to standard output, which shares the terminal with the status line. */
+  readonly print = (text: string): void => {
+    this.withLineCleared(() => process.stdout.write(text));
+  };
+
   /** The data directory is being opened; other members may have to be queried. */
   starting(): void {
     this.show((elapsedMs) => `starting the member for ${formatElapsed(elapsedMs)}`);

@@ -52,10 +52,6 @@ const ETCD_ERRORS = {
   permissionDenied: ['permission_denied', 'permission denied'],
   permissionNotGiven: ['invalid_argument', 'permission not given'],
   permissionNotGranted: ['failed_precondition', 'permission is not granted to the role'],
-  badDowngradeVersion: ['invalid_argument', 'wrong downgrade target version format'],
-  invalidDowngradeTarget: ['invalid_argument', 'invalid downgrade target version'],
-  downgradeInProgress: ['failed_precondition', 'cluster has a downgrade job in progress'],
-  unknownMethod: ['unknown', 'unknown method'],
   tooManyRequests: ['unknown', 'too many requests'],
 } as const satisfies Record<string, readonly [ErrorCode, string]>;
 

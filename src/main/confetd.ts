@@ -41,7 +41,7 @@ async function run(): Promise<number> {
   const [first = '', ...rest] = argv;
   // The scripts of `completion` run this hidden command.
   if (first === '__complete') {
-    writeStdout(await (await import('./commands/completion.js')).completeConfetd(rest));
+    writeStdout(await (await import('./complete.js')).completeConfetd(rest));
     return 0;
   }
   const subcommand = Object.hasOwn(SUBCOMMANDS, first) ? await SUBCOMMANDS[first]?.load() : undefined;

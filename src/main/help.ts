@@ -5,14 +5,15 @@ import {
   type FlagSet,
   flagRows,
   formatSections,
-  type Headings,
   type Row,
   type Sections,
-  underHeadings,
   wrapLines,
 } from '../lib/flags/index.js';
+import type { Subcommand } from './commands/subcommand.js';
+import { BACKENDS } from './flags/confd-flags.js';
 import { DAEMON_FLAGS } from './flags/flags.js';
-import { SUBCOMMANDS, type Subcommand } from './subcommands.js';
+import { HEADINGS } from './flags/headings.js';
+import { SUBCOMMAND_SUMMARIES } from './flags/subcommand-summaries.js';
 
 export const ABOUT = 'confetd stores keys like etcd, and renders configuration files from them like confd.\n';
 
@@ -28,7 +29,7 @@ const MAIN_FLAGS: Sections = {
     ['--confdir DIR', `has conf.d/ and templates/; default ${DAEMON_FLAGS.confdir.default}`],
     [
       '--backend NAME[=LOCATION]',
-      'read keys from etcdv3, consul, vault, redis, env, file, directory or command instead; if repeated, the later one wins',
+      `where the keys are: ${BACKENDS.join(', ')}; if repeated, the later one wins`,
     ],
     ['--endpoints URL,…', 'the backend’s address; see also --cacert, --cert, --key, --user'],
   ],
@@ -55,35 +56,19 @@ See also confetd --version. To read and change keys, use confetctl.
 
 export const FLAG_SYNTAX = `A flag can be written as -x or --x. It can also be set in --config-file, or as CONFETD_X in the environment, and for a member or a proxy as ETCD_X. The names after "also" are for the command line only.\n`;
 
-const FLAG_HEADINGS: Headings = {
-  Rendering:
-    /^(confdir|config-file|prefix.*|onetime|interval|watch|watch-files|debounce|batch-interval|strict|sync-only|failure-mode|.*-cmd-timeout|render-timeout|max-output-bytes|keep-stage-file|accept-source|state-dir|report|report-ttl|reveal|color|diff-context|demo|no-render|shutdown-timeout)$/,
-  Backend: /^(backend|node|scheme|srv-.*|file|filter|separator|timeout|dial-timeout|read-timeout|retry-.*)$/,
-  'Logging in to the backend':
-    /^(client-(cert|key|ca-keys|insecure)|basic-auth|username|password|auth-(token|type)|.*-id|path)$/,
-  'Member and cluster':
-    /^(name|(data|wal)-dir|.*-(client|client-http|peer)-urls|initial-.*|force-new-cluster|strict-reconfig-check|heartbeat-interval|election-timeout)$/,
-  Discovery: /^discovery/,
-  'History, storage and snapshots': /^(auto-compaction-|snapshot-|quota-|corrupt-check-)/,
-  'Serving clients':
-    /^(max-|grpc-|enable-|cors|host-whitelist|reported-version|experimental-watch-|admin-group|root-password-file|bcrypt-cost|auth-token-ttl)/,
-  'TLS for clients': /^(client-.*|(cert|key|trusted-ca)-file|auto-tls)$/,
-  'TLS between members': /^peer-/,
-  'TLS for both': /^(tls-|cipher-suites|self-signed-|insecure-listen)/,
-  Proxy: /^proxy/,
-  'Logs and monitoring': /^(log-|debug|metrics-addr|listen-metrics-urls|watchdog-interval)/,
-  'confd’s spellings of render and validate':
-    /^(noop|diff|check-config|validate|mock-data|resource|preflight.*)$/,
-};
-
+/** The flags by their headings; those without one are under "Other". Omits headings without flags. */
 export function flagSections(flags: FlagSet): Sections {
-  return underHeadings(flags, FLAG_HEADINGS, flagRows);
+  const sections = [...HEADINGS, undefined].map((heading) => {
+    const members = Object.entries(flags).filter(([, spec]) => spec.heading === heading);
+    return [heading ?? 'Other', flagRows(Object.fromEntries(members))] as const;
+  });
+  return Object.fromEntries(sections.filter(([, rows]) => rows.length > 0));
 }
 
 /** The output of `confetd --help` or `--help-all`, whichever `argv` has. */
 export function daemonHelp(argv: readonly string[]): string {
-  const commands = Object.entries(SUBCOMMANDS).map(
-    ([name, { summary }]): Row => [`confetd ${name}`, summary],
+  const commands = Object.entries(SUBCOMMAND_SUMMARIES).map(
+    ([name, summary]): Row => [`confetd ${name}`, summary],
   );
   const start = ABOUT + formatSections({ Usage: [...USAGES, ...commands] });
   return asksForAllHelp(argv)

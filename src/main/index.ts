@@ -4,7 +4,8 @@
  *
  * - flags/ turns the command line, the environment and the configuration file into a `Config` (config.ts).
  * - daemon/ starts the daemon's components in order, and closes them in reverse. Start reading at daemon/daemon.ts.
- * - commands/ has the commands that run once and exit: `--onetime`, and those that subcommands.ts lists. help.ts has the help.
+ * - commands/ has the commands that run once and exit: `--onetime`, and those that subcommands.ts lists. help.ts has the help,
+ *   and complete.ts the shell's completions.
  * - adapters/ implements the dependencies of other directories with this machine, or with the member in this process.
  * - threads/ has the worker threads. The main thread runs the member and serves requests, so work that could block it runs
  *   elsewhere: rendering and hooks, previews, snapshot export and bcrypt. Each has an entry point (thread.ts, listed in

@@ -72,7 +72,6 @@ export class SimHost {
         clientUrls: ['http://localhost:2379'],
         heartbeatMs: 100,
         hashCheckMs: 0,
-        reportedVersion: '3.6.17',
         electionMs: 1000,
         maxRequestBytes: 1.5 * 1024 * 1024,
         quotaBytes: 2 ** 31,

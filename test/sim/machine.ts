@@ -73,7 +73,6 @@ export class Machine {
   #joinedAtRevision: number | undefined;
   role: Role;
   incarnation = 0;
-  reportedVersion = '3.6.17';
   /** The disk has failed during this process, so the member may halt. */
   diskFailed = false;
   /** The member was removed from the cluster, or is about to be, so it may halt. */
@@ -204,7 +203,6 @@ export class Machine {
       strictReconfigCheck: true,
       heartbeatMs: HEARTBEAT_MS,
       hashCheckMs: 0,
-      reportedVersion: this.reportedVersion,
       electionMs: ELECTION_MS,
       maxRequestBytes: MAX_REQUEST_BYTES,
       quotaBytes: QUOTA_BYTES,

@@ -13,7 +13,7 @@ import { ConfetdError } from '../../lib/index.js';
 import { closestMatch } from '../../lib/text/index.js';
 import { commandUsage, hasCommandOrGroup, summaryLines, summaryRows, withAdvice } from '../command-set.js';
 import { API_2 } from '../etcdctl-v2/registry.js';
-import { onlyInEtcdctl } from '../exit-error.js';
+import { EXIT, ExitError, onlyInEtcdctl } from '../exit-error.js';
 import { API_VERSION, versionText } from '../version.js';
 import { GLOBAL_FLAGS } from './globals.js';
 import { API_3, COMMANDS } from './registry.js';
@@ -66,7 +66,7 @@ export const COMMAND_HEADINGS: Headings = {
   'All hosts': /^(fleet|rollout) /,
   'Leases, locks and registration': /^(lease |lock|elect|register)/,
   'Members and backups': /^(member |endpoint |move-leader|snapshot )/,
-  Maintenance: /^(alarm |compact|defrag|downgrade )/,
+  Maintenance: /^(alarm |compact|defrag)/,
   Access: /^(auth|user|role|certs) /,
 };
 
@@ -136,6 +136,12 @@ confetctl ${group} <command> --help describes a command.${group === 'render' ? `
 }
 
 function unknownCommand(words: readonly string[]): Error {
+  if (words[0] === 'downgrade') {
+    return new ExitError(
+      EXIT.badFeature,
+      'downgrade is unsupported: to go back, install the previous version of confetd; for a cluster of etcd, use stock etcdctl',
+    );
+  }
   const feature = ETCDCTL_ONLY.get(words[0] ?? '');
   if (feature !== undefined) return onlyInEtcdctl(feature);
   const typed = JSON.stringify(words.join(' '));

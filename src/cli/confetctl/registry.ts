@@ -11,7 +11,6 @@ const completion = () => import('./completion.js');
 const controls = () => import('./files/controls.js');
 const defrag = () => import('./cluster/defrag.js');
 const del = () => import('./keys/del.js');
-const downgrade = () => import('./cluster/downgrade.js');
 const elect = () => import('./leases/elect.js');
 const endpoint = () => import('./cluster/endpoint.js');
 const execWatch = () => import('./keys/exec-watch.js');
@@ -63,17 +62,6 @@ export const COMMANDS: Readonly<Record<string, CommandEntry<Invocation>>> = {
   ),
   defrag: lazyCommand(defrag, 'defrag', 'releases unused disk space of the members'),
   del: lazyCommand(del, 'del', 'deletes one key, a prefix or a range'),
-  'downgrade cancel': lazyCommand(downgrade, 'downgradeCancel', 'cancels the downgrade of the cluster'),
-  'downgrade enable': lazyCommand(
-    downgrade,
-    'downgradeEnable',
-    'prepares the cluster for members of an earlier version',
-  ),
-  'downgrade validate': lazyCommand(
-    downgrade,
-    'downgradeValidate',
-    'checks whether the cluster can be downgraded to a version',
-  ),
   elect: lazyCommand(elect, 'elect', 'takes part in the election of a leader, or observes it'),
   'endpoint hashkv': lazyCommand(endpoint, 'endpointHashKv', 'shows the hash of the keys of each endpoint'),
   'endpoint health': lazyCommand(endpoint, 'endpointHealth', 'checks the health of each endpoint'),

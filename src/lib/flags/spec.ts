@@ -1,5 +1,7 @@
 interface BaseFlag {
   readonly usage: string;
+  /** The section of the help that lists the flag, if the help has sections. */
+  readonly heading?: string;
   /** One-letter form, such as `-w` for `--write-out`. */
   readonly short?: string;
   /** Alternative names of the flag, also in the environment and in a configuration file. */

@@ -1,10 +1,10 @@
 import { formatDuration } from '../duration.js';
 import type { FlagSet, FlagSpec } from './spec.js';
 
-/** No line of a help text is longer. */
+/** The width of a help text, in columns. */
 const WIDTH = 100;
 
-/** A longer term gets a line of its own, so that it doesn't narrow all descriptions. */
+/** The widest left column. A longer term gets a line of its own, so that it doesn't narrow all descriptions. */
 const MAX_TERM_WIDTH = 40;
 
 /** A command, a flag or an example, and its description. */
@@ -22,7 +22,7 @@ export function flagRows(flags: FlagSet): readonly Row[] {
   return shown.map(([name, spec]) => {
     const short = spec.short === undefined ? '    ' : `-${spec.short}, `;
     const also = (spec.synonyms ?? []).map((synonym) => `; also --${synonym}`).join('');
-    return [`${short}--${name}${placeholder(spec)}`, spec.usage + also];
+    return [`${short}--${name}${formatDefault(spec)}`, spec.usage + also];
   });
 }
 
@@ -46,7 +46,7 @@ export function underHeadings<Entry>(
   return Object.fromEntries(sections.filter(([, rows]) => rows.length > 0));
 }
 
-/** Each section begins with an empty line. */
+/** Formats each section that has rows: an empty line, its heading, and its rows in two columns. */
 export function formatSections(sections: Sections): string {
   return Object.entries(sections)
     .map(([heading, rows]) => (rows.length === 0 ? '' : `\n${heading}:\n${formatRows(rows)}`))
@@ -85,7 +85,8 @@ function fill(start: string, text: string): string {
   return `${start}${lines.join(`\n${' '.repeat(start.length)}`)}\n`;
 }
 
-function placeholder(spec: FlagSpec): string {
+/** The default as it follows the flag's name, such as `=10s`; empty for a boolean that is off. */
+function formatDefault(spec: FlagSpec): string {
   switch (spec.kind) {
     case 'boolean':
       return spec.default ? '=true' : '';

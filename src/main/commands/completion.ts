@@ -1,7 +1,4 @@
-import { complete, completionInstructions, completionScript, SHELLS } from '../../cli/index.js';
-import { BACKENDS } from '../flags/confd-flags.js';
-import { DAEMON_FLAGS } from '../flags/flags.js';
-import { SUBCOMMANDS } from '../subcommands.js';
+import { completionInstructions, completionScript, SHELLS } from '../../cli/index.js';
 import { simpleCommand } from './simple-command.js';
 
 export const completionSubcommand = simpleCommand({
@@ -11,12 +8,3 @@ export const completionSubcommand = simpleCommand({
   suggestions: SHELLS,
   run: async (_flags, args) => completionScript('confetd', args),
 });
-
-/** Lists the completions of the last word of a command line of confetd. */
-export function completeConfetd(typed: readonly string[]): Promise<string> {
-  const daemon = { flags: DAEMON_FLAGS, suggestions: BACKENDS };
-  // A subcommand must be the first argument.
-  const [first = '', ...more] = typed;
-  const commands = more.length === 0 || Object.hasOwn(SUBCOMMANDS, first) ? SUBCOMMANDS : {};
-  return complete({ flags: {}, commands, withoutCommand: daemon }, typed);
-}

@@ -27,13 +27,13 @@ import { backendNames } from '../flags/layers.js';
 import type { PreviewCommandLine } from '../flags/preview-flags.js';
 import { parseRevisionRange, RENDER_FLAGS } from '../flags/preview-flags.js';
 import { mockSourceSpec, onetimeSourceSpec } from '../flags/source-spec.js';
-import type { Subcommand } from '../subcommands.js';
 import { execAtExit } from './exec.js';
 import { messageLog } from './log.js';
 import { runPreviewCommand } from './preview-command.js';
 import { loadTemplateArguments } from './render-arguments.js';
 import { writeOutputs } from './render-outputs.js';
 import { abortOnSignals, abortOnTimeout, openCommandSource, waitForSrvNodes } from './source.js';
+import type { Subcommand } from './subcommand.js';
 
 const USAGE = `confetd render previews the files that conf.d describes, without writing them.
 

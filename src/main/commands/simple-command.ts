@@ -2,7 +2,7 @@ import { type FlagSet, type FlagValues, parseFlags, resolveSettings } from '../.
 import { codeOf, messageOf } from '../../lib/index.js';
 import { writeStderr, writeStdout } from '../../lib/node/index.js';
 import { subcommandHelp } from '../help.js';
-import type { Subcommand } from '../subcommands.js';
+import type { Subcommand } from './subcommand.js';
 
 interface SimpleCommand<Flags extends FlagSet> extends Pick<Subcommand, 'usage' | 'suggestions'> {
   readonly name: string;

@@ -16,10 +16,10 @@ import { confdirOptions } from '../flags/config.js';
 import type { PreviewCommandLine } from '../flags/preview-flags.js';
 import { VALIDATE_FLAGS } from '../flags/preview-flags.js';
 import { mockSourceSpec, onetimeSourceSpec } from '../flags/source-spec.js';
-import type { Subcommand } from '../subcommands.js';
 import { messageLog } from './log.js';
 import { runPreviewCommand } from './preview-command.js';
 import { abortOnSignals, abortOnTimeout, openCommandSource, waitForSrvNodes } from './source.js';
+import type { Subcommand } from './subcommand.js';
 
 const USAGE = `confetd validate checks conf.d and all templates and reports problems, without writing anything.
 

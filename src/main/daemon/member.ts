@@ -108,7 +108,7 @@ export async function startMemberServer(
     for (const url of peerUrls) exposure.add('peers', url, await peers.listen(url, suggestion));
     const peerListener = peerListenerAccess(peerUrls, await peerTls?.listening(), await clientTls?.());
     return await startMember(
-      { ...config, ...memberOptions(flags), peerListener, reportedVersion: versions.server },
+      { ...config, ...memberOptions(flags), peerListener },
       {
         ...lmdbStateDeps(disk, quotaBytes),
         clock,
@@ -263,7 +263,7 @@ function announceServing(
   );
   if (!isInteractive) return;
   const path = relative(process.cwd(), directory);
-  progress.write(`member ${name} serves ${clients}, data in ${path.startsWith('..') ? directory : path}\n`);
+  progress.print(`member ${name} serves ${clients}, data in ${path.startsWith('..') ? directory : path}\n`);
 }
 
 /** In a container with a read-only root, the image may have the directory although no volume is mounted there. */

@@ -210,7 +210,7 @@ async function createProxyServer(
       for (const [index, address] of bound.entries()) exposure.add('proxy', urls[index] ?? '', address);
       const clients = urls.join(', ');
       log.info({ clients }, 'serving clients as a proxy');
-      if (isInteractive) progress.write(`proxy serves ${clients}\n`);
+      if (isInteractive) progress.print(`proxy serves ${clients}\n`);
     },
     async close() {
       await proxy.close();

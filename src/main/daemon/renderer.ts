@@ -44,7 +44,7 @@ export async function createRenderer(server: DaemonServer, context: DaemonContex
     context,
   );
   const show = isInteractive
-    ? terminal({ write: progress.write, color: true, cwd: process.cwd() })
+    ? terminal({ write: progress.print, color: true, cwd: process.cwd() })
     : undefined;
   // A proxy can read from a cluster with authentication only if it logs in.
   const isAuthEnabled = () => member?.authRules.isEnabled ?? flags.username !== '';
@@ -151,13 +151,13 @@ function announceReady(
   progress.rendered();
   unit.ready(readyStatus(event));
   if (server.pageLink !== undefined) {
-    if (isInteractive) progress.write(`\n${pageHint(server.pageLink)}`);
+    if (isInteractive) progress.print(`\n${pageHint(server.pageLink)}`);
     // The token must stay out of the log.
     else if (!flags['log-outputs'].some((output) => output.endsWith('stdout')))
       process.stdout.on('error', () => {}).write(pageHint(server.pageLink));
   }
   if (isInteractive && flags.demo && server.member !== undefined)
-    progress.write(
+    progress.print(
       demoHint(localClientUrl(flags), { argv: process.argv, env: process.env, cwd: process.cwd() }),
     );
 }

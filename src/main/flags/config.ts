@@ -8,7 +8,6 @@ import { closestMatch } from '../../lib/text/index.js';
 import type { LoadOptions } from '../../render/confdir/index.js';
 import { defaultWait, type KeyMatching, PREFIX_MODES } from '../../render/confdir/index.js';
 import type { ExecSettings } from '../../render/service/index.js';
-import { SUBCOMMANDS } from '../subcommands.js';
 import { BACKENDS } from './confd-flags.js';
 import { CONFD_IGNORED_REASONS } from './confd-fork-flags.js';
 import { execSettings } from './config-file.js';
@@ -17,8 +16,10 @@ import { DAEMON_FLAGS, type DaemonFlags } from './flags.js';
 import { backendNames, servesKeys, usesBackend } from './layers.js';
 import { PREVIEW_ALIASES, RUN_ONCE, readDaemonSettings, withBackendAsFlag } from './settings.js';
 import { checkSnapshotFlags } from './snapshot-flags.js';
+import { SUBCOMMAND_SUMMARIES } from './subcommand-summaries.js';
 import { TLS_FILE_FLAGS } from './tls-flags.js';
 import { checkTlsFlags } from './tls-settings.js';
+import { checkUnsupportedBackendFlags } from './unsupported-backends.js';
 
 /**
  * The configuration from the command line, the environment and the configuration file. Relative paths are relative to
@@ -115,7 +116,10 @@ export function readConfig(argv: readonly string[], env: NodeJS.ProcessEnv): Con
   checkDependentFlags(flags);
   checkReportedVersion(flags['reported-version']);
   rejectUnsupportedFlags(flags);
-  warnings.push(...ignoredFlagWarnings(origins, flags));
+  warnings.push(
+    ...checkUnsupportedBackendFlags(settings, flags.strict),
+    ...ignoredFlagWarnings(origins, flags),
+  );
   if (command !== undefined) checkCommandIsAllowed(flags);
   const exec = execSettings(file, command);
   if (exec !== undefined && flags['no-render'])
@@ -268,8 +272,8 @@ function hintForArgument(argument: string): string {
   if (['gateway', 'grpc-proxy'].includes(argument))
     return 'use --proxy on, with the members in --initial-cluster';
   if (argument === 'help' || Object.hasOwn(DAEMON_FLAGS, argument)) return `did you mean --${argument}?`;
-  if (Object.hasOwn(SUBCOMMANDS, argument)) return `${argument} must come before the flags`;
-  const suggestion = closestMatch(argument, [...Object.keys(SUBCOMMANDS), ...BACKENDS]);
+  if (Object.hasOwn(SUBCOMMAND_SUMMARIES, argument)) return `${argument} must come before the flags`;
+  const suggestion = closestMatch(argument, [...Object.keys(SUBCOMMAND_SUMMARIES), ...BACKENDS]);
   return suggestion === undefined
     ? 'confetd takes flags, and a command after --'
     : `did you mean ${suggestion}?`;

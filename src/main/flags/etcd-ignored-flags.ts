@@ -64,7 +64,7 @@ const VALUE_FLAGS = {
   'compact-hash-check-time': 'members compare their states every --corrupt-check-time',
   'compaction-batch-limit': 'compaction runs in small steps automatically',
   'compaction-sleep-interval': 'compaction runs in small steps automatically',
-  'downgrade-check-time': 'the end of a downgrade is checked once per election timeout',
+  'downgrade-check-time': 'downgrade is unsupported',
   'v2-deprecation': 'the v2 and v3 APIs use the same keys; --enable-v2=false turns off the v2 API',
   'experimental-enable-v2v3': 'v2 and v3 always use the same keys',
 } as const;

@@ -2,7 +2,8 @@
 
 import { describeOrigin, type FlagValues, type Origin } from '../../lib/flags/index.js';
 import { ConfetdError } from '../../lib/index.js';
-import { BACKEND_FLAGS, BACKENDS, UNSUPPORTED_BACKENDS } from './confd-flags.js';
+import { BACKEND_FLAGS, BACKENDS } from './confd-flags.js';
+import { UNSUPPORTED_BACKENDS } from './unsupported-backends.js';
 
 export type Backend = (typeof BACKENDS)[number];
 type BackendFlag = keyof typeof BACKEND_FLAGS;

@@ -5,7 +5,7 @@ import { BACKEND_FLAGS, BACKENDS } from './confd-flags.js';
 import { DAEMON_FLAGS, type DaemonFlags } from './flags.js';
 import { backendArgument, readSettings } from './settings.js';
 
-const { backend, 'state-dir': stateDir, timeout } = DAEMON_FLAGS;
+const { backend, reveal, 'state-dir': stateDir, timeout } = DAEMON_FLAGS;
 
 const OUTPUT = flag.string('output format: text, or json for one JSON document', {
   default: 'text',
@@ -22,7 +22,7 @@ const CONFDIR_FLAGS = {
   ...daemonFlags('confdir', 'config-file', 'prefix', 'prefix-mode'),
   strict: STRICT,
   ...daemonFlags('render-timeout', 'max-output-bytes'),
-  reveal: flag.boolean('show the content and errors of sensitive files too'),
+  reveal: { ...reveal, usage: 'show the content and errors of sensitive files too' },
 } as const;
 
 const CONNECTION_FLAGS = {

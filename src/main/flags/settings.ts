@@ -10,11 +10,12 @@ import {
 } from '../../lib/flags/index.js';
 import { ConfetdError, isExecutable, PACKAGE_ROOT } from '../../lib/index.js';
 import { CONFD_DIRECTORY, CONFETD_DIRECTORY, defaultDirectory } from '../../render/confdir/index.js';
-import { BACKENDS, UNSUPPORTED_BACKENDS } from './confd-flags.js';
+import { BACKENDS } from './confd-flags.js';
 import { type ConfigFile, readConfigFile } from './config-file.js';
 import { backendVariableConflicts, isIgnoredByConfd, withoutServiceVariables } from './environment.js';
 import { DAEMON_FLAGS, type DaemonFlags } from './flags.js';
 import { readLayers, usesBackend } from './layers.js';
+import { UNSUPPORTED_BACKENDS } from './unsupported-backends.js';
 
 interface DaemonSettings extends Pick<Settings<typeof DAEMON_FLAGS>, 'values' | 'origins'> {
   /** About each setting that is ignored. */

@@ -1,14 +1,14 @@
-import type { FlagValues, Origin } from '../../lib/flags/index.js';
-import { type FlagSet, flag } from '../../lib/flags/index.js';
+import { type FlagValues, flag, type Origin } from '../../lib/flags/index.js';
 import { ConfetdError } from '../../lib/index.js';
+import { under } from './headings.js';
 
-export const SNAPSHOT_FLAGS = {
+export const SNAPSHOT_FLAGS = under('History, storage and snapshots', {
   'snapshot-dir': flag.string(
     'existing directory in which this member saves snapshots regularly; default: it saves none',
   ),
   'snapshot-every': flag.seconds('interval between the snapshots in --snapshot-dir', 6 * 3_600),
   'snapshot-keep': flag.integer('number of snapshots to keep in --snapshot-dir', { min: 1, default: 28 }),
-} satisfies FlagSet;
+});
 
 const MIN_INTERVAL_MS = 1_000;
 

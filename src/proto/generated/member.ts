@@ -21,7 +21,6 @@ import {
   AuthUserRevokeRoleRequest,
   CompactionRequest,
   DeleteRangeRequest,
-  DowngradeRequest,
   LeaseGrantRequest,
   LeaseRevokeRequest,
   PutRequest,
@@ -52,9 +51,6 @@ export interface Request {
     | { $case: "clusterVersion"; value: ClusterVersion }
     | { $case: "v2"; value: V2Request }
     | { $case: "auth"; value: AuthChange }
-    | //
-    /** ENABLE with a version such as 3.5.0, or CANCEL. */
-    { $case: "downgrade"; value: DowngradeRequest }
     | undefined;
   origin: Origin | undefined;
 }
@@ -237,9 +233,6 @@ export const Request: MessageFns<Request> = {
       case "auth":
         AuthChange.encode(message.kind.value, writer.uint32(106).fork()).join();
         break;
-      case "downgrade":
-        DowngradeRequest.encode(message.kind.value, writer.uint32(122).fork()).join();
-        break;
     }
     if (message.origin !== undefined) {
       Origin.encode(message.origin, writer.uint32(114).fork()).join();
@@ -338,12 +331,6 @@ export const Request: MessageFns<Request> = {
             message.kind = { $case: "auth", value: AuthChange.decode(reader, reader.uint32()) };
             continue;
           }
-          case 15: {
-            if (tag !== 122) throw wrongWireType(tag);
-
-            message.kind = { $case: "downgrade", value: DowngradeRequest.decode(reader, reader.uint32()) };
-            continue;
-          }
           case 14: {
             if (tag !== 114) throw wrongWireType(tag);
 
@@ -436,12 +423,6 @@ export const Request: MessageFns<Request> = {
       case "auth": {
         if (object.kind?.value !== undefined && object.kind?.value !== null) {
           message.kind = { $case: "auth", value: AuthChange.fromPartial(object.kind.value) };
-        }
-        break;
-      }
-      case "downgrade": {
-        if (object.kind?.value !== undefined && object.kind?.value !== null) {
-          message.kind = { $case: "downgrade", value: DowngradeRequest.fromPartial(object.kind.value) };
         }
         break;
       }

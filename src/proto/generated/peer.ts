@@ -170,8 +170,6 @@ export interface Description {
   otherInstance: boolean;
   /** `about` was removed from the cluster. */
   removed: boolean;
-  /** The version that the member reports to its clients, such as 3.6.17. */
-  version: string;
   /** SHA-256 of the token that the cluster was created with; only for a member that joins. */
   tokenDigest: Buffer;
   /** The index of the last log entry that this response reflects. */
@@ -1094,7 +1092,6 @@ function createBaseDescription(): Description {
     members: [],
     otherInstance: false,
     removed: false,
-    version: "",
     tokenDigest: EMPTY,
     applied: 0,
   };
@@ -1116,9 +1113,6 @@ export const Description: MessageFns<Description> = {
     }
     if (message.removed !== false) {
       writer.uint32(40).bool(message.removed);
-    }
-    if (message.version !== "") {
-      writer.uint32(50).string(message.version);
     }
     if (message.tokenDigest.length !== 0) {
       writer.uint32(58).bytes(message.tokenDigest);
@@ -1172,12 +1166,6 @@ export const Description: MessageFns<Description> = {
             message.removed = reader.bool();
             continue;
           }
-          case 6: {
-            if (tag !== 50) throw wrongWireType(tag);
-
-            message.version = reader.string();
-            continue;
-          }
           case 7: {
             if (tag !== 58) throw wrongWireType(tag);
 
@@ -1210,7 +1198,6 @@ export const Description: MessageFns<Description> = {
     message.members = object.members?.map((e) => StoredMember.fromPartial(e)) || [];
     message.otherInstance = object.otherInstance ?? false;
     message.removed = object.removed ?? false;
-    message.version = object.version ?? "";
     message.tokenDigest = object.tokenDigest ?? EMPTY;
     message.applied = object.applied ?? 0;
     return message;

@@ -10,7 +10,7 @@ import { type Method, method } from './method.js';
 import type { RenderControl } from './render-control.js';
 import { redactStatus } from './render-redaction.js';
 import { StatusPoller } from './render-status.js';
-import { type ApiVersions, duringDowngrade } from './versions.js';
+import type { ApiVersions } from './versions.js';
 
 /** The result of each HTTP path; http/path-routes.ts formats it. */
 export interface PathResults {
@@ -56,7 +56,7 @@ export function memberPaths({ member, clock, versions, render, registry }: Membe
   return {
     '/health': memberHealth(member, clock, registry),
     ...checkPaths(member, clock),
-    '/version': version(versions, () => member),
+    '/version': version(versions),
     ...(render === undefined ? {} : { '/readyz/render': renderReadiness(render, clock) }),
     ...(registry === undefined
       ? {}
@@ -90,7 +90,7 @@ export function peerPaths(versions: ApiVersions, member: () => MemberService | u
         };
       },
     }),
-    '/version': version(versions, member),
+    '/version': version(versions),
   };
 }
 
@@ -121,14 +121,8 @@ export const livez: Method<unknown, readonly CheckResult[]> = method({
   run: async () => [],
 });
 
-function version(
-  versions: ApiVersions,
-  member: () => MemberService | undefined,
-): Method<unknown, ApiVersions> {
-  return method({
-    permission: 'none',
-    run: async () => duringDowngrade(versions, member()?.downgradeTarget ?? ''),
-  });
+function version(versions: ApiVersions): Method<unknown, ApiVersions> {
+  return method({ permission: 'none', run: async () => versions });
 }
 
 export function metrics(registry: Registry): Method<unknown, PathResults['/metrics']> {

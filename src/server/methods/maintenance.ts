@@ -1,19 +1,15 @@
-import { ConfetdError, etcdError, etcdMessage } from '../../lib/index.js';
-import type { SnapshotResponse } from '../../proto/generated/etcd_rpc.js';
+import { ConfetdError, etcdMessage } from '../../lib/index.js';
 import {
-  DowngradeRequest_DowngradeAction as Action,
   AlarmRequest_AlarmAction,
-  type DowngradeRequest,
   type MaintenanceService,
+  type SnapshotResponse,
   type StatusResponse,
 } from '../../proto/generated/etcd_rpc.js';
-import type { Principal } from '../../store/auth/index.js';
 import type { MemberService } from '../../store/index.js';
 import type { Snapshots } from '../../store/snapshot/index.js';
 import type { MemberGate, ServiceMethods } from './method.js';
 import type { ResponseHeaders } from './response-headers.js';
 import type { ApiVersions } from './versions.js';
-import { duringDowngrade } from './versions.js';
 
 /** Size of one message of a snapshot: smaller ones are less efficient, and many clients accept at most 4 MiB. */
 const BLOB_BYTES = 128 * 1024;
@@ -71,9 +67,7 @@ export function maintenanceMethods({
     snapshot: gate.stream({
       permission: 'root',
       learner: true,
-      // As in etcd, data that is being downgraded has no version.
-      run: (_request, _caller, signal) =>
-        snapshotBlobs(snapshots, member.downgradeTarget === '' ? versions : {}, signal),
+      run: (_request, _caller, signal) => snapshotBlobs(snapshots, versions, signal),
     }),
     moveLeader: gate.method({
       permission: 'root',
@@ -85,10 +79,12 @@ export function maintenanceMethods({
     }),
     downgrade: gate.method({
       permission: 'root',
-      run: async (request, principal) => ({
-        version: await downgrade(request, principal, member, versions),
-        header: headers.now(),
-      }),
+      run: async () => {
+        throw new ConfetdError(
+          'unimplemented',
+          'confetd: downgrade is unsupported: install the previous version of confetd, or use --reported-version to report an older etcd',
+        );
+      },
     }),
   };
 }
@@ -99,7 +95,6 @@ function statusResponse(
   versions: ApiVersions,
 ): StatusResponse {
   const status = member.status();
-  const targetVersion = member.downgradeTarget;
   const leaderless = etcdMessage('noLeader');
   const errors = [...status.errors];
   if (status.leader === 0n && !errors.includes(leaderless)) errors.unshift(leaderless);
@@ -114,39 +109,10 @@ function statusResponse(
     errors,
     dbSizeInUse: status.dbSizeInUse,
     isLearner: status.isLearner,
-    storageVersion: duringDowngrade(versions, targetVersion).storage ?? '',
+    storageVersion: versions.storage ?? '',
     dbSizeQuota: status.dbSizeQuota,
-    downgradeInfo: { enabled: targetVersion !== '', targetVersion },
+    downgradeInfo: { enabled: false, targetVersion: '' },
   };
-}
-
-/** Validates, enables or cancels a downgrade. Returns the cluster's previous version as MAJOR.MINOR. */
-export async function downgrade(
-  { action, version }: DowngradeRequest,
-  principal: Principal,
-  member: MemberService,
-  versions: ApiVersions,
-): Promise<string> {
-  if (![Action.Validate, Action.Enable, Action.Cancel].includes(action)) throw etcdError('unknownMethod');
-  await member.linearizable();
-  const inProgress = member.downgradeTarget !== '';
-  const [major = 0, minor = 0] = duringDowngrade(versions, member.downgradeTarget)
-    .cluster.split('.')
-    .map(Number);
-  if (action === Action.Cancel) {
-    // As in etcd, it is no error if there is nothing to cancel.
-    if (inProgress) await member.downgrade({ action, version: '' }, principal);
-  } else {
-    const target = /^(\d+)\.(\d+)(?:\.\d+)?$/.exec(version);
-    if (target === null) throw etcdError('badDowngradeVersion');
-    // As in etcd, the target must be exactly one minor version lower.
-    if (Number(target[1]) !== major || Number(target[2]) !== minor - 1)
-      throw etcdError('invalidDowngradeTarget');
-    if (inProgress) throw etcdError('downgradeInProgress');
-    if (action === Action.Enable)
-      await member.downgrade({ action, version: `${major}.${minor - 1}.0` }, principal);
-  }
-  return `${major}.${minor}`;
 }
 
 /** Yields a snapshot file in blobs, including the digest at its end. */

@@ -14,9 +14,3 @@ export function apiVersions(server: string): ApiVersions {
   const cluster = `${major}.${minor}.0`;
   return major > 3 || minor >= 6 ? { server, cluster, storage: cluster } : { server, cluster };
 }
-
-/** A downgrade lowers the versions of the cluster and its data to `target`, which is empty if there is none. */
-export function duringDowngrade(versions: ApiVersions, target: string): ApiVersions {
-  if (target === '') return versions;
-  return { ...versions, cluster: target, ...(versions.storage === undefined ? {} : { storage: target }) };
-}

@@ -1,13 +1,13 @@
 import { isStarted } from '../../store/cluster/index.js';
 import type { Member } from '../../store/index.js';
 import type { Transport } from '../../store/transport/index.js';
-import { type ApiVersions, duringDowngrade } from '../methods/versions.js';
+import type { ApiVersions } from '../methods/versions.js';
 import type { Registry } from './registry.js';
 
 /** Registers who this member is, and which others it knows and reaches. As in etcd, the labels carry the information. */
 export function registerClusterMetrics(
   registry: Registry,
-  member: Pick<Member, 'downgradeTarget' | 'identity' | 'storedCluster'>,
+  member: Pick<Member, 'identity' | 'storedCluster'>,
   transport: Pick<Transport, 'activeSince'>,
   versions: ApiVersions,
 ): void {
@@ -19,7 +19,7 @@ export function registerClusterMetrics(
   info('etcd_server_id', 'server_id', 'the ID of this member', () => self.toString(16));
   info('etcd_server_version', 'server_version', 'the version of etcd that it reports', () => versions.server);
   info('etcd_cluster_version', 'cluster_version', 'the version of the cluster', () =>
-    duringDowngrade(versions, member.downgradeTarget).cluster.replace(/\.\d+$/, ''),
+    versions.cluster.replace(/\.\d+$/, ''),
   );
 
   // A member that hasn't started is left out: the first peer to connect with its ID becomes that member.

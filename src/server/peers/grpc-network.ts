@@ -33,7 +33,7 @@ export class GrpcNetwork implements PeerNetwork {
   readonly #transport: PeerTransport;
   readonly #options: GrpcNetworkOptions;
   readonly #limits: PeerLimits;
-  #host: PeerHandler | undefined;
+  #localMember: PeerHandler | undefined;
   #callsInFlight = 0;
 
   constructor(options: GrpcNetworkOptions) {
@@ -60,7 +60,7 @@ export class GrpcNetwork implements PeerNetwork {
       const startMs = clock.monotonicMs();
       const session = await dial(url, { clock, tls, limits: this.#limits }, timeoutMs);
       try {
-        const hello = request.hello ?? this.#host?.hello;
+        const hello = request.hello ?? this.#localMember?.hello;
         const remainingMs = Math.max(1, timeoutMs - (clock.monotonicMs() - startMs));
         return await unaryCall(session, { ...request, hello }, clock, remainingMs);
       } finally {
@@ -75,10 +75,10 @@ export class GrpcNetwork implements PeerNetwork {
     return this.#transport;
   }
 
-  connect(host: PeerHandler): void {
-    assert(this.#host === undefined, 'a network can be connected only once');
-    this.#host = host;
-    this.#transport.connect(host);
-    this.service.connect(host, this.#transport);
+  connect(localMember: PeerHandler): void {
+    assert(this.#localMember === undefined, 'a network can be connected only once');
+    this.#localMember = localMember;
+    this.#transport.connect(localMember);
+    this.service.connect(localMember, this.#transport);
   }
 }

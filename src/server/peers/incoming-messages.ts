@@ -25,7 +25,9 @@ export interface PeerServerDeps {
 
 /** A peer whose handshake was accepted. */
 export interface AdmittedPeer {
-  readonly host: PeerHandler;
+  /** This member, which handles what the peer sends. */
+  readonly localMember: PeerHandler;
+  /** The peer's own hello. */
   readonly hello: Hello;
 }
 
@@ -122,8 +124,8 @@ export class IncomingMessages implements StreamHandler<Buffer> {
     if (peer === undefined && (this.#hasHello || bytes.length > MAX_HELLO_BYTES)) throw notAdmitted();
     const { hello, to, messages } = MessageBatch.decode(bytes);
     if (peer !== undefined) {
-      checkMessages(messages, peer.hello.memberId, peer.host.hello.memberId);
-      peer.host.receive(messages);
+      checkMessages(messages, peer.hello.memberId, peer.localMember.hello.memberId);
+      peer.localMember.receive(messages);
     } else {
       if (messages.length > 0) throw notAdmitted();
       this.#hasHello = true;
@@ -132,18 +134,18 @@ export class IncomingMessages implements StreamHandler<Buffer> {
   }
 
   async #handshake(hello: Hello | undefined, to: bigint): Promise<void> {
-    const admitted = await this.#admit(hello, to);
+    const outcome = await this.#admit(hello, to);
     if (this.#isClosed) return;
-    if (typeof admitted === 'object') {
-      this.#peer = admitted;
+    if (typeof outcome === 'object') {
+      this.#peer = outcome;
       this.#call.send({
         handshake: HandshakeResult.ADMITTED,
-        hello: admitted.host.hello,
+        hello: outcome.localMember.hello,
         ticket: this.ticket,
       });
-      this.#tracker.onStreamOpened(this, admitted.hello);
+      this.#tracker.onStreamOpened(this, outcome.hello);
     } else {
-      this.#call.send({ handshake: admitted, hello: undefined, ticket: '' });
+      this.#call.send({ handshake: outcome, hello: undefined, ticket: '' });
       this.end();
     }
   }
@@ -151,7 +153,8 @@ export class IncomingMessages implements StreamHandler<Buffer> {
   /** Invalid data from a peer ends only that peer's stream. */
   #rejectInvalid(error: unknown): void {
     const reason = messageOf(error);
-    const peer = this.#peer === undefined ? 'unknown' : this.#peer.host.memberName(this.#peer.hello.memberId);
+    const peer =
+      this.#peer === undefined ? 'unknown' : this.#peer.localMember.memberName(this.#peer.hello.memberId);
     const { address } = this.#call.caller;
     this.#deps.log.warn({ peer, address }, `closing the stream of a peer that sent invalid data: ${reason}`);
     this.end({ code: Status.INVALID_ARGUMENT, details: `invalid message: ${reason}` });
@@ -199,8 +202,8 @@ function checkMessages(messages: readonly Message[], from: bigint, to: bigint): 
 function checkEntries({ entries, index, term }: Message): void {
   let expected = index + 1;
   for (const entry of entries) {
-    if (entry.index !== expected++ || entry.term > term)
-      throw invalidBatch(`entries with a gap after ${index}`);
+    if (entry.index !== expected++) throw invalidBatch(`entries with a gap after ${index}`);
+    if (entry.term > term) throw invalidBatch(`an entry of term ${entry.term} from a leader of term ${term}`);
   }
 }
 

@@ -82,16 +82,16 @@ export class IncomingSnapshot implements StreamHandler<SnapshotChunk> {
       const first = await parts.next();
       if (first.done === true) throw new ConfetdError('invalid_argument', 'an empty snapshot');
       const { hello, to, message }: SnapshotChunk = first.value;
-      const admitted = await admit(hello, to);
-      if (typeof admitted === 'object') {
-        const from = admitted.hello.memberId;
+      const outcome = await admit(hello, to);
+      if (typeof outcome === 'object') {
+        const from = outcome.hello.memberId;
         if (message?.type !== MessageType.SNAP || message.from !== from || message.to !== to)
           throw new ConfetdError('invalid_argument', 'a snapshot without its SNAP message');
         await begin(this);
         this.#stats = this.#deps.traffic.forPeer(from);
-        await admitted.host.receiveSnapshot(message, snapshotChunks(parts));
+        await outcome.localMember.receiveSnapshot(message, snapshotChunks(parts));
       }
-      this.#call.send({ handshake: typeof admitted === 'object' ? HandshakeResult.ADMITTED : admitted });
+      this.#call.send({ handshake: typeof outcome === 'object' ? HandshakeResult.ADMITTED : outcome });
       this.#call.end();
     } catch (error) {
       const details = `a snapshot was rejected: ${messageOf(error)}`;

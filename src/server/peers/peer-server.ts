@@ -46,7 +46,7 @@ export class PeerServer implements Http2Service, IncomingPeers, StreamTracker {
    * their tickets: the random tokens with which peers request one.
    */
   readonly #tickets = new Map<string, IncomingMessages>();
-  #host: PeerHandler | undefined;
+  #localMember: PeerHandler | undefined;
   #peerListener: IncomingPeerListener | undefined;
   /** The newest snapshot transfer to this member. */
   #transfer: IncomingSnapshot | undefined;
@@ -80,9 +80,9 @@ export class PeerServer implements Http2Service, IncomingPeers, StreamTracker {
     });
   }
 
-  /** Sets the host that handles requests. Until then, peers get the response that the member is starting. */
-  connect(host: PeerHandler, peerListener: IncomingPeerListener): void {
-    this.#host = host;
+  /** Sets the member that handles requests. Until then, peers get the response that the member is starting. */
+  connect(localMember: PeerHandler, peerListener: IncomingPeerListener): void {
+    this.#localMember = localMember;
     this.#peerListener = peerListener;
   }
 
@@ -138,12 +138,12 @@ export class PeerServer implements Http2Service, IncomingPeers, StreamTracker {
 
   /** Checks a peer's hello, the handshake message that identifies it and its cluster. */
   readonly #admit: Admit = async (hello, to) => {
-    const host = this.#host;
-    if (host === undefined) return HandshakeResult.STARTING;
+    const localMember = this.#localMember;
+    if (localMember === undefined) return HandshakeResult.STARTING;
     if (hello === undefined) return HandshakeResult.OTHER_PROTOCOL;
-    if (to !== 0n && to !== host.hello.memberId) return HandshakeResult.OTHER_MEMBER;
-    const handshake = await host.admit(hello);
-    return handshake === HandshakeResult.ADMITTED ? { host, hello } : handshake;
+    if (to !== 0n && to !== localMember.hello.memberId) return HandshakeResult.OTHER_MEMBER;
+    const handshake = await localMember.admit(hello);
+    return handshake === HandshakeResult.ADMITTED ? { localMember, hello } : handshake;
   };
 
   /**
@@ -159,13 +159,13 @@ export class PeerServer implements Http2Service, IncomingPeers, StreamTracker {
 
   async #handleCall(request: PeerRequest): Promise<PeerResponse> {
     const isDescribe = request.kind?.$case === 'describe';
-    if (isDescribe && this.#host !== undefined) return await this.#host.handleCall(request);
-    const admitted = await this.#admit(request.hello, request.to);
-    if (typeof admitted === 'object') return await admitted.host.handleCall(request);
+    if (isDescribe && this.#localMember !== undefined) return await this.#localMember.handleCall(request);
+    const outcome = await this.#admit(request.hello, request.to);
+    if (typeof outcome === 'object') return await outcome.localMember.handleCall(request);
     const message =
-      admitted === HandshakeResult.STARTING
+      outcome === HandshakeResult.STARTING
         ? 'the member is starting'
-        : `the member rejected the request: ${rejectionName(admitted)}`;
-    return { handshake: admitted, error: { code: 'unavailable', message }, kind: undefined };
+        : `the member rejected the request: ${rejectionName(outcome)}`;
+    return { handshake: outcome, error: { code: 'unavailable', message }, kind: undefined };
   }
 }

@@ -109,10 +109,6 @@ export interface MemberService {
   readonly singleMemberClientUrls: readonly string[] | undefined;
   memberList(request: rpc.MemberListRequest): Promise<rpc.MemberListResponse>;
   alarm(request: rpc.AlarmRequest, principal?: Principal): Promise<rpc.AlarmResponse>;
-  /** The version to which the cluster is being downgraded, such as 3.5.0; empty if there is no downgrade. */
-  readonly downgradeTarget: string;
-  /** Enables or cancels a downgrade. */
-  downgrade(request: rpc.DowngradeRequest, principal?: Principal): Promise<void>;
   /**
    * Resolves once this member has applied everything that the cluster had committed at the time of the call (a read
    * index).

@@ -35,7 +35,6 @@ import type { RawNode } from '../raft/index.js';
 import type { V2Keys } from '../v2/index.js';
 import type { Alarms } from './apply/alarms.js';
 import type { AppliedCompaction } from './apply/apply.js';
-import { downgradeTarget } from './apply/cluster-version.js';
 import { revisionHeader, toLongRangeResponse, toRangeQuery, toRangeResponse } from './apply/convert.js';
 import type { OperationCounts } from './apply/operation-counts.js';
 import { isReadOnly, isSerializable, readTxn } from './apply/txn.js';
@@ -382,15 +381,6 @@ export class Member implements MemberService {
     const { alarms, store } = this.#deps;
     const matching = alarms.matching(request.alarm);
     return this.#deps.headers.complete({ header: revisionHeader(store.revision), alarms: matching });
-  }
-
-  get downgradeTarget(): string {
-    return downgradeTarget(this.#deps.store);
-  }
-
-  async downgrade(request: rpc.DowngradeRequest, principal = ANONYMOUS): Promise<void> {
-    const { proposer } = this.#deps;
-    await proposer.propose({ $case: 'downgrade', value: request }, principal);
   }
 
   /** Copies the state that this member has applied. The caller must close the copy. */

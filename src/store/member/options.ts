@@ -31,8 +31,6 @@ export interface MemberOptions {
   readonly strictReconfigCheck: boolean;
   /** The client URLs that this member advertises. */
   readonly clientUrls: readonly string[];
-  /** The version of etcd that this member reports to clients, such as 3.6.17. */
-  readonly reportedVersion: string;
   readonly heartbeatMs: number;
   readonly electionMs: number;
   /** Maximum size of one request, in bytes. */

@@ -18,7 +18,6 @@ import type { LocalState } from './directory/local-state.js';
 import type { SnapshotInstaller } from './directory/snapshot-installer.js';
 import type { Halt } from './halt.js';
 import type { LogRetention } from './log/log-retention.js';
-import type { MemberOptions } from './options.js';
 import type { PeerAdmission } from './peers/admission.js';
 import type { Leases } from './services/leases.js';
 import type { Membership } from './services/membership.js';
@@ -30,7 +29,6 @@ export interface MemberPeerHandlerDeps {
   readonly hello: Hello;
   /** SHA-256 of the cluster token, which a joining member stores. */
   readonly clusterTokenDigest: Buffer;
-  readonly options: Pick<MemberOptions, 'reportedVersion'>;
   readonly log: Log;
   readonly cluster: Pick<RaftCluster, 'isRemoved' | 'isSingleMember' | 'members' | 'nameOf'>;
   readonly localState: Pick<LocalState, 'knownPeer'>;
@@ -168,7 +166,7 @@ export class MemberPeerHandler implements PeerHandler {
    * joining member learns the IDs of unstarted members.
    */
   #describe(about: bigint, caller: Hello | undefined): Description {
-    const { hello, clusterTokenDigest, options, store, localState, cluster } = this.#deps;
+    const { hello, clusterTokenDigest, store, localState, cluster } = this.#deps;
     const members = cluster.members();
     const isJoining = members.some(
       (member) => !isStarted(member) && samePeerUrls(member.peerUrls, caller?.peerUrls ?? []),
@@ -180,7 +178,6 @@ export class MemberPeerHandler implements PeerHandler {
       members: members.map((member) => (isJoining || isStarted(member) ? member : { ...member, id: 0n })),
       otherInstance: known !== undefined && known.directoryId !== caller?.instance,
       removed: cluster.isRemoved(about),
-      version: options.reportedVersion,
       tokenDigest: isJoining ? clusterTokenDigest : Buffer.alloc(0),
       applied: store.applied.index,
     };

@@ -42,7 +42,6 @@ import { AutoCompactor } from './tasks/auto-compactor.js';
 import { CatchUp } from './tasks/catch-up.js';
 import { CorruptionChecker } from './tasks/corruption-checker.js';
 import { Departure } from './tasks/departure.js';
-import { DowngradeMonitor } from './tasks/downgrade-monitor.js';
 import { ElectionMonitor } from './tasks/election-monitor.js';
 import { HealthNotifier } from './tasks/health-notifier.js';
 import { LeaseExpiry } from './tasks/lease-expiry.js';
@@ -284,7 +283,6 @@ function createTasks(components: Components): readonly BackgroundTask[] {
     new ElectionMonitor(components),
     new PeerUpdater(components),
     new AttributePublisher(components),
-    new DowngradeMonitor(components),
     new StorageMonitor({ ...components, autoCompactor: new AutoCompactor(components) }),
     new LeaseExpiry(components),
     new MembershipLogger(components),

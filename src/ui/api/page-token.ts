@@ -18,7 +18,7 @@ export function pageTokenHeader(): Readonly<Record<string, string>> {
   return token === null ? {} : { 'confetd-page-token': token };
 }
 
-/** `none`: the daemon has printed no link. */
+/** `none`: there is no token to compare with, because the daemon has printed no link or couldn't be asked. */
 export type PageTokenState = 'valid' | 'invalid' | 'none';
 
 export async function verifyPageToken(): Promise<PageTokenState> {

@@ -30,8 +30,8 @@ export function ShortValue({ name, value, maxBytes }: ShortValueProps) {
   );
 }
 
-/** Shows its children unless the values of the key are masked. */
-export function MaskedKey({
+/** Shows its children, the value of the key `name`, or else a mask and a button that reveals it. */
+export function MaskedValue({
   name,
   children,
 }: {

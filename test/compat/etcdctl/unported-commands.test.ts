@@ -42,6 +42,16 @@ describe.skipIf(peer('etcdctl') === undefined)(
       await mirror.end('SIGTERM');
     });
 
+    test.for(['validate 3.5', 'enable 3.5', 'cancel'])(
+      'downgrade %s is unsupported',
+      async (words, { skip }) => {
+        const { code, stderr } = await etcdctl(server, ['downgrade', ...words.split(' ')]);
+        skip(stderr.includes('unknown command'), 'etcdctl has the command since 3.6');
+        expect(code).toBe(1);
+        expect(stderr).toContain('code = Unimplemented desc = confetd: downgrade is unsupported');
+      },
+    );
+
     test('check datascale', async () => {
       const result = await etcdctl(server, ['check', 'datascale'], { timeoutMs: 80_000 });
       expect(result, result.stderr.slice(-1_000)).toMatchObject({

@@ -2,10 +2,11 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { CONFD_FLAGS, UNSUPPORTED_BACKENDS } from '../../../src/main/flags/confd-flags.js';
+import { CONFD_FLAGS } from '../../../src/main/flags/confd-flags.js';
 import { readConfig } from '../../../src/main/flags/config.js';
 import { readConfigFile } from '../../../src/main/flags/config-file.js';
 import { DAEMON_FLAGS } from '../../../src/main/flags/flags.js';
+import { UNSUPPORTED_BACKENDS } from '../../../src/main/flags/unsupported-backends.js';
 import { Rpc } from '../../compat/etcd/rpc.js';
 import { KINDS, type Server, startServer } from '../../compat/etcd/servers.js';
 import { run } from '../../support/child.js';
@@ -159,7 +160,7 @@ describe('the description of the command line', () => {
   ];
 
   test('lists exactly the flags of confd', () => {
-    const flags = [...Object.keys(CONFD_FLAGS), 'log-level'].filter((flag) => !own.includes(flag));
+    const flags = [...Object.keys(CONFD_FLAGS), 'log-level', 'table'].filter((flag) => !own.includes(flag));
     expect(rows.map(({ flag }) => flag).toSorted()).toEqual(flags.toSorted());
   });
 

@@ -38,13 +38,13 @@ interface InFlight {
 const services = new WeakMap<Member, OpenStream<WatchRequest, Buffer>>();
 
 /** The member's real Watch service, which all of its streams share. */
-function watchService({ machine, process: clock, member }: Server): OpenStream<WatchRequest, Buffer> {
+function watchService({ process: clock, member }: Server): OpenStream<WatchRequest, Buffer> {
   const known = services.get(member);
   if (known !== undefined) return known;
   const { Watch, headers, limits } = createMethodTable({
     member,
     clock,
-    versions: apiVersions(machine.reportedVersion),
+    versions: apiVersions('3.6.17'),
     electionTimeoutMs: ELECTION_MS,
     limits: {
       watchBufferBytes: WATCH_BUFFER_BYTES,

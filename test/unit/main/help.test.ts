@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { findFlag, parseFlags } from '../../../src/lib/flags/parse.js';
-import { completeConfetd } from '../../../src/main/commands/completion.js';
+import { completeConfetd } from '../../../src/main/complete.js';
 import { readConfig } from '../../../src/main/flags/config.js';
 import { DAEMON_FLAGS } from '../../../src/main/flags/flags.js';
 import { daemonHelp, referToConfetctl, subcommandHelp } from '../../../src/main/help.js';

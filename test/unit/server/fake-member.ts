@@ -255,12 +255,6 @@ export class FakeMember implements MemberService {
     return ChangesResponse.fromPartial({ header: this.#header(), changes: [{ key, revision }] });
   }
 
-  downgradeTarget = '';
-
-  async downgrade({ version }: { version: string }): Promise<void> {
-    this.downgradeTarget = version;
-  }
-
   hasVersions({ key, end }: KeyRange): boolean {
     const isInRange = ({ kv }: StoreEvent) => (end === '' ? kv.key === key : kv.key >= key && kv.key < end);
     return this.history.some(({ events }) => events.some(isInRange));

@@ -23,7 +23,7 @@ import { FROZEN_ALARM } from '../../../proto/index.js';
 import { isV2TtlLease } from '../../mvcc/index.js';
 import { applyChange, expireNode } from '../../v2/index.js';
 import type { RequestKind } from '../log/entry-codec.js';
-import { applyClusterVersion, applyDowngrade } from './cluster-version.js';
+import { applyClusterVersion } from './cluster-version.js';
 import type { ApplyContext } from './context.js';
 import { revisionHeader } from './convert.js';
 import { applyDeleteRange, applyPut, applyRange } from './kv.js';
@@ -113,8 +113,6 @@ export function applyRequest(context: ApplyContext, kind: RequestKind): unknown 
       return applyMemberAttributes(context, kind.value);
     case 'clusterVersion':
       return applyClusterVersion(context, kind.value);
-    case 'downgrade':
-      return applyDowngrade(context, kind.value);
     default:
       // A newer member wrote this request. Skipping it would let this member's state diverge from the others'.
       throw new AssertionError(

@@ -39,7 +39,6 @@ export class ApplyAuthorizer {
       alarm: 'root',
       memberAttributes: 'root',
       clusterVersion: 'root',
-      downgrade: 'root',
       v2: changeAccesses,
       auth: 'root',
     };

@@ -68,15 +68,6 @@ export class PeerClient {
     return response.kind.value;
   }
 
-  /** Gets the version that another member reports to its clients. */
-  async version(to: bigint): Promise<string> {
-    const { hello, transport, requestTimeoutMs } = this.#deps;
-    const kind = { $case: 'describe' as const, value: { about: to } };
-    const response = await transport.call(to, { hello, to, kind }, requestTimeoutMs);
-    if (response.kind?.$case !== 'description') throw etcdError('unhealthy');
-    return response.kind.value.version;
-  }
-
   async #callLeader(
     kind: NonNullable<PeerRequest['kind']>,
     deadlineMs: number,

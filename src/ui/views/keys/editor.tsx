@@ -9,7 +9,7 @@ import { formatJson, isJsonDocument } from '../../model/json.js';
 import { MAX_TXN_KEYS } from '../../model/transactions.js';
 import { addPendingEdit, pendingEditOf, pendingEdits } from '../../pending-edits.js';
 import { Diff } from '../diff.js';
-import { MaskedKey } from '../masked.js';
+import { MaskedValue } from '../masked.js';
 import { SaveForm } from './save.js';
 
 interface KeyEditorProps {
@@ -68,7 +68,7 @@ export function KeyEditor(props: KeyEditorProps) {
   );
   return (
     <>
-      {isHidden && <MaskedKey name={name} />}
+      {isHidden && <MaskedValue name={name} />}
       {text.value !== undefined && !isHidden && (
         <>
           <label class="field value">

@@ -13,7 +13,7 @@ import { linkTo } from '../../route.js';
 import { changes, cluster, hosts, localStatus, session } from '../../state.js';
 import { ChangeTable, LoadOlderButton } from '../changes.js';
 import { useAsync } from '../hooks.js';
-import { MaskedKey } from '../masked.js';
+import { MaskedValue } from '../masked.js';
 import { ReadOnlyHelp } from '../read-only.js';
 import { ValueChange } from '../value-change.js';
 import { KeyEditor } from './editor.js';
@@ -176,7 +176,7 @@ function KeyValueView({
   const omittedBytes = value.length - MAX_BYTES;
   return (
     <div>
-      <MaskedKey name={key}>
+      <MaskedValue name={key}>
         <StoredValue value={value} />
         {omittedBytes > 0 && (
           <p class="muted">and {omittedBytes.toLocaleString('en')} more bytes: see confetctl get</p>
@@ -188,7 +188,7 @@ function KeyValueView({
             </button>
           </p>
         )}
-      </MaskedKey>
+      </MaskedValue>
       {startEdit !== undefined && (
         <p class="row">
           {canEdit(value) ? (

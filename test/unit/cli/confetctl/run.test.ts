@@ -60,6 +60,14 @@ describe('without a server', () => {
     });
   });
 
+  test.each(['downgrade enable 3.5', 'downgrade', 'help downgrade'])('%s is unsupported', async (words) => {
+    expect(await confetctl(words.split(' '))).toEqual({
+      exitCode: 4,
+      stdout: '',
+      stderr: expect.stringMatching(/^Error: downgrade is unsupported: /),
+    });
+  });
+
   test.each([
     [['user', 'add', 'web', '--interactive=false'], ''],
     [['user', 'add', 'web', '--interactive=false'], '\n'],

@@ -59,7 +59,7 @@ role_id = "r"
 `);
     const { flags, logLevel, warnings } = read(['-config-file', path]);
     expect(warnings.map((warning) => warning.split(' has no effect')[0])).toEqual(
-      ['auth-token', 'role-id', 'file', 'filter'].map((name) => `${name} in ${path}`),
+      ['file', 'filter', 'auth-token', 'role-id'].map((name) => `${name} in ${path}`),
     );
     expect(logLevel).toBe('debug');
     expect(flags).toMatchObject({

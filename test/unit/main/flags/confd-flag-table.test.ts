@@ -11,7 +11,7 @@ import { layersOf } from '../../../../src/render/backends/registry.js';
 import { defaultDirectory } from '../../../../src/render/confdir/default-directory.js';
 
 /**
- * Every flag of confd and of its active fork: its name, its key in confd.toml ('': none there), what it is without being
+ * Every flag of confd and of its active fork, except those of unsupported backends: its name, its key in confd.toml ('': none there), what it is without being
  * given, and a value as it is written and as it is read. `own`: the default differs from theirs on purpose.
  */
 const TABLE: readonly [
@@ -52,7 +52,6 @@ const TABLE: readonly [
   ['srv-record', 'srv_record', '', 'r', 'r'],
   ['sync-only', 'sync-only', false, 'true', true],
   ['sync-only', 'sync_only', false, 'true', true],
-  ['table', 'table', '', 't', 't'],
   ['separator', 'separator', '/', ':', ':', 'own'],
   ['username', 'username', '', 'u', 'u'],
   ['password', 'password', '', 'p', 'p'],
@@ -86,10 +85,6 @@ const TABLE: readonly [
   ['systemd-notify', 'systemd_notify', false, 'true', true],
   ['watchdog-interval', 'watchdog_interval', 0, '30s', 30_000],
   ['metrics-addr', 'metrics_addr', '', ':9100', ':9100'],
-  ['acm-export-private-key', 'acm_export_private_key', false, 'true', true],
-  ['secretsmanager-version-stage', 'secretsmanager_version_stage', '', 'X', 'X', 'own'],
-  ['secretsmanager-no-flatten', 'secretsmanager_no_flatten', false, 'true', true],
-  ['imds-cache-ttl', 'imds_cache_ttl', 0, '60s', 60_000, 'own'],
 ];
 
 let directory: string;
@@ -152,6 +147,34 @@ describe.each(TABLE)('--%s, %s in confd.toml', (flag, key, unset, given, value) 
     if (why === undefined) expect(strict).not.toThrow();
     else expect(strict).toThrow(`--strict: --${flag} has no effect: ${why}`);
   });
+});
+
+describe.each([
+  ['table', 'keys', 'dynamodb'],
+  ['acm-export-private-key', 'true', 'acm'],
+  ['secretsmanager-version-stage', 'AWSCURRENT', 'secretsmanager'],
+  ['secretsmanager-no-flatten', 'true', 'secretsmanager'],
+  ['imds-cache-ttl', '60s', 'imds'],
+])('--%s=%s of the backend %s', (flag, value, backend) => {
+  const unsupported = `is unsupported, because confetd has no backend ${backend}: remove it`;
+
+  test('is refused on the command line, after its backend', () => {
+    expect(() => read(['--config-file=/none', `-${flag}=${value}`])).toThrow(`--${flag} ${unsupported}`);
+    expect(() => read(['--config-file=/none', '-backend', backend, `-${flag}=${value}`])).toThrow(
+      `${backend} is not supported`,
+    );
+  });
+
+  test('gets a warning in the file, and is refused there under --strict', () => {
+    const path = join(directory, 'confd.toml');
+    writeFileSync(path, `${flag.replaceAll('-', '_')} = "${value}"\n`);
+    expect(read([`--config-file=${path}`]).warnings).toContain(`${flag} in ${path} ${unsupported}`);
+    expect(() => read([`--config-file=${path}`, '--strict'])).toThrow(unsupported);
+  });
+});
+
+test('an empty -table is accepted', () => {
+  expect(read(['--config-file=/none', '-table=']).warnings.join()).not.toContain('table');
 });
 
 test('the table has every flag that the fork has, and every ignored flag exists', () => {

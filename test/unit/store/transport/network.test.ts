@@ -320,7 +320,6 @@ describe('calls', () => {
           removed: false,
           tokenDigest: Buffer.alloc(0),
           applied: 0,
-          version: '3.4.0',
         },
       },
     });
