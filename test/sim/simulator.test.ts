@@ -27,7 +27,8 @@ const STALLS = NIGHTLY ? 60 : 4;
 const REPLACEMENTS = NIGHTLY ? 60 : 2;
 const RENDERER_SEEDS = NIGHTLY ? 10_000 : 300;
 const HOOK_SEEDS = NIGHTLY ? 2_000 : 40;
-const TIMEOUT_MS = NIGHTLY ? 3_600_000 : 900_000;
+/** Only a bound for a hang: at the lowest priority, the simulator gets the CPU when no other test wants it. */
+const TIMEOUT_MS = 3_600_000;
 
 const run = promisify(execFile);
 const ROOT = new URL('../../', import.meta.url).pathname;

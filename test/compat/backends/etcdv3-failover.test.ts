@@ -7,6 +7,7 @@ import { EtcdCluster, type EtcdMember } from '../../support/etcd-cluster.js';
 import { peer } from '../../support/peers.js';
 import { Recorder } from '../../unit/render/backends/recorder.js';
 import { etcdV3Source } from './relayed-source.js';
+import { expectFasterThan } from '../../support/timing.js';
 
 const ports = { clock: new NodeClock(), random: new NodeRandom() };
 const bytes = (text: string) => Buffer.from(text, 'utf8');
@@ -111,7 +112,7 @@ describe.skipIf(peer('etcd') === undefined)('failover in a cluster of three', ()
     a.freeze();
     const frozenAt = Date.now();
     await recorder.until(() => recorder.connections.length > 1);
-    expect(Date.now() - frozenAt).toBeLessThan(15_000);
+    expectFasterThan(15_000, Date.now() - frozenAt);
     expect(watchedMember()).toBe(b);
     await writer.waitForWrites(300);
     const last = await writer.stop();

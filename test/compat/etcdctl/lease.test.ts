@@ -57,12 +57,12 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
     });
 
     test('a short TTL is raised to what the election timeout allows, then its keys expire', async () => {
+      const startedAt = Date.now();
       const text = await ctl('lease', 'grant', '1');
       const id = /^lease ([0-9a-f]{16}) granted with TTL\(2s\)\n$/.exec(text)?.[1] ?? '';
       await ctl('put', 'brief', 'x', '--lease', id);
-      const startedAt = Date.now();
       const watch = spawnEtcdctl(server, 'watch', 'brief', '--rev', '2');
-      await watch.printed('DELETE\nbrief\n', 15_000);
+      await watch.printed('DELETE\nbrief\n');
       expect(Date.now() - startedAt).toBeGreaterThan(1_000);
       await watch.end('SIGKILL');
       expect(await ctl('get', 'brief')).toBe('');

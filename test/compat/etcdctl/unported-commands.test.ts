@@ -8,11 +8,12 @@ import { etcdctl, output, type Server, spawnEtcdctl, startServer } from '../etcd
 
 describe.skipIf(peer('etcdctl') === undefined)(
   'commands that only stock etcdctl has',
-  { timeout: 90_000 },
+  { timeout: 300_000 },
   () => {
     let server: Server & { stop(): Promise<void> };
     beforeAll(async () => {
-      server = await startServer('confetd');
+      // `check datascale` ends by deleting 10,000 keys in one request, which may take 5 s and two election timeouts.
+      server = await startServer('confetd', '--election-timeout=50000');
     });
     afterAll(() => server?.stop());
 
@@ -53,7 +54,8 @@ describe.skipIf(peer('etcdctl') === undefined)(
     );
 
     test('check datascale', async () => {
-      const result = await etcdctl(server, ['check', 'datascale'], { timeoutMs: 80_000 });
+      const args = ['--keepalive-timeout=1h', 'check', 'datascale'];
+      const result = await etcdctl(server, args, { timeoutMs: 240_000 });
       expect(result, result.stderr.slice(-1_000)).toMatchObject({
         code: 0,
         stdout: expect.stringContaining('PASS: Approximate system memory used'),

@@ -3,6 +3,7 @@ import { CLUSTER_KIND, CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cl
 import { MemberHistory } from './member-history.js';
 import { verify } from './verify.js';
 import { Workload } from './workload.js';
+import { expectFasterThan } from '../../support/timing.js';
 
 /** After a graceful shutdown, etcd re-raises the signal that it received. */
 const GRACEFUL_EXIT = CLUSTER_KIND === 'etcd' ? { code: null, signal: 'SIGTERM' } : { code: 0, signal: null };
@@ -23,7 +24,7 @@ describe('member crashes and restarts', { timeout: CLUSTER_TEST_TIMEOUT_MS }, ()
     await workload.writes(300);
     await workload.stop();
     await verify('kill -9 of the leader', cluster, workload, live);
-    expect(workload.longestGapMs).toBeLessThan(5_000);
+    expectFasterThan(5_000, workload.longestGapMs);
   });
 
   test('kill -9 of all three members under load loses no acknowledged write', async () => {
@@ -39,16 +40,19 @@ describe('member crashes and restarts', { timeout: CLUSTER_TEST_TIMEOUT_MS }, ()
   });
 
   test('a rolling restart with SIGTERM transfers leadership first, so writes barely pause', async () => {
-    cluster = await Cluster.start({ heartbeatMs: 100, electionMs: 1_000 });
+    // The election timeout also limits the transfer.
+    cluster = await Cluster.start({ heartbeatMs: 100, electionMs: 5_000 });
     const workload = await new Workload(cluster).start();
     const leader = await cluster.leader();
-    // Stop the leader in the middle. Without a leadership transfer, writes would pause for an election timeout.
+    // Stop the leader in the middle. Without a transfer, the others would have no leader when it has exited.
     for (const member of [
       ...cluster.others(leader).slice(1),
       leader,
       ...cluster.others(leader).slice(0, 1),
     ]) {
       expect(await member.stop()).toEqual(GRACEFUL_EXIT);
+      const states = await Promise.all(cluster.others(member).map((other) => other.status()));
+      expect(states.some(({ header, leader: id }) => header?.memberId === id)).toBe(true);
       // Shutdown doesn't wait for the other members to close their connections.
       expect(member.process?.output).not.toContain('did not end in time');
       await workload.writes(100);
@@ -58,6 +62,6 @@ describe('member crashes and restarts', { timeout: CLUSTER_TEST_TIMEOUT_MS }, ()
     }
     await workload.stop();
     await verify('a rolling restart', cluster, workload);
-    expect(workload.longestGapMs).toBeLessThan(cluster.electionMs);
+    expectFasterThan(1_000, workload.longestGapMs);
   });
 });

@@ -9,6 +9,7 @@ import { put, Rpc, range } from '../../compat/etcd/rpc.js';
 import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
 import type { ClusterMember } from '../../support/cluster-member.js';
 import { eventually } from '../../support/daemon.js';
+import { expectFasterThan } from '../../support/timing.js';
 
 const TTL = 2;
 
@@ -32,8 +33,8 @@ describe('a lease across a leader failure', { timeout: CLUSTER_TEST_TIMEOUT_MS }
     // A new leader resets every lease to its full TTL, because it doesn't know when the lease was last renewed.
     expect((await read()).kvs.length).toBe(1);
     for (let times = 0; times < 3; times++) {
-      expect((await rpc.keepAlive(ID)).TTL).toBe(TTL);
       renewedAt = performance.now();
+      expect((await rpc.keepAlive(ID)).TTL).toBe(TTL);
       expect((await read()).kvs.length).toBe(1);
     }
     let lastSeenAt = performance.now();
@@ -44,9 +45,9 @@ describe('a lease across a leader failure', { timeout: CLUSTER_TEST_TIMEOUT_MS }
         throw new Error('it is there still');
       }
     });
-    // The client may rely on a full TTL from the response to its last renewal.
+    // The client may rely on a full TTL from its last renewal.
     expect(performance.now() - renewedAt).toBeGreaterThanOrEqual(TTL * 1_000 - 100);
-    expect(lastSeenAt - renewedAt).toBeLessThan(TTL * 1_000 + 4_000);
+    expectFasterThan(TTL * 1_000 + 4_000, lastSeenAt - renewedAt);
     expect((await rpc.keepAlive(ID)).TTL).toBe(0);
     rpc.close();
     await leader.restart();

@@ -16,6 +16,7 @@ import {
   writeFiles,
 } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
+import { expectFasterThan } from '../../support/timing.js';
 
 describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
   'a proxy in front of three members of %s',
@@ -154,7 +155,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
         const startMs = Date.now();
         const { stderr } = await confetctl(['--endpoints', `127.0.0.1:${port}`, 'put', 'a', 'b']);
         expect(stderr).toContain("this proxy can't reach any member");
-        expect(Date.now() - startMs).toBeLessThan(4_000);
+        expectFasterThan(4_000, Date.now() - startMs);
         expect(readFileSync(out, 'utf8')).toContain('last');
 
         // The proxy must use the members that it has saved, because this address is unreachable.

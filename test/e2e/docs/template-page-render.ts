@@ -88,7 +88,7 @@ export async function render(
   const engine = language === 'hbs' ? new HandlebarsEngine(disk) : new GoTemplateEngine(disk);
   const template = await engine.compile(path, 'templates');
   const context = { ...renderContext(setup), src: 't.hbs', nowMs: Date.parse(host.time) };
-  const limits = { timeoutMs: 1000, clock: new NodeClock() };
+  const limits = { timeoutMs: 60_000, clock: new NodeClock() };
   return (await renderWithLookups(template, context, new FixtureHost(), limits)).text;
 }
 

@@ -20,6 +20,7 @@ const ROOT = resolve(import.meta.dirname, '../../..');
 const SERVER = `
 import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
+import { expectFasterThan } from '../../support/timing.js';
 const [port, saved] = process.argv.slice(2);
 createServer((_request, response) => response.end('well')).listen(port, '127.0.0.1');
 process.on('SIGTERM', () => {
@@ -98,9 +99,8 @@ describe('registered web servers', () => {
   test('a killed server is removed at once, and the exit code reports the signal', async () => {
     const [a, b] = [await start('a', 60), await start('b', 60)];
     process.kill(a.pid, 'SIGKILL');
-    await eventually(() => expect([occurrences(a.port), occurrences(b.port)]).toEqual([0, 2]), {
-      timeoutMs: 5_000,
-    });
+    // The wait is shorter than the TTL.
+    await eventually(() => expect([occurrences(a.port), occurrences(b.port)]).toEqual([0, 2]));
     expect(await a.child.exited).toEqual({ code: 137, signal: null });
     await b.child.end('SIGTERM');
   });
@@ -111,7 +111,7 @@ describe('registered web servers', () => {
     a.child.signal('SIGKILL');
     process.kill(a.pid, 'SIGKILL');
     await eventually(() => expect(occurrences(a.port)).toBe(0));
-    expect(Date.now() - startMs).toBeLessThan(4_000);
+    expectFasterThan(4_000, Date.now() - startMs);
     expect(occurrences(b.port)).toBe(2);
     await b.child.end('SIGTERM');
   });
@@ -128,7 +128,7 @@ describe('registered web servers', () => {
     await blocked.printed('/services/web/c: registered');
     await blocked.end('SIGKILL');
     const next = register('127.0.0.1:10');
-    await next.printed('/services/web/c: registered', 5_000);
+    await next.printed('/services/web/c: registered');
     await next.end('SIGTERM');
     await waitForFile(join(directory, 'out/nginx.conf'), (text) => !text.includes('127.0.0.1:10'));
   });

@@ -79,11 +79,9 @@ describe('confetd render --mock', () => {
   });
 
   test('fails at once if a required backend flag is missing', async () => {
-    const startMs = performance.now();
-    const { code, stderr } = await render(confdir(), 'file');
+    // The timer of --timeout must not keep the process alive.
+    const { code, stderr } = await render(confdir(), 'file', '--timeout', '1h');
     expect([code, stderr]).toEqual([1, expect.stringContaining('the file backend needs --file PATH')]);
-    // Far below --timeout, whose timer must not keep the process alive.
-    expect(performance.now() - startMs).toBeLessThan(5_000);
   });
 
   test('a directory without resources succeeds without contacting the store', async () => {

@@ -8,6 +8,7 @@ import { occupyPort } from './occupy-port.js';
 import { longestOutage } from './outage.js';
 import { daemonPids, killDaemon, mainPid, signal } from './processes.js';
 import type { BadChange, ConfigParameters, RealService, Setup } from './real-service.js';
+import { expectFasterThan } from '../../support/timing.js';
 
 /** How soon a service must respond again after it has rejected a change. */
 const MAX_OUTAGE_MS = 5_000;
@@ -95,7 +96,7 @@ ${commands}`,
       const { result, outageMs } = await longestOutage(expectServing, () => put(text));
       expect(result.code, `${result.stderr}\n${confetd.process.output}`).toBe(1);
       expect(result.stderr).toContain(file);
-      expect(outageMs, confetd.process.output).toBeLessThan(MAX_OUTAGE_MS);
+      expectFasterThan(MAX_OUTAGE_MS, outageMs, confetd.process.output);
       expect(readFileSync(file, 'utf8')).toBe(before);
       await expectServing();
     };
@@ -133,7 +134,9 @@ ${commands}`,
       // With some services, confetd can't detect that the reload is stuck. Those reload when they resume.
       if ((await result).code === 0) serial = latest;
       expect(readFileSync(file, 'utf8')).toBe(serial === latest ? text : before);
-      await eventually(expectServing, { timeoutMs: MAX_OUTAGE_MS, what: () => confetd.process.output });
+      const resumedMs = performance.now();
+      await waitUntilServing();
+      expectFasterThan(MAX_OUTAGE_MS, performance.now() - resumedMs, confetd.process.output);
     });
 
     test('stays stopped if it was stopped on purpose', async () => {

@@ -152,6 +152,7 @@ min_reload_interval = "0s"
   });
 
   test('with all members down, keeps the file and reports since when, then catches up when they return', async () => {
+    const beforeMs = Date.now();
     await Promise.all(cluster.members.map((member) => member.kill()));
     const lost = await eventually(async () => {
       const now = await status();
@@ -159,7 +160,8 @@ min_reload_interval = "0s"
       return now;
     });
     expect(lost.source_error).not.toBe('');
-    expect(Date.now() - Date.parse(lost.source_since)).toBeLessThan(10_000);
+    // The time may have been cut to seconds.
+    expect(Date.parse(lost.source_since)).toBeGreaterThan(beforeMs - 1_000);
     expect(lost.resources).toMatchObject([{ state: 'up_to_date', swaps: values.length }]);
     expect(readFileSync(join(directory, 'app.out'), 'utf8')).toBe(`${values.at(-1)}\n`);
     for (const member of cluster.members) member.start();

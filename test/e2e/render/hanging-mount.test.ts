@@ -16,6 +16,7 @@ import { eventually, scratch, waitForFile, writeFiles } from '../../support/daem
 import { CAN_ISOLATE, IsolatedHost } from '../../support/isolated-host.js';
 import { missing } from '../../support/peers.js';
 import { CONFETCTL, CONFETD } from '../../support/programs.js';
+import { expectFasterThan } from '../../support/timing.js';
 
 // The mount is a FUSE file system in a private namespace. It hangs like a dead NFS mount while its server is stopped.
 
@@ -60,7 +61,7 @@ async function put(key: string, value: string): Promise<void> {
 async function promptly<T>(task: () => Promise<T>): Promise<T> {
   const startMs = performance.now();
   const result = await task();
-  expect(performance.now() - startMs).toBeLessThan(PROMPT_MS);
+  expectFasterThan(PROMPT_MS, performance.now() - startMs);
   return result;
 }
 

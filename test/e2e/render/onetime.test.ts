@@ -5,6 +5,7 @@ import { Rpc } from '../../compat/etcd/rpc.js';
 import { KINDS, type Server, startServer } from '../../compat/etcd/servers.js';
 import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
+import { expectFasterThan } from '../../support/timing.js';
 
 const TEMPLATE = `# {{#each (gets "/app/*") as |pair|}}{{base pair.key}}={{pair.value}} {{/each}}\n`;
 
@@ -117,7 +118,7 @@ describe('confetd --onetime', () => {
       '1s',
     );
     expect([code, stderr]).toEqual([1, expect.stringContaining('127.0.0.1:1')]);
-    expect(Date.now() - startMs).toBeLessThan(6_000);
+    expectFasterThan(6_000, Date.now() - startMs);
     expect(rendered(directory)).toBe('before\n');
   });
 

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { Daemon, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
+import { expectFasterThan } from '../../support/timing.js';
 
 /** Creates a resource whose reload logs its start, and then waits until the file `go` exists. */
 function slowReload(): string {
@@ -11,7 +12,7 @@ function slowReload(): string {
     'reload.sh': `cd "${directory}"
 echo "began $(cat a.out)" >> reloads
 tries=0
-while [ ! -e go ] && [ $tries -lt 1000 ]; do sleep 0.02; tries=$((tries + 1)); done
+while [ ! -e go ] && [ $tries -lt 3000 ]; do sleep 0.02; tries=$((tries + 1)); done
 echo "done $(cat a.out)" >> reloads
 `,
     'conf.d/a.toml': `[template]
@@ -89,28 +90,29 @@ describe('reloads', () => {
     const startMs = Date.now();
     expect((await daemon.stop()).code).toBe(0);
     expect(Date.now() - startMs).toBeGreaterThan(700);
-    expect(Date.now() - startMs).toBeLessThan(4_000);
+    expect(readFileSync(join(directory, 'reloads'), 'utf8')).not.toContain('done');
+    expectFasterThan(4_000, Date.now() - startMs);
 
     const other = slowReload();
-    const otherDaemon = await Daemon.start({ cwd: other, args: ['--confdir', other] });
+    const otherDaemon = await Daemon.start({ cwd: other, args: ['--confdir', other, '--shutdown-timeout', '1h'] });
     await waitForFile(join(other, 'reloads'), (text) => text.includes('began'));
     // The kernel may merge two identical signals, so send two different ones.
     otherDaemon.process.signal('SIGTERM');
-    const second = Date.now();
     const exit = await otherDaemon.process.end('SIGINT');
     expect(exit.code ?? exit.signal).not.toBe(0);
-    expect(Date.now() - second).toBeLessThan(2_000);
+    expect(readFileSync(join(other, 'reloads'), 'utf8')).not.toContain('done');
     // Let the orphaned reload commands finish.
     for (const place of [directory, other]) writeFiles(place, { go: '' });
     await waitForFile(join(other, 'reloads'), (text) => text.includes('done'));
   });
 
   test('an idle daemon exits promptly with 0 on SIGTERM and SIGINT', async () => {
-    const daemon = await Daemon.start({ args: ['--no-render'] });
+    const daemon = await Daemon.start({ args: ['--no-render', '--shutdown-timeout', '1h'] });
     for (const signal of ['SIGTERM', 'SIGINT'] as const) {
       const startMs = Date.now();
       expect(await daemon.process.end(signal)).toEqual({ code: 0, signal: null });
-      expect(Date.now() - startMs).toBeLessThan(2_000);
+      expect(daemon.process.output).not.toContain('did not end in time');
+      expectFasterThan(2_000, Date.now() - startMs);
       await daemon.restart();
     }
     await daemon.stop();

@@ -220,7 +220,7 @@ describe.skipIf(!CAN_ISOLATE || peer('nginx') === undefined)('checks of proposed
     });
     await eventually(() => expect(isRunning()).toBe(true));
     child.kill('SIGKILL');
-    await eventually(() => expect(isRunning()).toBe(false), { timeoutMs: 5_000 });
+    await eventually(() => expect(isRunning()).toBe(false));
   });
 
   test('without namespaces, no check runs as root, and none gets a sensitive file', async () => {

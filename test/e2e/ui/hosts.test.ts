@@ -4,6 +4,7 @@ import { Daemon, scratch, writeFiles } from '../../support/daemon.js';
 import { reportedFile } from '../../support/file-status.js';
 import { CHROMIUM, expectAccessible, openPage, POLL_OPTIONS, useBrowser } from './browser.js';
 import { put, writeReports } from './fleet.js';
+import { expectFasterThan } from '../../support/timing.js';
 
 useBrowser();
 
@@ -316,6 +317,6 @@ describe.skipIf(CHROMIUM === undefined)('many hosts', () => {
       .getByRole('row')
       .filter({ hasText: /\/busy\/9 .*499/ })
       .waitFor();
-    expect(await page.evaluate('window.longest')).toBeLessThan(500);
+    expectFasterThan(500, await page.evaluate<number>('window.longest'));
   });
 });

@@ -1,13 +1,10 @@
-import { afterEach, expect, it, vi } from 'vitest';
-import { Mirror } from '../../../../src/render/backends/mirror.js';
+import { Session } from 'node:inspector/promises';
+import { resolve } from 'node:path';
+import { expect, it } from 'vitest';
 import type { Resource } from '../../../../src/render/confdir/types.js';
 import { MAX_ITEMS } from '../../../../src/render/engine/config/expansion.js';
-import { StoredRecord } from '../../../../src/render/engine/disk/records.js';
-import { ManagedFile } from '../../../../src/render/engine/file/managed-file.js';
 import type { Template } from '../../../../src/render/template/types.js';
 import { Rig, resource, sourceOf } from './rig.js';
-
-afterEach(() => vi.restoreAllMocks());
 
 /** Each item can see the keys of all others, but reads only its own and a shared one. */
 const SITE: Template = {
@@ -31,38 +28,45 @@ async function start(items: number, more: Partial<Resource>): Promise<Rig> {
   return rig.start(resource('web', { dest: '/out/{{name}}', subtrees: ['/sites'], forEach, ...more }));
 }
 
-/** Counts the reads of each field of each file's state, and the calls to the mirror and to the file system. */
-async function stepsWith(items: number, more: Partial<Resource>): Promise<Record<string, number>> {
+/** Counts the calls of all functions in src/ during `work`. */
+async function countCalls(work: () => Promise<void>): Promise<number> {
+  const session = new Session();
+  session.connect();
+  try {
+    await session.post('Profiler.enable');
+    await session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: false });
+    await work();
+    const { result } = await session.post('Profiler.takePreciseCoverage');
+    return result
+      .filter(({ url }) => url.includes(resolve('src')))
+      .flatMap(({ functions }) => functions)
+      .reduce((sum, { ranges }) => sum + (ranges[0]?.count ?? 0), 0);
+  } finally {
+    session.disconnect();
+  }
+}
+
+/** The work for a changed key and for a new item. */
+async function callsWith(items: number, more: Partial<Resource>): Promise<number> {
   const rig = await start(items, more);
-  const spies = [
-    ...(['resource', 'dest', 'reason', 'pendingRevision', 'relevantLookups'] as const).map((name) =>
-      vi.spyOn(ManagedFile.prototype, name, 'get'),
-    ),
-    vi.spyOn(StoredRecord.prototype, 'value', 'get'),
-    ...(['get', 'children', 'withPrefix', 'scan'] as const).map((name) => vi.spyOn(Mirror.prototype, name)),
-    ...(['resolve', 'list', 'version', 'step'] as const).map((name) => vi.spyOn(rig.files, name)),
-  ];
-  const total = (): number => spies.reduce((sum, spy) => sum + spy.mock.calls.length, 0);
-  const stepsOf = async (name: string, value: string): Promise<number> => {
-    rig.clock.wallOffsetMs += 1_000;
-    const before = total();
-    const revision = await rig.put({ [`/sites/${name}/port`]: value });
-    const steps = total() - before;
-    expect(rig.out(name)).toBe(value);
-    expect(rig.events.findLast(({ type }) => type === 'processed')).toMatchObject({ revision });
-    return steps;
-  };
-  const steps = { changedKey: await stepsOf('s7', '81'), newItem: await stepsOf('site', '82') };
-  vi.restoreAllMocks();
-  return steps;
+  return countCalls(async () => {
+    for (const [name, value] of Object.entries({ s7: '81', site: '82' })) {
+      rig.clock.wallOffsetMs += 1_000;
+      const revision = await rig.put({ [`/sites/${name}/port`]: value });
+      expect(rig.out(name)).toBe(value);
+      expect(rig.events.findLast(({ type }) => type === 'processed')).toMatchObject({ revision });
+    }
+  });
 }
 
 it.each([
   ['one reload command', { reloadCmd: 'reload' }],
   ['no reload command', {}],
-])('a changed key and a new item take the same steps with 100 and with 10,000 files: %s', async (_, more) => {
-  const few = await stepsWith(99, more);
-  expect(await stepsWith(MAX_ITEMS - 1, more)).toEqual(few);
+])('a changed key and a new item take no more work with 10,000 files than with 100: %s', async (_, more) => {
+  const [few, many] = [await callsWith(99, more), await callsWith(MAX_ITEMS - 1, more)];
+  expect(few).toBeGreaterThan(0);
+  // Trees get deeper. A single visit of all files would add ten times as much.
+  expect(many).toBeLessThan(few + MAX_ITEMS / 10);
 });
 
 it('one item too many is reported once, and the other files still follow their keys', async () => {

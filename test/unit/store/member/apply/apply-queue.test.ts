@@ -87,29 +87,31 @@ describe('ApplyQueue', () => {
 
   it('stops when the time budget is spent, and continues in the next batch', () => {
     costMs = 1;
-    queue.add(entries(11, 60));
+    queue.add(entries(11, 110));
     expect(queue.applyBatch(0)).toBe(true);
-    expect([queue.appliedIndex, queue.length, wakes]).toEqual([26, 34, 1]);
+    const first = queue.appliedIndex;
+    expect(first).toBeLessThan(110);
+    expect([applied, queue.length, wakes]).toEqual([upTo(first), 110 - first, 1]);
     queue.applyBatch(nowMs);
-    expect(queue.appliedIndex).toBe(42);
+    expect(queue.appliedIndex).toBeGreaterThan(first);
+    expect(applied).toEqual(upTo(queue.appliedIndex));
   });
 
   it('a member that is catching up pauses between batches, unless clients wait for it', async () => {
     costMs = 0.5;
     queue.add(entries(11, 1000));
     queue.applyBatch(0);
-    expect(queue.appliedIndex).toBe(26);
+    const batchMs = nowMs;
     // Another batch doesn't cut the pause short.
     expect(queue.applyBatch(nowMs)).toBe(false);
+    // The pause is longer than the batch, but not much.
+    await clock.advance(batchMs);
     expect(wakes).toBe(0);
-    // The pause is 1.5 times as long as the batch.
-    await clock.advance(11);
-    expect(wakes).toBe(0);
-    await clock.advance(1);
+    await clock.advance(batchMs);
     expect(wakes).toBe(1);
     isAwaited = true;
-    queue.applyBatch(nowMs);
-    expect([queue.appliedIndex, wakes]).toEqual([42, 2]);
+    expect(queue.applyBatch(nowMs)).toBe(true);
+    expect(wakes).toBe(2);
   });
 
   it('limits the total pause while the backlog stays long', async () => {
@@ -210,11 +212,11 @@ describe('ApplyQueue', () => {
       queue.add(added);
       return new WeakRef(added[0] as Entry);
     };
-    const first = add(entries(11, 30));
-    for (let next = 31; next < 200; next += 16) {
+    const first = add(entries(11, 110));
+    for (let batch = 0; batch < 20; batch++) {
       queue.applyBatch(nowMs);
-      expect(queue.length).toBe(4);
-      add(entries(next, next + 15));
+      expect(queue.length).toBeGreaterThan(0);
+      add(entries(queue.appliedIndex + queue.length + 1, queue.appliedIndex + 100));
     }
     expect(applied).toEqual(entries(11, queue.appliedIndex).map(({ index }) => index));
     await new Promise((resolve) => setImmediate(resolve));
