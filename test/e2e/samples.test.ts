@@ -2,7 +2,7 @@ import { cpSync, existsSync, readFileSync, statSync, writeFileSync } from 'node:
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { run } from '../support/child.js';
-import { confetctl, Daemon, eventually, scratch, waitForFile } from '../support/daemon.js';
+import { runConfetctl, Daemon, eventually, scratch, waitForFile } from '../support/daemon.js';
 import { peer } from '../support/peers.js';
 
 const ROOT = resolve(import.meta.dirname, '../..');
@@ -155,7 +155,7 @@ describe('the samples', () => {
   });
 
   test('confetctl names the endpoint if it can’t reach the daemon', async () => {
-    const { code, stderr } = await confetctl([
+    const { code, stderr } = await runConfetctl([
       '--endpoints',
       '127.0.0.1:1',
       '--dial-timeout',

@@ -177,7 +177,7 @@ export function runConfetd(
   return run(...withArguments(CONFETD, args), options);
 }
 
-export function confetctl(
+export function runConfetctl(
   args: readonly string[],
   options: ChildOptions & { readonly timeoutMs?: number } = {},
 ): Promise<Result> {

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
 import type { ClusterMember } from '../../support/cluster-member.js';
-import { confetctl, eventually } from '../../support/daemon.js';
+import { runConfetctl, eventually } from '../../support/daemon.js';
 import { peers } from '../../support/peers.js';
 import { PatroniNode } from './patroni-node.js';
 
@@ -36,7 +36,7 @@ describe.skipIf(!peers('patroni', 'postgres')).each(STORES)(
       // Finding the leader would need credentials after the setup.
       leader = await cluster.leader();
       for (const command of setup)
-        expect(await confetctl(['--endpoints', cluster.endpoints, ...command])).toMatchObject({ code: 0 });
+        expect(await runConfetctl(['--endpoints', cluster.endpoints, ...command])).toMatchObject({ code: 0 });
       const store = { [section]: { hosts: cluster.members.map(({ endpoint }) => endpoint), ...login } };
       nodes = [await PatroniNode.create('one', store), await PatroniNode.create('two', store)];
     }, CLUSTER_TEST_TIMEOUT_MS);

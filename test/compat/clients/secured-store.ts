@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import type { Child } from '../../support/child.js';
-import { claimPort, confetctl, eventually, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
+import { claimPort, runConfetctl, eventually, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
 
 export const USER = 'web';
 export const PASSWORD = 'p:w ö';
@@ -35,7 +35,7 @@ export class SecuredStore {
 
   static async start(): Promise<SecuredStore> {
     const directory = scratch();
-    expect(await confetctl(['certs', 'init', 'a=127.0.0.1'], { cwd: directory })).toMatchObject({ code: 0 });
+    expect(await runConfetctl(['certs', 'init', 'a=127.0.0.1'], { cwd: directory })).toMatchObject({ code: 0 });
     const [port, peerPort] = [await claimPort(), await claimPort()];
     const config = 'certs/a/confetd.yml';
     const text = readFileSync(join(directory, config), 'utf8');
@@ -44,7 +44,7 @@ export class SecuredStore {
     });
     const store = new SecuredStore(port, directory);
     await store.#waitUntilHealthy();
-    for (const command of SETUP) expect(await store.#confetctl(command)).toMatchObject({ code: 0 });
+    for (const command of SETUP) expect(await store.#runConfetctl(command)).toMatchObject({ code: 0 });
     return store;
   }
 
@@ -74,15 +74,15 @@ export class SecuredStore {
 
   async #waitUntilHealthy(): Promise<void> {
     await eventually(
-      async () => expect(await this.#confetctl(['endpoint', 'health'])).toMatchObject({ code: 0 }),
+      async () => expect(await this.#runConfetctl(['endpoint', 'health'])).toMatchObject({ code: 0 }),
       { timeoutMs: 60_000, what: () => this.#child.output },
     );
   }
 
   /** Runs confetctl with the administrator's certificate. */
-  #confetctl(args: readonly string[]) {
+  #runConfetctl(args: readonly string[]) {
     const path = (name: string): string => join(this.#directory, 'certs/admin', name);
     const tls = ['--cacert', path('ca.crt'), '--cert', path('client.crt'), '--key', path('client.key')];
-    return confetctl(['--endpoints', `https://127.0.0.1:${this.port}`, ...tls, ...args]);
+    return runConfetctl(['--endpoints', `https://127.0.0.1:${this.port}`, ...tls, ...args]);
   }
 }

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import { Child, run } from '../../support/child.js';
-import { claimPort, confetctl, eventually, scratch, spawnConfetd } from '../../support/daemon.js';
+import { claimPort, runConfetctl, eventually, scratch, spawnConfetd } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
 import { KINDS, type Kind } from '../etcd/servers.js';
 
@@ -45,7 +45,7 @@ export class Store {
     const [port, peerPort] = [await claimPort(), await claimPort()];
     const store = new Store(kind, `${scheme}://127.0.0.1:${port}`, `http://127.0.0.1:${peerPort}`);
     if (store.#hasTls) {
-      const created = await confetctl(['certs', 'init', 'a=127.0.0.1'], { cwd: store.#directory });
+      const created = await runConfetctl(['certs', 'init', 'a=127.0.0.1'], { cwd: store.#directory });
       expect(created).toMatchObject({ code: 0 });
     }
     await store.#launch();

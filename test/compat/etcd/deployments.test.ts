@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { claimPort, confetctl, Daemon, eventually, scratch, spawnConfetd } from '../../support/daemon.js';
+import { claimPort, runConfetctl, Daemon, eventually, scratch, spawnConfetd } from '../../support/daemon.js';
 import { startEtcd } from '../../support/etcd.js';
 import { peer } from '../../support/peers.js';
 import { Certificates } from '../../unit/server/certificates.js';
@@ -111,7 +111,7 @@ describe('etcd’s command lines and environment files', () => {
     try {
       await eventually(
         async () => {
-          const put = await confetctl([...flags, '--endpoints', endpoint, 'put', 'a', 'b']);
+          const put = await runConfetctl([...flags, '--endpoints', endpoint, 'put', 'a', 'b']);
           expect(put).toMatchObject({ code: 0, stdout: 'OK\n' });
         },
         { timeoutMs: 60_000, what: () => daemon.output },
@@ -147,7 +147,7 @@ test.skipIf(peer('etcd') === undefined)(
       expect((await rejected.exited).code).toBe(78);
       const [, command = ''] =
         /stop etcd and create a member .* with `confetctl (.*)`/.exec(rejected.output) ?? [];
-      const restored = await confetctl(command.replace('NEW-DIRECTORY', 'new').split(' '), { cwd });
+      const restored = await runConfetctl(command.replace('NEW-DIRECTORY', 'new').split(' '), { cwd });
       expect(restored, rejected.output).toMatchObject({ code: 0 });
       const daemon = await Daemon.start({ dataDir: join(cwd, 'new'), args: ['--no-render'] });
       expect((await daemon.confetctl('get', 'a')).stdout).toBe('a\nb\n');

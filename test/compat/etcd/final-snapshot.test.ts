@@ -5,7 +5,7 @@ import { NodeRandom } from '../../../src/lib/node/random.js';
 import { predecessorKey } from '../../../src/lib/store-history.js';
 import type { SourcePosition } from '../../../src/render/backends/source.js';
 import { run } from '../../support/child.js';
-import { confetctl, Daemon, scratch } from '../../support/daemon.js';
+import { runConfetctl, Daemon, scratch } from '../../support/daemon.js';
 import { type RealEtcd, startEtcdProgram } from '../../support/etcd.js';
 import { newestEtcd, peer } from '../../support/peers.js';
 import { Recorder } from '../../unit/render/backends/recorder.js';
@@ -53,7 +53,7 @@ describe.skipIf(VERSIONS.length === 0)('snapshot save --final', () => {
     expect(await daemon.confetctl('put', '/a', '5')).toMatchObject({ code: 0 });
     const ordinary = join(scratch(), 'ordinary.db');
     await daemon.confetctl('snapshot', 'save', ordinary);
-    const { stdout } = await confetctl(['snapshot', 'status', ordinary, '-w', 'json']);
+    const { stdout } = await runConfetctl(['snapshot', 'status', ordinary, '-w', 'json']);
     expect(JSON.parse(stdout)).toMatchObject({ revision: 5, totalKey: 1 });
   });
 
@@ -68,7 +68,7 @@ describe.skipIf(VERSIONS.length === 0)('snapshot save --final', () => {
       return etcd;
     }
     const at = ({ endpoint }: RealEtcd, command: string) =>
-      confetctl(['--endpoints', endpoint, ...command.split(' ')]);
+      runConfetctl(['--endpoints', endpoint, ...command.split(' ')]);
 
     test('a subscription continues from a position that the snapshot contains, and from no other', async () => {
       const etcd = await restored();

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { Child, run } from '../../support/child.js';
-import { claimPort, confetctl, eventually, scratch, spawnConfetd } from '../../support/daemon.js';
+import { claimPort, runConfetctl, eventually, scratch, spawnConfetd } from '../../support/daemon.js';
 import { peer, peers } from '../../support/peers.js';
 import { KINDS, type Kind, output, spawnEtcdctl } from './servers.js';
 
@@ -165,7 +165,7 @@ describe.skipIf(!peers('etcdctl')).each(KINDS)('the listen URLs of %s', (kind) =
       'a',
       'b',
     ];
-    const results = [await run(peer('etcdctl') ?? '', args, { cwd }), await confetctl(args, { cwd })];
+    const results = [await run(peer('etcdctl') ?? '', args, { cwd }), await runConfetctl(args, { cwd })];
     return results.map(({ stdout, stderr }) => stdout + stderr);
   }
 

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Cluster } from '../../support/cluster.js';
 import type { ClusterMember } from '../../support/cluster-member.js';
-import { confetctl, eventually, runConfetd, scratch } from '../../support/daemon.js';
+import { runConfetctl, eventually, runConfetd, scratch } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
 import { KINDS } from './servers.js';
 
@@ -255,7 +255,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
 
       test('confetctl lists the members like etcdctl', async () => {
         const [follower] = cluster.others(await cluster.leader());
-        const list = await confetctl(['--endpoints', follower?.endpoint ?? '', 'member', 'list']);
+        const list = await runConfetctl(['--endpoints', follower?.endpoint ?? '', 'member', 'list']);
         expect(list.stdout).toBe((await ctl('member', 'list')).stdout);
       });
     });

@@ -2,7 +2,7 @@ import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { Child, type Result, run } from '../../support/child.js';
-import { confetctl, Daemon, eventually, scratch } from '../../support/daemon.js';
+import { runConfetctl, Daemon, eventually, scratch } from '../../support/daemon.js';
 import { type RealEtcd, startEtcd, startEtcdProgram } from '../../support/etcd.js';
 import { etcdVersion, newestEtcd, type PeerName, peer, peers } from '../../support/peers.js';
 import { Rpc } from './rpc.js';
@@ -100,7 +100,7 @@ describe.skipIf(!peers('etcd', 'etcdctl', tool))('snapshots and stock etcd', () 
 
   test('etcd restores a snapshot of confetd with the same revisions, history and leases', async () => {
     await output(daemon.endpoint, 'snapshot', 'save', file);
-    const status = await confetctl(['snapshot', 'status', file, '-w', 'json']);
+    const status = await runConfetctl(['snapshot', 'status', file, '-w', 'json']);
     expect(JSON.parse(status.stdout)).toMatchObject({ version: '3.6.0' });
     const dataDir = join(scratch(), 'restored');
     expect(await snapshotTool('restore', file, '--data-dir', dataDir)).toMatchObject({ code: 0 });
@@ -133,14 +133,14 @@ describe.skipIf(!peers('etcd', 'etcdctl', tool))('snapshots and stock etcd', () 
 
   test('confetd starts from a snapshot of etcd that confetctl saves, checks and restores', async () => {
     const saved = join(scratch(), 'etcd.db');
-    const save = await confetctl(['--endpoints', etcd.endpoint, 'snapshot', 'save', saved]);
+    const save = await runConfetctl(['--endpoints', etcd.endpoint, 'snapshot', 'save', saved]);
     expect(save).toMatchObject({ code: 0, stdout: expect.stringContaining(`Snapshot saved at ${saved}\n`) });
-    const ours = await confetctl(['snapshot', 'status', saved, '-w', 'json']);
+    const ours = await runConfetctl(['snapshot', 'status', saved, '-w', 'json']);
     const theirs = await snapshotTool('status', saved, '-w', 'json');
     const { hash, revision, totalSize } = JSON.parse(theirs.stdout);
     expect(JSON.parse(ours.stdout)).toMatchObject({ hash, revision, totalSize, totalKey: 4 });
     const dataDir = join(scratch(), 'restored');
-    expect(await confetctl(['snapshot', 'restore', saved, '--data-dir', dataDir])).toMatchObject({
+    expect(await runConfetctl(['snapshot', 'restore', saved, '--data-dir', dataDir])).toMatchObject({
       code: 0,
       stdout: `Restored revision ${revision} to ${dataDir}\n`,
     });
@@ -153,7 +153,7 @@ describe.skipIf(!peers('etcd', 'etcdctl', tool))('snapshots and stock etcd', () 
   test('with --bump-revision, clients never see the revision decrease', async () => {
     const dataDir = join(scratch(), 'bumped');
     const flags = ['--bump-revision', '1000000', '--mark-compacted'];
-    expect(await confetctl(['snapshot', 'restore', file, '--data-dir', dataDir, ...flags])).toMatchObject({
+    expect(await runConfetctl(['snapshot', 'restore', file, '--data-dir', dataDir, ...flags])).toMatchObject({
       code: 0,
     });
     const restored = await Daemon.start({ dataDir, advertise, args: ['--no-render'] });
@@ -165,7 +165,7 @@ describe.skipIf(!peers('etcd', 'etcdctl', tool))('snapshots and stock etcd', () 
     const again = join(scratch(), 'again.db');
     await output(restored.endpoint, 'snapshot', 'save', again);
     await restored.stop();
-    expect(await confetctl(['snapshot', 'restore', again, '--data-dir', `${dataDir}-again`])).toMatchObject({
+    expect(await runConfetctl(['snapshot', 'restore', again, '--data-dir', `${dataDir}-again`])).toMatchObject({
       stdout: expect.stringContaining('Restored revision 1000014 '),
     });
   });
@@ -176,7 +176,7 @@ describe.skipIf(!peers('etcd', 'etcdctl', tool))('snapshots and stock etcd', () 
     const damaged = join(directory, 'damaged.db');
     const restore = async (path: string, ...flags: readonly string[]) => {
       const dataDir = join(directory, 'data');
-      const { code, stderr } = await confetctl([
+      const { code, stderr } = await runConfetctl([
         'snapshot',
         'restore',
         path,
@@ -196,13 +196,13 @@ describe.skipIf(!peers('etcd', 'etcdctl', tool))('snapshots and stock etcd', () 
       Buffer.concat([bytes.subarray(0, 30_000), Buffer.from('?'), bytes.subarray(30_001)]),
     );
     expect(await restore(damaged)).toEqual(rejectedWith(`${damaged}: its SHA-256 doesn't match`));
-    expect((await confetctl(['snapshot', 'status', damaged])).stderr).toContain("its SHA-256 doesn't match");
+    expect((await runConfetctl(['snapshot', 'status', damaged])).stderr).toContain("its SHA-256 doesn't match");
     await writeFile(damaged, bytes.subarray(0, 20_480));
     expect(await restore(damaged)).toEqual(rejectedWith(`${damaged}: it has no SHA-256 at its end`));
     expect(await restore(damaged, '--skip-hash-check')).toEqual(rejectedWith(`${damaged}: it is truncated`));
     expect(await restore(join(directory, 'none'))).toEqual(rejectedWith('there is no such file'));
     const { dataDir } = daemon;
-    expect(await confetctl(['snapshot', 'restore', file, '--data-dir', dataDir])).toMatchObject({
+    expect(await runConfetctl(['snapshot', 'restore', file, '--data-dir', dataDir])).toMatchObject({
       code: 1,
       stderr: expect.stringContaining('in use'),
     });
@@ -229,7 +229,7 @@ test.skipIf(etcd37 === undefined || !peers('etcdctl'))(
     ])
       await output(etcd.endpoint, ...command.split(' '));
     const [saved, dataDir] = [join(scratch(), 'etcd.db'), join(scratch(), 'restored')];
-    const save = await confetctl([
+    const save = await runConfetctl([
       '--endpoints',
       etcd.endpoint,
       '--user=root:secret',
@@ -238,8 +238,8 @@ test.skipIf(etcd37 === undefined || !peers('etcdctl'))(
       saved,
     ]);
     expect(save).toMatchObject({ code: 0 });
-    expect((await confetctl(['snapshot', 'status', saved])).stdout).toMatch(/, 3\.7\.0\n$/);
-    expect(await confetctl(['snapshot', 'restore', saved, '--data-dir', dataDir])).toMatchObject({ code: 0 });
+    expect((await runConfetctl(['snapshot', 'status', saved])).stdout).toMatch(/, 3\.7\.0\n$/);
+    expect(await runConfetctl(['snapshot', 'restore', saved, '--data-dir', dataDir])).toMatchObject({ code: 0 });
 
     const restored = await Daemon.start({ dataDir, advertise, args: ['--no-render'] });
     onTestFinished(async () => void (await restored.stop()));

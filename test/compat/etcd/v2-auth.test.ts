@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { confetctl } from '../../support/daemon.js';
+import { runConfetctl } from '../../support/daemon.js';
 import { type Server, startServer } from './servers.js';
 
 const ROOT = 'root:r';
@@ -15,7 +15,7 @@ let server: Server & { stop(): Promise<void> };
 /** Runs commands of API 3. */
 async function administer(...lines: readonly string[]): Promise<void> {
   for (const line of lines)
-    expect(await confetctl(['--endpoints', server.endpoint, ...line.split(' ')])).toMatchObject({ code: 0 });
+    expect(await runConfetctl(['--endpoints', server.endpoint, ...line.split(' ')])).toMatchObject({ code: 0 });
 }
 
 /** Returns the status and the body, with N for each index. `path` is below /v2. */

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Child, type Result } from '../../support/child.js';
 import { CLUSTER_KIND, CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
 import type { ClusterMember } from '../../support/cluster-member.js';
-import { confetctl, eventually } from '../../support/daemon.js';
+import { runConfetctl, eventually } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
 
 describe.skipIf(peer('etcdctl') === undefined)(
@@ -72,14 +72,14 @@ describe.skipIf(peer('etcdctl') === undefined)(
           ]),
         ),
       );
-      const { stdout } = await confetctl(['--endpoints', follower1.endpoint, 'member', 'list']);
+      const { stdout } = await runConfetctl(['--endpoints', follower1.endpoint, 'member', 'list']);
       expect(stdout).toBe(lists[0]);
     });
 
     test('endpoint status --cluster: one leader, one term, the same revision', async () => {
       for (const run of [
         () => cluster.etcdctl(['endpoint', 'status', '--cluster', '-w', 'json'], [follower2]),
-        () => confetctl(['--endpoints', follower2.endpoint, 'endpoint', 'status', '--cluster', '-w', 'json']),
+        () => runConfetctl(['--endpoints', follower2.endpoint, 'endpoint', 'status', '--cluster', '-w', 'json']),
       ]) {
         const states = await eventually(async () => {
           const text = succeeded(await run(), ['endpoint', 'status', '--cluster']);
@@ -99,7 +99,7 @@ describe.skipIf(peer('etcdctl') === undefined)(
     test('endpoint health --cluster, endpoint hashkv --cluster', async () => {
       for (const result of [
         await cluster.etcdctl(['endpoint', 'health', '--cluster'], [follower1]),
-        await confetctl(['--endpoints', follower1.endpoint, 'endpoint', 'health', '--cluster']),
+        await runConfetctl(['--endpoints', follower1.endpoint, 'endpoint', 'health', '--cluster']),
       ]) {
         expect(result.code).toBe(0);
         expect(

@@ -21,7 +21,7 @@ import { DEFAULT_PEER_LIMITS } from '../../../src/store/transport/limits.js';
 import { killChildren } from '../../support/child.js';
 import { CLUSTER_KIND, CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
 import type { ClusterMember } from '../../support/cluster-member.js';
-import { claimPort, confetctl, Daemon, eventually, scratch, spawnConfetd } from '../../support/daemon.js';
+import { claimPort, runConfetctl, Daemon, eventually, scratch, spawnConfetd } from '../../support/daemon.js';
 
 const LEARNER_URL = 'http://127.0.0.1:1';
 const WARNING = 'the peer port does not require a certificate';
@@ -72,7 +72,7 @@ async function enableAuth({ endpoint }: ClusterMember): Promise<void> {
     ['user', 'grant-role', 'root', 'root'],
     ['auth', 'enable'],
   ]) {
-    expect(await confetctl(['--endpoints', endpoint, ...args])).toMatchObject({ code: 0 });
+    expect(await runConfetctl(['--endpoints', endpoint, ...args])).toMatchObject({ code: 0 });
   }
 }
 
@@ -114,7 +114,7 @@ describe.skipIf(CLUSTER_KIND === 'etcd')(
       expect(logged(single, WARNING)).toEqual([]);
       const second = await cluster.createMember('m2');
       const add = ['member', 'add', 'm2', '--peer-urls', second.peerUrl];
-      expect(await confetctl(['--endpoints', single.endpoint, '--user', 'root:pw', ...add])).toMatchObject({
+      expect(await runConfetctl(['--endpoints', single.endpoint, '--user', 'root:pw', ...add])).toMatchObject({
         code: 0,
       });
       second.start('existing');
@@ -200,8 +200,8 @@ describe('with the certificates of `certs init`', { timeout: CLUSTER_TEST_TIMEOU
 
   test('the peer port rejects the client certificates of the administrator, a user and a host', async () => {
     const directory = join(scratch(), 'certs');
-    await confetctl(['certs', 'init', 'a=127.0.0.1', '--dir', directory]);
-    await confetctl(['certs', 'user', 'alice', '--dir', directory]);
+    await runConfetctl(['certs', 'init', 'a=127.0.0.1', '--dir', directory]);
+    await runConfetctl(['certs', 'user', 'alice', '--dir', directory]);
     const [client, peer] = [
       `https://127.0.0.1:${await claimPort()}`,
       `https://127.0.0.1:${await claimPort()}`,

@@ -8,7 +8,7 @@ import { Child } from '../../support/child.js';
 import { CLUSTER_TEST_TIMEOUT_MS, Cluster, type ClusterOptions } from '../../support/cluster.js';
 import {
   claimPort,
-  confetctl,
+  runConfetctl,
   Daemon,
   eventually,
   scratch,
@@ -132,13 +132,13 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
     );
 
     test('serves the render API of its own host on the same port', async () => {
-      const waited = await confetctl([
+      const waited = await runConfetctl([
         ...['--endpoints', `127.0.0.1:${port}`, 'put', '--wait', '/app/v99', 'last'],
       ]);
       expect(waited, proxy.output).toMatchObject({ code: 0, stdout: expect.stringContaining(out) });
       put.push('last');
       expect(readFileSync(out, 'utf8')).toContain('last');
-      const status = await confetctl(['--endpoints', `127.0.0.1:${port}`, 'render', 'status']);
+      const status = await runConfetctl(['--endpoints', `127.0.0.1:${port}`, 'render', 'status']);
       expect(status.stdout).toMatch(/^up to date /m);
       expect([await (await get('/readyz/render')).text(), (await get('/livez')).status]).toEqual([
         'ok\n',
@@ -153,7 +153,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
         await Promise.all(cluster.members.map((member) => member.kill()));
         await eventually(async () => expect((await get('/version')).status).toBe(503));
         const startMs = Date.now();
-        const { stderr } = await confetctl(['--endpoints', `127.0.0.1:${port}`, 'put', 'a', 'b']);
+        const { stderr } = await runConfetctl(['--endpoints', `127.0.0.1:${port}`, 'put', 'a', 'b']);
         expect(stderr).toContain("this proxy can't reach any member");
         expectFasterThan(4_000, Date.now() - startMs);
         expect(readFileSync(out, 'utf8')).toContain('last');
@@ -216,7 +216,7 @@ test(
     const start = (...more: readonly string[]) =>
       spawnConfetd([...args, '--initial-advertise-peer-urls', peerUrl, ...more], { cwd: scratch() });
     const first = start(`--initial-cluster=a=http://127.0.0.1:${real.peerPort}`);
-    await eventually(async () => expect((await confetctl(['--endpoints', url, 'get', 'a'])).code).toBe(0));
+    await eventually(async () => expect((await runConfetctl(['--endpoints', url, 'get', 'a'])).code).toBe(0));
     await Promise.all([first.end('SIGTERM'), real.stop()]);
 
     const second = start();

@@ -3,7 +3,7 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { run } from '../../support/child.js';
-import { confetctl, scratch, spawnConfetd } from '../../support/daemon.js';
+import { runConfetctl, scratch, spawnConfetd } from '../../support/daemon.js';
 import { CAN_ISOLATE } from '../../support/isolated-host.js';
 import { CONFETD } from '../../support/programs.js';
 
@@ -27,11 +27,11 @@ test('without flags, uses etcd’s default ports, IDs and data directory', async
   const directory = scratch();
   const daemon = spawnConfetd(['--no-render'], { cwd: directory });
   await daemon.printed('serving clients');
-  const { stdout } = await confetctl(['put', 'a', 'b', '-w', 'json']);
+  const { stdout } = await runConfetctl(['put', 'a', 'b', '-w', 'json']);
   expect(stdout).toBe(
     '{"header":{"cluster_id":14841639068965178418,"member_id":10276657743932975437,"revision":2,"raft_term":2}}\n',
   );
-  expect((await confetctl(['member', 'list'])).stdout).toBe(
+  expect((await runConfetctl(['member', 'list'])).stdout).toBe(
     '8e9e05c52164694d, started, default, http://localhost:2380, http://localhost:2379, false\n',
   );
   const log = 'default.etcd/member/wal/0000000000000000-0000000000000000.wal';

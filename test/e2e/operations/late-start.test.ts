@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { claimPort, confetctl, runConfetd, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
+import { claimPort, runConfetctl, runConfetd, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
 
 test('confetctl and one-shot runs wait for a member that starts late', async () => {
   const cwd = scratch();
@@ -20,9 +20,9 @@ test('confetctl and one-shot runs wait for a member that starts late', async () 
         ['put', '/a', '1'],
         ['endpoint', 'status'],
         ['snapshot', 'save', `${url.length}.db`],
-      ].map((command) => confetctl(['--endpoints', url, ...wait, ...command], options)),
+      ].map((command) => runConfetctl(['--endpoints', url, ...wait, ...command], options)),
     ),
-    confetctl(['--endpoints', urls[0], ...wait, 'mk', '/v2', '1'], options),
+    runConfetctl(['--endpoints', urls[0], ...wait, 'mk', '/v2', '1'], options),
     runConfetd(['etcdv3', ...onetime, '--timeout=100s'], options),
     runConfetd(['render', 'etcdv3', ...onetime.slice(1), '--at-revision=1', '--timeout=100s'], options),
   ];

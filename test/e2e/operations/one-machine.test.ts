@@ -2,7 +2,7 @@ import { symlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import { Child } from '../../support/child.js';
-import { confetctl, eventually, scratch, waitForFile } from '../../support/daemon.js';
+import { runConfetctl, eventually, scratch, waitForFile } from '../../support/daemon.js';
 import { LAN_TEST_TIMEOUT_MS, Page } from './lan.js';
 
 test('docs/how-to/cluster.md: three members on one machine render each put', {
@@ -24,7 +24,7 @@ test('docs/how-to/cluster.md: three members on one machine render each put', {
   const ETCDCTL_ENDPOINTS = [1, 2, 3].map((host) => `${network}.${host}:2379`).join(',');
   const rendered = async (value: string, ...names: readonly string[]): Promise<void> => {
     await eventually(async () => {
-      const { code } = await confetctl(['put', '/services/web/a', value], { env: { ETCDCTL_ENDPOINTS } });
+      const { code } = await runConfetctl(['put', '/services/web/a', value], { env: { ETCDCTL_ENDPOINTS } });
       expect(code).toBe(0);
     }, waitOptions);
     for (const name of names)

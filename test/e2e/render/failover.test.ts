@@ -7,7 +7,7 @@ import { NodeRandom } from '../../../src/lib/node/random.js';
 import type { Child } from '../../support/child.js';
 import {
   claimPort,
-  confetctl,
+  runConfetctl,
   eventually,
   scratch,
   spawnConfetd,
@@ -96,7 +96,7 @@ min_reload_interval = "0s"
   }
 
   async function status(): Promise<SourceStatus> {
-    const { stdout } = await confetctl(['--endpoints', endpoint, 'render', 'status', '-w', 'json']);
+    const { stdout } = await runConfetctl(['--endpoints', endpoint, 'render', 'status', '-w', 'json']);
     return JSON.parse(stdout) as SourceStatus;
   }
 

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { confetctl, Daemon, runConfetd, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
+import { runConfetctl, Daemon, runConfetd, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
 
 function project(template: string, settings = '') {
   const cwd = scratch();
@@ -26,7 +26,7 @@ test('a member renders from defaults, its store and secrets, and waits while one
   });
   const layers = backends('file=defaults.yaml', 'embedded', 'directory=secrets');
   const daemon = await Daemon.start({ cwd, args: ['--confdir', cwd, ...layers] });
-  const ctl = (...args: readonly string[]) => confetctl(['--endpoints', daemon.endpoint, ...args]);
+  const ctl = (...args: readonly string[]) => runConfetctl(['--endpoints', daemon.endpoint, ...args]);
   await waitForFile(out, (text) => text === 'localhost 10 one');
   await waitForFile(join(daemon.dataDir, 'render/hooks.json'), (text) => text.includes('checkpoint'));
 

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import {
   claimPort,
-  confetctl,
+  runConfetctl,
   Daemon,
   eventually,
   scratch,
@@ -94,7 +94,7 @@ test('a proxy completes --wait and render wait for revisions that change none of
     ...['--data-dir', scratch(), '--listen-client-urls', url, '--confdir', directory],
   ]);
   await eventually(async () => expect(readFileSync(dest, 'utf8')).toBe('none'), { what: () => proxy.output });
-  const run = (line: string) => confetctl(['--endpoints', url, ...line.split(' ')]);
+  const run = (line: string) => runConfetctl(['--endpoints', url, ...line.split(' ')]);
   const unchanged = { code: 0, stdout: expect.stringContaining('no file changed') };
   expect((await run('put --wait /wait/a 1')).stdout).toContain('a.out');
   expect(await run('put --wait --wait-timeout 10s /other 1')).toMatchObject(unchanged);

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import {
   claimPort,
-  confetctl,
+  runConfetctl,
   Daemon,
   scratch,
   spawnConfetd,
@@ -110,7 +110,7 @@ describe('confetctl render why', () => {
       cwd: directory,
     });
     await waitForFile(join(directory, 'web.conf'), (text) => text === '80\n', { what: () => daemon.output });
-    const { stdout } = await confetctl(['render', 'why', 'web', '--endpoints', `127.0.0.1:${port}`]);
+    const { stdout } = await runConfetctl(['render', 'why', 'web', '--endpoints', `127.0.0.1:${port}`]);
     expect(stdout).toContain('keys: 1\n  /web/port  revision 1\n');
     await daemon.end('SIGTERM');
   });

@@ -1,7 +1,7 @@
 import { readFileSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { confetctl, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
+import { runConfetctl, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
 
 /** The defaults of `snapshot restore`. */
 const advertise = { client: 'http://localhost:2379', peer: 'http://localhost:2380' };
@@ -24,7 +24,7 @@ test('files are blocked after a restore, even if the store’s revision soon exc
   await daemon.stop();
 
   renameSync(join(daemon.dataDir, 'member'), join(directory, 'member.old'));
-  expect(await confetctl(['snapshot', 'restore', snapshot, '--data-dir', daemon.dataDir])).toMatchObject({
+  expect(await runConfetctl(['snapshot', 'restore', snapshot, '--data-dir', daemon.dataDir])).toMatchObject({
     code: 0,
   });
 

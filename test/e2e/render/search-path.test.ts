@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { confetctl, Daemon, runConfetd, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
+import { runConfetctl, Daemon, runConfetd, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
 
 /** The PATH of an ordinary user of Debian, which lacks /usr/sbin. */
@@ -46,7 +46,7 @@ describe.skipIf(peer('nginx') === undefined)('with nginx outside of PATH', () =>
   });
 
   test('service try finds the program', async () => {
-    expect((await confetctl(['service', 'try', 'nginx'], { env })).stdout).toMatch(
+    expect((await runConfetctl(['service', 'try', 'nginx'], { env })).stdout).toMatch(
       /^ok +installed +nginx version/,
     );
   });

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { Rpc } from '../../compat/etcd/rpc.js';
 import { confdir, confetd, daemonIn, KEYS_LOST, rendered } from '../../support/confd-directory.js';
-import { confetctl } from '../../support/daemon.js';
+import { runConfetctl } from '../../support/daemon.js';
 import { startEtcd } from '../../support/etcd.js';
 import { peer } from '../../support/peers.js';
 import { startRedis } from '../../support/redis.js';
@@ -89,7 +89,7 @@ describe('a source that comes back empty doesn’t empty a file', { timeout: 90_
       await put('/app/b');
       await once();
       expect(rendered(directory)).toBe('b=1 \n');
-      await confetctl(['--endpoints', etcd.endpoint, 'del', '/app/b']);
+      await runConfetctl(['--endpoints', etcd.endpoint, 'del', '/app/b']);
       expect((await once()).code).toBe(0);
       expect(rendered(directory)).toBe('\n');
     },

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Child, run } from '../../support/child.js';
 import {
   claimPort,
-  confetctl,
+  runConfetctl,
   eventually,
   scratch,
   spawnConfetd,
@@ -79,7 +79,7 @@ describe.each(CLIENTS)('%s', (name, program = '') => {
   const call = async (...args: readonly string[]) => {
     const all = ['--endpoints', url, '--command-timeout=2s', ...args];
     const env = { ETCDCTL_API: '3' };
-    return await (name === 'confetctl' ? confetctl(all, { env }) : run(program, all, { env }));
+    return await (name === 'confetctl' ? runConfetctl(all, { env }) : run(program, all, { env }));
   };
 
   test.skipIf(program === '')('reads and writes with a certificate', async () => {
@@ -106,13 +106,13 @@ test('API 2 is served over TLS, also to clients that offer HTTP/2', async () => 
   const flags = ['--ca-file', ca.certFile, '--cert-file', client.certFile, '--key-file', client.keyFile];
   const env = { ETCDCTL_API: '2' };
   const get = ['--endpoints', url, ...flags, 'get', '/b'];
-  expect((await confetctl(get, { env })).stdout).toBe('1\n');
+  expect((await runConfetctl(get, { env })).stdout).toBe('1\n');
   if (etcdctl34 !== undefined) expect((await run(etcdctl34, get, { env })).stdout).toBe('1\n');
 });
 
 test('confetctl explains why it can’t connect', async () => {
   const get = async (...flags: readonly string[]) =>
-    (await confetctl(['--endpoints', url, ...flags, 'get', '/a'])).stderr;
+    (await runConfetctl(['--endpoints', url, ...flags, 'get', '/a'])).stderr;
   expect(await get('--cacert', ca.certFile)).toContain('the server requires a client certificate');
   expect(await get('--cacert', foreign.certFile)).toContain('is not signed by a trusted CA');
   const own = ['--cert', client.certFile, '--key', client.keyFile];
@@ -121,7 +121,7 @@ test('confetctl explains why it can’t connect', async () => {
 
 test('the log explains why clients are rejected, at most once per second', async () => {
   await eventually(async () => {
-    await confetctl(['--endpoints', url, ...tlsFlags(revoked), '--command-timeout=1s', 'get', '/a']);
+    await runConfetctl(['--endpoints', url, ...tlsFlags(revoked), '--command-timeout=1s', 'get', '/a']);
     expect(member.output).toMatch(/rejected a TLS connection: the client's certificate 04 is revoked/);
   });
   const times = [...member.output.matchAll(/"time":(\d+).*rejected a TLS connection/g)].map(([, ms]) =>
@@ -154,7 +154,7 @@ test('renewed certificates and revocation lists take effect without closing conn
   expect(after).not.toBe(before);
   expect(after).toBe(new X509Certificate(readFileSync(server.certFile)).serialNumber);
   const put = ['--endpoints', url, ...tlsFlags(revoked), 'put', '/renewed', 'yes'];
-  expect((await confetctl(put)).stdout).toBe('OK\n');
+  expect((await runConfetctl(put)).stdout).toBe('OK\n');
   expect(await waiting).toContain('"value":"yes"');
 });
 
@@ -178,7 +178,7 @@ test('a proxy serves TLS, and its renderer reads through it', async () => {
   const what = (): string => proxy.output;
   await eventually(
     async () => {
-      const put = await confetctl(['--endpoints', proxyUrl, ...tlsFlags(client), 'put', '/a', 'proxied']);
+      const put = await runConfetctl(['--endpoints', proxyUrl, ...tlsFlags(client), 'put', '/a', 'proxied']);
       expect(put.stdout).toBe('OK\n');
     },
     { timeoutMs: 30_000, what },
@@ -188,7 +188,7 @@ test('a proxy serves TLS, and its renderer reads through it', async () => {
 
 test('a daemon without a member reads from the member over TLS, with a certificate of its own', async () => {
   const directory = rendering();
-  await confetctl(['--endpoints', url, ...tlsFlags(client), 'put', '/a', 'sourced']);
+  await runConfetctl(['--endpoints', url, ...tlsFlags(client), 'put', '/a', 'sourced']);
   const ownUrl = `https://127.0.0.1:${await claimPort()}`;
   const daemon = spawnConfetd([
     ...['--backend', 'etcdv3', '--node', url, '--client-ca-keys', ca.certFile],
@@ -200,6 +200,6 @@ test('a daemon without a member reads from the member over TLS, with a certifica
   await waitForFile(join(directory, 'out'), (text) => text === 'a=sourced\n', { timeoutMs: 30_000, what });
   const status = ['--endpoints', ownUrl, 'render', 'status', '--cacert'];
   const certificate = join(directory, 'state/fixtures/client/cert.pem');
-  expect((await confetctl([...status, certificate])).stdout).toContain(`connected to ${url}`);
+  expect((await runConfetctl([...status, certificate])).stdout).toContain(`connected to ${url}`);
   expect(daemon.output).not.toContain('Deprecation');
 }, 70_000);

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { confetctl, Daemon, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+import { runConfetctl, Daemon, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
 import { CONFETD, inShell } from '../../support/programs.js';
 import { hasTerminals, onTerminal } from '../../support/terminal.js';
 
@@ -49,7 +49,7 @@ describe('control characters from a key, which a failing check prints', () => {
 
   test('are preserved in the output of get, in both APIs', async () => {
     expect((await daemon.confetctl('get', '/a')).stdout).toBe(`/a\n${VALUE}\n`);
-    const v2 = await confetctl(['--endpoints', `http://${daemon.endpoint}`, 'get', '/a'], {
+    const v2 = await runConfetctl(['--endpoints', `http://${daemon.endpoint}`, 'get', '/a'], {
       env: { ETCDCTL_API: '2' },
     });
     expect(v2.stdout).toBe(`${VALUE}\n`);

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { RenderService } from '../../../src/proto/generated/render.js';
 import type { Child } from '../../support/child.js';
-import { confetctl, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
+import { runConfetctl, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
 import { CAN_ISOLATE, IsolatedHost } from '../../support/isolated-host.js';
 import { peer } from '../../support/peers.js';
 import { CONFETD } from '../../support/programs.js';
@@ -259,7 +259,7 @@ describe.skipIf(!CAN_ISOLATE || peer('etcdctl') === undefined)('with --admin-gro
 
   test('a verified client certificate counts as a credential, but TLS alone does not', async () => {
     const certs = join(writable(), 'certs');
-    expect(await confetctl(['certs', 'init', 'a=127.0.0.1'], { cwd: join(certs, '..') })).toMatchObject({
+    expect(await runConfetctl(['certs', 'init', 'a=127.0.0.1'], { cwd: join(certs, '..') })).toMatchObject({
       code: 0,
     });
     await host.sh(`chmod -R a+rX ${certs}`);

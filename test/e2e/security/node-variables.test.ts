@@ -8,7 +8,7 @@ import type { TlsOptions } from 'node:tls';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { run } from '../../support/child.js';
 import {
-  confetctl,
+  runConfetctl,
   Daemon,
   runConfetd,
   scratch,
@@ -132,7 +132,7 @@ test('confetctl prints nothing more, and passes them on to its command', async (
     'a',
     'env',
   ];
-  const { code, stdout, stderr } = await confetctl(args, { env: ALL });
+  const { code, stdout, stderr } = await runConfetctl(args, { env: ALL });
   expect([code, stderr]).toEqual([0, '']);
   expect(stdout.split('\n')).toEqual(expect.arrayContaining(LINES));
 });

@@ -5,7 +5,7 @@ import { ALIVE_PREFIX } from '../../../src/fleet/keys.js';
 import { Child, type Result, run } from '../../support/child.js';
 import {
   claimPort,
-  confetctl,
+  runConfetctl,
   Daemon,
   eventually,
   runConfetd,
@@ -194,10 +194,10 @@ command = "cat; exit 3"
       rejection,
     );
     expect(
-      combinedOutput(await confetctl(['--endpoints', proxyEndpoint, 'render', 'why', '--reveal', file])),
+      combinedOutput(await runConfetctl(['--endpoints', proxyEndpoint, 'render', 'why', '--reveal', file])),
     ).toContain(rejection);
     const through = ['--endpoints', proxyEndpoint, 'put', '--wait', '/secret/line', `${MARKER}-proxied on;`];
-    const failed = combinedOutput(await confetctl(through));
+    const failed = combinedOutput(await runConfetctl(through));
     expect(failed).toContain('Config check failed: exit 1: nginx.conf:5: [redacted');
     expect(failed).not.toContain(MARKER);
   });

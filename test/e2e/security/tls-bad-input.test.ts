@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { connect as connectTls } from 'node:tls';
 import { afterEach, beforeAll, expect, test } from 'vitest';
 import type { Child } from '../../support/child.js';
-import { confetctl, eventually, scratch, spawnConfetd } from '../../support/daemon.js';
+import { runConfetctl, eventually, scratch, spawnConfetd } from '../../support/daemon.js';
 
 /** Sends invalid input to a TLS port, and corrupts its certificate files, while other clients use it. */
 let directory: string;
@@ -17,7 +17,7 @@ let open: Socket[] = [];
 beforeAll(async () => {
   directory = scratch();
   host = `127.${1 + Math.floor(Math.random() * 250)}.${Math.floor(Math.random() * 250)}.9`;
-  expect((await confetctl(['certs', 'init', `a=${host}`], { cwd: directory })).code).toBe(0);
+  expect((await runConfetctl(['certs', 'init', `a=${host}`], { cwd: directory })).code).toBe(0);
   const admin = join(directory, 'certs/admin');
   env = {
     ETCDCTL_ENDPOINTS: `https://${host}:2379`,
@@ -34,7 +34,7 @@ afterEach(() => {
 });
 
 async function put(): Promise<void> {
-  expect(await confetctl(['put', '/a', 'b'], { env })).toMatchObject({ code: 0, stdout: 'OK\n' });
+  expect(await runConfetctl(['put', '/a', 'b'], { env })).toMatchObject({ code: 0, stdout: 'OK\n' });
 }
 
 /** Opens connections that send only `data`. */

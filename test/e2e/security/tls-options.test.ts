@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:tls';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Child, run } from '../../support/child.js';
-import { claimPort, confetctl, eventually, scratch, spawnConfetd } from '../../support/daemon.js';
+import { claimPort, runConfetctl, eventually, scratch, spawnConfetd } from '../../support/daemon.js';
 import { REVOKES_4, REVOKES_NONE } from '../../support/fixtures/revocation-lists.js';
 import { peer } from '../../support/peers.js';
 import { Certificates, type Pair } from '../../unit/server/certificates.js';
@@ -187,7 +187,7 @@ test('members encrypt peer traffic with self-signed certificates', async () => {
   );
   await eventually(
     async () =>
-      expect((await confetctl(['--endpoints', clients.join(), 'put', 'a', 'b'])).stdout).toBe('OK\n'),
+      expect((await runConfetctl(['--endpoints', clients.join(), 'put', 'a', 'b'])).stdout).toBe('OK\n'),
     { timeoutMs: 30_000 },
   );
   const socket = connect({ port: ports[0], host: '127.0.0.1', rejectUnauthorized: false });
@@ -222,7 +222,7 @@ test('members present their own client certificates, and accept only the allowed
   );
   const endpoints = members.map(({ client }) => client).join();
   await eventually(
-    async () => expect((await confetctl(['--endpoints', endpoints, 'put', 'a', 'b'])).stdout).toBe('OK\n'),
+    async () => expect((await runConfetctl(['--endpoints', endpoints, 'put', 'a', 'b'])).stdout).toBe('OK\n'),
     { timeoutMs: 30_000, what: () => members.map(({ process }) => process.output).join('\n') },
   );
   expect((await health(urls[0] ?? '', web)).stdout).toBe('');
@@ -243,7 +243,7 @@ test('the history names the certificates of clients, also without --client-cert-
     '--key',
     web.keyFile,
   ];
-  expect(await confetctl([...flags, 'put', 'a', '1'])).toMatchObject({ code: 0 });
-  expect((await confetctl([...flags, 'history', 'a'])).stdout).toContain('certificate web through default');
+  expect(await runConfetctl([...flags, 'put', 'a', '1'])).toMatchObject({ code: 0 });
+  expect((await runConfetctl([...flags, 'history', 'a'])).stdout).toContain('certificate web through default');
   await process.end('SIGTERM');
 });

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { abbreviateList, formatElapsed, Progress, type StatusStream } from '../../../src/cli/progress.js';
 import type { Log } from '../../../src/lib/io/log.js';
-import { ManualClock } from '../render/engine/rig.js';
+import { ManualClock } from '../../support/clocks.js';
 
 /** A terminal as its user sees it: the lines above, and the one that the cursor is in. */
 class Screen implements StatusStream {

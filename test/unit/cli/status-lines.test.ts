@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { DaemonProgress, OnetimeProgress } from '../../../src/cli/status-lines.js';
-import { ManualClock } from '../render/engine/rig.js';
+import { ManualClock } from '../../support/clocks.js';
 
 /** The line as it is last drawn; '' where it was cleared. */
 class Line {

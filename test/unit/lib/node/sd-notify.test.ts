@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { Log } from '../../../../src/lib/io/log.js';
 import { SdNotify } from '../../../../src/lib/node/sd-notify.js';
-import { ManualClock } from '../../render/engine/rig.js';
+import { ManualClock } from '../../../support/clocks.js';
 
 /** `failures` are the error codes of the first attempts to send. */
 function notifier(env: Readonly<Record<string, string>>, failures: string[] = []) {

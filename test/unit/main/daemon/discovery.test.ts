@@ -7,7 +7,7 @@ import {
 } from '../../../../src/main/daemon/discovery.js';
 import { readConfig } from '../../../../src/main/flags/config.js';
 import { memberConfig } from '../../../../src/main/flags/member-config.js';
-import { ManualClock } from '../../render/engine/rig.js';
+import { ManualClock } from '../../../support/clocks.js';
 import { FakeService } from '../../store/cluster/discovery/fake-service.js';
 
 const A = ['--name=a', '--initial-advertise-peer-urls=http://a:2380'];

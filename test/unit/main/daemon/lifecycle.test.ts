@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { Lifecycle, StartupInterruptedError } from '../../../../src/main/daemon/lifecycle.js';
-import { ManualClock } from '../../render/engine/rig.js';
+import { ManualClock } from '../../../support/clocks.js';
 
 function setup(onTerminal = false) {
   const clock = new ManualClock();

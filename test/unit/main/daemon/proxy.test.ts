@@ -5,7 +5,7 @@ import type { DiscoveryNetwork } from '../../../../src/main/daemon/discovery.js'
 import { findPeerUrls, flagsForRenderer, otherClusterWarning } from '../../../../src/main/daemon/proxy.js';
 import { proxyConfig } from '../../../../src/main/daemon/proxy-config.js';
 import { type Config, readConfig } from '../../../../src/main/flags/config.js';
-import { ManualClock } from '../../render/engine/rig.js';
+import { ManualClock } from '../../../support/clocks.js';
 import { FakeService } from '../../store/cluster/discovery/fake-service.js';
 
 function config(...argv: readonly string[]): Config {

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { connectToSystemd, withStateDirectory } from '../../../../src/main/daemon/systemd.js';
 import { readConfig } from '../../../../src/main/flags/config.js';
-import { ManualClock } from '../../render/engine/rig.js';
+import { ManualClock } from '../../../support/clocks.js';
 
 test.each([
   ['60000000', 0, 60_000],

@@ -2,7 +2,7 @@ import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { UnitReporter, type UnitState } from '../../../../src/main/daemon/unit-reporter.js';
-import { ManualClock } from '../../render/engine/rig.js';
+import { ManualClock } from '../../../support/clocks.js';
 
 function follow(state: UnitState) {
   const clock = new ManualClock();

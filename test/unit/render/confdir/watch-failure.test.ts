@@ -3,8 +3,8 @@ import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { watchConfdir } from '../../../../src/render/confdir/watch.js';
+import { QuickClock } from '../../../support/clocks.js';
 
 /** Makes every fs.watch fail, until the returned spy gets its real implementation back. */
 function failWatches() {
@@ -21,13 +21,6 @@ function failWatches() {
   return watch;
 }
 
-/** Minutes pass in milliseconds. */
-class QuickClock extends NodeClock {
-  override schedule(delayMs: number, task: () => void) {
-    return super.schedule(delayMs / 10_000, task);
-  }
-}
-
 test('while watching fails, changes are reported periodically and watching is retried', async () => {
   const watch = failWatches();
   const root = mkdtempSync(join(tmpdir(), 'watch-failure-'));
@@ -36,7 +29,8 @@ test('while watching fails, changes are reported periodically and watching is re
   let changes = 0;
   let wake = (): void => {};
   const watching = await watchConfdir(root, {
-    clock: new QuickClock(),
+    // Minutes pass in milliseconds.
+    clock: new QuickClock(10_000),
     onChange: () => {
       changes++;
       wake();

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { type PathWatcher, QUIET_PERIOD_MS, watchConfdir } from '../../../../src/render/confdir/watch.js';
+import { QuickClock } from '../../../support/clocks.js';
 
 let root: string;
 let watching: PathWatcher | undefined;
@@ -24,11 +25,7 @@ afterEach(async () => {
 });
 
 /** Runs the debounce five times as fast, and never a periodic check, so that only events are reported. */
-class QuickClock extends NodeClock {
-  override schedule(delayMs: number, task: () => void) {
-    return super.schedule(delayMs / 5, delayMs > QUIET_PERIOD_MS ? () => {} : task);
-  }
-}
+const quickClock = new QuickClock(5, QUIET_PERIOD_MS);
 
 async function start(clock: NodeClock = new NodeClock(), confdir = root): Promise<void> {
   const errors: string[] = [];
@@ -83,7 +80,7 @@ describe('watching conf.d and templates', () => {
   });
 
   it('continues after a directory is removed and recreated', async () => {
-    await start(new QuickClock());
+    await start(quickClock);
     await expectReported(() => rm(at('conf.d'), { recursive: true }));
     await expectReported(async () => {
       await mkdir(at('conf.d'));
@@ -95,13 +92,13 @@ describe('watching conf.d and templates', () => {
   it('waits for a directory that is not there yet', async () => {
     await rm(at('templates'), { recursive: true });
     await rm(at('conf.d'), { recursive: true });
-    await start(new QuickClock());
+    await start(quickClock);
     await expectReported(() => mkdir(at('templates')));
     await expectReported(() => writeFile(at('templates/t.hbs'), '1'));
   });
 
   it('sees a directory swapped for another one', async () => {
-    await start(new QuickClock());
+    await start(quickClock);
     await mkdir(at('next'));
     await writeFile(at('next/a.toml'), 'next');
     await expectReported(async () => {
@@ -114,7 +111,7 @@ describe('watching conf.d and templates', () => {
 
   it('sees a link further up switched to another release, and parents that are created later', async () => {
     await symlink('releases/1', at('current'));
-    await start(new QuickClock(), at('current/confd'));
+    await start(quickClock, at('current/confd'));
     await expectReported(() => mkdir(at('releases/1/confd/conf.d'), { recursive: true }));
     await mkdir(at('releases/2/confd/conf.d'), { recursive: true });
     await symlink(at('releases/2'), at('next'));

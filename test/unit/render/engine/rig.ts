@@ -1,4 +1,3 @@
-import type { Clock, Timer } from '../../../../src/lib/io/clock.js';
 import type { Log } from '../../../../src/lib/io/log.js';
 import { Prng } from '../../../../src/lib/prng.js';
 import type { Exit } from '../../../../src/lib/subprocess/index.js';
@@ -23,54 +22,7 @@ import { MemoryFiles } from './memory-files.js';
 import { SimulatedService } from './simulated-service.js';
 import { summarizeStatus, summarizeWait } from './summaries.js';
 import { WordEngine } from './word-engine.js';
-
-/** Time that moves only when told to. */
-export class ManualClock implements Clock {
-  /** How far the wall clock has been set forward, or back if negative. */
-  wallOffsetMs = 0;
-  #now = 1000;
-  #timers: { atMs: number; task: () => void }[] = [];
-
-  monotonicMs(): number {
-    return this.#now;
-  }
-
-  wallMs(): number {
-    return 1_700_000_000_000 + this.wallOffsetMs + this.#now;
-  }
-
-  schedule(delayMs: number, task: () => void): Timer {
-    const timer = { atMs: this.#now + delayMs, task };
-    this.#timers.push(timer);
-    return {
-      cancel: () => {
-        this.#timers = this.#timers.filter((other) => other !== timer);
-      },
-    };
-  }
-
-  yield(): Promise<void> {
-    return new Promise((resolve) => {
-      setImmediate(resolve);
-    });
-  }
-
-  get timers(): number {
-    return this.#timers.length;
-  }
-
-  advance(ms: number): void {
-    const end = this.#now + ms;
-    for (;;) {
-      const [next] = this.#timers.filter(({ atMs }) => atMs <= end).sort((a, b) => a.atMs - b.atMs);
-      if (next === undefined) break;
-      this.#timers = this.#timers.filter((timer) => timer !== next);
-      this.#now = Math.max(this.#now, next.atMs);
-      next.task();
-    }
-    this.#now = end;
-  }
-}
+import { ManualClock } from '../../../support/clocks.js';
 
 /** A source whose snapshots and changes come from the test. */
 export class ManualSource implements Source {

@@ -11,27 +11,7 @@ import { renderWithLookups } from '../../../../src/render/template/render-with-l
 import type { Template } from '../../../../src/render/template/types.js';
 import { callWith, contextFor } from './functions/support.js';
 import { compile, render, renderContext } from './support.js';
-
-/** A clock whose timers the test fires by hand. */
-class ManualClock implements Clock {
-  readonly timers: (() => void)[] = [];
-  monotonicMs(): number {
-    return 0;
-  }
-  wallMs(): number {
-    return 0;
-  }
-  schedule(_delayMs: number, task: () => void): { cancel(): void } {
-    this.timers.push(task);
-    return {
-      cancel: () => {
-        const index = this.timers.indexOf(task);
-        if (index >= 0) this.timers.splice(index, 1);
-      },
-    };
-  }
-  async yield(): Promise<void> {}
-}
+import { ManualClock } from '../../../support/clocks.js';
 
 class FakeResolver implements Resolver {
   readonly requests: Lookup[] = [];
@@ -77,7 +57,7 @@ describe('renderWithLookups', () => {
     );
     expect([...lookups]).toEqual(['{"type":"address","host":"db"}', '{"type":"hostname"}']);
     expect(resolver.requests).toHaveLength(2);
-    expect(clock.timers).toEqual([]);
+    expect(clock.timers).toBe(0);
   });
 
   test('any number of independent lookups needs only one more run', async () => {
@@ -153,7 +133,7 @@ describe('renderWithLookups', () => {
     const clock = new ManualClock();
     const unresponsive: Resolver = { resolve: () => new Promise(() => {}) };
     const outcome = renderWithLookups(template, renderContext({}), unresponsive, options(clock));
-    clock.timers[0]?.();
+    clock.advance(100);
     await expect(outcome).rejects.toThrow('no response within 100 ms');
   });
 

@@ -2,7 +2,7 @@ import { Socket } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
 import { AdminGroup, type AdminGroupDeps } from '../../../../src/server/authorization/admin-group.js';
-import { ManualClock } from '../../render/engine/rig.js';
+import { ManualClock } from '../../../support/clocks.js';
 
 function setUp(deps: Partial<AdminGroupDeps>) {
   const clock = new ManualClock();

@@ -9,7 +9,7 @@ import { HeaderDecoder } from '../../../../src/server/http2/hpack/decoder.js';
 import { HeaderEncoder } from '../../../../src/server/http2/hpack/encoder.js';
 import { DEFAULT_HTTP2_LIMITS } from '../../../../src/server/http2/limits.js';
 import { Http2Server } from '../../../../src/server/http2/server.js';
-import { ManualClock } from '../../render/engine/rig.js';
+import { ManualClock } from '../../../support/clocks.js';
 import { FakeSocket } from '../http2/fake-socket.js';
 
 const identity = (bytes: Buffer) => bytes;

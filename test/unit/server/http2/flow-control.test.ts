@@ -4,7 +4,7 @@ import { FLAG, FRAME, PREFACE, SETTING } from '../../../../src/server/http2/fram
 import { DEFAULT_HTTP2_LIMITS, STREAM_WINDOW } from '../../../../src/server/http2/limits.js';
 import { Http2Server } from '../../../../src/server/http2/server.js';
 import type { Http2Stream } from '../../../../src/server/http2/stream.js';
-import { ManualClock } from '../../render/engine/rig.js';
+import { ManualClock } from '../../../support/clocks.js';
 import { BLOCK, FakeSocket, REQUEST } from './fake-socket.js';
 
 describe('flow control', () => {

@@ -4,7 +4,7 @@ import { FRAME, MAX_FRAME_BYTES, PREFACE, SETTING } from '../../../../src/server
 import { DEFAULT_HTTP2_LIMITS, SOCKET_DATA_LIMIT_BYTES } from '../../../../src/server/http2/limits.js';
 import { Http2Server } from '../../../../src/server/http2/server.js';
 import type { Http2Stream } from '../../../../src/server/http2/stream.js';
-import { ManualClock } from '../../render/engine/rig.js';
+import { ManualClock } from '../../../support/clocks.js';
 import { BLOCK, FakeSocket, REQUEST } from './fake-socket.js';
 
 const READERS = 10;

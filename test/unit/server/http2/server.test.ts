@@ -4,7 +4,7 @@ import { FRAME, MAX_WINDOW, PREFACE } from '../../../../src/server/http2/frames.
 import { DEFAULT_HTTP2_LIMITS, MAX_UNSENT_BYTES } from '../../../../src/server/http2/limits.js';
 import { Http2Server } from '../../../../src/server/http2/server.js';
 import type { Http2Stream } from '../../../../src/server/http2/stream.js';
-import { ManualClock } from '../../render/engine/rig.js';
+import { ManualClock } from '../../../support/clocks.js';
 import { BLOCK, FakeSocket, REQUEST } from './fake-socket.js';
 
 const MAX_BUFFERED_BYTES = 1_000_000;

@@ -3,7 +3,7 @@ import net, { type AddressInfo, type Socket } from 'node:net';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { detectProtocol, type Protocol, sniff } from '../../../../src/server/listener/sniff.js';
-import { ManualClock } from '../../render/engine/rig.js';
+import { ManualClock } from '../../../support/clocks.js';
 import { PREFACE, settings } from '../http2-wire.js';
 
 const head = (text: string) => Buffer.from(text, 'latin1');

@@ -4,7 +4,7 @@ import { FRAME, PREFACE } from '../../../../src/server/http2/frames.js';
 import { DEFAULT_HTTP2_LIMITS } from '../../../../src/server/http2/limits.js';
 import { Http2Server } from '../../../../src/server/http2/server.js';
 import { ClientCall } from '../../../../src/server/proxy/client-call.js';
-import { ManualClock } from '../../render/engine/rig.js';
+import { ManualClock } from '../../../support/clocks.js';
 import { FakeSocket, REQUEST } from '../http2/fake-socket.js';
 
 it('a request that no member reads counts as memory of the server', async () => {

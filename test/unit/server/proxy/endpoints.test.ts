@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Prng } from '../../../../src/lib/prng.js';
 import { Endpoints } from '../../../../src/server/proxy/endpoints.js';
-import { ManualClock } from '../../render/engine/rig.js';
+import { ManualClock } from '../../../support/clocks.js';
 import { LogLines } from './harness.js';
 
 function endpoints(urls: readonly string[], seed = 1) {

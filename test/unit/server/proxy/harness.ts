@@ -9,7 +9,7 @@ import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { NodeRandom } from '../../../../src/lib/node/random.js';
 import { apiVersions } from '../../../../src/server/methods/versions.js';
 import { ClusterProxy, type ProxyOptions } from '../../../../src/server/proxy/proxy.js';
-import { ManualClock } from '../../render/engine/rig.js';
+import { ManualClock } from '../../../support/clocks.js';
 
 /** Collects warnings and messages. */
 export class LogLines implements Log {

@@ -4,7 +4,7 @@ import { Prng } from '../../../../src/lib/prng.js';
 import { Endpoints } from '../../../../src/server/proxy/endpoints.js';
 import { Membership } from '../../../../src/server/proxy/membership.js';
 import type { SavedCluster } from '../../../../src/server/proxy/saved-peers.js';
-import { ManualClock } from '../../render/engine/rig.js';
+import { ManualClock } from '../../../support/clocks.js';
 import { LogLines } from './harness.js';
 
 type StubResponse = HttpResponse | Error | 'timeout';

@@ -1,8 +1,9 @@
 import fc from 'fast-check';
-import { expect, it } from 'vitest';
+import { assert, expect, it } from 'vitest';
 import { MessageType } from '../../../../src/proto/generated/raft.js';
 import { isUrgent } from '../../../../src/store/transport/outbox.js';
-import { append, eventually, message, PeerNode } from './harness.js';
+import { append, message, PeerNode } from './harness.js';
+import { eventually } from '../../../support/daemon.js';
 
 type Step =
   | { kind: 'send'; count: number; bytes: number }
@@ -50,7 +51,7 @@ it('under any disconnects, urgent and bulk messages each arrive as an ordered su
         const last = sent + 1;
         await eventually(() => {
           if (one.transport.activeSince(2n) !== undefined) send(1);
-          return two.host.received.some(({ index }) => index >= last);
+          assert(two.host.received.some(({ index }) => index >= last));
         });
         for (const urgent of [true, false]) {
           const lane = two.host.received.filter((received) => isUrgent(received) === urgent);
@@ -58,7 +59,7 @@ it('under any disconnects, urgent and bulk messages each arrive as an ordered su
           expect(indexes).toEqual([...new Set(indexes)].sort((a, b) => a - b));
           expect(indexes.every((index) => index <= sent)).toBe(true);
         }
-        await eventually(() => two.host.received.at(-1)?.index === sent);
+        await eventually(() => assert(two.host.received.at(-1)?.index === sent));
       }),
       { numRuns: 40 },
     );

@@ -267,12 +267,3 @@ export class PeerNode {
     await this.port.close();
   }
 }
-
-/** Polls until `done` is true, for conditions without an event. */
-export async function eventually(done: () => boolean, withinMs = 30_000): Promise<void> {
-  const untilMs = performance.now() + withinMs;
-  while (!done()) {
-    if (performance.now() > untilMs) throw new Error('it did not happen in time');
-    await new Promise((resolve) => setTimeout(resolve, 2));
-  }
-}

@@ -4,7 +4,7 @@ import http2 from 'node:http2';
 import net from 'node:net';
 import { Client, credentials, Server, ServerCredentials, status } from '@grpc/grpc-js';
 import fc from 'fast-check';
-import { afterEach, describe, expect, it } from 'vitest';
+import { assert, afterEach, describe, expect, it } from 'vitest';
 import {
   HandshakeResult,
   MessageBatch,
@@ -16,7 +16,8 @@ import {
 } from '../../../../src/proto/generated/peer.js';
 import { type Message, MessageType } from '../../../../src/proto/generated/raft.js';
 import { framed } from '../../../../src/proto/grpc-framing.js';
-import { append, createHello, entry, eventually, message, type NodeOptions, PeerNode } from './harness.js';
+import { append, createHello, entry, message, type NodeOptions, PeerNode } from './harness.js';
+import { eventually } from '../../../support/daemon.js';
 
 const closing: (() => Promise<void>)[] = [];
 afterEach(async () => {
@@ -306,7 +307,7 @@ describe('interoperability with grpc-js', () => {
     const one = await start(1n);
     one.transport.setPeers([{ id: 2n, peerUrls: [`http://127.0.0.1:${port}`] }]);
     one.transport.send([append(1n, 2n, 1, 200_000), append(1n, 2n, 2, 10)]);
-    await eventually(() => received.length === 2);
+    await eventually(() => assert(received.length === 2));
     expect(received.map(({ index }) => index)).toEqual([0, 1]);
     const request: PeerRequest = { hello: undefined, to: 0n, kind: undefined };
     await expect(one.transport.call(2n, request, 1_000)).resolves.toMatchObject({

@@ -1,9 +1,10 @@
 import net, { type Socket } from 'node:net';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { assert, describe, expect, it, onTestFinished } from 'vitest';
 import { HandshakeResult } from '../../../../src/proto/generated/peer.js';
 import { type Message, MessageType } from '../../../../src/proto/generated/raft.js';
-import { append, createHello, eventually, message, PeerNode, Port } from './harness.js';
+import { append, createHello, message, PeerNode, Port } from './harness.js';
 import { pair, start } from './nodes.js';
+import { eventually } from '../../../support/daemon.js';
 
 /** Summarizes messages, so that they can be compared without their payloads. */
 function indexes(messages: readonly Message[]): string[] {
@@ -14,7 +15,7 @@ describe('messages between members', () => {
   it('arrive unchanged and in order, batched if they are sent together', async () => {
     const [one, two] = await pair();
     const sent = Array.from({ length: 50 }, (_, at) => append(1n, 2n, at + 1, 100));
-    await eventually(() => one.transport.activeSince(2n) !== undefined);
+    await eventually(() => assert(one.transport.activeSince(2n) !== undefined));
     for (const message of sent) one.transport.send([message]);
     await two.host.until(() => two.host.received.length === 50);
     expect(two.host.received).toEqual(sent);
@@ -23,7 +24,7 @@ describe('messages between members', () => {
 
   it('are sent asynchronously, or immediately on flush()', async () => {
     const [one] = await pair();
-    await eventually(() => one.transport.activeSince(2n) !== undefined);
+    await eventually(() => assert(one.transport.activeSince(2n) !== undefined));
     const counts = one.network.traffic.forPeer(2n);
     const before = counts.sentBytes;
     one.transport.send([append(1n, 2n, 1, 100)]);
@@ -54,7 +55,7 @@ describe('messages between members', () => {
 
   it('overtake entries if they are urgent, and keep their own order', async () => {
     const [one, two] = await pair();
-    await eventually(() => one.transport.activeSince(2n) !== undefined);
+    await eventually(() => assert(one.transport.activeSince(2n) !== undefined));
     const heartbeats = [1, 2].map((commit) => message(1n, 2n, { type: MessageType.HEARTBEAT, commit }));
     const appends = [1, 2, 3].map((index) => append(1n, 2n, index, 2_000_000));
     one.transport.send([...appends, ...heartbeats]);
@@ -64,13 +65,13 @@ describe('messages between members', () => {
 
   it('resume when the peer comes back, after it was reported unreachable', async () => {
     const [one, two] = await pair();
-    await eventually(() => one.transport.activeSince(2n) !== undefined);
+    await eventually(() => assert(one.transport.activeSince(2n) !== undefined));
     const since = one.transport.activeSince(2n) as number;
     await two.port.close();
     await one.host.until(() => one.host.unreachables.includes(2n));
     expect(one.transport.activeSince(2n)).toBeUndefined();
     await two.reopen();
-    await eventually(() => one.transport.activeSince(2n) !== undefined);
+    await eventually(() => assert(one.transport.activeSince(2n) !== undefined));
     expect(one.transport.activeSince(2n)).toBeGreaterThan(since);
     one.transport.send([append(1n, 2n, 7, 10)]);
     await two.host.until(() => two.host.received.length === 1);
@@ -83,28 +84,28 @@ describe('messages between members', () => {
     await closedPort.close();
     one.transport.setPeers([{ id: 2n, peerUrls: [closedPort.url, 'ftp://nonsense', two.port.url] }]);
     one.transport.send([]);
-    await eventually(() => one.transport.activeSince(2n) !== undefined);
+    await eventually(() => assert(one.transport.activeSince(2n) !== undefined));
   });
 
   it('follow a member to another URL', async () => {
     const [one, two] = await pair();
-    await eventually(() => one.transport.activeSince(2n) !== undefined);
+    await eventually(() => assert(one.transport.activeSince(2n) !== undefined));
     const moved = await start(2n);
     one.transport.setPeers([{ id: 2n, peerUrls: [moved.port.url] }]);
-    await eventually(() => two.port.connections === 0 || moved.port.connections > 0);
-    await eventually(() => one.transport.activeSince(2n) !== undefined && moved.port.connections > 0);
+    await eventually(() => assert(two.port.connections === 0 || moved.port.connections > 0));
+    await eventually(() => assert(one.transport.activeSince(2n) !== undefined && moved.port.connections > 0));
     one.transport.send([append(1n, 2n, 1, 10)]);
     await moved.host.until(() => moved.host.received.length === 1);
   });
 
   it('reach a member at its last known URL if a replayed log configures an old one', async () => {
     const [one, two] = await pair();
-    await eventually(() => [one.transport.activeSince(2n), two.transport.activeSince(1n)].every(Boolean));
+    await eventually(() => assert([one.transport.activeSince(2n), two.transport.activeSince(1n)].every(Boolean)));
     const closedPort = await Port.open(() => {});
     await closedPort.close();
     const sinceMs = one.transport.activeSince(2n) ?? 0;
     one.transport.setPeers([{ id: 2n, peerUrls: [closedPort.url] }]);
-    await eventually(() => (one.transport.activeSince(2n) ?? 0) > sinceMs);
+    await eventually(() => assert((one.transport.activeSince(2n) ?? 0) > sinceMs));
   });
 
   it('reach a member that is known only from its hello', async () => {
@@ -119,26 +120,26 @@ describe('messages between members', () => {
     two.transport.setPeers([]);
     expect(two.transport.activeSince(1n)).toBeDefined();
     one.transport.setPeers([]);
-    await eventually(() => two.transport.activeSince(1n) === undefined && one.port.connections === 0);
+    await eventually(() => assert(two.transport.activeSince(1n) === undefined && one.port.connections === 0));
   });
 
   it('go to a limited number of members that are not in the configuration', async () => {
     const known = await start(9n, { limits: { maxUnlistedPeers: 2 } });
     const others = await Promise.all([1n, 2n, 3n, 4n].map((id) => start(id)));
     for (const other of others) other.transport.setPeers([{ id: 9n, peerUrls: [known.port.url] }]);
-    await eventually(() => others.every((other) => other.transport.activeSince(9n) !== undefined));
+    await eventually(() => assert(others.every((other) => other.transport.activeSince(9n) !== undefined)));
     const reached = others.filter(({ id }) => known.transport.activeSince(id) !== undefined);
-    await eventually(() => others.filter((other) => other.port.connections > 0).length === 2);
+    await eventually(() => assert(others.filter((other) => other.port.connections > 0).length === 2));
     expect(reached.length).toBeLessThanOrEqual(2);
   });
 
   it('are dropped for a removed peer', async () => {
     const [one, two] = await pair();
-    await eventually(() => one.transport.activeSince(2n) !== undefined);
+    await eventually(() => assert(one.transport.activeSince(2n) !== undefined));
     two.transport.setPeers([]);
     one.transport.setPeers([]);
     expect(one.transport.activeSince(2n)).toBeUndefined();
-    await eventually(() => two.port.connections === 0);
+    await eventually(() => assert(two.port.connections === 0));
     one.transport.send([append(1n, 2n, 1, 10)]);
     expect(two.host.received).toEqual([]);
   });
@@ -147,13 +148,13 @@ describe('messages between members', () => {
 describe('a direct connection', () => {
   it('carries the messages; calls go over HTTP/2', async () => {
     const [one, two] = await pair();
-    await eventually(() => one.transport.activeSince(2n) !== undefined);
+    await eventually(() => assert(one.transport.activeSince(2n) !== undefined));
     expect(two.port.connections).toBe(2);
   });
 
   it('is replaced when it is lost, after the peer was reported unreachable', async () => {
     const [one, two] = await pair();
-    await eventually(() => one.transport.activeSince(2n) !== undefined);
+    await eventually(() => assert(one.transport.activeSince(2n) !== undefined));
     two.port.cutLast();
     await one.host.until(() => one.host.unreachables.includes(2n));
     one.transport.send([append(1n, 2n, 7, 10)]);
@@ -162,9 +163,9 @@ describe('a direct connection', () => {
 
   it('is replaced when it is silent, although HTTP/2 works', async () => {
     const [one, two] = await pair({ limits: { closeAfterMs: 600 } });
-    await eventually(() => one.transport.activeSince(2n) !== undefined);
+    await eventually(() => assert(one.transport.activeSince(2n) !== undefined));
     // Twenty pings of five bytes take longer than the silence that is tolerated.
-    await eventually(() => two.network.traffic.forPeer(1n).receivedBytes >= 100);
+    await eventually(() => assert(two.network.traffic.forPeer(1n).receivedBytes >= 100));
     expect(one.host.unreachables).toEqual([]);
     two.port.silenceLast();
     await one.host.until(() => one.host.unreachables.includes(2n));
@@ -174,7 +175,7 @@ describe('a direct connection', () => {
 
   it('is optional: if only HTTP/2 gets through, the gRPC stream carries the messages', async () => {
     const [one, two] = await pair({ http2Only: true });
-    await eventually(() => one.transport.activeSince(2n) !== undefined && two.port.connections === 1);
+    await eventually(() => assert(one.transport.activeSince(2n) !== undefined && two.port.connections === 1));
     one.transport.send([append(1n, 2n, 7, 10)]);
     await two.host.until(() => two.host.received.length === 1);
   });
@@ -189,7 +190,7 @@ describe('a peer that does not read', () => {
       { id: 2n, peerUrls: [two.port.url] },
       { id: 3n, peerUrls: [dead.url] },
     ]);
-    await eventually(() => one.transport.activeSince(2n) !== undefined);
+    await eventually(() => assert(one.transport.activeSince(2n) !== undefined));
     for (let index = 1; index <= 50; index++) {
       one.transport.send([append(1n, 3n, index, 100_000), append(1n, 2n, index, 100_000)]);
     }
@@ -210,7 +211,7 @@ describe('a peer that does not read', () => {
     });
     onTestFinished(() => link.close());
     one.transport.setPeers([{ id: 2n, peerUrls: [link.url] }]);
-    await eventually(() => one.transport.activeSince(2n) !== undefined);
+    await eventually(() => assert(one.transport.activeSince(2n) !== undefined));
     for (const { socket, onward } of pairs) {
       socket.unpipe(onward);
       onward.unpipe(socket);
@@ -242,7 +243,7 @@ describe('the handshake', () => {
     };
     one.transport.setPeers([{ id: 2n, peerUrls: [two.port.url] }]);
     one.transport.send([append(1n, 2n, 1, 10)]);
-    await eventually(() => handshakes >= 3);
+    await eventually(() => assert(handshakes >= 3));
     expect(one.host.rejections).toEqual([[2n, handshake]]);
     expect(two.host.received).toEqual([]);
     expect(one.transport.activeSince(2n)).toBeUndefined();
@@ -256,7 +257,7 @@ describe('the handshake', () => {
       return HandshakeResult.OTHER_INSTANCE;
     };
     one.transport.send([append(1n, 2n, 1, 10)]);
-    await eventually(() => handshakes >= 3);
+    await eventually(() => assert(handshakes >= 3));
     expect(two.host.received).toEqual([]);
     expect(one.transport.activeSince(2n)).toBeUndefined();
   });
@@ -278,19 +279,19 @@ describe('the handshake', () => {
       one.host.rejections.some(([, handshake]) => handshake === HandshakeResult.STARTING),
     );
     two.connect();
-    await eventually(() => one.transport.activeSince(2n) !== undefined);
+    await eventually(() => assert(one.transport.activeSince(2n) !== undefined));
   });
 
   it('completes before the first message is sent, however long admission takes', async () => {
     const [one, two] = await pair();
-    await eventually(() => one.transport.activeSince(2n) !== undefined);
+    await eventually(() => assert(one.transport.activeSince(2n) !== undefined));
     const waiting: (() => void)[] = [];
     one.host.admission = () =>
       new Promise((resolve) => waiting.push(() => resolve(HandshakeResult.ADMITTED)));
     two.port.cut();
     await one.host.until(() => one.host.unreachables.length > 0);
     one.transport.send([append(1n, 2n, 1, 10)]);
-    await eventually(() => waiting.length > 0);
+    await eventually(() => assert(waiting.length > 0));
     await new Promise((resolve) => setTimeout(resolve, 20));
     expect(two.host.received).toEqual([]);
     waiting.map((admit) => admit());
@@ -325,7 +326,7 @@ describe('calls', () => {
     });
     const dialled = await one.network.call(two.port.url, describeRequest, 1_000);
     expect(dialled.kind?.value).toMatchObject({ memberId: 2n, otherInstance: false });
-    await eventually(() => one.transport.activeSince(2n) !== undefined);
+    await eventually(() => assert(one.transport.activeSince(2n) !== undefined));
     const connections = two.port.connections;
     const shared = await one.transport.call(2n, describeRequest, 1_000);
     expect(shared.kind?.value).toMatchObject({ memberId: 2n, otherInstance: true });

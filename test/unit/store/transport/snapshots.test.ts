@@ -1,11 +1,12 @@
 import { createHash } from 'node:crypto';
 import net from 'node:net';
-import { afterEach, describe, expect, it } from 'vitest';
+import { assert, afterEach, describe, expect, it } from 'vitest';
 import type { Delay } from '../../../../src/lib/io/clock.js';
 import { HandshakeResult } from '../../../../src/proto/generated/peer.js';
 import { type Message, MessageType } from '../../../../src/proto/generated/raft.js';
 import type { OutgoingSnapshot } from '../../../../src/store/transport/types.js';
-import { eventually, message, type NodeOptions, PeerNode, Port } from './harness.js';
+import { message, type NodeOptions, PeerNode, Port } from './harness.js';
+import { eventually } from '../../../support/daemon.js';
 
 const closing: (() => Promise<void>)[] = [];
 afterEach(async () => {
@@ -150,7 +151,7 @@ describe('a snapshot', () => {
       await one.host.until(() => one.host.sent.length > 0);
       expect(one.host.sent).toEqual([[2n, false]]);
       expect(copy.closed).toBe(1);
-      await eventually(() => receiver.announced === undefined || receiver.ended);
+      await eventually(() => assert(receiver.announced === undefined || receiver.ended));
       if (receiver.announced !== undefined) expect(receiver.error).toMatchObject({ code: 'data_loss' });
     },
   );
@@ -168,7 +169,7 @@ describe('a snapshot', () => {
     one.transport.send([SNAP]);
     await one.host.until(() => one.host.sent.length > 0);
     expect(one.host.sent).toEqual([[2n, false]]);
-    await eventually(() => receiver.ended);
+    await eventually(() => assert(receiver.ended));
     expect(receiver.error).toMatchObject({
       code: 'data_loss',
       message: expect.stringContaining('digest') as string,
@@ -208,7 +209,7 @@ describe('a snapshot', () => {
         close: () => Promise.resolve(),
       });
     one.transport.send([SNAP]);
-    await eventually(() => receiver.ended);
+    await eventually(() => assert(receiver.ended));
     expect(receiver.error).toMatchObject({ code: 'unavailable' });
     await one.host.until(() => one.host.sent.length > 0);
     expect(one.host.sent).toEqual([[2n, false]]);
@@ -232,7 +233,7 @@ describe('a snapshot', () => {
     one.host.snapshot = () => Promise.resolve(new Copy(200, 100_000));
     three.host.snapshot = () => Promise.resolve(new Copy(2, 1_000));
     one.transport.send([SNAP]);
-    await eventually(() => events.length === 1);
+    await eventually(() => assert(events.length === 1));
     three.transport.send([message(3n, 2n, { type: MessageType.SNAP })]);
     await Promise.all([one, three].map(({ host }) => host.until(() => host.sent.length > 0)));
     expect(events).toEqual(['1 begins', '1 is aborted', '3 begins', '3 is complete']);
@@ -326,7 +327,7 @@ describe('a snapshot', () => {
     const copy = new Copy(100, 200_000);
     one.host.snapshot = () => Promise.resolve(copy);
     one.transport.send([SNAP]);
-    await eventually(() => receiver.bytes > 0);
+    await eventually(() => assert(receiver.bytes > 0));
     await one.transport.close();
     expect(one.host.sent).toEqual([[2n, false]]);
     expect(copy.closed).toBe(1);

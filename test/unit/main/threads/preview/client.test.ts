@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { PreviewClient, type PreviewMethods } from '../../../../../src/main/threads/preview/client.js';
 import type { RendererSettings } from '../../../../../src/main/threads/renderer/protocol.js';
 import type { RpcMessage, WorkerHandle } from '../../../../../src/main/threads/rpc.js';
-import { ManualClock } from '../../../render/engine/rig.js';
+import { ManualClock } from '../../../../support/clocks.js';
 
 /** A thread that responds to each preview, unless its key is `/slow`. */
 class FakeThread extends EventEmitter implements WorkerHandle {

@@ -6,7 +6,7 @@ import { RendererClient } from '../../../../../src/main/threads/renderer/client.
 import type { RpcMessage, WorkerHandle } from '../../../../../src/main/threads/rpc.js';
 import { RenderStatusResponse } from '../../../../../src/proto/generated/render.js';
 import { FeedStore } from '../../../render/backends/embedded/feed-store.js';
-import { ManualClock } from '../../../render/engine/rig.js';
+import { ManualClock } from '../../../../support/clocks.js';
 
 /** A worker thread that starts, unless `startError` says why it can't. */
 class FakeThread extends EventEmitter implements WorkerHandle {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { TimerQueue } from '../../../../../src/render/engine/controller/timer-queue.js';
-import { ManualClock } from '../rig.js';
+import { ManualClock } from '../../../../support/clocks.js';
 
 function queueOf(onDue: (tasks: readonly string[]) => void) {
   const clock = new ManualClock();

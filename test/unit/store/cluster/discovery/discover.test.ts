@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { HttpResponse } from '../../../../../src/lib/io/http.js';
 import { silentLog } from '../../../../../src/lib/io/log.js';
 import { type DiscoveryResult, discover } from '../../../../../src/store/cluster/discovery/discover.js';
-import { ManualClock } from '../../../render/engine/rig.js';
+import { ManualClock } from '../../../../support/clocks.js';
 import { FakeService } from './fake-service.js';
 
 const URL_OF_A = 'http://a:2380';

@@ -8,7 +8,7 @@ import {
 } from '../../../../../../src/server/grpc/services/watch/subscription.js';
 import { Throttle } from '../../../../../../src/server/grpc/services/watch/throttle.js';
 import type { StoreEvent, WatchBatch } from '../../../../../../src/store/mvcc/types.js';
-import { ManualClock } from '../../../../render/engine/rig.js';
+import { ManualClock } from '../../../../../support/clocks.js';
 
 test('replays a revision with more events than a call can have arguments', () => {
   const sent: Buffer[] = [];

@@ -7,7 +7,7 @@ import { DEFAULT_API_LIMITS } from '../../../../../../src/server/methods/limits.
 import type { StreamMethods } from '../../../../../../src/server/methods/method.js';
 import { ResponseHeaders } from '../../../../../../src/server/methods/response-headers.js';
 import type { StoreEvent, WatchSink, WatchSpec } from '../../../../../../src/store/mvcc/types.js';
-import { ManualClock } from '../../../../render/engine/rig.js';
+import { ManualClock } from '../../../../../support/clocks.js';
 
 /** The pause after a response to each of 500 watchers. */
 const PAUSE_MS = 5;
