@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'rolldown';
-import { bundledPackages, notices } from './packaging/notices.mjs';
+import { bundledPackages, components, notices, sbom } from './packaging/third-party.mjs';
 
 /**
  * Up to version 22, Node.js compiles a large regular expression for the first `isIPv6`, which takes 8 ms. `isIP` needs it
@@ -181,4 +181,7 @@ const styles = ['base', 'layout', 'hosts', 'keys', 'changes', 'file', 'records',
   join(source, 'styles', `${name}.css`),
 );
 writeFileSync(join(target, 'page.css'), styles.map((path) => readFileSync(path, 'utf8')).join(''));
-writeFileSync(inPackage('dist/THIRD-PARTY-NOTICES'), notices([programs, page].flatMap(bundledPackages)));
+
+const packages = [programs, page].flatMap(bundledPackages);
+writeFileSync(inPackage('dist/THIRD-PARTY-NOTICES'), notices(packages));
+writeFileSync(inPackage('dist/sbom.cdx.json'), sbom(components(packages)));

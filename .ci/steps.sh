@@ -26,7 +26,7 @@ tests() {
   local name=$1
   shift
   # For the command that repeats a failed file.
-  env | sed -nE '/^TEST_(NIGHTLY|SEED|E2E_PEER|EXECUTABLE|IMAGE|PLATFORMS)=/p' | sort >"$REPORTS/$name.env"
+  env | sed -nE '/^TEST_(NIGHTLY|SEED|E2E_PEER|EXECUTABLE|IMAGE|PLATFORMS|TIMING)=/p' | sort >"$REPORTS/$name.env"
   step "$name" npx vitest run --outputFile.json="$REPORTS/$name.json" "$@"
 }
 

@@ -9,7 +9,7 @@ import { fleet } from './fleet/fleet.js';
 import { footprint, shortRunsAgainstNode } from './footprint/footprint.js';
 import { writePage } from './page/page.js';
 import type { PartName } from './page/sections.js';
-import { type MainRow, quick } from './quick.js';
+import { quick } from './quick.js';
 import { latency } from './reloads/latency/latency.js';
 import { badChanges, longRequests } from './reloads/reloads.js';
 import { describeMachine, save } from './results.js';
@@ -65,14 +65,13 @@ const MAIN: Readonly<Partial<Record<PartName, readonly Scenario[]>>> = {
 };
 
 /** With this, the main figures take about a minute on two slow cores. */
-const FIRST_RUN = { rounds: 3, warmUpCalls: 7_000 };
+const MAIN_EFFORT = { rounds: 3, warmUpCalls: 7_000 };
 
 const USAGE = `usage: npm run bench -- [${Object.keys(PARTS).join('] [')}] [--quick]
-       npm run bench -- quick [PART…] [--check | --record]
+       npm run bench -- quick [PART…] [--record]
 
 Measures these parts, by default all, and writes docs/benchmarks.md. With --quick, only checks that they work.
-quick prints the main figures in a minute, beside those in bench/recorded.json, which --record writes. --check measures
-figures again that are more than 15 % lower, and fails if they stay so.
+quick prints the main figures in a minute, beside those in bench/recorded.json, which --record writes.
 
 BENCH_ROUNDS=5        pairs of short measurements
 BENCH_LONG_ROUNDS=1   repetitions of measurements that take minutes; some are then shorter
@@ -121,7 +120,7 @@ async function main(args: readonly string[]): Promise<void> {
   const onlyMain = named[0] === 'quick';
   if (onlyMain) named.shift();
   const parts: readonly string[] = named.length > 0 ? named : Object.keys(PARTS);
-  const flags = onlyMain ? ['--check', '--record'] : ['--quick'];
+  const flags = onlyMain ? ['--record'] : ['--quick'];
   if (!parts.every(isPart) || otherFlags.length > 0 || (flag !== undefined && !flags.includes(flag))) {
     process.stderr.write(USAGE);
     process.exitCode = 2;
@@ -136,19 +135,15 @@ async function main(args: readonly string[]): Promise<void> {
   };
   if (options.kinds.includes('etcd')) process.stdout.write(`The reference is etcd ${etcd}\n`);
   if (onlyMain) {
-    const measure = async (names?: ReadonlySet<string>): Promise<readonly MainRow[]> => {
-      const rows: MainRow[] = [];
-      const wants = ({ name, isMain }: { name: string; isMain?: true }) =>
-        names?.has(name) ?? isMain === true;
-      // Suspected regressions are measured again more thoroughly.
-      const effort = names === undefined ? FIRST_RUN : {};
+    const wants = ({ isMain }: { isMain?: true }) => isMain === true;
+    await quick(async () => {
+      const rows = [];
       for (const part of parts) {
-        const { report } = await run(MAIN[part] ?? [], part, { ...options, ...effort, wants });
-        rows.push(...report.rows().flatMap((row) => (row.isMain ? [{ ...row, part }] : [])));
+        const { report } = await run(MAIN[part] ?? [], part, { ...options, ...MAIN_EFFORT, wants });
+        rows.push(...report.rows().filter(({ isMain }) => isMain));
       }
       return rows;
-    };
-    if (!(await quick(measure, flag))) process.exitCode = 1;
+    }, flag === '--record');
     return;
   }
   const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));

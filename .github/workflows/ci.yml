@@ -11,7 +11,7 @@ on:
       script:
         description: The script in .ci/ to run
         type: choice
-        options: [run, nightly, parts/benchmark, parts/nodes, parts/packaging, parts/image, parts/trials, parts/seeds]
+        options: [run, nightly, parts/benchmark, parts/timing, parts/nodes, parts/packaging, parts/image, parts/trials, parts/seeds]
 
 permissions:
   contents: read
@@ -21,6 +21,41 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
+  # The first answer for a change: it needs neither root nor any other program.
+  quick:
+    strategy:
+      fail-fast: false
+      matrix:
+        node: ['20.19', '26']
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: ${{ matrix.node }}
+          cache: npm
+      - run: npm ci
+      - run: npm run check
+      - run: npm test
+
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: '26'
+          cache: npm
+      - run: npm ci
+      - run: npm run build
+      - run: .ci/smoke
+
   test:
     name: ${{ matrix.script }}
     # Each part of the nightly run is a job with its own result.
@@ -29,10 +64,10 @@ jobs:
       matrix:
         script: >-
           ${{ fromJSON((github.event_name == 'schedule' || inputs.script == 'nightly')
-          && '["parts/benchmark", "parts/nodes", "parts/packaging", "parts/image", "parts/trials", "parts/seeds"]'
+          && '["parts/benchmark", "parts/timing", "parts/nodes", "parts/packaging", "parts/image", "parts/trials", "parts/seeds"]'
           || format('["{0}"]', inputs.script || 'run')) }}
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ matrix.script == 'run' && 60 || 360 }}
+    timeout-minutes: ${{ matrix.script == 'run' && 120 || 360 }}
     # The tests use the services of Debian 12. They create namespaces and boot systemd, which needs a privileged
     # container, and mount overlays, which can't be stacked on the container's own.
     container:
@@ -49,7 +84,7 @@ jobs:
         with:
           go-version-file: test/support/peers/go.mod
           cache-dependency-path: test/support/peers/**/go.sum
-      - if: contains(fromJSON('["run", "parts/packaging", "parts/trials"]'), matrix.script)
+      - if: contains(fromJSON('["run", "parts/timing", "parts/packaging", "parts/trials"]'), matrix.script)
         uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba

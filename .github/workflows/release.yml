@@ -23,6 +23,7 @@ jobs:
       - run: |
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
           npm ci
+          npm audit --omit=dev --audit-level=high
           npm run release
       - uses: actions/upload-artifact@v4
         with:

@@ -1,5 +1,5 @@
-// Builds the executable for this machine's architecture: out/confetd, and out/confetd.notices with the licences of what it
-// contains. Needs `strip` from binutils. Run by `npm run executable`.
+// Builds the executable for this machine's architecture: out/confetd, with the licences of what it contains in
+// out/confetd.notices, and its SBOM in out/confetd.cdx.json. Needs `strip` from binutils. Run by `npm run executable`.
 // `--arch amd64` or `--arch arm64` builds out/confetd-ARCH instead. For another architecture, that needs its binutils.
 // `--quick FILE` is for tests: it uses dist/ as it is, which other tests are using, and doesn't strip.
 import { execFileSync, spawnSync } from 'node:child_process';
@@ -18,7 +18,7 @@ import { dirname, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { build } from 'rolldown';
 import { minifySync } from 'rolldown/utils';
-import { bundledPackages, notices } from '../notices.mjs';
+import { bundledPackages, components, nodeComponents, notices, sbom } from '../third-party.mjs';
 import { platformPackage } from './platform-package.mjs';
 import { train } from './train.mjs';
 
@@ -100,11 +100,13 @@ if (quick === undefined) run('npm', ['run', '--silent', 'prepack']);
 mkdirSync(dirname(output), { recursive: true });
 const stage = mkdtempSync(`${output}.build-`);
 try {
+  const koffiAddon = platformPackage(root, `@koromix/koffi-linux-${cpu}`);
+  const lmdbAddon = platformPackage(root, `@lmdb/lmdb-linux-${cpu}`);
   /** The file that each asset is made from. */
   const assets = {
     'loader.cjs': join(import.meta.dirname, 'loader.cjs'),
-    koffi: join(platformPackage(root, `@koromix/koffi-linux-${cpu}`), `linux_${cpu}/koffi.node`),
-    'lmdb.node': join(platformPackage(root, `@lmdb/lmdb-linux-${cpu}`), 'node.napi.glibc.node'),
+    koffi: join(koffiAddon, `linux_${cpu}/koffi.node`),
+    'lmdb.node': join(lmdbAddon, 'node.napi.glibc.node'),
   };
   for (const path of ['package.json', ...['dist/ui', 'services', 'starters'].flatMap(filesBelow)])
     assets[path] = join(root, path);
@@ -140,9 +142,16 @@ try {
   // An older build may be running.
   renameSync(join(stage, 'confetd'), output);
 
-  const packages = [runtime, join(root, 'node_modules/koffi'), ...bundledPackages(lmdb)];
-  const inBundle = readFileSync(join(root, 'dist/THIRD-PARTY-NOTICES'), 'utf8');
-  writeFileSync(`${output}.notices`, `${notices(packages)}${inBundle}`);
+  // The licences of koffi and lmdb cover their addons.
+  const packages = [join(root, 'node_modules/koffi'), ...bundledPackages(lmdb)];
+  const ofBundle = (name) => readFileSync(join(root, 'dist', name), 'utf8');
+  writeFileSync(`${output}.notices`, `${notices([runtime, ...packages])}${ofBundle('THIRD-PARTY-NOTICES')}`);
+  const parts = [
+    ...nodeComponents(JSON.parse(execFileSync(node, ['-p', 'JSON.stringify(process.versions)']))),
+    ...components([...packages, koffiAddon, lmdbAddon]),
+    ...JSON.parse(ofBundle('sbom.cdx.json')).components,
+  ];
+  writeFileSync(`${output}.cdx.json`, sbom(parts));
   process.stdout.write(`${output}: ${Math.round(statSync(output).size / 1e6)} MB\n`);
 } finally {
   rmSync(stage, { recursive: true, force: true });

@@ -2,7 +2,7 @@ import { cpSync, existsSync, readFileSync, statSync, writeFileSync } from 'node:
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { run } from '../support/child.js';
-import { runConfetctl, Daemon, eventually, scratch, waitForFile } from '../support/daemon.js';
+import { Daemon, eventually, runConfetctl, scratch, waitForFile } from '../support/daemon.js';
 import { peer } from '../support/peers.js';
 
 const ROOT = resolve(import.meta.dirname, '../..');

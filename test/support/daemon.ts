@@ -140,7 +140,7 @@ export class Daemon {
 
   /**
    * Runs confetctl inside the test process, which is ten times faster than spawning it. To run the real executable, use
-   * the function {@link confetctl}.
+   * the function {@link runConfetctl}.
    */
   async confetctl(...args: readonly string[]): Promise<Result> {
     const { confetctl: runHere } = await import('./confetctl.js');
@@ -177,6 +177,7 @@ export function runConfetd(
   return run(...withArguments(CONFETD, args), options);
 }
 
+/** Runs confetctl as a process. `confetctl` in confetctl.ts runs it in this one. */
 export function runConfetctl(
   args: readonly string[],
   options: ChildOptions & { readonly timeoutMs?: number } = {},

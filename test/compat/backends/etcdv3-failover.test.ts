@@ -5,9 +5,9 @@ import { NodeRandom } from '../../../src/lib/node/random.js';
 import type { EtcdV3Source } from '../../../src/render/backends/etcdv3/source.js';
 import { EtcdCluster, type EtcdMember } from '../../support/etcd-cluster.js';
 import { peer } from '../../support/peers.js';
+import { expectFasterThan } from '../../support/timing.js';
 import { Recorder } from '../../unit/render/backends/recorder.js';
 import { etcdV3Source } from './relayed-source.js';
-import { expectFasterThan } from '../../support/timing.js';
 
 const ports = { clock: new NodeClock(), random: new NodeRandom() };
 const bytes = (text: string) => Buffer.from(text, 'utf8');

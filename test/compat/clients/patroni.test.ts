@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
 import type { ClusterMember } from '../../support/cluster-member.js';
-import { runConfetctl, eventually } from '../../support/daemon.js';
+import { eventually, runConfetctl } from '../../support/daemon.js';
 import { peers } from '../../support/peers.js';
 import { PatroniNode } from './patroni-node.js';
 

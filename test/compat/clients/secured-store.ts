@@ -2,7 +2,14 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import type { Child } from '../../support/child.js';
-import { claimPort, runConfetctl, eventually, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
+import {
+  claimPort,
+  eventually,
+  runConfetctl,
+  scratch,
+  spawnConfetd,
+  writeFiles,
+} from '../../support/daemon.js';
 
 export const USER = 'web';
 export const PASSWORD = 'p:w ö';
@@ -35,7 +42,9 @@ export class SecuredStore {
 
   static async start(): Promise<SecuredStore> {
     const directory = scratch();
-    expect(await runConfetctl(['certs', 'init', 'a=127.0.0.1'], { cwd: directory })).toMatchObject({ code: 0 });
+    expect(await runConfetctl(['certs', 'init', 'a=127.0.0.1'], { cwd: directory })).toMatchObject({
+      code: 0,
+    });
     const [port, peerPort] = [await claimPort(), await claimPort()];
     const config = 'certs/a/confetd.yml';
     const text = readFileSync(join(directory, config), 'utf8');

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import { Child, run } from '../../support/child.js';
-import { claimPort, runConfetctl, eventually, scratch, spawnConfetd } from '../../support/daemon.js';
+import { claimPort, eventually, runConfetctl, scratch, spawnConfetd } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
 import { KINDS, type Kind } from '../etcd/servers.js';
 

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { claimPort, runConfetctl, Daemon, eventually, scratch, spawnConfetd } from '../../support/daemon.js';
+import { claimPort, Daemon, eventually, runConfetctl, scratch, spawnConfetd } from '../../support/daemon.js';
 import { startEtcd } from '../../support/etcd.js';
 import { peer } from '../../support/peers.js';
 import { Certificates } from '../../unit/server/certificates.js';

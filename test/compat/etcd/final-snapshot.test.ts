@@ -5,7 +5,7 @@ import { NodeRandom } from '../../../src/lib/node/random.js';
 import { predecessorKey } from '../../../src/lib/store-history.js';
 import type { SourcePosition } from '../../../src/render/backends/source.js';
 import { run } from '../../support/child.js';
-import { runConfetctl, Daemon, scratch } from '../../support/daemon.js';
+import { Daemon, runConfetctl, scratch } from '../../support/daemon.js';
 import { type RealEtcd, startEtcdProgram } from '../../support/etcd.js';
 import { newestEtcd, peer } from '../../support/peers.js';
 import { Recorder } from '../../unit/render/backends/recorder.js';

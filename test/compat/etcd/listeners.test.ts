@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { Child, run } from '../../support/child.js';
-import { claimPort, runConfetctl, eventually, scratch, spawnConfetd } from '../../support/daemon.js';
+import { claimPort, eventually, runConfetctl, scratch, spawnConfetd } from '../../support/daemon.js';
 import { peer, peers } from '../../support/peers.js';
 import { KINDS, type Kind, output, spawnEtcdctl } from './servers.js';
 

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Cluster } from '../../support/cluster.js';
 import type { ClusterMember } from '../../support/cluster-member.js';
-import { runConfetctl, eventually, runConfetd, scratch } from '../../support/daemon.js';
+import { eventually, runConfetctl, runConfetd, scratch } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
 import { KINDS } from './servers.js';
 

@@ -2,7 +2,7 @@ import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { Child, type Result, run } from '../../support/child.js';
-import { runConfetctl, Daemon, eventually, scratch } from '../../support/daemon.js';
+import { Daemon, eventually, runConfetctl, scratch } from '../../support/daemon.js';
 import { type RealEtcd, startEtcd, startEtcdProgram } from '../../support/etcd.js';
 import { etcdVersion, newestEtcd, type PeerName, peer, peers } from '../../support/peers.js';
 import { Rpc } from './rpc.js';
@@ -165,7 +165,9 @@ describe.skipIf(!peers('etcd', 'etcdctl', tool))('snapshots and stock etcd', () 
     const again = join(scratch(), 'again.db');
     await output(restored.endpoint, 'snapshot', 'save', again);
     await restored.stop();
-    expect(await runConfetctl(['snapshot', 'restore', again, '--data-dir', `${dataDir}-again`])).toMatchObject({
+    expect(
+      await runConfetctl(['snapshot', 'restore', again, '--data-dir', `${dataDir}-again`]),
+    ).toMatchObject({
       stdout: expect.stringContaining('Restored revision 1000014 '),
     });
   });
@@ -196,7 +198,9 @@ describe.skipIf(!peers('etcd', 'etcdctl', tool))('snapshots and stock etcd', () 
       Buffer.concat([bytes.subarray(0, 30_000), Buffer.from('?'), bytes.subarray(30_001)]),
     );
     expect(await restore(damaged)).toEqual(rejectedWith(`${damaged}: its SHA-256 doesn't match`));
-    expect((await runConfetctl(['snapshot', 'status', damaged])).stderr).toContain("its SHA-256 doesn't match");
+    expect((await runConfetctl(['snapshot', 'status', damaged])).stderr).toContain(
+      "its SHA-256 doesn't match",
+    );
     await writeFile(damaged, bytes.subarray(0, 20_480));
     expect(await restore(damaged)).toEqual(rejectedWith(`${damaged}: it has no SHA-256 at its end`));
     expect(await restore(damaged, '--skip-hash-check')).toEqual(rejectedWith(`${damaged}: it is truncated`));
@@ -239,7 +243,9 @@ test.skipIf(etcd37 === undefined || !peers('etcdctl'))(
     ]);
     expect(save).toMatchObject({ code: 0 });
     expect((await runConfetctl(['snapshot', 'status', saved])).stdout).toMatch(/, 3\.7\.0\n$/);
-    expect(await runConfetctl(['snapshot', 'restore', saved, '--data-dir', dataDir])).toMatchObject({ code: 0 });
+    expect(await runConfetctl(['snapshot', 'restore', saved, '--data-dir', dataDir])).toMatchObject({
+      code: 0,
+    });
 
     const restored = await Daemon.start({ dataDir, advertise, args: ['--no-render'] });
     onTestFinished(async () => void (await restored.stop()));

@@ -15,7 +15,9 @@ let server: Server & { stop(): Promise<void> };
 /** Runs commands of API 3. */
 async function administer(...lines: readonly string[]): Promise<void> {
   for (const line of lines)
-    expect(await runConfetctl(['--endpoints', server.endpoint, ...line.split(' ')])).toMatchObject({ code: 0 });
+    expect(await runConfetctl(['--endpoints', server.endpoint, ...line.split(' ')])).toMatchObject({
+      code: 0,
+    });
 }
 
 /** Returns the status and the body, with N for each index. `path` is below /v2. */

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Child, type Result } from '../../support/child.js';
 import { CLUSTER_KIND, CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
 import type { ClusterMember } from '../../support/cluster-member.js';
-import { runConfetctl, eventually } from '../../support/daemon.js';
+import { eventually, runConfetctl } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
 
 describe.skipIf(peer('etcdctl') === undefined)(
@@ -79,7 +79,8 @@ describe.skipIf(peer('etcdctl') === undefined)(
     test('endpoint status --cluster: one leader, one term, the same revision', async () => {
       for (const run of [
         () => cluster.etcdctl(['endpoint', 'status', '--cluster', '-w', 'json'], [follower2]),
-        () => runConfetctl(['--endpoints', follower2.endpoint, 'endpoint', 'status', '--cluster', '-w', 'json']),
+        () =>
+          runConfetctl(['--endpoints', follower2.endpoint, 'endpoint', 'status', '--cluster', '-w', 'json']),
       ]) {
         const states = await eventually(async () => {
           const text = succeeded(await run(), ['endpoint', 'status', '--cluster']);

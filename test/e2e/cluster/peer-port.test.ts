@@ -21,7 +21,7 @@ import { DEFAULT_PEER_LIMITS } from '../../../src/store/transport/limits.js';
 import { killChildren } from '../../support/child.js';
 import { CLUSTER_KIND, CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
 import type { ClusterMember } from '../../support/cluster-member.js';
-import { claimPort, runConfetctl, Daemon, eventually, scratch, spawnConfetd } from '../../support/daemon.js';
+import { claimPort, Daemon, eventually, runConfetctl, scratch, spawnConfetd } from '../../support/daemon.js';
 
 const LEARNER_URL = 'http://127.0.0.1:1';
 const WARNING = 'the peer port does not require a certificate';
@@ -114,9 +114,11 @@ describe.skipIf(CLUSTER_KIND === 'etcd')(
       expect(logged(single, WARNING)).toEqual([]);
       const second = await cluster.createMember('m2');
       const add = ['member', 'add', 'm2', '--peer-urls', second.peerUrl];
-      expect(await runConfetctl(['--endpoints', single.endpoint, '--user', 'root:pw', ...add])).toMatchObject({
-        code: 0,
-      });
+      expect(await runConfetctl(['--endpoints', single.endpoint, '--user', 'root:pw', ...add])).toMatchObject(
+        {
+          code: 0,
+        },
+      );
       second.start('existing');
       for (const member of [single, second]) {
         await member.process?.printed(WARNING, 30_000);

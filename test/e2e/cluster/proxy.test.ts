@@ -8,9 +8,9 @@ import { Child } from '../../support/child.js';
 import { CLUSTER_TEST_TIMEOUT_MS, Cluster, type ClusterOptions } from '../../support/cluster.js';
 import {
   claimPort,
-  runConfetctl,
   Daemon,
   eventually,
+  runConfetctl,
   scratch,
   spawnConfetd,
   writeFiles,

@@ -36,7 +36,8 @@ describe('the npm package built from a clean checkout', () => {
     const names = readdirSync(installed, { recursive: true, encoding: 'utf8' }).filter(
       (name) => !name.startsWith('node_modules'),
     );
-    expect(names).toContain('dist/main/confetd.cjs');
+    for (const name of ['main/confetd.cjs', 'sbom.cdx.json', 'THIRD-PARTY-NOTICES'])
+      expect(names).toContain(`dist/${name}`);
     expect(names.filter((name) => /(^|\/)(\.[^/]+|test|bench|sim|src)(\/|$)|\.map$/.test(name))).toEqual([]);
   });
 

@@ -13,6 +13,7 @@ import {
   waitForFile,
   writeFiles,
 } from '../../support/daemon.js';
+import { expectFasterThan } from '../../support/timing.js';
 
 const ROOT = resolve(import.meta.dirname, '../../..');
 
@@ -20,7 +21,6 @@ const ROOT = resolve(import.meta.dirname, '../../..');
 const SERVER = `
 import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
-import { expectFasterThan } from '../../support/timing.js';
 const [port, saved] = process.argv.slice(2);
 createServer((_request, response) => response.end('well')).listen(port, '127.0.0.1');
 process.on('SIGTERM', () => {

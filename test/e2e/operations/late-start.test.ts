@@ -1,7 +1,14 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { claimPort, runConfetctl, runConfetd, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
+import {
+  claimPort,
+  runConfetctl,
+  runConfetd,
+  scratch,
+  spawnConfetd,
+  writeFiles,
+} from '../../support/daemon.js';
 
 test('confetctl and one-shot runs wait for a member that starts late', async () => {
   const cwd = scratch();

@@ -2,7 +2,7 @@ import { symlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import { Child } from '../../support/child.js';
-import { runConfetctl, eventually, scratch, waitForFile } from '../../support/daemon.js';
+import { eventually, runConfetctl, scratch, waitForFile } from '../../support/daemon.js';
 import { LAN_TEST_TIMEOUT_MS, Page } from './lan.js';
 
 test('docs/how-to/cluster.md: three members on one machine render each put', {

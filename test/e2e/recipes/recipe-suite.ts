@@ -4,11 +4,11 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Child, type Result } from '../../support/child.js';
 import { claimPort, Daemon, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
+import { expectFasterThan } from '../../support/timing.js';
 import { occupyPort } from './occupy-port.js';
 import { longestOutage } from './outage.js';
 import { daemonPids, killDaemon, mainPid, signal } from './processes.js';
 import type { BadChange, ConfigParameters, RealService, Setup } from './real-service.js';
-import { expectFasterThan } from '../../support/timing.js';
 
 /** How soon a service must respond again after it has rejected a change. */
 const MAX_OUTAGE_MS = 5_000;

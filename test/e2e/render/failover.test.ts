@@ -7,8 +7,8 @@ import { NodeRandom } from '../../../src/lib/node/random.js';
 import type { Child } from '../../support/child.js';
 import {
   claimPort,
-  runConfetctl,
   eventually,
+  runConfetctl,
   scratch,
   spawnConfetd,
   waitForFile,

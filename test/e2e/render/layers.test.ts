@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { runConfetctl, Daemon, runConfetd, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
+import { Daemon, runConfetctl, runConfetd, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
 
 function project(template: string, settings = '') {
   const cwd = scratch();

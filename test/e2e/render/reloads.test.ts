@@ -94,7 +94,10 @@ describe('reloads', () => {
     expectFasterThan(4_000, Date.now() - startMs);
 
     const other = slowReload();
-    const otherDaemon = await Daemon.start({ cwd: other, args: ['--confdir', other, '--shutdown-timeout', '1h'] });
+    const otherDaemon = await Daemon.start({
+      cwd: other,
+      args: ['--confdir', other, '--shutdown-timeout', '1h'],
+    });
     await waitForFile(join(other, 'reloads'), (text) => text.includes('began'));
     // The kernel may merge two identical signals, so send two different ones.
     otherDaemon.process.signal('SIGTERM');

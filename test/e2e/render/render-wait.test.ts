@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import {
   claimPort,
-  runConfetctl,
   Daemon,
   eventually,
+  runConfetctl,
   scratch,
   spawnConfetd,
   writeFiles,

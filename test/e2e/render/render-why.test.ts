@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import {
   claimPort,
-  runConfetctl,
   Daemon,
+  runConfetctl,
   scratch,
   spawnConfetd,
   waitForFile,

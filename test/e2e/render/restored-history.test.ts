@@ -1,7 +1,7 @@
 import { readFileSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { runConfetctl, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
+import { Daemon, eventually, runConfetctl, scratch, writeFiles } from '../../support/daemon.js';
 
 /** The defaults of `snapshot restore`. */
 const advertise = { client: 'http://localhost:2379', peer: 'http://localhost:2380' };

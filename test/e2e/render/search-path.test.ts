@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { runConfetctl, Daemon, runConfetd, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
+import { Daemon, runConfetctl, runConfetd, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
 
 /** The PATH of an ordinary user of Debian, which lacks /usr/sbin. */

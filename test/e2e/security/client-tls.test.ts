@@ -7,8 +7,8 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Child, run } from '../../support/child.js';
 import {
   claimPort,
-  runConfetctl,
   eventually,
+  runConfetctl,
   scratch,
   spawnConfetd,
   waitForFile,

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { runConfetctl, Daemon, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+import { Daemon, runConfetctl, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
 import { CONFETD, inShell } from '../../support/programs.js';
 import { hasTerminals, onTerminal } from '../../support/terminal.js';
 

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { RenderService } from '../../../src/proto/generated/render.js';
 import type { Child } from '../../support/child.js';
-import { runConfetctl, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
+import { Daemon, eventually, runConfetctl, scratch, writeFiles } from '../../support/daemon.js';
 import { CAN_ISOLATE, IsolatedHost } from '../../support/isolated-host.js';
 import { peer } from '../../support/peers.js';
 import { CONFETD } from '../../support/programs.js';

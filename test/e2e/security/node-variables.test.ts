@@ -8,8 +8,8 @@ import type { TlsOptions } from 'node:tls';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { run } from '../../support/child.js';
 import {
-  runConfetctl,
   Daemon,
+  runConfetctl,
   runConfetd,
   scratch,
   spawnConfetd,

@@ -5,9 +5,9 @@ import { ALIVE_PREFIX } from '../../../src/fleet/keys.js';
 import { Child, type Result, run } from '../../support/child.js';
 import {
   claimPort,
-  runConfetctl,
   Daemon,
   eventually,
+  runConfetctl,
   runConfetd,
   scratch,
   spawnConfetd,

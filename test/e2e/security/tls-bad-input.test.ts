@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { connect as connectTls } from 'node:tls';
 import { afterEach, beforeAll, expect, test } from 'vitest';
 import type { Child } from '../../support/child.js';
-import { runConfetctl, eventually, scratch, spawnConfetd } from '../../support/daemon.js';
+import { eventually, runConfetctl, scratch, spawnConfetd } from '../../support/daemon.js';
 
 /** Sends invalid input to a TLS port, and corrupts its certificate files, while other clients use it. */
 let directory: string;

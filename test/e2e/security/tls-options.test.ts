@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:tls';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Child, run } from '../../support/child.js';
-import { claimPort, runConfetctl, eventually, scratch, spawnConfetd } from '../../support/daemon.js';
+import { claimPort, eventually, runConfetctl, scratch, spawnConfetd } from '../../support/daemon.js';
 import { REVOKES_4, REVOKES_NONE } from '../../support/fixtures/revocation-lists.js';
 import { peer } from '../../support/peers.js';
 import { Certificates, type Pair } from '../../unit/server/certificates.js';
@@ -244,6 +244,8 @@ test('the history names the certificates of clients, also without --client-cert-
     web.keyFile,
   ];
   expect(await runConfetctl([...flags, 'put', 'a', '1'])).toMatchObject({ code: 0 });
-  expect((await runConfetctl([...flags, 'history', 'a'])).stdout).toContain('certificate web through default');
+  expect((await runConfetctl([...flags, 'history', 'a'])).stdout).toContain(
+    'certificate web through default',
+  );
   await process.end('SIGTERM');
 });

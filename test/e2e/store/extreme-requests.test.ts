@@ -5,7 +5,7 @@ import { Prng } from '../../../src/lib/prng.js';
 import { ENUMS, type FieldDescriptor, MESSAGES, METHODS } from '../../../src/proto/generated/descriptors.js';
 import { framed } from '../../../src/proto/grpc-framing.js';
 import { BinaryWriter, WireType } from '../../../src/proto/wire.js';
-import { runConfetctl, Daemon, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
+import { Daemon, runConfetctl, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
 import { NIGHTLY, SEED } from '../../support/nightly.js';
 
 const ROUNDS = NIGHTLY ? 20 : 3;
@@ -245,7 +245,9 @@ describe(`well-formed requests with extreme values don't harm a member (TEST_SEE
     await waitForFile(join(directory, 'all'), (content) => content.includes('/last=word'));
     const [file, dataDir] = [join(directory, 'snapshot'), join(directory, 'restored')];
     expect(await daemon.confetctl('snapshot', 'save', file)).toMatchObject({ code: 0 });
-    expect(await runConfetctl(['snapshot', 'restore', file, '--data-dir', dataDir])).toMatchObject({ code: 0 });
+    expect(await runConfetctl(['snapshot', 'restore', file, '--data-dir', dataDir])).toMatchObject({
+      code: 0,
+    });
     expectNoErrors();
     await daemon.kill();
     await daemon.restart();

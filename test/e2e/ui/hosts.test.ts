@@ -2,9 +2,9 @@ import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Daemon, scratch, writeFiles } from '../../support/daemon.js';
 import { reportedFile } from '../../support/file-status.js';
+import { expectFasterThan } from '../../support/timing.js';
 import { CHROMIUM, expectAccessible, openPage, POLL_OPTIONS, useBrowser } from './browser.js';
 import { put, writeReports } from './fleet.js';
-import { expectFasterThan } from '../../support/timing.js';
 
 useBrowser();
 

@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import http from 'node:http';
 import https from 'node:https';
 import { json } from 'node:stream/consumers';
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, assert, beforeAll, describe, expect, it } from 'vitest';
 import type { Log } from '../../../src/lib/io/log.js';
 import { NodeClock } from '../../../src/lib/node/clock.js';
 import { HandshakeResult, type PeerRequest } from '../../../src/proto/generated/peer.js';
@@ -12,7 +12,8 @@ import { PeerApi } from '../../../src/server/peer-api.js';
 import { GrpcNetwork } from '../../../src/server/peers/grpc-network.js';
 import type { PeerTls } from '../../../src/store/transport/calls/dial.js';
 import type { Transport } from '../../../src/store/transport/types.js';
-import { append, createHello, eventually, FakeHost, QUICK } from '../store/transport/harness.js';
+import { eventually } from '../../support/daemon.js';
+import { append, createHello, FakeHost, QUICK } from '../store/transport/harness.js';
 import { Certificates, type Pair } from './certificates.js';
 import { FakeMember } from './fake-member.js';
 
@@ -114,11 +115,11 @@ describe('the peer port', () => {
     const transport = first.connect();
     second.connect();
     transport.setPeers([{ id: 2n, peerUrls: [second.url] }]);
-    await eventually(() => transport.activeSince(2n) !== undefined);
+    await eventually(() => assert(transport.activeSince(2n) !== undefined));
     transport.send([append(1n, 2n, 1, 10)]);
     await second.host.until(() => second.host.received.length === 1);
     await second.api.close();
-    await eventually(() => transport.activeSince(2n) === undefined);
+    await eventually(() => assert(transport.activeSince(2n) === undefined));
   });
 });
 
@@ -249,11 +250,11 @@ describe('TLS', () => {
       code: 'unavailable',
       message: expect.stringMatching(calling) as string,
     });
-    await eventually(() => server.log.warnings.length > 0);
+    await eventually(() => assert(server.log.warnings.length > 0));
     expect(server.log.warnings[0]).toMatch(serving);
     const transport = caller.connect();
     transport.setPeers([{ id: 2n, peerUrls: [server.url] }]);
-    await eventually(() => caller.log.warnings.length > 0 || server.log.warnings.length > 0);
+    await eventually(() => assert(caller.log.warnings.length > 0 || server.log.warnings.length > 0));
     expect(transport.activeSince(2n)).toBeUndefined();
     expect(server.host.received).toEqual([]);
   });
@@ -266,7 +267,7 @@ describe('TLS', () => {
     ).rejects.toMatchObject({
       code: 'unavailable',
     });
-    await eventually(() => secure.log.warnings.length > 0);
+    await eventually(() => assert(secure.log.warnings.length > 0));
     expect(secure.log.warnings[0]).toMatch(/does not use TLS/);
     await expect(
       plain.network.call(plain.url.replace('http', 'https'), DESCRIBE, 1_000),

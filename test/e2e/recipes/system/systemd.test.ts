@@ -42,8 +42,7 @@ read();
 
 const unit = { execReload: 'kill -HUP $MAINPID', restart: 'on-failure' } as const;
 const config = (more: object = {}): string => JSON.stringify({ answer: 1, port, ...more });
-const expectServes = (answer: number) =>
-  eventually(async () => expect(await queryHttp(port)).toBe(answer));
+const expectServes = (answer: number) => eventually(async () => expect(await queryHttp(port)).toBe(answer));
 
 function recipe(settings: Readonly<Record<string, string>> = {}): FilledRecipe {
   const found = new Recipes().find(NAME);

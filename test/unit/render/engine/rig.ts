@@ -18,11 +18,11 @@ import type { Accounts } from '../../../../src/render/engine/disk/accounts.js';
 import { Renderer, type RendererSettings } from '../../../../src/render/engine/renderer.js';
 import type { RenderEvent } from '../../../../src/render/engine/status/events.js';
 import type { Lookup, LookupResults, Resolver } from '../../../../src/render/template/lookups.js';
+import { ManualClock } from '../../../support/clocks.js';
 import { MemoryFiles } from './memory-files.js';
 import { SimulatedService } from './simulated-service.js';
 import { summarizeStatus, summarizeWait } from './summaries.js';
 import { WordEngine } from './word-engine.js';
-import { ManualClock } from '../../../support/clocks.js';
 
 /** A source whose snapshots and changes come from the test. */
 export class ManualSource implements Source {

@@ -9,9 +9,9 @@ import {
 } from '../../../../src/render/template/lookups.js';
 import { renderWithLookups } from '../../../../src/render/template/render-with-lookups.js';
 import type { Template } from '../../../../src/render/template/types.js';
+import { ManualClock } from '../../../support/clocks.js';
 import { callWith, contextFor } from './functions/support.js';
 import { compile, render, renderContext } from './support.js';
-import { ManualClock } from '../../../support/clocks.js';
 
 class FakeResolver implements Resolver {
   readonly requests: Lookup[] = [];

@@ -10,7 +10,10 @@ const issuedMs = Date.UTC(2026, 0, 1);
 function member({ privateKey, publicKey }: { privateKey?: KeyObject; publicKey: KeyObject } = keys) {
   const time = { nowMs: issuedMs };
   const clock = { wallMs: () => time.nowMs } as Clock;
-  return { time, tokens: new JwtTokens({ clock, algorithm, verifyWith: publicKey, signWith: privateKey, ttlMs: 60_000 }) };
+  return {
+    time,
+    tokens: new JwtTokens({ clock, algorithm, verifyWith: publicKey, signWith: privateKey, ttlMs: 60_000 }),
+  };
 }
 
 test('a token has etcd’s claims, and every member with the key accepts it until it expires', async () => {

@@ -2,8 +2,8 @@ import fc from 'fast-check';
 import { assert, expect, it } from 'vitest';
 import { MessageType } from '../../../../src/proto/generated/raft.js';
 import { isUrgent } from '../../../../src/store/transport/outbox.js';
-import { append, message, PeerNode } from './harness.js';
 import { eventually } from '../../../support/daemon.js';
+import { append, message, PeerNode } from './harness.js';
 
 type Step =
   | { kind: 'send'; count: number; bytes: number }

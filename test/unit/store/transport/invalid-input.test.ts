@@ -4,7 +4,7 @@ import http2 from 'node:http2';
 import net from 'node:net';
 import { Client, credentials, Server, ServerCredentials, status } from '@grpc/grpc-js';
 import fc from 'fast-check';
-import { assert, afterEach, describe, expect, it } from 'vitest';
+import { afterEach, assert, describe, expect, it } from 'vitest';
 import {
   HandshakeResult,
   MessageBatch,
@@ -16,8 +16,8 @@ import {
 } from '../../../../src/proto/generated/peer.js';
 import { type Message, MessageType } from '../../../../src/proto/generated/raft.js';
 import { framed } from '../../../../src/proto/grpc-framing.js';
-import { append, createHello, entry, message, type NodeOptions, PeerNode } from './harness.js';
 import { eventually } from '../../../support/daemon.js';
+import { append, createHello, entry, message, type NodeOptions, PeerNode } from './harness.js';
 
 const closing: (() => Promise<void>)[] = [];
 afterEach(async () => {

@@ -2,9 +2,9 @@ import net, { type Socket } from 'node:net';
 import { assert, describe, expect, it, onTestFinished } from 'vitest';
 import { HandshakeResult } from '../../../../src/proto/generated/peer.js';
 import { type Message, MessageType } from '../../../../src/proto/generated/raft.js';
+import { eventually } from '../../../support/daemon.js';
 import { append, createHello, message, PeerNode, Port } from './harness.js';
 import { pair, start } from './nodes.js';
-import { eventually } from '../../../support/daemon.js';
 
 /** Summarizes messages, so that they can be compared without their payloads. */
 function indexes(messages: readonly Message[]): string[] {
@@ -100,7 +100,9 @@ describe('messages between members', () => {
 
   it('reach a member at its last known URL if a replayed log configures an old one', async () => {
     const [one, two] = await pair();
-    await eventually(() => assert([one.transport.activeSince(2n), two.transport.activeSince(1n)].every(Boolean)));
+    await eventually(() =>
+      assert([one.transport.activeSince(2n), two.transport.activeSince(1n)].every(Boolean)),
+    );
     const closedPort = await Port.open(() => {});
     await closedPort.close();
     const sinceMs = one.transport.activeSince(2n) ?? 0;

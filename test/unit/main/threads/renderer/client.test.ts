@@ -5,8 +5,8 @@ import { readConfig } from '../../../../../src/main/flags/config.js';
 import { RendererClient } from '../../../../../src/main/threads/renderer/client.js';
 import type { RpcMessage, WorkerHandle } from '../../../../../src/main/threads/rpc.js';
 import { RenderStatusResponse } from '../../../../../src/proto/generated/render.js';
-import { FeedStore } from '../../../render/backends/embedded/feed-store.js';
 import { ManualClock } from '../../../../support/clocks.js';
+import { FeedStore } from '../../../render/backends/embedded/feed-store.js';
 
 /** A worker thread that starts, unless `startError` says why it can't. */
 class FakeThread extends EventEmitter implements WorkerHandle {

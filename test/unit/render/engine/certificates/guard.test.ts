@@ -3,8 +3,8 @@ import { reasonName } from '../../../../../src/proto/index.js';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
 import { PemParser } from '../../../../../src/render/engine/certificates/pem.js';
 import { issue } from '../../../../support/certificates.js';
-import { Rig, resource, sourceOf } from '../rig.js';
 import { ManualClock } from '../../../../support/clocks.js';
+import { Rig, resource, sourceOf } from '../rig.js';
 import { SPEC } from '../simulated-service.js';
 
 const NOW = new ManualClock().wallMs();

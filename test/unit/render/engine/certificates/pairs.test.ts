@@ -3,8 +3,8 @@ import { reasonName } from '../../../../../src/proto/index.js';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
 import type { KeyPair } from '../../../../../src/render/service/index.js';
 import { encryptedKey, issue, rsaKey } from '../../../../support/certificates.js';
-import { Rig, resource, sourceOf } from '../rig.js';
 import { ManualClock } from '../../../../support/clocks.js';
+import { Rig, resource, sourceOf } from '../rig.js';
 import { SimulatedService, SPEC } from '../simulated-service.js';
 
 const NOW = new ManualClock().wallMs();

@@ -5,8 +5,8 @@ import type { Host } from '../../../../../src/render/service/host.js';
 import { createServices } from '../../../../../src/render/service/services.js';
 import type { ProgramState } from '../../../../../src/render/service/supervisor/program.js';
 import { EXEC_DEFAULTS, type ExecSettings } from '../../../../../src/render/service/supervisor/settings.js';
-import { Rig, resource, sourceOf } from '../../engine/rig.js';
 import { ManualClock } from '../../../../support/clocks.js';
+import { Rig, resource, sourceOf } from '../../engine/rig.js';
 
 const DEFAULTS = { minReloadIntervalMs: undefined };
 
