@@ -239,6 +239,12 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl prints what etcdctl prints
           normalize(await program(stock, args, '', env)),
         );
       }
+      expect(await confetctl(['endpoint', 'health'], '', env)).toMatchObject({
+        exitCode: 1,
+        stderr: expect.stringContaining(
+          'is unhealthy: failed to commit proposal: Active Alarm(s): NOSPACE \n',
+        ),
+      });
       const disarmed = await confetctl(['alarm', 'disarm'], '', env);
       expect(disarmed.stdout).toMatch(/^memberID:\d+ alarm:NOSPACE \n$/);
       expect((await program(stock, ['alarm', 'list'], '', env)).stdout).toBe('');

@@ -128,7 +128,7 @@ describe.skipIf(!CAN_ISOLATE || peer('nginx') === undefined)('checks of proposed
     symlinkSync(join(cwd, 'n/available/site'), join(cwd, 'n/enabled/site'));
     const check = (keys: object) => validate({ isRoot, hasNamespaces: false }, cwd, keys, ...flags);
     const { ctimeMs } = statSync(join(cwd, 'n/available/site'));
-    expect(await check({})).toMatch(/no problems\nexit 0$/);
+    expect(await check(isRoot ? { new: 'server { listen 80; }' } : {})).toMatch(/no problems\nexit 0$/);
     expect(await check({ new: 'bogus;' })).toMatch(/unknown directive "bogus".*exit 1$/s);
     expect(await check({ site: 'bogus;' })).toMatch(/unknown directive "bogus".*exit 1$/s);
     expect(readFileSync(join(cwd, 'n/available/site'), 'utf8')).toBe('old;');
@@ -136,6 +136,35 @@ describe.skipIf(!CAN_ISOLATE || peer('nginx') === undefined)('checks of proposed
     if (flags.length > 0) return;
     expect(statSync(join(cwd, 'n/available/site')).ctimeMs).toBe(ctimeMs);
     expect(readdirSync(join(cwd, 'n')).sort()).toEqual(['available', 'enabled', 'nginx.conf']);
+  });
+
+  /** A fragment of an nginx whose main file has a further directive. */
+  function fragmentWith(directive: string, files: Readonly<Record<string, string>> = {}): string {
+    const cwd = directoryWith({ ...files, 'templates/a': '{{getv "/a" "#"}}' });
+    const service = `service = { name = "nginx", config = "${cwd}/n/nginx.conf" }`;
+    writeFiles(cwd, {
+      'n/nginx.conf': `pid nginx.pid; error_log error.log; events {} include sites/new/a; ${directive}`,
+      'conf.d/a.toml': resource('a', 'n/sites/new/a', service),
+    });
+    return cwd;
+  }
+
+  test('without namespaces, the directories between two copies have their other files too', async () => {
+    const cwd = fragmentWith('include sites/other;', { 'n/sites/other': '' });
+    expect(await validate({ isRoot: true, hasNamespaces: false }, cwd, {})).toMatch(/no problems\nexit 0$/);
+  });
+
+  test('without namespaces, a broken fragment fails also if the copies have no access times', async () => {
+    const cwd = fragmentWith('', {
+      'keys.json': '{"a":"bogus;"}',
+      'bin/unshare': '#!/bin/sh\nexit 1\n',
+    });
+    const script = `chmod +x bin/unshare; mkdir tmp; mount -t tmpfs -o noatime tmp tmp
+      PATH=$PWD/bin:$PATH TMPDIR=$PWD/tmp ${inShell(CONFETD)} validate --confdir . --mock keys.json`;
+    expect(await run('unshare', ['--mount', 'sh', '-ec', script], { cwd })).toMatchObject({
+      code: 1,
+      stdout: expect.stringContaining('unknown directive "bogus"'),
+    });
   });
 
   test('an account that may write only the file has it checked and overwritten', async () => {

@@ -6,7 +6,7 @@ import type { Child } from '../../support/child.js';
 import { Daemon, eventually, runConfetctl, scratch, writeFiles } from '../../support/daemon.js';
 import { CAN_ISOLATE, IsolatedHost } from '../../support/isolated-host.js';
 import { peer } from '../../support/peers.js';
-import { CONFETD } from '../../support/programs.js';
+import { CONFETCTL, CONFETD } from '../../support/programs.js';
 
 /** A copy that every account may run. */
 const ETCDCTL = join(writable(), 'etcdctl');
@@ -121,6 +121,13 @@ describe.skipIf(!CAN_ISOLATE || peer('etcdctl') === undefined)('with --admin-gro
     for (const [path, ...args] of requests)
       expect(await curl(EVE, MEMBER + path, ...args), path).toMatch(new RegExp(`${DENIAL}.* 403$`));
     expect(await etcdctl(ROOT, 'get', '/secret')).toContain(SECRET);
+  });
+
+  test('endpoint health doesn’t take that denial for the answer of a majority', async () => {
+    expect(await host.run(EVE, ...CONFETCTL, 'endpoint', 'health')).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining(DENIAL),
+    });
   });
 
   test('root and members of the group have access, including a newly added member', async () => {

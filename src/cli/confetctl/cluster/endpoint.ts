@@ -1,5 +1,8 @@
+import type { Client } from '../../../client/index.js';
 import { flag } from '../../../lib/flags/index.js';
 import { codeOf, messageOf } from '../../../lib/index.js';
+import { AlarmRequest_AlarmAction as AlarmAction } from '../../../proto/generated/etcd_rpc.js';
+import { alarmName } from '../../../proto/index.js';
 import { failure } from '../../exit-error.js';
 import type { EndpointHash, EndpointHealth, EndpointStatus } from '../../output/printer.js';
 import { command, type Invocation } from '../command.js';
@@ -64,6 +67,7 @@ export const endpointHashKv = command({
 
 export const endpointHealth = command({
   synopsis: '[--cluster]',
+  description: 'An endpoint is healthy if it reaches a majority of the members, and no alarm is raised.',
   flags: CLUSTER_FLAG,
   async run(invocation, flags) {
     const printer = await invocation.printer();
@@ -82,19 +86,28 @@ export const endpointHealth = command({
   },
 });
 
-/** An endpoint is healthy if it responds to a linearizable read, even with permission denied. */
 async function checkHealth(invocation: Invocation, endpoint: string): Promise<EndpointHealth> {
   const { clock } = invocation.deps;
   const client = await invocation.createClient([endpoint]);
   const startMs = clock.monotonicMs();
-  const error = await client.range({ key: Buffer.from('health') }).then(
-    () => undefined,
-    (cause: unknown) => (codeOf(cause) === 'permission_denied' ? undefined : messageOf(cause)),
-  );
+  const error = await findProblem(client).catch(messageOf);
   return {
     endpoint,
     healthy: error === undefined,
     tookMs: clock.monotonicMs() - startMs,
     error: error ?? '',
   };
+}
+
+/**
+ * A user's lack of permission is no problem, because the read is denied only after a majority has answered. An account
+ * outside of --admin-group is denied at once, but it is also denied the alarms, which any user may list.
+ */
+async function findProblem(client: Client): Promise<string | undefined> {
+  await client.range({ key: Buffer.from('health') }).catch((error: unknown) => {
+    if (codeOf(error) !== 'permission_denied') throw error;
+  });
+  const { alarms } = await client.alarm({ action: AlarmAction.Get });
+  if (alarms.length === 0) return undefined;
+  return `Active Alarm(s): ${alarms.map(({ alarm }) => `${alarmName(alarm)} `).join('')}`;
 }

@@ -270,6 +270,9 @@ export class NodeRenderFiles implements RenderFiles {
     const file = inDirectory(directory, ({ handle }) => openSync(handle, 'r'));
     try {
       await fsyncInPool(file);
+    } catch (error) {
+      // The file system can't sync directories, as squashfs can't, in which a writable file may be mounted.
+      if (systemCode(error) !== 'EINVAL') throw error;
     } finally {
       closeSync(file);
     }

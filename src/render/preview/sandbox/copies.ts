@@ -1,7 +1,12 @@
 import { normalize } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { makeTemporaryDirectory } from '../../../lib/node/index.js';
-import { commandText, hasSrcPlaceholder, type RunCommand } from '../../../lib/subprocess/index.js';
+import {
+  type CommandContext,
+  commandText,
+  hasSrcPlaceholder,
+  type RunCommand,
+} from '../../../lib/subprocess/index.js';
 import { missingProgram, type RenderDeps } from '../../engine/index.js';
 import { runForFiles } from '../../service/index.js';
 import { CopyTree, pathsIn } from './copy-tree.js';
@@ -11,6 +16,13 @@ import { OUT_OF_TIME, type SandboxCommand, type SandboxFile, type SandboxResult 
 
 /** The account and group `nobody`, which root becomes. */
 const NOBODY = { uid: 65_534, gid: 65_534 };
+const NOBODY_WITH_PORTS: CommandContext = {
+  credentials: { ...NOBODY, groups: [], capabilities: ['net_bind_service'] },
+  variables: {},
+  inheritsVariables: true,
+  directory: undefined,
+  args: [],
+};
 const CLEANUP_TIMEOUT_MS = 10_000;
 const READS_DESTINATIONS = 'its check reads the files at their destinations';
 
@@ -30,7 +42,7 @@ export async function runOnCopies(
   const { isRoot } = deps.files;
   // Other processes run as nobody too.
   const omitted = new Set(files.filter(({ isSensitive }) => isRoot && isSensitive).map(({ dest }) => dest));
-  const run: RunCommand = (spec, options) => deps.run(spec, { ...options, ...(isRoot && NOBODY) });
+  const run = isRoot ? asNobody(deps.run) : deps.run;
   const skip = (why: string): SandboxResult => ({
     type: 'skipped',
     reason: `${why}, and there is no sandbox here (${unavailable})`,
@@ -58,7 +70,9 @@ export async function runOnCopies(
     const shown = { ...result, output: result.output.replaceAll(root, '') };
     if (wasDenied(result) || (isRoot && wasNotExecutable(result)))
       return { ...shown, type: 'denied', lacksSandbox: true };
-    if (reads.hasMissedAll && missingProgram(result.exit, result.output) === undefined)
+    // On a mount with `noatime`, only an error that names a copy shows that it was read.
+    const namesCopy = !result.ok && dests.some((dest) => result.output.includes(root + dest));
+    if (reads.hasMissedAll && !namesCopy && missingProgram(result.exit, result.output) === undefined)
       return skip(READS_DESTINATIONS);
     const unread = reads.unread.map((path) => path.slice(root.length));
     return { ...shown, type: 'ran', unread: [...unread, ...omitted] };
@@ -70,9 +84,19 @@ export async function runOnCopies(
     for (const command of commands) results.push(await runCommand(command));
     return results;
   } finally {
-    await run(['rm', '-rf', root], { timeoutMs: CLEANUP_TIMEOUT_MS, signal: new AbortController().signal });
+    await deps.run(['rm', '-rf', root], { timeoutMs: CLEANUP_TIMEOUT_MS, ...(isRoot && NOBODY) });
     await tree.remove();
   }
+}
+
+/** A command that is denied something runs again with the right to bind port 80. That comes second, because root may lack it. */
+function asNobody(run: RunCommand): RunCommand {
+  return async (spec, options) => {
+    const result = await run(spec, { ...options, ...NOBODY });
+    if (!wasDenied(result)) return result;
+    const second = await run(spec, { ...options, context: NOBODY_WITH_PORTS });
+    return second.ok ? second : result;
+  };
 }
 
 function takesCopy({ kind, command }: SandboxCommand): boolean {

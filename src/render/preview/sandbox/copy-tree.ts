@@ -44,15 +44,19 @@ export class CopyTree {
     const texts = [...this.#files].flatMap(([path, content]) =>
       content === undefined ? [] : { path, text: content.toString('latin1') },
     );
+    for (const directory of this.#mirrored) await this.#makeDirectory(directory);
+    // A directory between two others can't be a link, so it needs links to its entries too. Parents come first.
+    for (const directory of this.#created)
+      if (this.#mirrored.has(dirname(directory))) this.#mirrored.add(directory);
     for (const { path, text } of texts)
       for (const named of pathsIn(text)) {
         const directory = dirname(named);
         if (named.includes('..') || !existsSync(directory)) continue;
         // Such a directory may have links to the files, as nginx's sites-enabled does.
-        if (named.includes('*') && isWithin(dirname(path), directory)) this.#mirrored.add(directory);
-        else if (PID_OR_LOG.test(named)) await this.#makeDirectory(directory);
+        const isIncluded = named.includes('*') && isWithin(dirname(path), directory);
+        if (isIncluded) this.#mirrored.add(directory);
+        if (isIncluded || PID_OR_LOG.test(named)) await this.#makeDirectory(directory);
       }
-    for (const directory of this.#mirrored) await this.#makeDirectory(directory);
     for (const { path, text } of texts) {
       const relocated = text.replace(PATH, (named) => (this.#has(named) ? this.root + named : named));
       await writeFile(this.root + path, relocated, { encoding: 'latin1', flag: 'wx' });

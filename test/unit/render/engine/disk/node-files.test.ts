@@ -48,6 +48,11 @@ describe('NodeRenderFiles', () => {
     expect(await second()).toBeLessThan(start);
   });
 
+  // Like squashfs, in which a writable file may be mounted.
+  it.skipIf(process.platform !== 'linux')('accepts a file system that syncs no directories', async () => {
+    await expect(files.syncDirectory('/proc')).resolves.toBeUndefined();
+  });
+
   it('keeps a bounded number of files open, however many are written at once', async () => {
     const openFiles = (): number => readdirSync('/proc/self/fd').length;
     const paths = Array.from({ length: 4 * MAX_OPEN_FILES }, (_, at) => join(directory, String(at)));
