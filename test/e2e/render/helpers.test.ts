@@ -51,6 +51,15 @@ test('one-shots use the helpers, fail for a broken one, and with --strict for a 
     'inside the helpers directory',
   );
 
+  writeFiles(cwd, {
+    'helpers/debug.js': 'module.exports = (text) => (console.log("got", text), text);',
+    'templates/b.hbs': '{{debug "x"}}',
+  });
+  expect(await confetd('render', '--template', 'templates/b.hbs')).toMatchObject({
+    stdout: 'x',
+    stderr: expect.stringContaining('got x'),
+  });
+
   writeFiles(cwd, { 'templates/a.tmpl': '{{loud "a"}}{{.Name}}' });
   const mistake = expect.stringContaining('a.tmpl:1: at <.Name>');
   expect(await confetd('--onetime', '--strict')).toMatchObject({ code: 1, stderr: mistake });

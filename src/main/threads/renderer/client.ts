@@ -195,7 +195,7 @@ export class RendererClient implements RenderControl {
     const current = new CurrentTemplate();
     let reason = '';
     worker.on('error', (error) => {
-      reason = messageOf(error);
+      reason = lateHelperError(error, resolve(this.#options.flags.confdir, 'helpers')) ?? messageOf(error);
       if (systemCode(error) !== 'ERR_WORKER_OUT_OF_MEMORY' || current.path === '') return;
       reason = `${current.path} exceeded its memory limit`;
       this.#quarantined.add(current.path);
@@ -251,6 +251,16 @@ export class RendererClient implements RenderControl {
       this.#launch().catch(() => undefined);
     });
   }
+}
+
+/** Describes an uncaught exception that comes from a file of helpers. Its message may quote a sensitive value. */
+function lateHelperError(error: unknown, directory: string): string | undefined {
+  const [, after = ''] = String(Reflect.get(Object(error), 'stack')).split(`${directory}/`, 2);
+  const [place] = /^[^:\n]+:\d+/.exec(after) ?? [];
+  return (
+    place &&
+    `${directory}/${place}: a helper has thrown an exception in a callback or a promise, but must be synchronous`
+  );
 }
 
 function decodeKey({ key, value }: ProposedKey) {

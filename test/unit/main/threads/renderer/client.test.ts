@@ -1,4 +1,5 @@
 import { EventEmitter } from 'node:events';
+import { resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import { silentLog } from '../../../../../src/lib/io/log.js';
 import { readConfig } from '../../../../../src/main/flags/config.js';
@@ -103,6 +104,20 @@ test('a renderer that fails to restart is retried with exponential backoff until
   threads.startError = '';
   await threads.advance(60_000);
   await renderer.status();
+  await renderer.close();
+});
+
+test('an exception of a helper that has returned is reported by its line, since its message may be secret', async () => {
+  const threads = new Threads();
+  const renderer = threads.renderer(new FeedStore());
+  await renderer.start();
+  const place = `${resolve(readConfig([], {})?.flags.confdir ?? '', 'helpers/h.js')}:2`;
+  const stack = `Error: secret\n    at later (${place}:9)`;
+  threads.started[0]?.emit('error', Object.assign(new Error('secret'), { stack }));
+  await threads.started[0]?.terminate();
+  await expect(renderer.status()).rejects.toMatchObject({
+    message: `confetd: the renderer is not running: ${place}: a helper has thrown an exception in a callback or a promise, but must be synchronous`,
+  });
   await renderer.close();
 });
 

@@ -74,6 +74,13 @@ describe.each(['t.tmpl', 't.hbs'])('in %s', (name) => {
     ['returns NaN', 'exports.f = () => Number("x");', 'h.js:1: it has returned NaN'],
     ['returns a Map', 'exports.f = () => new Map();', 'h.js:1: it has returned a value of the type Map'],
     ['returns a cycle', 'exports.f = () => { const a = []; a.push(a); return a; };', 'more than 100 levels'],
+    ['exits', '\nexports.f = () => process.exit(0);', 'h.js:2: Error: a helper must not call process.exit'],
+    ['exits when it is loaded', 'exports.f = () => 1;\nprocess.exit(0);', 'h.js:2: Error: a helper must not'],
+    [
+      'sets a timer',
+      '\nexports.f = () => +setTimeout(() => {});',
+      'h.js:2: Error: a helper must not call setTimeout',
+    ],
     ['doesn’t parse', 'exports.f = () => 1;\n\nlet let;', 'helpers/h.js:3: SyntaxError'],
     ['is an ES module', 'export const f = () => 1;', 'helpers are CommonJS'],
     ['registers itself', 'Handlebars.registerHelper("f", () => 1);', 'there is no Handlebars object'],
