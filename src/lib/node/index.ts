@@ -46,7 +46,7 @@ export { logToStderr, writeStderr, writeStdout } from './stdio.js';
 export { switchAccount } from './switch-account.js';
 export { makeTemporaryDirectory, openMemoryFile } from './temporary.js';
 export { jsonLog, textLog } from './text-log.js';
-export { untrustedDirectoryWarning } from './untrusted-directory.js';
+export { untrustedDirectoryWarning, untrustedFileWarning } from './untrusted-directory.js';
 export {
   type Directory,
   describeUser,

@@ -53,6 +53,14 @@ export function writersOf(directory: Directory, entry?: Stats): readonly Writer[
   return writers;
 }
 
+/** An untrusted account that can change a file in place. Its `directory` is the file's path. */
+export function writerOfFile(path: string, { uid, gid, mode }: Stats): Writer | undefined {
+  if (!isTrusted(uid)) return { type: 'user', uid, directory: path };
+  if ((mode & OTHER_WRITE) !== 0) return { type: 'everybody', directory: path };
+  const isShared = (mode & GROUP_WRITE) !== 0 && (gid !== uid || hasAcl(path));
+  return isShared ? { type: 'group', gid, directory: path } : undefined;
+}
+
 /**
  * Whether an untrusted account may have pre-created the file in a directory like /tmp (Linux's fs.protected_regular).
  */

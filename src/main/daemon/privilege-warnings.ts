@@ -1,10 +1,10 @@
 // Warnings about setups in which a local account could gain the privileges of a daemon that runs as root.
 
-import { constants, statSync } from 'node:fs';
-import { dirname, resolve } from 'node:path';
+import { constants, readdirSync, statSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
 import { isTlsUrl, parseUnixUrl } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
-import { untrustedDirectoryWarning } from '../../lib/node/index.js';
+import { untrustedDirectoryWarning, untrustedFileWarning } from '../../lib/node/index.js';
 import type { RenderEvent } from '../../render/index.js';
 import { dataDirectory } from '../flags/data-directory.js';
 import type { DaemonFlags } from '../flags/flags.js';
@@ -51,8 +51,6 @@ export function untrustedDirectoryWarnings(flags: DaemonFlags): readonly string[
   if (process.geteuid?.() !== 0 || flags.demo) return [];
   const logFiles = flags['log-outputs'].filter((output) => !['default', 'stderr', 'stdout'].includes(output));
   const directories = [
-    ['--confdir', flags['no-render'] ? '' : flags.confdir],
-    ['--confdir', flags['no-render'] ? '' : resolve(flags.confdir, 'helpers')],
     ['--data-dir', flags['state-dir'] === '' ? dataDirectory(flags) : flags['data-dir']],
     ['--state-dir', flags['state-dir']],
     ['--wal-dir', flags['wal-dir']],
@@ -63,5 +61,23 @@ export function untrustedDirectoryWarnings(flags: DaemonFlags): readonly string[
     const problem = directory === '' ? undefined : untrustedDirectoryWarning(resolve(directory));
     return problem === undefined ? [] : [`${flag}: ${problem}`];
   });
-  return [...new Set(warnings)];
+  const ofConfdir = flags['no-render'] ? [] : confdirWarnings(resolve(flags.confdir));
+  return [...new Set([...ofConfdir.map((problem) => `--confdir: ${problem}`), ...warnings])];
+}
+
+/** Examines the directories that define commands or code, and each entry of helpers/. */
+function confdirWarnings(confdir: string): readonly string[] {
+  return [
+    ...['conf.d', 'services', 'helpers'].map((name) => untrustedDirectoryWarning(join(confdir, name))),
+    ...pathsIn(join(confdir, 'helpers')).map(untrustedFileWarning),
+  ].filter((warning) => warning !== undefined);
+}
+
+function pathsIn(directory: string): readonly string[] {
+  try {
+    return readdirSync(directory).map((name) => join(directory, name));
+  } catch {
+    // Then no helper is loaded either.
+    return [];
+  }
 }

@@ -446,6 +446,18 @@ describe.skipIf(process.getuid?.() !== 0)('as root', () => {
     ]);
   });
 
+  test('a daemon warns of commands and helpers that another account can change', async () => {
+    directory('services', NOBODY);
+    directory('helpers');
+    file('helpers/h.js', 'exports.f = () => 1;', NOBODY);
+    const daemon = await Daemon.start({ cwd: top, args: ['--confdir', top] });
+    await daemon.stop();
+    expect(daemon.process.output.match(/--[\w-]+: user nobody can write to [^,]+/g)).toEqual([
+      `--confdir: user nobody can write to ${top}/services`,
+      `--confdir: user nobody can write to ${top}/helpers/h.js`,
+    ]);
+  });
+
   describe('links that are swapped while confetd writes', () => {
     /** As the user nobody, keeps replacing the directory app/sub and the file in it with links into `private`. */
     async function startSwapping(): Promise<Child> {
