@@ -18,6 +18,10 @@ export class Directory {
   readonly keys: KeyView;
   /** Without a trailing slash; '' is the root. */
   readonly path: string;
+  // Each item of a loop may refer to the same directory, which must not be read again each time.
+  #children: Map<string, Directory> | undefined;
+  #listing: Listing | undefined;
+  #values: Map<ParamType, Value> | undefined;
 
   constructor(keys: KeyView, path: string) {
     this.keys = keys;
@@ -26,13 +30,17 @@ export class Directory {
 
   /** Returns a subdirectory without reading whether it exists. */
   child(name: string): Directory {
-    return new Directory(this.keys, `${this.path}/${name}`);
+    this.#children ??= new Map();
+    const child = this.#children.get(name) ?? new Directory(this.keys, `${this.path}/${name}`);
+    this.#children.set(name, child);
+    return child;
   }
 
   get(name: string): string | Directory | undefined {
     // A name may come from a key's value, and must not lead into another directory.
     if (name === '' || name.includes('/')) return undefined;
-    return this.dataOf(this.keys.entry(this.path, name));
+    const data = this.dataOf(this.keys.entry(this.path, name));
+    return data instanceof Directory ? this.child(name) : data;
   }
 
   dataOf({ key, value, isDirectory }: KeyEntry): string | Directory | undefined {
@@ -46,6 +54,11 @@ export class Directory {
   }
 
   list(): Listing {
+    this.#listing ??= this.#readListing();
+    return this.#listing;
+  }
+
+  #readListing(): Listing {
     const all = this.keys.entries(this.path);
     if (all.length === 0) return { entries: all, isList: false };
     const items = [...all];
@@ -68,11 +81,18 @@ export class Directory {
    * one after an item was deleted.
    */
   toValue(tick: () => void, wanted: ParamType = 'any'): Value {
+    this.#values ??= new Map();
+    const value = this.#values.get(wanted) ?? this.#readValue(tick, wanted);
+    this.#values.set(wanted, value);
+    return value;
+  }
+
+  #readValue(tick: () => void, wanted: ParamType): Value {
     const { entries, isList } = this.list();
     const values = entries.map((entry) => {
       tick();
       const data = this.dataOf(entry);
-      return data instanceof Directory ? data.toValue(tick) : data;
+      return data instanceof Directory ? data.#readValue(tick, 'any') : data;
     });
     if (wanted === 'list' ? entries.every(({ name }) => INDEX.test(name)) : isList && wanted !== 'map')
       return values;

@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { selectorOf } from '../../../../../../src/render/engine/keys/selector.js';
 import {
   compile,
@@ -191,6 +191,14 @@ describe('a render depends on what it reads', () => {
     (await compile('{{#each a.b}}{{else}}{{/each}}')).render(context);
     expect(context.keys.dependencies).toMatchObject({ directories: new Set(['/a/b']), found: false });
   });
+});
+
+test('a directory that each item of a loop refers to is listed only once', async () => {
+  const context = renderContext({ keys });
+  const entries = vi.spyOn(context.keys, 'entries');
+  const template = await compile('{{#each rules}}{{../rules.length}}{{len @root.services}}{{/each}}');
+  expect(template.render(context).text).toBe('122'.repeat(12));
+  expect(entries.mock.calls.flat()).toEqual(['/rules', '/services', '/services/web', '/services/web-x']);
 });
 
 test('the fixed keys of a template are known without a render', async () => {
