@@ -58,6 +58,8 @@ export interface Dependencies {
   readonly patterns: Iterable<string>;
   /** Names, with the prefix, of which the render has asked whether they are directories. Any key below them counts. */
   readonly trees: ReadonlySet<string>;
+  /** The directories, with the prefix, in which single entries were looked up. */
+  readonly records: ReadonlySet<string>;
   /** For each directory that was only found to exist: its name and one of its keys, with the prefix. */
   readonly markers: ReadonlySet<string>;
   /** The names and patterns that lack a leading slash, and so never match a key, as the template wrote them. */

@@ -297,7 +297,6 @@ class RecordedLookups implements Dependencies {
   readonly directories = new Set<string>();
   /** A pattern for the keys in each of `directories` whose values were read. They need no matching of their own. */
   readonly listings = new Set<string>();
-  /** The directories in which single entries were looked up. */
   readonly records = new Set<string>();
   readonly trees = new Set<string>();
   readonly markers = new Set<string>();

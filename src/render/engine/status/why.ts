@@ -109,7 +109,7 @@ async function lookUp(
   const view = new MirrorView(snapshot, resource);
   const { prefix } = resource;
   let newest: KeyDependency | undefined;
-  const keys: KeyDependencies = { count: dependencies?.keys.size ?? 0, list: [] };
+  const keys: KeyDependencies = { count: 0, list: [] };
   let since = 0;
   const yieldAfter = async (cost: number): Promise<void> => {
     since += cost;
@@ -117,12 +117,21 @@ async function lookUp(
     since = 0;
     await clock.yield();
   };
+  // Handlebars also looks for a value at each directory on the way to a missing key.
+  const passed = new Set<string>();
+  for (const record of dependencies?.records ?? []) {
+    for (let name = record; name !== '' && !passed.has(name); name = name.slice(0, name.lastIndexOf('/')))
+      passed.add(name);
+    await yieldAfter(1);
+  }
   for (const name of dependencies?.keys ?? []) {
+    await yieldAfter(1);
     const pair = view.get(name.slice(prefix.length) || '/');
+    if (pair === undefined && passed.has(name)) continue;
+    keys.count++;
     const found = { key: name, exists: pair !== undefined, revision: pair?.modRevision ?? 0 };
     newest = newer(newest, found);
     budget.add(keys.list, name.length, () => found);
-    await yieldAfter(1);
   }
   const patterns = [...(dependencies?.patterns ?? [])];
   const globs: GlobDependencies = { count: patterns.length, list: [] };
@@ -139,8 +148,13 @@ async function lookUp(
     }));
     await yieldAfter(pairs.length + 1);
   }
-  const directories: DirectoryDependencies = { count: dependencies?.directories.size ?? 0, list: [] };
-  for (const directory of dependencies?.directories ?? []) {
+  const listed = new Set(dependencies?.directories);
+  for (const name of dependencies?.markers ?? []) {
+    if (snapshot.get(name) === undefined && !passed.has(name)) listed.add(name);
+    await yieldAfter(1);
+  }
+  const directories: DirectoryDependencies = { count: listed.size, list: [] };
+  for (const directory of listed) {
     budget.add(directories.list, directory.length, () => ({
       directory: `${directory}/`,
       names: view.ls(directory.slice(prefix.length) || '/').length,

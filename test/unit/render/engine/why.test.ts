@@ -6,6 +6,7 @@ import {
 } from '../../../../src/proto/generated/render.js';
 import { type Lookup, MissingLookups } from '../../../../src/render/template/lookups.js';
 import type { RenderContext } from '../../../../src/render/template/types.js';
+import { compile } from '../template/support.js';
 import { Rig, resource, sourceOf } from './rig.js';
 
 const ask = (rig: Rig, name = 'x', limit = 100): Promise<RenderWhyResponse> =>
@@ -65,6 +66,17 @@ describe('what a file depends on', () => {
     withTemplate(rig, ({ keys }) => keys.lsdir('/s').join(' '));
     await rig.start(resource('x'));
     expect((await ask(rig)).directories).toEqual({ count: 1, list: [{ directory: '/s/', names: 3 }] });
+  });
+
+  it('shows a directory of Handlebars’ data as a directory, and not as a missing key', async () => {
+    const rig = new Rig({ source: sourceOf({ '/a/b/c': '1', '/tls/key': '2' }) });
+    const template = await compile('{{default 80 a.b.port}}{{#if tls}}s{{/if}}');
+    withTemplate(rig, (context) => template.render(context).text);
+    await rig.start(resource('x'));
+    expect(await ask(rig)).toMatchObject({
+      keys: { count: 1, list: [{ key: '/a/b/port', exists: false }] },
+      directories: { count: 1, list: [{ directory: '/tls/', names: 1 }] },
+    });
   });
 
   it('names variables without their values, and lookups with their outcome', async () => {
