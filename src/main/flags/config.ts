@@ -11,6 +11,7 @@ import type { ExecSettings } from '../../render/service/index.js';
 import { BACKENDS } from './confd-flags.js';
 import { CONFD_IGNORED_REASONS } from './confd-fork-flags.js';
 import { execSettings } from './config-file.js';
+import { dataDirectory } from './data-directory.js';
 import { ETCD_IGNORED_REASONS, FEATURE_GATES, parseFeatureGates } from './etcd-ignored-flags.js';
 import { DAEMON_FLAGS, type DaemonFlags } from './flags.js';
 import { backendNames, servesKeys, usesBackend } from './layers.js';
@@ -181,6 +182,7 @@ export function confdirOptions(flags: DaemonFlags): LoadOptions {
     prefixMode: PREFIX_MODES.find((mode) => mode === flags['prefix-mode']) ?? 'replace',
     selection: SELECTIONS[backendNames(flags)] ?? 'paths',
     secrets: flags.reveal ? 'none' : usesBackend(flags, 'vault') ? 'all' : undefined,
+    dataDirectory: servesKeys(flags) ? dataDirectory(flags) : undefined,
     helpersDirectory: resolve(flags.confdir, 'helpers'),
     defaults: {
       renderTimeoutMs: flags['render-timeout'],

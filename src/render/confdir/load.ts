@@ -157,6 +157,7 @@ export function reservedDirectories(confdir: string, options: LoadOptions): read
   return [
     { directory: resolve(confdir, 'conf.d'), name: 'the conf.d directory' },
     { directory: resolve(confdir, 'templates'), name: 'the templates directory' },
+    { directory: resolve(confdir, 'services'), name: 'the services directory' },
     ...reservedForHelpers(resolve(confdir, 'helpers')),
     ...(data === undefined ? [] : [{ directory: resolve(data), name: 'the data directory' }]),
   ];

@@ -236,6 +236,7 @@ test('flags set the defaults of resources and the timing of the backend', () => 
     '--max-output-bytes=8',
   ]);
   expect(confdirOptions(flags)).toEqual({
+    dataDirectory: expect.stringMatching(/\/default\.etcd$/),
     helpersDirectory: expect.stringMatching(/\/helpers$/),
     prefix: '/p',
     prefixMode: 'replace',

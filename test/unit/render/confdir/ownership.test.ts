@@ -24,18 +24,20 @@ describe('ownership', () => {
     ]);
   });
 
-  it('rejects a destination inside conf.d, templates or the data directory, through links and missing directories', async () => {
+  it('rejects a destination inside conf.d, templates, services or the data directory, through links and missing directories', async () => {
     await symlink('conf.d', join(root, 'link'));
     await write('a.toml', at(`${root}/link/x.toml`));
     await write('b.toml', at(`${root}/templates/deep/b.hbs`));
     await write('c.toml', at(`${root}/data/render/x`));
     await write('d.toml', at(`${root}/data-other`));
+    await write('e.toml', at(`${root}/services/nginx.toml`));
     const { resources, problems } = await load(root, { dataDirectory: join(root, 'data') });
     expect(resources.map(({ name }) => name)).toEqual(['d']);
     expect(problems.map(({ message }) => message.replace(/^.* lies inside (.*?) \/.*$/, '$1'))).toEqual([
       'the conf.d directory',
       'the templates directory',
       'the data directory',
+      'the services directory',
     ]);
   });
 
