@@ -33,6 +33,17 @@ updates:
       - dependency-name: '*'
         update-types: ['version-update:semver-major']
 
+  # After an update, run `npm run proto` and commit the result.
+  - package-ecosystem: npm
+    directory: /tools/proto
+    schedule:
+      interval: monthly
+    cooldown:
+      default-days: 7
+    groups:
+      proto:
+        patterns: ['*']
+
   - package-ecosystem: github-actions
     directory: /
     schedule:

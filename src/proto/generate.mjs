@@ -1,9 +1,10 @@
-// Makes src/proto/generated from the .proto files: `npm run proto`. The output is committed, so building needs neither tool.
+// Writes src/proto/generated from the .proto files: `npm run proto`. It installs buf and ts-proto from the lock file in
+// tools/proto. The output is committed, so building needs neither tool.
 // With --check, it changes nothing, and fails if the output would differ from what is there.
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { fromBinary, toBinary } from '@bufbuild/protobuf';
@@ -13,10 +14,21 @@ import { rewrite } from './rewrite.mjs';
 const { check } = parseArgs({ options: { check: { type: 'boolean' } } }).values;
 const here = dirname(fileURLToPath(import.meta.url));
 const out = join(here, 'generated');
-const BUF = ['-y', '-p', '@bufbuild/buf@1.74.0', '-p', 'ts-proto@2.18.0', 'buf'];
+const tools = join(here, '../../tools/proto');
+execFileSync(
+  'npm',
+  ['ci', '--include=dev', '--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error'],
+  {
+    cwd: tools,
+    stdio: ['ignore', 'ignore', 'inherit'],
+  },
+);
+const bin = join(tools, 'node_modules/.bin');
 const buf = (...args) =>
-  execFileSync('npx', [...BUF, ...args], {
+  execFileSync(join(bin, 'buf'), args, {
     cwd: here,
+    // buf looks for ts-proto on the PATH.
+    env: { ...process.env, PATH: `${bin}${delimiter}${process.env.PATH}` },
     stdio: ['inherit', 'pipe', 'inherit'],
     maxBuffer: 64 * 1024 * 1024,
   });

@@ -42,6 +42,6 @@ export {
   stateName,
   stateText,
 } from './render-status.js';
-export { varintBytes, writeVarint, writeVarint64 } from './varint.js';
+export { varintBytes, writeVarint } from './varint.js';
 export { isWarning, outcomeOfChange, outcomeOfRevision, type WaitOutcome } from './wait-outcome.js';
-export { BinaryReader, BinaryWriter, EMPTY, WireType } from './wire.js';
+export { BinaryReader, type BinaryWriter, EMPTY, takeWriter, WireType } from './wire.js';

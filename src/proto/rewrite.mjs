@@ -1,6 +1,5 @@
-// Rewrites the code that ts-proto generates, for generate.mjs: it then reads and writes with wire.ts, which is several
-// times faster than the package for which it was made, and refuses damaged messages. A pattern that no longer fits the
-// generator's output would silently drop such a check, so every rewrite is verified.
+// Rewrites the code that ts-proto generates, for generate.mjs. A pattern that no longer fits the generator's output would
+// silently drop a check, so every rewrite is verified.
 
 /** Occurs once for each type of message, and so for each decoder. */
 const MESSAGE = /^function createBase/gm;
@@ -11,24 +10,10 @@ const MESSAGE = /^function createBase/gm;
  * that is written in another way.
  */
 const REWRITES = [
-  {
-    from: /import \{ BinaryReader, BinaryWriter \} from "@bufbuild\/protobuf\/wire";/g,
-    to: 'import { BinaryReader, BinaryWriter, EMPTY, wrongWireType } from "../wire.js";',
-    removes: /@bufbuild/,
-  },
-  { from: /Buffer\.alloc\(0\)/g, to: 'EMPTY', removes: /Buffer\.alloc\b/ },
-  { from: /Buffer\.from\(reader\.bytes\(\)\)/g, to: 'reader.bytes()', oncePer: /reader\.bytes\(/g },
-  { from: /Buffer\.from\((\w+\.encode\(value\)\.finish\(\))\)/g, to: '$1', removes: /Buffer\.from\b/ },
-  // Requests don't live long, so they may refer to the packet in which they have arrived.
-  {
-    from: /(requestDeserialize: [^=]+=>\s+\w+\.decode)\(value\)/g,
-    to: '$1(new BinaryReader(value, true))',
-    oncePer: /requestDeserialize/g,
-  },
-  // Like Go's code, refuse what isn't a valid message. Otherwise a damaged put would be one without a value.
+  // Like Go's code, reject what isn't a valid message. Otherwise a damaged put would be one without a value.
   {
     from: /if \(\(tag & 7\) === 4 \|\| tag === 0\) \{\s*break;\s*\}\s*reader\.skip\(tag & 7\);/g,
-    to: 'reader.skip(tag);',
+    to: 'reader.skip(tag & 7, tag >>> 3);',
     oncePer: MESSAGE,
   },
   {
@@ -41,23 +26,39 @@ const REWRITES = [
     to: '$1reader.endAt(end);$1return message;$2',
     oncePer: MESSAGE,
   },
+
+  // Leave 64-bit numbers to wire.ts. The generated code throws above 2^53, but etcd's clients send the largest number for
+  // "no limit". Its range check also throws for any `number` in a oneof.
   { from: /longToNumber\(reader\.(u?int64)\(\)\)/g, to: 'reader.$1Number()' },
   { from: /\nfunction longToNumber\([\s\S]*?\n\}\n/g, to: '', removes: /longToNumber/ },
-  {
-    from: /\(reader as any\)\.__tsProtoDecodeDepth(?: \?\? 0)?/g,
-    to: 'reader.depth',
-    removes: /reader as any/,
-  },
-  // The generator's range checks build two BigInts for every field of a hot message; what we encode is a safe integer or
-  // a bigint that came out of a 64-bit field.
   {
     from: /\n *if \((?:globalThis\.)?BigInt\.as(?:Uint|Int)N\(64, [^\n]+\) \{\s*throw new globalThis\.Error\(\s*[^\n]+?,?\s*\);\s*\}/g,
     to: '',
     removes: /BigInt\.as(?:Uint|Int)N/,
   },
-  // Most numbers are small, and the writer is faster with a number than with a BigInt.
   { from: /\.(u?int64)\(BigInt\(([\w.!]+)\)\)/g, to: '.$1($2)', removes: /int64\(\s*BigInt/ },
-  { from: /, EMPTY, (?=wrongWireType \}(?![\s\S]*EMPTY))/g, to: ', ' },
+
+  // Allocate and copy less: see docs/decisions/0010-what-a-put-costs-the-member.md.
+  { from: /new BinaryWriter\(\)/g, to: 'takeWriter()', oncePer: MESSAGE },
+  { from: /Buffer\.alloc\(0\)/g, to: 'EMPTY', removes: /Buffer\.alloc\b/ },
+  {
+    from: /Buffer\.from\((reader\.bytes\(\)|\w+\.encode\(value\)\.finish\(\))\)/g,
+    to: '$1',
+    removes: /Buffer\.from\b/,
+  },
+  // Requests don't live long, so they may refer to the packet in which they have arrived.
+  {
+    from: /(requestDeserialize: [^=]+=>\s+\w+\.decode)\(value\)/g,
+    to: '$1(new BinaryReader(value, true))',
+    oncePer: /requestDeserialize/g,
+  },
+
+  {
+    from: /import \{ BinaryReader, BinaryWriter \} from "@bufbuild\/protobuf\/wire";/g,
+    to: (_line, _offset, code) =>
+      `import { BinaryReader, type BinaryWriter, ${/\bEMPTY\b/.test(code) ? 'EMPTY, ' : ''}takeWriter, wrongWireType } from "../wire.js";`,
+    removes: /@bufbuild/,
+  },
 ];
 
 /**

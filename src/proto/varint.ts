@@ -1,4 +1,4 @@
-/** Hand-written protobuf varints, for data that is encoded or decoded with every entry. */
+/** Protobuf varints for code that writes into a buffer of its own, which the writer of wire.ts can't do. */
 
 /** The encoded size of `value`, a safe non-negative integer. */
 export function varintBytes(value: number): number {
@@ -11,9 +11,6 @@ export function varintBytes(value: number): number {
   if (value < 0x2_0000_0000_0000) return 7;
   return 8;
 }
-
-/** Splits a bigint into two numbers, because BigInt arithmetic is several times slower. */
-const LONG = new DataView(new ArrayBuffer(8));
 
 /** Writes `value`, a safe non-negative integer, at `at`; returns the offset after it. */
 export function writeVarint(buffer: Buffer, at: number, value: number): number {
@@ -28,20 +25,5 @@ export function writeVarint(buffer: Buffer, at: number, value: number): number {
     remaining >>>= 7;
   }
   buffer[end++] = remaining;
-  return end;
-}
-
-/** Like {@link writeVarint} for any 64-bit value. */
-export function writeVarint64(buffer: Buffer, at: number, value: bigint): number {
-  LONG.setBigInt64(0, value);
-  let high = LONG.getUint32(0);
-  let low = LONG.getUint32(4);
-  let end = at;
-  while (high > 0 || low >= 0x80) {
-    buffer[end++] = (low & 0x7f) | 0x80;
-    low = ((low >>> 7) | (high << 25)) >>> 0;
-    high >>>= 7;
-  }
-  buffer[end++] = low;
   return end;
 }

@@ -5,7 +5,7 @@
 // source: etcd_election.proto
 
 /* eslint-disable */
-import { BinaryReader, BinaryWriter, EMPTY, wrongWireType } from "../wire.js";
+import { BinaryReader, type BinaryWriter, EMPTY, takeWriter, wrongWireType } from "../wire.js";
 import type { handleServerStreamingCall, handleUnaryCall, UntypedServiceImplementation } from "@grpc/grpc-js";
 import { KeyValue } from "./etcd_kv.js";
 import { ResponseHeader } from "./etcd_rpc.js";
@@ -66,7 +66,7 @@ function createBaseCampaignRequest(): CampaignRequest {
 }
 
 export const CampaignRequest: MessageFns<CampaignRequest> = {
-  encode(message: CampaignRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: CampaignRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.name.length !== 0) {
       writer.uint32(10).bytes(message.name);
     }
@@ -81,11 +81,11 @@ export const CampaignRequest: MessageFns<CampaignRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): CampaignRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseCampaignRequest();
@@ -111,12 +111,12 @@ export const CampaignRequest: MessageFns<CampaignRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -137,7 +137,7 @@ function createBaseCampaignResponse(): CampaignResponse {
 }
 
 export const CampaignResponse: MessageFns<CampaignResponse> = {
-  encode(message: CampaignResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: CampaignResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -149,11 +149,11 @@ export const CampaignResponse: MessageFns<CampaignResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): CampaignResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseCampaignResponse();
@@ -173,12 +173,12 @@ export const CampaignResponse: MessageFns<CampaignResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -202,7 +202,7 @@ function createBaseLeaderKey(): LeaderKey {
 }
 
 export const LeaderKey: MessageFns<LeaderKey> = {
-  encode(message: LeaderKey, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: LeaderKey, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.name.length !== 0) {
       writer.uint32(10).bytes(message.name);
     }
@@ -220,11 +220,11 @@ export const LeaderKey: MessageFns<LeaderKey> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): LeaderKey {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseLeaderKey();
@@ -256,12 +256,12 @@ export const LeaderKey: MessageFns<LeaderKey> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -283,7 +283,7 @@ function createBaseLeaderRequest(): LeaderRequest {
 }
 
 export const LeaderRequest: MessageFns<LeaderRequest> = {
-  encode(message: LeaderRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: LeaderRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.name.length !== 0) {
       writer.uint32(10).bytes(message.name);
     }
@@ -292,11 +292,11 @@ export const LeaderRequest: MessageFns<LeaderRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): LeaderRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseLeaderRequest();
@@ -310,12 +310,12 @@ export const LeaderRequest: MessageFns<LeaderRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -334,7 +334,7 @@ function createBaseLeaderResponse(): LeaderResponse {
 }
 
 export const LeaderResponse: MessageFns<LeaderResponse> = {
-  encode(message: LeaderResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: LeaderResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -346,11 +346,11 @@ export const LeaderResponse: MessageFns<LeaderResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): LeaderResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseLeaderResponse();
@@ -370,12 +370,12 @@ export const LeaderResponse: MessageFns<LeaderResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -397,7 +397,7 @@ function createBaseResignRequest(): ResignRequest {
 }
 
 export const ResignRequest: MessageFns<ResignRequest> = {
-  encode(message: ResignRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: ResignRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.leader !== undefined) {
       LeaderKey.encode(message.leader, writer.uint32(10).fork()).join();
     }
@@ -406,11 +406,11 @@ export const ResignRequest: MessageFns<ResignRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): ResignRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseResignRequest();
@@ -424,12 +424,12 @@ export const ResignRequest: MessageFns<ResignRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -450,7 +450,7 @@ function createBaseResignResponse(): ResignResponse {
 }
 
 export const ResignResponse: MessageFns<ResignResponse> = {
-  encode(message: ResignResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: ResignResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -459,11 +459,11 @@ export const ResignResponse: MessageFns<ResignResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): ResignResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseResignResponse();
@@ -477,12 +477,12 @@ export const ResignResponse: MessageFns<ResignResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -503,7 +503,7 @@ function createBaseProclaimRequest(): ProclaimRequest {
 }
 
 export const ProclaimRequest: MessageFns<ProclaimRequest> = {
-  encode(message: ProclaimRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: ProclaimRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.leader !== undefined) {
       LeaderKey.encode(message.leader, writer.uint32(10).fork()).join();
     }
@@ -515,11 +515,11 @@ export const ProclaimRequest: MessageFns<ProclaimRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): ProclaimRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseProclaimRequest();
@@ -539,12 +539,12 @@ export const ProclaimRequest: MessageFns<ProclaimRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -566,7 +566,7 @@ function createBaseProclaimResponse(): ProclaimResponse {
 }
 
 export const ProclaimResponse: MessageFns<ProclaimResponse> = {
-  encode(message: ProclaimResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: ProclaimResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -575,11 +575,11 @@ export const ProclaimResponse: MessageFns<ProclaimResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): ProclaimResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseProclaimResponse();
@@ -593,12 +593,12 @@ export const ProclaimResponse: MessageFns<ProclaimResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 

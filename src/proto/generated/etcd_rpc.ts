@@ -5,7 +5,7 @@
 // source: etcd_rpc.proto
 
 /* eslint-disable */
-import { BinaryReader, BinaryWriter, EMPTY, wrongWireType } from "../wire.js";
+import { BinaryReader, type BinaryWriter, EMPTY, takeWriter, wrongWireType } from "../wire.js";
 import type {
   handleBidiStreamingCall,
   handleServerStreamingCall,
@@ -618,7 +618,7 @@ function createBaseResponseHeader(): ResponseHeader {
 }
 
 export const ResponseHeader: MessageFns<ResponseHeader> = {
-  encode(message: ResponseHeader, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: ResponseHeader, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.clusterId !== 0n) {
       writer.uint32(8).uint64(message.clusterId);
     }
@@ -636,11 +636,11 @@ export const ResponseHeader: MessageFns<ResponseHeader> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): ResponseHeader {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseResponseHeader();
@@ -672,12 +672,12 @@ export const ResponseHeader: MessageFns<ResponseHeader> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -713,7 +713,7 @@ function createBaseRangeRequest(): RangeRequest {
 }
 
 export const RangeRequest: MessageFns<RangeRequest> = {
-  encode(message: RangeRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: RangeRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.key.length !== 0) {
       writer.uint32(10).bytes(message.key);
     }
@@ -758,11 +758,11 @@ export const RangeRequest: MessageFns<RangeRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): RangeRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseRangeRequest();
@@ -848,12 +848,12 @@ export const RangeRequest: MessageFns<RangeRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -884,7 +884,7 @@ function createBaseRangeResponse(): RangeResponse {
 }
 
 export const RangeResponse: MessageFns<RangeResponse> = {
-  encode(message: RangeResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: RangeResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -902,11 +902,11 @@ export const RangeResponse: MessageFns<RangeResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): RangeResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseRangeResponse();
@@ -938,12 +938,12 @@ export const RangeResponse: MessageFns<RangeResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -967,7 +967,7 @@ function createBaseRangeStreamResponse(): RangeStreamResponse {
 }
 
 export const RangeStreamResponse: MessageFns<RangeStreamResponse> = {
-  encode(message: RangeStreamResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: RangeStreamResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.rangeResponse !== undefined) {
       RangeResponse.encode(message.rangeResponse, writer.uint32(10).fork()).join();
     }
@@ -976,11 +976,11 @@ export const RangeStreamResponse: MessageFns<RangeStreamResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): RangeStreamResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseRangeStreamResponse();
@@ -994,12 +994,12 @@ export const RangeStreamResponse: MessageFns<RangeStreamResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -1027,7 +1027,7 @@ function createBasePutRequest(): PutRequest {
 }
 
 export const PutRequest: MessageFns<PutRequest> = {
-  encode(message: PutRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: PutRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.key.length !== 0) {
       writer.uint32(10).bytes(message.key);
     }
@@ -1051,11 +1051,11 @@ export const PutRequest: MessageFns<PutRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): PutRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBasePutRequest();
@@ -1099,12 +1099,12 @@ export const PutRequest: MessageFns<PutRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -1128,7 +1128,7 @@ function createBasePutResponse(): PutResponse {
 }
 
 export const PutResponse: MessageFns<PutResponse> = {
-  encode(message: PutResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: PutResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -1140,11 +1140,11 @@ export const PutResponse: MessageFns<PutResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): PutResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBasePutResponse();
@@ -1164,12 +1164,12 @@ export const PutResponse: MessageFns<PutResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -1193,7 +1193,7 @@ function createBaseDeleteRangeRequest(): DeleteRangeRequest {
 }
 
 export const DeleteRangeRequest: MessageFns<DeleteRangeRequest> = {
-  encode(message: DeleteRangeRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: DeleteRangeRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.key.length !== 0) {
       writer.uint32(10).bytes(message.key);
     }
@@ -1208,11 +1208,11 @@ export const DeleteRangeRequest: MessageFns<DeleteRangeRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): DeleteRangeRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseDeleteRangeRequest();
@@ -1238,12 +1238,12 @@ export const DeleteRangeRequest: MessageFns<DeleteRangeRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -1264,7 +1264,7 @@ function createBaseDeleteRangeResponse(): DeleteRangeResponse {
 }
 
 export const DeleteRangeResponse: MessageFns<DeleteRangeResponse> = {
-  encode(message: DeleteRangeResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: DeleteRangeResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -1279,11 +1279,11 @@ export const DeleteRangeResponse: MessageFns<DeleteRangeResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): DeleteRangeResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseDeleteRangeResponse();
@@ -1309,12 +1309,12 @@ export const DeleteRangeResponse: MessageFns<DeleteRangeResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -1337,7 +1337,7 @@ function createBaseRequestOp(): RequestOp {
 }
 
 export const RequestOp: MessageFns<RequestOp> = {
-  encode(message: RequestOp, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: RequestOp, writer: BinaryWriter = takeWriter()): BinaryWriter {
     switch (message.request?.$case) {
       case "requestRange":
         RangeRequest.encode(message.request.value, writer.uint32(10).fork()).join();
@@ -1357,11 +1357,11 @@ export const RequestOp: MessageFns<RequestOp> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): RequestOp {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseRequestOp();
@@ -1396,12 +1396,12 @@ export const RequestOp: MessageFns<RequestOp> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -1448,7 +1448,7 @@ function createBaseResponseOp(): ResponseOp {
 }
 
 export const ResponseOp: MessageFns<ResponseOp> = {
-  encode(message: ResponseOp, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: ResponseOp, writer: BinaryWriter = takeWriter()): BinaryWriter {
     switch (message.response?.$case) {
       case "responseRange":
         RangeResponse.encode(message.response.value, writer.uint32(10).fork()).join();
@@ -1468,11 +1468,11 @@ export const ResponseOp: MessageFns<ResponseOp> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): ResponseOp {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseResponseOp();
@@ -1507,12 +1507,12 @@ export const ResponseOp: MessageFns<ResponseOp> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -1559,7 +1559,7 @@ function createBaseCompare(): Compare {
 }
 
 export const Compare: MessageFns<Compare> = {
-  encode(message: Compare, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: Compare, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.result !== 0) {
       writer.uint32(8).int32(message.result);
     }
@@ -1594,11 +1594,11 @@ export const Compare: MessageFns<Compare> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): Compare {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseCompare();
@@ -1660,12 +1660,12 @@ export const Compare: MessageFns<Compare> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -1719,7 +1719,7 @@ function createBaseTxnRequest(): TxnRequest {
 }
 
 export const TxnRequest: MessageFns<TxnRequest> = {
-  encode(message: TxnRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: TxnRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     for (const v of message.compare) {
       Compare.encode(v!, writer.uint32(10).fork()).join();
     }
@@ -1734,11 +1734,11 @@ export const TxnRequest: MessageFns<TxnRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): TxnRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseTxnRequest();
@@ -1764,12 +1764,12 @@ export const TxnRequest: MessageFns<TxnRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -1790,7 +1790,7 @@ function createBaseTxnResponse(): TxnResponse {
 }
 
 export const TxnResponse: MessageFns<TxnResponse> = {
-  encode(message: TxnResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: TxnResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -1805,11 +1805,11 @@ export const TxnResponse: MessageFns<TxnResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): TxnResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseTxnResponse();
@@ -1835,12 +1835,12 @@ export const TxnResponse: MessageFns<TxnResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -1863,7 +1863,7 @@ function createBaseCompactionRequest(): CompactionRequest {
 }
 
 export const CompactionRequest: MessageFns<CompactionRequest> = {
-  encode(message: CompactionRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: CompactionRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.revision !== 0) {
       writer.uint32(8).int64(message.revision);
     }
@@ -1875,11 +1875,11 @@ export const CompactionRequest: MessageFns<CompactionRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): CompactionRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseCompactionRequest();
@@ -1899,12 +1899,12 @@ export const CompactionRequest: MessageFns<CompactionRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -1924,7 +1924,7 @@ function createBaseCompactionResponse(): CompactionResponse {
 }
 
 export const CompactionResponse: MessageFns<CompactionResponse> = {
-  encode(message: CompactionResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: CompactionResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -1933,11 +1933,11 @@ export const CompactionResponse: MessageFns<CompactionResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): CompactionResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseCompactionResponse();
@@ -1951,12 +1951,12 @@ export const CompactionResponse: MessageFns<CompactionResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -1977,17 +1977,17 @@ function createBaseHashRequest(): HashRequest {
 }
 
 export const HashRequest: MessageFns<HashRequest> = {
-  encode(_: HashRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(_: HashRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     return writer;
   },
 
   decode(input: BinaryReader | Uint8Array, length?: number): HashRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseHashRequest();
@@ -1995,12 +1995,12 @@ export const HashRequest: MessageFns<HashRequest> = {
         const tag = reader.uint32();
         switch (tag >>> 3) {
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -2018,7 +2018,7 @@ function createBaseHashKVRequest(): HashKVRequest {
 }
 
 export const HashKVRequest: MessageFns<HashKVRequest> = {
-  encode(message: HashKVRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: HashKVRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.revision !== 0) {
       writer.uint32(8).int64(message.revision);
     }
@@ -2027,11 +2027,11 @@ export const HashKVRequest: MessageFns<HashKVRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): HashKVRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseHashKVRequest();
@@ -2045,12 +2045,12 @@ export const HashKVRequest: MessageFns<HashKVRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -2069,7 +2069,7 @@ function createBaseHashKVResponse(): HashKVResponse {
 }
 
 export const HashKVResponse: MessageFns<HashKVResponse> = {
-  encode(message: HashKVResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: HashKVResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -2087,11 +2087,11 @@ export const HashKVResponse: MessageFns<HashKVResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): HashKVResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseHashKVResponse();
@@ -2123,12 +2123,12 @@ export const HashKVResponse: MessageFns<HashKVResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -2152,7 +2152,7 @@ function createBaseHashResponse(): HashResponse {
 }
 
 export const HashResponse: MessageFns<HashResponse> = {
-  encode(message: HashResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: HashResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -2164,11 +2164,11 @@ export const HashResponse: MessageFns<HashResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): HashResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseHashResponse();
@@ -2188,12 +2188,12 @@ export const HashResponse: MessageFns<HashResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -2215,17 +2215,17 @@ function createBaseSnapshotRequest(): SnapshotRequest {
 }
 
 export const SnapshotRequest: MessageFns<SnapshotRequest> = {
-  encode(_: SnapshotRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(_: SnapshotRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     return writer;
   },
 
   decode(input: BinaryReader | Uint8Array, length?: number): SnapshotRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseSnapshotRequest();
@@ -2233,12 +2233,12 @@ export const SnapshotRequest: MessageFns<SnapshotRequest> = {
         const tag = reader.uint32();
         switch (tag >>> 3) {
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -2256,7 +2256,7 @@ function createBaseSnapshotResponse(): SnapshotResponse {
 }
 
 export const SnapshotResponse: MessageFns<SnapshotResponse> = {
-  encode(message: SnapshotResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: SnapshotResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -2274,11 +2274,11 @@ export const SnapshotResponse: MessageFns<SnapshotResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): SnapshotResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseSnapshotResponse();
@@ -2310,12 +2310,12 @@ export const SnapshotResponse: MessageFns<SnapshotResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -2339,7 +2339,7 @@ function createBaseWatchRequest(): WatchRequest {
 }
 
 export const WatchRequest: MessageFns<WatchRequest> = {
-  encode(message: WatchRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: WatchRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     switch (message.requestUnion?.$case) {
       case "createRequest":
         WatchCreateRequest.encode(message.requestUnion.value, writer.uint32(10).fork()).join();
@@ -2356,11 +2356,11 @@ export const WatchRequest: MessageFns<WatchRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): WatchRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseWatchRequest();
@@ -2395,12 +2395,12 @@ export const WatchRequest: MessageFns<WatchRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -2456,7 +2456,7 @@ function createBaseWatchCreateRequest(): WatchCreateRequest {
 }
 
 export const WatchCreateRequest: MessageFns<WatchCreateRequest> = {
-  encode(message: WatchCreateRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: WatchCreateRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.key.length !== 0) {
       writer.uint32(10).bytes(message.key);
     }
@@ -2490,11 +2490,11 @@ export const WatchCreateRequest: MessageFns<WatchCreateRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): WatchCreateRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseWatchCreateRequest();
@@ -2562,12 +2562,12 @@ export const WatchCreateRequest: MessageFns<WatchCreateRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -2593,7 +2593,7 @@ function createBaseWatchCancelRequest(): WatchCancelRequest {
 }
 
 export const WatchCancelRequest: MessageFns<WatchCancelRequest> = {
-  encode(message: WatchCancelRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: WatchCancelRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.watchId !== 0n) {
       writer.uint32(8).int64(message.watchId);
     }
@@ -2602,11 +2602,11 @@ export const WatchCancelRequest: MessageFns<WatchCancelRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): WatchCancelRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseWatchCancelRequest();
@@ -2620,12 +2620,12 @@ export const WatchCancelRequest: MessageFns<WatchCancelRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -2644,17 +2644,17 @@ function createBaseWatchProgressRequest(): WatchProgressRequest {
 }
 
 export const WatchProgressRequest: MessageFns<WatchProgressRequest> = {
-  encode(_: WatchProgressRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(_: WatchProgressRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     return writer;
   },
 
   decode(input: BinaryReader | Uint8Array, length?: number): WatchProgressRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseWatchProgressRequest();
@@ -2662,12 +2662,12 @@ export const WatchProgressRequest: MessageFns<WatchProgressRequest> = {
         const tag = reader.uint32();
         switch (tag >>> 3) {
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -2694,7 +2694,7 @@ function createBaseWatchResponse(): WatchResponse {
 }
 
 export const WatchResponse: MessageFns<WatchResponse> = {
-  encode(message: WatchResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: WatchResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -2724,11 +2724,11 @@ export const WatchResponse: MessageFns<WatchResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): WatchResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseWatchResponse();
@@ -2784,12 +2784,12 @@ export const WatchResponse: MessageFns<WatchResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -2817,7 +2817,7 @@ function createBaseLeaseGrantRequest(): LeaseGrantRequest {
 }
 
 export const LeaseGrantRequest: MessageFns<LeaseGrantRequest> = {
-  encode(message: LeaseGrantRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: LeaseGrantRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.TTL !== 0) {
       writer.uint32(8).int64(message.TTL);
     }
@@ -2829,11 +2829,11 @@ export const LeaseGrantRequest: MessageFns<LeaseGrantRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): LeaseGrantRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseLeaseGrantRequest();
@@ -2853,12 +2853,12 @@ export const LeaseGrantRequest: MessageFns<LeaseGrantRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -2878,7 +2878,7 @@ function createBaseLeaseGrantResponse(): LeaseGrantResponse {
 }
 
 export const LeaseGrantResponse: MessageFns<LeaseGrantResponse> = {
-  encode(message: LeaseGrantResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: LeaseGrantResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -2896,11 +2896,11 @@ export const LeaseGrantResponse: MessageFns<LeaseGrantResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): LeaseGrantResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseLeaseGrantResponse();
@@ -2932,12 +2932,12 @@ export const LeaseGrantResponse: MessageFns<LeaseGrantResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -2961,7 +2961,7 @@ function createBaseLeaseRevokeRequest(): LeaseRevokeRequest {
 }
 
 export const LeaseRevokeRequest: MessageFns<LeaseRevokeRequest> = {
-  encode(message: LeaseRevokeRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: LeaseRevokeRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.ID !== 0n) {
       writer.uint32(8).int64(message.ID);
     }
@@ -2970,11 +2970,11 @@ export const LeaseRevokeRequest: MessageFns<LeaseRevokeRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): LeaseRevokeRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseLeaseRevokeRequest();
@@ -2988,12 +2988,12 @@ export const LeaseRevokeRequest: MessageFns<LeaseRevokeRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -3012,7 +3012,7 @@ function createBaseLeaseRevokeResponse(): LeaseRevokeResponse {
 }
 
 export const LeaseRevokeResponse: MessageFns<LeaseRevokeResponse> = {
-  encode(message: LeaseRevokeResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: LeaseRevokeResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -3021,11 +3021,11 @@ export const LeaseRevokeResponse: MessageFns<LeaseRevokeResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): LeaseRevokeResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseLeaseRevokeResponse();
@@ -3039,12 +3039,12 @@ export const LeaseRevokeResponse: MessageFns<LeaseRevokeResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -3065,7 +3065,7 @@ function createBaseLeaseCheckpoint(): LeaseCheckpoint {
 }
 
 export const LeaseCheckpoint: MessageFns<LeaseCheckpoint> = {
-  encode(message: LeaseCheckpoint, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: LeaseCheckpoint, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.ID !== 0n) {
       writer.uint32(8).int64(message.ID);
     }
@@ -3077,11 +3077,11 @@ export const LeaseCheckpoint: MessageFns<LeaseCheckpoint> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): LeaseCheckpoint {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseLeaseCheckpoint();
@@ -3101,12 +3101,12 @@ export const LeaseCheckpoint: MessageFns<LeaseCheckpoint> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -3126,7 +3126,7 @@ function createBaseLeaseCheckpointRequest(): LeaseCheckpointRequest {
 }
 
 export const LeaseCheckpointRequest: MessageFns<LeaseCheckpointRequest> = {
-  encode(message: LeaseCheckpointRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: LeaseCheckpointRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     for (const v of message.checkpoints) {
       LeaseCheckpoint.encode(v!, writer.uint32(10).fork()).join();
     }
@@ -3135,11 +3135,11 @@ export const LeaseCheckpointRequest: MessageFns<LeaseCheckpointRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): LeaseCheckpointRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseLeaseCheckpointRequest();
@@ -3153,12 +3153,12 @@ export const LeaseCheckpointRequest: MessageFns<LeaseCheckpointRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -3177,7 +3177,7 @@ function createBaseLeaseCheckpointResponse(): LeaseCheckpointResponse {
 }
 
 export const LeaseCheckpointResponse: MessageFns<LeaseCheckpointResponse> = {
-  encode(message: LeaseCheckpointResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: LeaseCheckpointResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -3186,11 +3186,11 @@ export const LeaseCheckpointResponse: MessageFns<LeaseCheckpointResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): LeaseCheckpointResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseLeaseCheckpointResponse();
@@ -3204,12 +3204,12 @@ export const LeaseCheckpointResponse: MessageFns<LeaseCheckpointResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -3230,7 +3230,7 @@ function createBaseLeaseKeepAliveRequest(): LeaseKeepAliveRequest {
 }
 
 export const LeaseKeepAliveRequest: MessageFns<LeaseKeepAliveRequest> = {
-  encode(message: LeaseKeepAliveRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: LeaseKeepAliveRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.ID !== 0n) {
       writer.uint32(8).int64(message.ID);
     }
@@ -3239,11 +3239,11 @@ export const LeaseKeepAliveRequest: MessageFns<LeaseKeepAliveRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): LeaseKeepAliveRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseLeaseKeepAliveRequest();
@@ -3257,12 +3257,12 @@ export const LeaseKeepAliveRequest: MessageFns<LeaseKeepAliveRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -3281,7 +3281,7 @@ function createBaseLeaseKeepAliveResponse(): LeaseKeepAliveResponse {
 }
 
 export const LeaseKeepAliveResponse: MessageFns<LeaseKeepAliveResponse> = {
-  encode(message: LeaseKeepAliveResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: LeaseKeepAliveResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -3296,11 +3296,11 @@ export const LeaseKeepAliveResponse: MessageFns<LeaseKeepAliveResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): LeaseKeepAliveResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseLeaseKeepAliveResponse();
@@ -3326,12 +3326,12 @@ export const LeaseKeepAliveResponse: MessageFns<LeaseKeepAliveResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -3354,7 +3354,7 @@ function createBaseLeaseTimeToLiveRequest(): LeaseTimeToLiveRequest {
 }
 
 export const LeaseTimeToLiveRequest: MessageFns<LeaseTimeToLiveRequest> = {
-  encode(message: LeaseTimeToLiveRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: LeaseTimeToLiveRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.ID !== 0n) {
       writer.uint32(8).int64(message.ID);
     }
@@ -3366,11 +3366,11 @@ export const LeaseTimeToLiveRequest: MessageFns<LeaseTimeToLiveRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): LeaseTimeToLiveRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseLeaseTimeToLiveRequest();
@@ -3390,12 +3390,12 @@ export const LeaseTimeToLiveRequest: MessageFns<LeaseTimeToLiveRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -3415,7 +3415,7 @@ function createBaseLeaseTimeToLiveResponse(): LeaseTimeToLiveResponse {
 }
 
 export const LeaseTimeToLiveResponse: MessageFns<LeaseTimeToLiveResponse> = {
-  encode(message: LeaseTimeToLiveResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: LeaseTimeToLiveResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -3436,11 +3436,11 @@ export const LeaseTimeToLiveResponse: MessageFns<LeaseTimeToLiveResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): LeaseTimeToLiveResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseLeaseTimeToLiveResponse();
@@ -3478,12 +3478,12 @@ export const LeaseTimeToLiveResponse: MessageFns<LeaseTimeToLiveResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -3508,17 +3508,17 @@ function createBaseLeaseLeasesRequest(): LeaseLeasesRequest {
 }
 
 export const LeaseLeasesRequest: MessageFns<LeaseLeasesRequest> = {
-  encode(_: LeaseLeasesRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(_: LeaseLeasesRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     return writer;
   },
 
   decode(input: BinaryReader | Uint8Array, length?: number): LeaseLeasesRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseLeaseLeasesRequest();
@@ -3526,12 +3526,12 @@ export const LeaseLeasesRequest: MessageFns<LeaseLeasesRequest> = {
         const tag = reader.uint32();
         switch (tag >>> 3) {
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -3549,7 +3549,7 @@ function createBaseLeaseStatus(): LeaseStatus {
 }
 
 export const LeaseStatus: MessageFns<LeaseStatus> = {
-  encode(message: LeaseStatus, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: LeaseStatus, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.ID !== 0n) {
       writer.uint32(8).int64(message.ID);
     }
@@ -3558,11 +3558,11 @@ export const LeaseStatus: MessageFns<LeaseStatus> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): LeaseStatus {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseLeaseStatus();
@@ -3576,12 +3576,12 @@ export const LeaseStatus: MessageFns<LeaseStatus> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -3600,7 +3600,7 @@ function createBaseLeaseLeasesResponse(): LeaseLeasesResponse {
 }
 
 export const LeaseLeasesResponse: MessageFns<LeaseLeasesResponse> = {
-  encode(message: LeaseLeasesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: LeaseLeasesResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -3612,11 +3612,11 @@ export const LeaseLeasesResponse: MessageFns<LeaseLeasesResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): LeaseLeasesResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseLeaseLeasesResponse();
@@ -3636,12 +3636,12 @@ export const LeaseLeasesResponse: MessageFns<LeaseLeasesResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -3663,7 +3663,7 @@ function createBaseMember(): Member {
 }
 
 export const Member: MessageFns<Member> = {
-  encode(message: Member, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: Member, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.ID !== 0n) {
       writer.uint32(8).uint64(message.ID);
     }
@@ -3684,11 +3684,11 @@ export const Member: MessageFns<Member> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): Member {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseMember();
@@ -3726,12 +3726,12 @@ export const Member: MessageFns<Member> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -3754,7 +3754,7 @@ function createBaseMemberAddRequest(): MemberAddRequest {
 }
 
 export const MemberAddRequest: MessageFns<MemberAddRequest> = {
-  encode(message: MemberAddRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: MemberAddRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     for (const v of message.peerURLs) {
       writer.uint32(10).string(v!);
     }
@@ -3766,11 +3766,11 @@ export const MemberAddRequest: MessageFns<MemberAddRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): MemberAddRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseMemberAddRequest();
@@ -3790,12 +3790,12 @@ export const MemberAddRequest: MessageFns<MemberAddRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -3815,7 +3815,7 @@ function createBaseMemberAddResponse(): MemberAddResponse {
 }
 
 export const MemberAddResponse: MessageFns<MemberAddResponse> = {
-  encode(message: MemberAddResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: MemberAddResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -3830,11 +3830,11 @@ export const MemberAddResponse: MessageFns<MemberAddResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): MemberAddResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseMemberAddResponse();
@@ -3860,12 +3860,12 @@ export const MemberAddResponse: MessageFns<MemberAddResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -3890,7 +3890,7 @@ function createBaseMemberRemoveRequest(): MemberRemoveRequest {
 }
 
 export const MemberRemoveRequest: MessageFns<MemberRemoveRequest> = {
-  encode(message: MemberRemoveRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: MemberRemoveRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.ID !== 0n) {
       writer.uint32(8).uint64(message.ID);
     }
@@ -3899,11 +3899,11 @@ export const MemberRemoveRequest: MessageFns<MemberRemoveRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): MemberRemoveRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseMemberRemoveRequest();
@@ -3917,12 +3917,12 @@ export const MemberRemoveRequest: MessageFns<MemberRemoveRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -3941,7 +3941,7 @@ function createBaseMemberRemoveResponse(): MemberRemoveResponse {
 }
 
 export const MemberRemoveResponse: MessageFns<MemberRemoveResponse> = {
-  encode(message: MemberRemoveResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: MemberRemoveResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -3953,11 +3953,11 @@ export const MemberRemoveResponse: MessageFns<MemberRemoveResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): MemberRemoveResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseMemberRemoveResponse();
@@ -3977,12 +3977,12 @@ export const MemberRemoveResponse: MessageFns<MemberRemoveResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -4004,7 +4004,7 @@ function createBaseMemberUpdateRequest(): MemberUpdateRequest {
 }
 
 export const MemberUpdateRequest: MessageFns<MemberUpdateRequest> = {
-  encode(message: MemberUpdateRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: MemberUpdateRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.ID !== 0n) {
       writer.uint32(8).uint64(message.ID);
     }
@@ -4016,11 +4016,11 @@ export const MemberUpdateRequest: MessageFns<MemberUpdateRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): MemberUpdateRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseMemberUpdateRequest();
@@ -4040,12 +4040,12 @@ export const MemberUpdateRequest: MessageFns<MemberUpdateRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -4065,7 +4065,7 @@ function createBaseMemberUpdateResponse(): MemberUpdateResponse {
 }
 
 export const MemberUpdateResponse: MessageFns<MemberUpdateResponse> = {
-  encode(message: MemberUpdateResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: MemberUpdateResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -4077,11 +4077,11 @@ export const MemberUpdateResponse: MessageFns<MemberUpdateResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): MemberUpdateResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseMemberUpdateResponse();
@@ -4101,12 +4101,12 @@ export const MemberUpdateResponse: MessageFns<MemberUpdateResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -4128,7 +4128,7 @@ function createBaseMemberListRequest(): MemberListRequest {
 }
 
 export const MemberListRequest: MessageFns<MemberListRequest> = {
-  encode(message: MemberListRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: MemberListRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.linearizable !== false) {
       writer.uint32(8).bool(message.linearizable);
     }
@@ -4137,11 +4137,11 @@ export const MemberListRequest: MessageFns<MemberListRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): MemberListRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseMemberListRequest();
@@ -4155,12 +4155,12 @@ export const MemberListRequest: MessageFns<MemberListRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -4179,7 +4179,7 @@ function createBaseMemberListResponse(): MemberListResponse {
 }
 
 export const MemberListResponse: MessageFns<MemberListResponse> = {
-  encode(message: MemberListResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: MemberListResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -4191,11 +4191,11 @@ export const MemberListResponse: MessageFns<MemberListResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): MemberListResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseMemberListResponse();
@@ -4215,12 +4215,12 @@ export const MemberListResponse: MessageFns<MemberListResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -4242,7 +4242,7 @@ function createBaseMemberPromoteRequest(): MemberPromoteRequest {
 }
 
 export const MemberPromoteRequest: MessageFns<MemberPromoteRequest> = {
-  encode(message: MemberPromoteRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: MemberPromoteRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.ID !== 0n) {
       writer.uint32(8).uint64(message.ID);
     }
@@ -4251,11 +4251,11 @@ export const MemberPromoteRequest: MessageFns<MemberPromoteRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): MemberPromoteRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseMemberPromoteRequest();
@@ -4269,12 +4269,12 @@ export const MemberPromoteRequest: MessageFns<MemberPromoteRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -4293,7 +4293,7 @@ function createBaseMemberPromoteResponse(): MemberPromoteResponse {
 }
 
 export const MemberPromoteResponse: MessageFns<MemberPromoteResponse> = {
-  encode(message: MemberPromoteResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: MemberPromoteResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -4305,11 +4305,11 @@ export const MemberPromoteResponse: MessageFns<MemberPromoteResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): MemberPromoteResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseMemberPromoteResponse();
@@ -4329,12 +4329,12 @@ export const MemberPromoteResponse: MessageFns<MemberPromoteResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -4356,17 +4356,17 @@ function createBaseDefragmentRequest(): DefragmentRequest {
 }
 
 export const DefragmentRequest: MessageFns<DefragmentRequest> = {
-  encode(_: DefragmentRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(_: DefragmentRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     return writer;
   },
 
   decode(input: BinaryReader | Uint8Array, length?: number): DefragmentRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseDefragmentRequest();
@@ -4374,12 +4374,12 @@ export const DefragmentRequest: MessageFns<DefragmentRequest> = {
         const tag = reader.uint32();
         switch (tag >>> 3) {
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -4397,7 +4397,7 @@ function createBaseDefragmentResponse(): DefragmentResponse {
 }
 
 export const DefragmentResponse: MessageFns<DefragmentResponse> = {
-  encode(message: DefragmentResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: DefragmentResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -4406,11 +4406,11 @@ export const DefragmentResponse: MessageFns<DefragmentResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): DefragmentResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseDefragmentResponse();
@@ -4424,12 +4424,12 @@ export const DefragmentResponse: MessageFns<DefragmentResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -4450,7 +4450,7 @@ function createBaseMoveLeaderRequest(): MoveLeaderRequest {
 }
 
 export const MoveLeaderRequest: MessageFns<MoveLeaderRequest> = {
-  encode(message: MoveLeaderRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: MoveLeaderRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.targetID !== 0n) {
       writer.uint32(8).uint64(message.targetID);
     }
@@ -4459,11 +4459,11 @@ export const MoveLeaderRequest: MessageFns<MoveLeaderRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): MoveLeaderRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseMoveLeaderRequest();
@@ -4477,12 +4477,12 @@ export const MoveLeaderRequest: MessageFns<MoveLeaderRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -4501,7 +4501,7 @@ function createBaseMoveLeaderResponse(): MoveLeaderResponse {
 }
 
 export const MoveLeaderResponse: MessageFns<MoveLeaderResponse> = {
-  encode(message: MoveLeaderResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: MoveLeaderResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -4510,11 +4510,11 @@ export const MoveLeaderResponse: MessageFns<MoveLeaderResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): MoveLeaderResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseMoveLeaderResponse();
@@ -4528,12 +4528,12 @@ export const MoveLeaderResponse: MessageFns<MoveLeaderResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -4554,7 +4554,7 @@ function createBaseAlarmRequest(): AlarmRequest {
 }
 
 export const AlarmRequest: MessageFns<AlarmRequest> = {
-  encode(message: AlarmRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: AlarmRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.action !== 0) {
       writer.uint32(8).int32(message.action);
     }
@@ -4569,11 +4569,11 @@ export const AlarmRequest: MessageFns<AlarmRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): AlarmRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseAlarmRequest();
@@ -4599,12 +4599,12 @@ export const AlarmRequest: MessageFns<AlarmRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -4625,7 +4625,7 @@ function createBaseAlarmMember(): AlarmMember {
 }
 
 export const AlarmMember: MessageFns<AlarmMember> = {
-  encode(message: AlarmMember, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: AlarmMember, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.memberID !== 0n) {
       writer.uint32(8).uint64(message.memberID);
     }
@@ -4637,11 +4637,11 @@ export const AlarmMember: MessageFns<AlarmMember> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): AlarmMember {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseAlarmMember();
@@ -4661,12 +4661,12 @@ export const AlarmMember: MessageFns<AlarmMember> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -4686,7 +4686,7 @@ function createBaseAlarmResponse(): AlarmResponse {
 }
 
 export const AlarmResponse: MessageFns<AlarmResponse> = {
-  encode(message: AlarmResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: AlarmResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -4698,11 +4698,11 @@ export const AlarmResponse: MessageFns<AlarmResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): AlarmResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseAlarmResponse();
@@ -4722,12 +4722,12 @@ export const AlarmResponse: MessageFns<AlarmResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -4749,7 +4749,7 @@ function createBaseDowngradeRequest(): DowngradeRequest {
 }
 
 export const DowngradeRequest: MessageFns<DowngradeRequest> = {
-  encode(message: DowngradeRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: DowngradeRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.action !== 0) {
       writer.uint32(8).int32(message.action);
     }
@@ -4761,11 +4761,11 @@ export const DowngradeRequest: MessageFns<DowngradeRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): DowngradeRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseDowngradeRequest();
@@ -4785,12 +4785,12 @@ export const DowngradeRequest: MessageFns<DowngradeRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -4810,7 +4810,7 @@ function createBaseDowngradeResponse(): DowngradeResponse {
 }
 
 export const DowngradeResponse: MessageFns<DowngradeResponse> = {
-  encode(message: DowngradeResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: DowngradeResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -4822,11 +4822,11 @@ export const DowngradeResponse: MessageFns<DowngradeResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): DowngradeResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseDowngradeResponse();
@@ -4846,12 +4846,12 @@ export const DowngradeResponse: MessageFns<DowngradeResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -4873,17 +4873,17 @@ function createBaseStatusRequest(): StatusRequest {
 }
 
 export const StatusRequest: MessageFns<StatusRequest> = {
-  encode(_: StatusRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(_: StatusRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     return writer;
   },
 
   decode(input: BinaryReader | Uint8Array, length?: number): StatusRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseStatusRequest();
@@ -4891,12 +4891,12 @@ export const StatusRequest: MessageFns<StatusRequest> = {
         const tag = reader.uint32();
         switch (tag >>> 3) {
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -4928,7 +4928,7 @@ function createBaseStatusResponse(): StatusResponse {
 }
 
 export const StatusResponse: MessageFns<StatusResponse> = {
-  encode(message: StatusResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: StatusResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -4973,11 +4973,11 @@ export const StatusResponse: MessageFns<StatusResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): StatusResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseStatusResponse();
@@ -5063,12 +5063,12 @@ export const StatusResponse: MessageFns<StatusResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -5103,7 +5103,7 @@ function createBaseDowngradeInfo(): DowngradeInfo {
 }
 
 export const DowngradeInfo: MessageFns<DowngradeInfo> = {
-  encode(message: DowngradeInfo, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: DowngradeInfo, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.enabled !== false) {
       writer.uint32(8).bool(message.enabled);
     }
@@ -5115,11 +5115,11 @@ export const DowngradeInfo: MessageFns<DowngradeInfo> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): DowngradeInfo {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseDowngradeInfo();
@@ -5139,12 +5139,12 @@ export const DowngradeInfo: MessageFns<DowngradeInfo> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -5164,17 +5164,17 @@ function createBaseAuthEnableRequest(): AuthEnableRequest {
 }
 
 export const AuthEnableRequest: MessageFns<AuthEnableRequest> = {
-  encode(_: AuthEnableRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(_: AuthEnableRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     return writer;
   },
 
   decode(input: BinaryReader | Uint8Array, length?: number): AuthEnableRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseAuthEnableRequest();
@@ -5182,12 +5182,12 @@ export const AuthEnableRequest: MessageFns<AuthEnableRequest> = {
         const tag = reader.uint32();
         switch (tag >>> 3) {
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -5205,17 +5205,17 @@ function createBaseAuthDisableRequest(): AuthDisableRequest {
 }
 
 export const AuthDisableRequest: MessageFns<AuthDisableRequest> = {
-  encode(_: AuthDisableRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(_: AuthDisableRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     return writer;
   },
 
   decode(input: BinaryReader | Uint8Array, length?: number): AuthDisableRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseAuthDisableRequest();
@@ -5223,12 +5223,12 @@ export const AuthDisableRequest: MessageFns<AuthDisableRequest> = {
         const tag = reader.uint32();
         switch (tag >>> 3) {
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -5246,17 +5246,17 @@ function createBaseAuthStatusRequest(): AuthStatusRequest {
 }
 
 export const AuthStatusRequest: MessageFns<AuthStatusRequest> = {
-  encode(_: AuthStatusRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(_: AuthStatusRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     return writer;
   },
 
   decode(input: BinaryReader | Uint8Array, length?: number): AuthStatusRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseAuthStatusRequest();
@@ -5264,12 +5264,12 @@ export const AuthStatusRequest: MessageFns<AuthStatusRequest> = {
         const tag = reader.uint32();
         switch (tag >>> 3) {
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -5287,7 +5287,7 @@ function createBaseAuthenticateRequest(): AuthenticateRequest {
 }
 
 export const AuthenticateRequest: MessageFns<AuthenticateRequest> = {
-  encode(message: AuthenticateRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: AuthenticateRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.name !== "") {
       writer.uint32(10).string(message.name);
     }
@@ -5299,11 +5299,11 @@ export const AuthenticateRequest: MessageFns<AuthenticateRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): AuthenticateRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseAuthenticateRequest();
@@ -5323,12 +5323,12 @@ export const AuthenticateRequest: MessageFns<AuthenticateRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -5348,7 +5348,7 @@ function createBaseAuthUserAddRequest(): AuthUserAddRequest {
 }
 
 export const AuthUserAddRequest: MessageFns<AuthUserAddRequest> = {
-  encode(message: AuthUserAddRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: AuthUserAddRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.name !== "") {
       writer.uint32(10).string(message.name);
     }
@@ -5366,11 +5366,11 @@ export const AuthUserAddRequest: MessageFns<AuthUserAddRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): AuthUserAddRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseAuthUserAddRequest();
@@ -5402,12 +5402,12 @@ export const AuthUserAddRequest: MessageFns<AuthUserAddRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -5431,7 +5431,7 @@ function createBaseAuthUserGetRequest(): AuthUserGetRequest {
 }
 
 export const AuthUserGetRequest: MessageFns<AuthUserGetRequest> = {
-  encode(message: AuthUserGetRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: AuthUserGetRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.name !== "") {
       writer.uint32(10).string(message.name);
     }
@@ -5440,11 +5440,11 @@ export const AuthUserGetRequest: MessageFns<AuthUserGetRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): AuthUserGetRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseAuthUserGetRequest();
@@ -5458,12 +5458,12 @@ export const AuthUserGetRequest: MessageFns<AuthUserGetRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -5482,7 +5482,7 @@ function createBaseAuthUserDeleteRequest(): AuthUserDeleteRequest {
 }
 
 export const AuthUserDeleteRequest: MessageFns<AuthUserDeleteRequest> = {
-  encode(message: AuthUserDeleteRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: AuthUserDeleteRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.name !== "") {
       writer.uint32(10).string(message.name);
     }
@@ -5491,11 +5491,11 @@ export const AuthUserDeleteRequest: MessageFns<AuthUserDeleteRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): AuthUserDeleteRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseAuthUserDeleteRequest();
@@ -5509,12 +5509,12 @@ export const AuthUserDeleteRequest: MessageFns<AuthUserDeleteRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -5533,7 +5533,7 @@ function createBaseAuthUserChangePasswordRequest(): AuthUserChangePasswordReques
 }
 
 export const AuthUserChangePasswordRequest: MessageFns<AuthUserChangePasswordRequest> = {
-  encode(message: AuthUserChangePasswordRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: AuthUserChangePasswordRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.name !== "") {
       writer.uint32(10).string(message.name);
     }
@@ -5548,11 +5548,11 @@ export const AuthUserChangePasswordRequest: MessageFns<AuthUserChangePasswordReq
 
   decode(input: BinaryReader | Uint8Array, length?: number): AuthUserChangePasswordRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseAuthUserChangePasswordRequest();
@@ -5578,12 +5578,12 @@ export const AuthUserChangePasswordRequest: MessageFns<AuthUserChangePasswordReq
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -5606,7 +5606,7 @@ function createBaseAuthUserGrantRoleRequest(): AuthUserGrantRoleRequest {
 }
 
 export const AuthUserGrantRoleRequest: MessageFns<AuthUserGrantRoleRequest> = {
-  encode(message: AuthUserGrantRoleRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: AuthUserGrantRoleRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.user !== "") {
       writer.uint32(10).string(message.user);
     }
@@ -5618,11 +5618,11 @@ export const AuthUserGrantRoleRequest: MessageFns<AuthUserGrantRoleRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): AuthUserGrantRoleRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseAuthUserGrantRoleRequest();
@@ -5642,12 +5642,12 @@ export const AuthUserGrantRoleRequest: MessageFns<AuthUserGrantRoleRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -5667,7 +5667,7 @@ function createBaseAuthUserRevokeRoleRequest(): AuthUserRevokeRoleRequest {
 }
 
 export const AuthUserRevokeRoleRequest: MessageFns<AuthUserRevokeRoleRequest> = {
-  encode(message: AuthUserRevokeRoleRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: AuthUserRevokeRoleRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.name !== "") {
       writer.uint32(10).string(message.name);
     }
@@ -5679,11 +5679,11 @@ export const AuthUserRevokeRoleRequest: MessageFns<AuthUserRevokeRoleRequest> = 
 
   decode(input: BinaryReader | Uint8Array, length?: number): AuthUserRevokeRoleRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseAuthUserRevokeRoleRequest();
@@ -5703,12 +5703,12 @@ export const AuthUserRevokeRoleRequest: MessageFns<AuthUserRevokeRoleRequest> = 
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -5728,7 +5728,7 @@ function createBaseAuthRoleAddRequest(): AuthRoleAddRequest {
 }
 
 export const AuthRoleAddRequest: MessageFns<AuthRoleAddRequest> = {
-  encode(message: AuthRoleAddRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: AuthRoleAddRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.name !== "") {
       writer.uint32(10).string(message.name);
     }
@@ -5737,11 +5737,11 @@ export const AuthRoleAddRequest: MessageFns<AuthRoleAddRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): AuthRoleAddRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseAuthRoleAddRequest();
@@ -5755,12 +5755,12 @@ export const AuthRoleAddRequest: MessageFns<AuthRoleAddRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -5779,7 +5779,7 @@ function createBaseAuthRoleGetRequest(): AuthRoleGetRequest {
 }
 
 export const AuthRoleGetRequest: MessageFns<AuthRoleGetRequest> = {
-  encode(message: AuthRoleGetRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: AuthRoleGetRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.role !== "") {
       writer.uint32(10).string(message.role);
     }
@@ -5788,11 +5788,11 @@ export const AuthRoleGetRequest: MessageFns<AuthRoleGetRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): AuthRoleGetRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseAuthRoleGetRequest();
@@ -5806,12 +5806,12 @@ export const AuthRoleGetRequest: MessageFns<AuthRoleGetRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -5830,17 +5830,17 @@ function createBaseAuthUserListRequest(): AuthUserListRequest {
 }
 
 export const AuthUserListRequest: MessageFns<AuthUserListRequest> = {
-  encode(_: AuthUserListRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(_: AuthUserListRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     return writer;
   },
 
   decode(input: BinaryReader | Uint8Array, length?: number): AuthUserListRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseAuthUserListRequest();
@@ -5848,12 +5848,12 @@ export const AuthUserListRequest: MessageFns<AuthUserListRequest> = {
         const tag = reader.uint32();
         switch (tag >>> 3) {
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -5871,17 +5871,17 @@ function createBaseAuthRoleListRequest(): AuthRoleListRequest {
 }
 
 export const AuthRoleListRequest: MessageFns<AuthRoleListRequest> = {
-  encode(_: AuthRoleListRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(_: AuthRoleListRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     return writer;
   },
 
   decode(input: BinaryReader | Uint8Array, length?: number): AuthRoleListRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseAuthRoleListRequest();
@@ -5889,12 +5889,12 @@ export const AuthRoleListRequest: MessageFns<AuthRoleListRequest> = {
         const tag = reader.uint32();
         switch (tag >>> 3) {
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -5912,7 +5912,7 @@ function createBaseAuthRoleDeleteRequest(): AuthRoleDeleteRequest {
 }
 
 export const AuthRoleDeleteRequest: MessageFns<AuthRoleDeleteRequest> = {
-  encode(message: AuthRoleDeleteRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: AuthRoleDeleteRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.role !== "") {
       writer.uint32(10).string(message.role);
     }
@@ -5921,11 +5921,11 @@ export const AuthRoleDeleteRequest: MessageFns<AuthRoleDeleteRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): AuthRoleDeleteRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseAuthRoleDeleteRequest();
@@ -5939,12 +5939,12 @@ export const AuthRoleDeleteRequest: MessageFns<AuthRoleDeleteRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -5963,7 +5963,7 @@ function createBaseAuthRoleGrantPermissionRequest(): AuthRoleGrantPermissionRequ
 }
 
 export const AuthRoleGrantPermissionRequest: MessageFns<AuthRoleGrantPermissionRequest> = {
-  encode(message: AuthRoleGrantPermissionRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: AuthRoleGrantPermissionRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.name !== "") {
       writer.uint32(10).string(message.name);
     }
@@ -5975,11 +5975,11 @@ export const AuthRoleGrantPermissionRequest: MessageFns<AuthRoleGrantPermissionR
 
   decode(input: BinaryReader | Uint8Array, length?: number): AuthRoleGrantPermissionRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseAuthRoleGrantPermissionRequest();
@@ -5999,12 +5999,12 @@ export const AuthRoleGrantPermissionRequest: MessageFns<AuthRoleGrantPermissionR
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -6028,7 +6028,7 @@ function createBaseAuthRoleRevokePermissionRequest(): AuthRoleRevokePermissionRe
 }
 
 export const AuthRoleRevokePermissionRequest: MessageFns<AuthRoleRevokePermissionRequest> = {
-  encode(message: AuthRoleRevokePermissionRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: AuthRoleRevokePermissionRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.role !== "") {
       writer.uint32(10).string(message.role);
     }
@@ -6043,11 +6043,11 @@ export const AuthRoleRevokePermissionRequest: MessageFns<AuthRoleRevokePermissio
 
   decode(input: BinaryReader | Uint8Array, length?: number): AuthRoleRevokePermissionRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseAuthRoleRevokePermissionRequest();
@@ -6073,12 +6073,12 @@ export const AuthRoleRevokePermissionRequest: MessageFns<AuthRoleRevokePermissio
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -6101,7 +6101,7 @@ function createBaseAuthEnableResponse(): AuthEnableResponse {
 }
 
 export const AuthEnableResponse: MessageFns<AuthEnableResponse> = {
-  encode(message: AuthEnableResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: AuthEnableResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -6110,11 +6110,11 @@ export const AuthEnableResponse: MessageFns<AuthEnableResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): AuthEnableResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseAuthEnableResponse();
@@ -6128,12 +6128,12 @@ export const AuthEnableResponse: MessageFns<AuthEnableResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -6154,7 +6154,7 @@ function createBaseAuthDisableResponse(): AuthDisableResponse {
 }
 
 export const AuthDisableResponse: MessageFns<AuthDisableResponse> = {
-  encode(message: AuthDisableResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: AuthDisableResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -6163,11 +6163,11 @@ export const AuthDisableResponse: MessageFns<AuthDisableResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): AuthDisableResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseAuthDisableResponse();
@@ -6181,12 +6181,12 @@ export const AuthDisableResponse: MessageFns<AuthDisableResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -6207,7 +6207,7 @@ function createBaseAuthStatusResponse(): AuthStatusResponse {
 }
 
 export const AuthStatusResponse: MessageFns<AuthStatusResponse> = {
-  encode(message: AuthStatusResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: AuthStatusResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -6222,11 +6222,11 @@ export const AuthStatusResponse: MessageFns<AuthStatusResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): AuthStatusResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseAuthStatusResponse();
@@ -6252,12 +6252,12 @@ export const AuthStatusResponse: MessageFns<AuthStatusResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -6280,7 +6280,7 @@ function createBaseAuthenticateResponse(): AuthenticateResponse {
 }
 
 export const AuthenticateResponse: MessageFns<AuthenticateResponse> = {
-  encode(message: AuthenticateResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: AuthenticateResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -6292,11 +6292,11 @@ export const AuthenticateResponse: MessageFns<AuthenticateResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): AuthenticateResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseAuthenticateResponse();
@@ -6316,12 +6316,12 @@ export const AuthenticateResponse: MessageFns<AuthenticateResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -6343,7 +6343,7 @@ function createBaseAuthUserAddResponse(): AuthUserAddResponse {
 }
 
 export const AuthUserAddResponse: MessageFns<AuthUserAddResponse> = {
-  encode(message: AuthUserAddResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: AuthUserAddResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -6352,11 +6352,11 @@ export const AuthUserAddResponse: MessageFns<AuthUserAddResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): AuthUserAddResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseAuthUserAddResponse();
@@ -6370,12 +6370,12 @@ export const AuthUserAddResponse: MessageFns<AuthUserAddResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -6396,7 +6396,7 @@ function createBaseAuthUserGetResponse(): AuthUserGetResponse {
 }
 
 export const AuthUserGetResponse: MessageFns<AuthUserGetResponse> = {
-  encode(message: AuthUserGetResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: AuthUserGetResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -6408,11 +6408,11 @@ export const AuthUserGetResponse: MessageFns<AuthUserGetResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): AuthUserGetResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseAuthUserGetResponse();
@@ -6432,12 +6432,12 @@ export const AuthUserGetResponse: MessageFns<AuthUserGetResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -6459,7 +6459,7 @@ function createBaseAuthUserDeleteResponse(): AuthUserDeleteResponse {
 }
 
 export const AuthUserDeleteResponse: MessageFns<AuthUserDeleteResponse> = {
-  encode(message: AuthUserDeleteResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: AuthUserDeleteResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -6468,11 +6468,11 @@ export const AuthUserDeleteResponse: MessageFns<AuthUserDeleteResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): AuthUserDeleteResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseAuthUserDeleteResponse();
@@ -6486,12 +6486,12 @@ export const AuthUserDeleteResponse: MessageFns<AuthUserDeleteResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -6512,7 +6512,7 @@ function createBaseAuthUserChangePasswordResponse(): AuthUserChangePasswordRespo
 }
 
 export const AuthUserChangePasswordResponse: MessageFns<AuthUserChangePasswordResponse> = {
-  encode(message: AuthUserChangePasswordResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: AuthUserChangePasswordResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -6521,11 +6521,11 @@ export const AuthUserChangePasswordResponse: MessageFns<AuthUserChangePasswordRe
 
   decode(input: BinaryReader | Uint8Array, length?: number): AuthUserChangePasswordResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseAuthUserChangePasswordResponse();
@@ -6539,12 +6539,12 @@ export const AuthUserChangePasswordResponse: MessageFns<AuthUserChangePasswordRe
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -6567,7 +6567,7 @@ function createBaseAuthUserGrantRoleResponse(): AuthUserGrantRoleResponse {
 }
 
 export const AuthUserGrantRoleResponse: MessageFns<AuthUserGrantRoleResponse> = {
-  encode(message: AuthUserGrantRoleResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: AuthUserGrantRoleResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -6576,11 +6576,11 @@ export const AuthUserGrantRoleResponse: MessageFns<AuthUserGrantRoleResponse> = 
 
   decode(input: BinaryReader | Uint8Array, length?: number): AuthUserGrantRoleResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseAuthUserGrantRoleResponse();
@@ -6594,12 +6594,12 @@ export const AuthUserGrantRoleResponse: MessageFns<AuthUserGrantRoleResponse> = 
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -6620,7 +6620,7 @@ function createBaseAuthUserRevokeRoleResponse(): AuthUserRevokeRoleResponse {
 }
 
 export const AuthUserRevokeRoleResponse: MessageFns<AuthUserRevokeRoleResponse> = {
-  encode(message: AuthUserRevokeRoleResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: AuthUserRevokeRoleResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -6629,11 +6629,11 @@ export const AuthUserRevokeRoleResponse: MessageFns<AuthUserRevokeRoleResponse> 
 
   decode(input: BinaryReader | Uint8Array, length?: number): AuthUserRevokeRoleResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseAuthUserRevokeRoleResponse();
@@ -6647,12 +6647,12 @@ export const AuthUserRevokeRoleResponse: MessageFns<AuthUserRevokeRoleResponse> 
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -6673,7 +6673,7 @@ function createBaseAuthRoleAddResponse(): AuthRoleAddResponse {
 }
 
 export const AuthRoleAddResponse: MessageFns<AuthRoleAddResponse> = {
-  encode(message: AuthRoleAddResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: AuthRoleAddResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -6682,11 +6682,11 @@ export const AuthRoleAddResponse: MessageFns<AuthRoleAddResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): AuthRoleAddResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseAuthRoleAddResponse();
@@ -6700,12 +6700,12 @@ export const AuthRoleAddResponse: MessageFns<AuthRoleAddResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -6726,7 +6726,7 @@ function createBaseAuthRoleGetResponse(): AuthRoleGetResponse {
 }
 
 export const AuthRoleGetResponse: MessageFns<AuthRoleGetResponse> = {
-  encode(message: AuthRoleGetResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: AuthRoleGetResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -6738,11 +6738,11 @@ export const AuthRoleGetResponse: MessageFns<AuthRoleGetResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): AuthRoleGetResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseAuthRoleGetResponse();
@@ -6762,12 +6762,12 @@ export const AuthRoleGetResponse: MessageFns<AuthRoleGetResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -6789,7 +6789,7 @@ function createBaseAuthRoleListResponse(): AuthRoleListResponse {
 }
 
 export const AuthRoleListResponse: MessageFns<AuthRoleListResponse> = {
-  encode(message: AuthRoleListResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: AuthRoleListResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -6801,11 +6801,11 @@ export const AuthRoleListResponse: MessageFns<AuthRoleListResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): AuthRoleListResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseAuthRoleListResponse();
@@ -6825,12 +6825,12 @@ export const AuthRoleListResponse: MessageFns<AuthRoleListResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -6852,7 +6852,7 @@ function createBaseAuthUserListResponse(): AuthUserListResponse {
 }
 
 export const AuthUserListResponse: MessageFns<AuthUserListResponse> = {
-  encode(message: AuthUserListResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: AuthUserListResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -6864,11 +6864,11 @@ export const AuthUserListResponse: MessageFns<AuthUserListResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): AuthUserListResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseAuthUserListResponse();
@@ -6888,12 +6888,12 @@ export const AuthUserListResponse: MessageFns<AuthUserListResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -6915,7 +6915,7 @@ function createBaseAuthRoleDeleteResponse(): AuthRoleDeleteResponse {
 }
 
 export const AuthRoleDeleteResponse: MessageFns<AuthRoleDeleteResponse> = {
-  encode(message: AuthRoleDeleteResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: AuthRoleDeleteResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -6924,11 +6924,11 @@ export const AuthRoleDeleteResponse: MessageFns<AuthRoleDeleteResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): AuthRoleDeleteResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseAuthRoleDeleteResponse();
@@ -6942,12 +6942,12 @@ export const AuthRoleDeleteResponse: MessageFns<AuthRoleDeleteResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -6968,7 +6968,7 @@ function createBaseAuthRoleGrantPermissionResponse(): AuthRoleGrantPermissionRes
 }
 
 export const AuthRoleGrantPermissionResponse: MessageFns<AuthRoleGrantPermissionResponse> = {
-  encode(message: AuthRoleGrantPermissionResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: AuthRoleGrantPermissionResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -6977,11 +6977,11 @@ export const AuthRoleGrantPermissionResponse: MessageFns<AuthRoleGrantPermission
 
   decode(input: BinaryReader | Uint8Array, length?: number): AuthRoleGrantPermissionResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseAuthRoleGrantPermissionResponse();
@@ -6995,12 +6995,12 @@ export const AuthRoleGrantPermissionResponse: MessageFns<AuthRoleGrantPermission
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -7023,7 +7023,7 @@ function createBaseAuthRoleRevokePermissionResponse(): AuthRoleRevokePermissionR
 }
 
 export const AuthRoleRevokePermissionResponse: MessageFns<AuthRoleRevokePermissionResponse> = {
-  encode(message: AuthRoleRevokePermissionResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: AuthRoleRevokePermissionResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -7032,11 +7032,11 @@ export const AuthRoleRevokePermissionResponse: MessageFns<AuthRoleRevokePermissi
 
   decode(input: BinaryReader | Uint8Array, length?: number): AuthRoleRevokePermissionResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseAuthRoleRevokePermissionResponse();
@@ -7050,12 +7050,12 @@ export const AuthRoleRevokePermissionResponse: MessageFns<AuthRoleRevokePermissi
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 

@@ -5,7 +5,7 @@
 // source: grpc_reflection.proto
 
 /* eslint-disable */
-import { BinaryReader, BinaryWriter, wrongWireType } from "../wire.js";
+import { BinaryReader, type BinaryWriter, takeWriter, wrongWireType } from "../wire.js";
 import type { handleBidiStreamingCall, UntypedServiceImplementation } from "@grpc/grpc-js";
 
 export const protobufPackage = "grpc.reflection.v1";
@@ -73,7 +73,7 @@ function createBaseServerReflectionRequest(): ServerReflectionRequest {
 }
 
 export const ServerReflectionRequest: MessageFns<ServerReflectionRequest> = {
-  encode(message: ServerReflectionRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: ServerReflectionRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.host !== "") {
       writer.uint32(10).string(message.host);
     }
@@ -99,11 +99,11 @@ export const ServerReflectionRequest: MessageFns<ServerReflectionRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): ServerReflectionRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseServerReflectionRequest();
@@ -150,12 +150,12 @@ export const ServerReflectionRequest: MessageFns<ServerReflectionRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -209,7 +209,7 @@ function createBaseExtensionRequest(): ExtensionRequest {
 }
 
 export const ExtensionRequest: MessageFns<ExtensionRequest> = {
-  encode(message: ExtensionRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: ExtensionRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.containingType !== "") {
       writer.uint32(10).string(message.containingType);
     }
@@ -221,11 +221,11 @@ export const ExtensionRequest: MessageFns<ExtensionRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): ExtensionRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseExtensionRequest();
@@ -245,12 +245,12 @@ export const ExtensionRequest: MessageFns<ExtensionRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -270,7 +270,7 @@ function createBaseServerReflectionResponse(): ServerReflectionResponse {
 }
 
 export const ServerReflectionResponse: MessageFns<ServerReflectionResponse> = {
-  encode(message: ServerReflectionResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: ServerReflectionResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.validHost !== "") {
       writer.uint32(10).string(message.validHost);
     }
@@ -296,11 +296,11 @@ export const ServerReflectionResponse: MessageFns<ServerReflectionResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): ServerReflectionResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseServerReflectionResponse();
@@ -353,12 +353,12 @@ export const ServerReflectionResponse: MessageFns<ServerReflectionResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -418,7 +418,7 @@ function createBaseFileDescriptorResponse(): FileDescriptorResponse {
 }
 
 export const FileDescriptorResponse: MessageFns<FileDescriptorResponse> = {
-  encode(message: FileDescriptorResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: FileDescriptorResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     for (const v of message.fileDescriptorProto) {
       writer.uint32(10).bytes(v!);
     }
@@ -427,11 +427,11 @@ export const FileDescriptorResponse: MessageFns<FileDescriptorResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): FileDescriptorResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseFileDescriptorResponse();
@@ -445,12 +445,12 @@ export const FileDescriptorResponse: MessageFns<FileDescriptorResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -469,7 +469,7 @@ function createBaseExtensionNumberResponse(): ExtensionNumberResponse {
 }
 
 export const ExtensionNumberResponse: MessageFns<ExtensionNumberResponse> = {
-  encode(message: ExtensionNumberResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: ExtensionNumberResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.baseTypeName !== "") {
       writer.uint32(10).string(message.baseTypeName);
     }
@@ -485,11 +485,11 @@ export const ExtensionNumberResponse: MessageFns<ExtensionNumberResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): ExtensionNumberResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseExtensionNumberResponse();
@@ -521,12 +521,12 @@ export const ExtensionNumberResponse: MessageFns<ExtensionNumberResponse> = {
             break;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -546,7 +546,7 @@ function createBaseListServiceResponse(): ListServiceResponse {
 }
 
 export const ListServiceResponse: MessageFns<ListServiceResponse> = {
-  encode(message: ListServiceResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: ListServiceResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     for (const v of message.service) {
       ServiceResponse.encode(v!, writer.uint32(10).fork()).join();
     }
@@ -555,11 +555,11 @@ export const ListServiceResponse: MessageFns<ListServiceResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): ListServiceResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseListServiceResponse();
@@ -573,12 +573,12 @@ export const ListServiceResponse: MessageFns<ListServiceResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -597,7 +597,7 @@ function createBaseServiceResponse(): ServiceResponse {
 }
 
 export const ServiceResponse: MessageFns<ServiceResponse> = {
-  encode(message: ServiceResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: ServiceResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.name !== "") {
       writer.uint32(10).string(message.name);
     }
@@ -606,11 +606,11 @@ export const ServiceResponse: MessageFns<ServiceResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): ServiceResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseServiceResponse();
@@ -624,12 +624,12 @@ export const ServiceResponse: MessageFns<ServiceResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -648,7 +648,7 @@ function createBaseErrorResponse(): ErrorResponse {
 }
 
 export const ErrorResponse: MessageFns<ErrorResponse> = {
-  encode(message: ErrorResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: ErrorResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.errorCode !== 0) {
       writer.uint32(8).int32(message.errorCode);
     }
@@ -660,11 +660,11 @@ export const ErrorResponse: MessageFns<ErrorResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): ErrorResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseErrorResponse();
@@ -684,12 +684,12 @@ export const ErrorResponse: MessageFns<ErrorResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 

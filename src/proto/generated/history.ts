@@ -5,7 +5,7 @@
 // source: history.proto
 
 /* eslint-disable */
-import { BinaryReader, BinaryWriter, EMPTY, wrongWireType } from "../wire.js";
+import { BinaryReader, type BinaryWriter, EMPTY, takeWriter, wrongWireType } from "../wire.js";
 import type { handleUnaryCall, UntypedServiceImplementation } from "@grpc/grpc-js";
 import { ResponseHeader } from "./etcd_rpc.js";
 
@@ -104,7 +104,7 @@ function createBaseChangesRequest(): ChangesRequest {
 }
 
 export const ChangesRequest: MessageFns<ChangesRequest> = {
-  encode(message: ChangesRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: ChangesRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.key.length !== 0) {
       writer.uint32(10).bytes(message.key);
     }
@@ -131,11 +131,11 @@ export const ChangesRequest: MessageFns<ChangesRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): ChangesRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseChangesRequest();
@@ -185,12 +185,12 @@ export const ChangesRequest: MessageFns<ChangesRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -217,7 +217,7 @@ function createBaseChangesResponse(): ChangesResponse {
 }
 
 export const ChangesResponse: MessageFns<ChangesResponse> = {
-  encode(message: ChangesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: ChangesResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.header !== undefined) {
       ResponseHeader.encode(message.header, writer.uint32(10).fork()).join();
     }
@@ -235,11 +235,11 @@ export const ChangesResponse: MessageFns<ChangesResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): ChangesResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseChangesResponse();
@@ -271,12 +271,12 @@ export const ChangesResponse: MessageFns<ChangesResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -302,7 +302,7 @@ function createBaseChangeCursor(): ChangeCursor {
 }
 
 export const ChangeCursor: MessageFns<ChangeCursor> = {
-  encode(message: ChangeCursor, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: ChangeCursor, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.revision !== 0) {
       writer.uint32(8).int64(message.revision);
     }
@@ -314,11 +314,11 @@ export const ChangeCursor: MessageFns<ChangeCursor> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): ChangeCursor {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseChangeCursor();
@@ -338,12 +338,12 @@ export const ChangeCursor: MessageFns<ChangeCursor> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -363,7 +363,7 @@ function createBaseKeyChange(): KeyChange {
 }
 
 export const KeyChange: MessageFns<KeyChange> = {
-  encode(message: KeyChange, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: KeyChange, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.kind !== 0) {
       writer.uint32(8).int32(message.kind);
     }
@@ -387,11 +387,11 @@ export const KeyChange: MessageFns<KeyChange> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): KeyChange {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseKeyChange();
@@ -435,12 +435,12 @@ export const KeyChange: MessageFns<KeyChange> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -466,7 +466,7 @@ function createBaseChangeOrigin(): ChangeOrigin {
 }
 
 export const ChangeOrigin: MessageFns<ChangeOrigin> = {
-  encode(message: ChangeOrigin, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: ChangeOrigin, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.timeMs !== 0) {
       writer.uint32(8).int64(message.timeMs);
     }
@@ -490,11 +490,11 @@ export const ChangeOrigin: MessageFns<ChangeOrigin> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): ChangeOrigin {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseChangeOrigin();
@@ -538,12 +538,12 @@ export const ChangeOrigin: MessageFns<ChangeOrigin> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 

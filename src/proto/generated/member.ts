@@ -5,7 +5,7 @@
 // source: member.proto
 
 /* eslint-disable */
-import { BinaryReader, BinaryWriter, EMPTY, wrongWireType } from "../wire.js";
+import { BinaryReader, type BinaryWriter, EMPTY, takeWriter, wrongWireType } from "../wire.js";
 import {
   AlarmRequest,
   AuthDisableRequest,
@@ -192,7 +192,7 @@ function createBaseRequest(): Request {
 }
 
 export const Request: MessageFns<Request> = {
-  encode(message: Request, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: Request, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.id !== undefined) {
       RequestId.encode(message.id, writer.uint32(10).fork()).join();
     }
@@ -242,11 +242,11 @@ export const Request: MessageFns<Request> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): Request {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseRequest();
@@ -338,12 +338,12 @@ export const Request: MessageFns<Request> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -439,7 +439,7 @@ function createBaseOrigin(): Origin {
 }
 
 export const Origin: MessageFns<Origin> = {
-  encode(message: Origin, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: Origin, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.timeMs !== 0) {
       writer.uint32(8).uint64(message.timeMs);
     }
@@ -460,11 +460,11 @@ export const Origin: MessageFns<Origin> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): Origin {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseOrigin();
@@ -502,12 +502,12 @@ export const Origin: MessageFns<Origin> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -530,7 +530,7 @@ function createBaseAuthChange(): AuthChange {
 }
 
 export const AuthChange: MessageFns<AuthChange> = {
-  encode(message: AuthChange, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: AuthChange, writer: BinaryWriter = takeWriter()): BinaryWriter {
     switch (message.change?.$case) {
       case "enable":
         AuthEnableRequest.encode(message.change.value, writer.uint32(10).fork()).join();
@@ -577,11 +577,11 @@ export const AuthChange: MessageFns<AuthChange> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): AuthChange {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseAuthChange();
@@ -682,12 +682,12 @@ export const AuthChange: MessageFns<AuthChange> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -797,7 +797,7 @@ function createBaseTokenGrant(): TokenGrant {
 }
 
 export const TokenGrant: MessageFns<TokenGrant> = {
-  encode(message: TokenGrant, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: TokenGrant, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.user !== "") {
       writer.uint32(10).string(message.user);
     }
@@ -812,11 +812,11 @@ export const TokenGrant: MessageFns<TokenGrant> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): TokenGrant {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseTokenGrant();
@@ -842,12 +842,12 @@ export const TokenGrant: MessageFns<TokenGrant> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -868,7 +868,7 @@ function createBaseRequestId(): RequestId {
 }
 
 export const RequestId: MessageFns<RequestId> = {
-  encode(message: RequestId, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: RequestId, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.member !== 0n) {
       writer.uint32(8).uint64(message.member);
     }
@@ -883,11 +883,11 @@ export const RequestId: MessageFns<RequestId> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): RequestId {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseRequestId();
@@ -913,12 +913,12 @@ export const RequestId: MessageFns<RequestId> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -939,7 +939,7 @@ function createBaseMemberAttributes(): MemberAttributes {
 }
 
 export const MemberAttributes: MessageFns<MemberAttributes> = {
-  encode(message: MemberAttributes, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: MemberAttributes, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.member !== 0n) {
       writer.uint32(8).uint64(message.member);
     }
@@ -954,11 +954,11 @@ export const MemberAttributes: MessageFns<MemberAttributes> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): MemberAttributes {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseMemberAttributes();
@@ -984,12 +984,12 @@ export const MemberAttributes: MessageFns<MemberAttributes> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -1010,7 +1010,7 @@ function createBaseClusterVersion(): ClusterVersion {
 }
 
 export const ClusterVersion: MessageFns<ClusterVersion> = {
-  encode(message: ClusterVersion, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: ClusterVersion, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.version !== "") {
       writer.uint32(10).string(message.version);
     }
@@ -1019,11 +1019,11 @@ export const ClusterVersion: MessageFns<ClusterVersion> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): ClusterVersion {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseClusterVersion();
@@ -1037,12 +1037,12 @@ export const ClusterVersion: MessageFns<ClusterVersion> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -1061,7 +1061,7 @@ function createBaseMemberChange(): MemberChange {
 }
 
 export const MemberChange: MessageFns<MemberChange> = {
-  encode(message: MemberChange, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: MemberChange, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.id !== undefined) {
       RequestId.encode(message.id, writer.uint32(10).fork()).join();
     }
@@ -1079,11 +1079,11 @@ export const MemberChange: MessageFns<MemberChange> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): MemberChange {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseMemberChange();
@@ -1115,12 +1115,12 @@ export const MemberChange: MessageFns<MemberChange> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -1146,7 +1146,7 @@ function createBaseRequester(): Requester {
 }
 
 export const Requester: MessageFns<Requester> = {
-  encode(message: Requester, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: Requester, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.user !== "") {
       writer.uint32(10).string(message.user);
     }
@@ -1161,11 +1161,11 @@ export const Requester: MessageFns<Requester> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): Requester {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseRequester();
@@ -1191,12 +1191,12 @@ export const Requester: MessageFns<Requester> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -1228,7 +1228,7 @@ function createBaseV2Request(): V2Request {
 }
 
 export const V2Request: MessageFns<V2Request> = {
-  encode(message: V2Request, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: V2Request, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.kind !== 0) {
       writer.uint32(8).int32(message.kind);
     }
@@ -1264,11 +1264,11 @@ export const V2Request: MessageFns<V2Request> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): V2Request {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseV2Request();
@@ -1336,12 +1336,12 @@ export const V2Request: MessageFns<V2Request> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -1369,7 +1369,7 @@ function createBaseV2Ttl(): V2Ttl {
 }
 
 export const V2Ttl: MessageFns<V2Ttl> = {
-  encode(message: V2Ttl, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: V2Ttl, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.seconds !== 0) {
       writer.uint32(8).uint64(message.seconds);
     }
@@ -1381,11 +1381,11 @@ export const V2Ttl: MessageFns<V2Ttl> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): V2Ttl {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseV2Ttl();
@@ -1405,12 +1405,12 @@ export const V2Ttl: MessageFns<V2Ttl> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 

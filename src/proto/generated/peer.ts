@@ -5,7 +5,7 @@
 // source: peer.proto
 
 /* eslint-disable */
-import { BinaryReader, BinaryWriter, EMPTY, wrongWireType } from "../wire.js";
+import { BinaryReader, type BinaryWriter, EMPTY, takeWriter, wrongWireType } from "../wire.js";
 import type {
   handleBidiStreamingCall,
   handleClientStreamingCall,
@@ -197,7 +197,7 @@ function createBaseHello(): Hello {
 }
 
 export const Hello: MessageFns<Hello> = {
-  encode(message: Hello, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: Hello, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.clusterId !== 0n) {
       writer.uint32(8).uint64(message.clusterId);
     }
@@ -234,11 +234,11 @@ export const Hello: MessageFns<Hello> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): Hello {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseHello();
@@ -312,12 +312,12 @@ export const Hello: MessageFns<Hello> = {
             break;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -344,7 +344,7 @@ function createBaseWelcome(): Welcome {
 }
 
 export const Welcome: MessageFns<Welcome> = {
-  encode(message: Welcome, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: Welcome, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.handshake !== 0) {
       writer.uint32(8).int32(message.handshake);
     }
@@ -359,11 +359,11 @@ export const Welcome: MessageFns<Welcome> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): Welcome {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseWelcome();
@@ -389,12 +389,12 @@ export const Welcome: MessageFns<Welcome> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -415,7 +415,7 @@ function createBaseMessageBatch(): MessageBatch {
 }
 
 export const MessageBatch: MessageFns<MessageBatch> = {
-  encode(message: MessageBatch, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: MessageBatch, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.hello !== undefined) {
       Hello.encode(message.hello, writer.uint32(10).fork()).join();
     }
@@ -430,11 +430,11 @@ export const MessageBatch: MessageFns<MessageBatch> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): MessageBatch {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseMessageBatch();
@@ -460,12 +460,12 @@ export const MessageBatch: MessageFns<MessageBatch> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -486,7 +486,7 @@ function createBaseSnapshotChunk(): SnapshotChunk {
 }
 
 export const SnapshotChunk: MessageFns<SnapshotChunk> = {
-  encode(message: SnapshotChunk, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: SnapshotChunk, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.hello !== undefined) {
       Hello.encode(message.hello, writer.uint32(10).fork()).join();
     }
@@ -507,11 +507,11 @@ export const SnapshotChunk: MessageFns<SnapshotChunk> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): SnapshotChunk {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseSnapshotChunk();
@@ -549,12 +549,12 @@ export const SnapshotChunk: MessageFns<SnapshotChunk> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -579,7 +579,7 @@ function createBaseSnapshotResponse(): SnapshotResponse {
 }
 
 export const SnapshotResponse: MessageFns<SnapshotResponse> = {
-  encode(message: SnapshotResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: SnapshotResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.handshake !== 0) {
       writer.uint32(8).int32(message.handshake);
     }
@@ -588,11 +588,11 @@ export const SnapshotResponse: MessageFns<SnapshotResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): SnapshotResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseSnapshotResponse();
@@ -606,12 +606,12 @@ export const SnapshotResponse: MessageFns<SnapshotResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -630,7 +630,7 @@ function createBasePeerRequest(): PeerRequest {
 }
 
 export const PeerRequest: MessageFns<PeerRequest> = {
-  encode(message: PeerRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: PeerRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.hello !== undefined) {
       Hello.encode(message.hello, writer.uint32(10).fork()).join();
     }
@@ -662,11 +662,11 @@ export const PeerRequest: MessageFns<PeerRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): PeerRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBasePeerRequest();
@@ -722,12 +722,12 @@ export const PeerRequest: MessageFns<PeerRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -785,7 +785,7 @@ function createBasePeerResponse(): PeerResponse {
 }
 
 export const PeerResponse: MessageFns<PeerResponse> = {
-  encode(message: PeerResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: PeerResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.handshake !== 0) {
       writer.uint32(8).int32(message.handshake);
     }
@@ -814,11 +814,11 @@ export const PeerResponse: MessageFns<PeerResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): PeerResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBasePeerResponse();
@@ -868,12 +868,12 @@ export const PeerResponse: MessageFns<PeerResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -927,7 +927,7 @@ function createBasePeerError(): PeerError {
 }
 
 export const PeerError: MessageFns<PeerError> = {
-  encode(message: PeerError, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: PeerError, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.code !== "") {
       writer.uint32(10).string(message.code);
     }
@@ -939,11 +939,11 @@ export const PeerError: MessageFns<PeerError> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): PeerError {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBasePeerError();
@@ -963,12 +963,12 @@ export const PeerError: MessageFns<PeerError> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -988,7 +988,7 @@ function createBaseDescribeRequest(): DescribeRequest {
 }
 
 export const DescribeRequest: MessageFns<DescribeRequest> = {
-  encode(message: DescribeRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: DescribeRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.about !== 0n) {
       writer.uint32(8).uint64(message.about);
     }
@@ -997,11 +997,11 @@ export const DescribeRequest: MessageFns<DescribeRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): DescribeRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseDescribeRequest();
@@ -1015,12 +1015,12 @@ export const DescribeRequest: MessageFns<DescribeRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -1039,7 +1039,7 @@ function createBaseDuplicateNotice(): DuplicateNotice {
 }
 
 export const DuplicateNotice: MessageFns<DuplicateNotice> = {
-  encode(message: DuplicateNotice, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: DuplicateNotice, writer: BinaryWriter = takeWriter()): BinaryWriter {
     for (const v of message.peerUrls) {
       writer.uint32(10).string(v!);
     }
@@ -1048,11 +1048,11 @@ export const DuplicateNotice: MessageFns<DuplicateNotice> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): DuplicateNotice {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseDuplicateNotice();
@@ -1066,12 +1066,12 @@ export const DuplicateNotice: MessageFns<DuplicateNotice> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -1098,7 +1098,7 @@ function createBaseDescription(): Description {
 }
 
 export const Description: MessageFns<Description> = {
-  encode(message: Description, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: Description, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.clusterId !== 0n) {
       writer.uint32(8).uint64(message.clusterId);
     }
@@ -1125,11 +1125,11 @@ export const Description: MessageFns<Description> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): Description {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseDescription();
@@ -1179,12 +1179,12 @@ export const Description: MessageFns<Description> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -1209,7 +1209,7 @@ function createBaseMembersChanged(): MembersChanged {
 }
 
 export const MembersChanged: MessageFns<MembersChanged> = {
-  encode(message: MembersChanged, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: MembersChanged, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.member !== undefined) {
       StoredMember.encode(message.member, writer.uint32(10).fork()).join();
     }
@@ -1221,11 +1221,11 @@ export const MembersChanged: MessageFns<MembersChanged> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): MembersChanged {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseMembersChanged();
@@ -1245,12 +1245,12 @@ export const MembersChanged: MessageFns<MembersChanged> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 

@@ -5,7 +5,7 @@
 // source: raft.proto
 
 /* eslint-disable */
-import { BinaryReader, BinaryWriter, EMPTY, wrongWireType } from "../wire.js";
+import { BinaryReader, type BinaryWriter, EMPTY, takeWriter, wrongWireType } from "../wire.js";
 
 export const protobufPackage = "raftpb";
 
@@ -108,7 +108,7 @@ function createBaseEntry(): Entry {
 }
 
 export const Entry: MessageFns<Entry> = {
-  encode(message: Entry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: Entry, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.type !== 0) {
       writer.uint32(8).int32(message.type);
     }
@@ -126,11 +126,11 @@ export const Entry: MessageFns<Entry> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): Entry {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseEntry();
@@ -162,12 +162,12 @@ export const Entry: MessageFns<Entry> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -189,7 +189,7 @@ function createBaseHardState(): HardState {
 }
 
 export const HardState: MessageFns<HardState> = {
-  encode(message: HardState, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: HardState, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.term !== 0) {
       writer.uint32(8).uint64(message.term);
     }
@@ -204,11 +204,11 @@ export const HardState: MessageFns<HardState> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): HardState {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseHardState();
@@ -234,12 +234,12 @@ export const HardState: MessageFns<HardState> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -260,7 +260,7 @@ function createBaseConfState(): ConfState {
 }
 
 export const ConfState: MessageFns<ConfState> = {
-  encode(message: ConfState, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: ConfState, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.voters.length !== 0) {
       writer.uint32(10).fork();
       for (const v of message.voters) {
@@ -280,11 +280,11 @@ export const ConfState: MessageFns<ConfState> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): ConfState {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseConfState();
@@ -328,12 +328,12 @@ export const ConfState: MessageFns<ConfState> = {
             break;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -353,7 +353,7 @@ function createBaseSnapshotMetadata(): SnapshotMetadata {
 }
 
 export const SnapshotMetadata: MessageFns<SnapshotMetadata> = {
-  encode(message: SnapshotMetadata, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: SnapshotMetadata, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.confState !== undefined) {
       ConfState.encode(message.confState, writer.uint32(10).fork()).join();
     }
@@ -368,11 +368,11 @@ export const SnapshotMetadata: MessageFns<SnapshotMetadata> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): SnapshotMetadata {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseSnapshotMetadata();
@@ -398,12 +398,12 @@ export const SnapshotMetadata: MessageFns<SnapshotMetadata> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -426,7 +426,7 @@ function createBaseSnapshot(): Snapshot {
 }
 
 export const Snapshot: MessageFns<Snapshot> = {
-  encode(message: Snapshot, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: Snapshot, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.data.length !== 0) {
       writer.uint32(10).bytes(message.data);
     }
@@ -438,11 +438,11 @@ export const Snapshot: MessageFns<Snapshot> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): Snapshot {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseSnapshot();
@@ -462,12 +462,12 @@ export const Snapshot: MessageFns<Snapshot> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -489,7 +489,7 @@ function createBaseConfChange(): ConfChange {
 }
 
 export const ConfChange: MessageFns<ConfChange> = {
-  encode(message: ConfChange, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: ConfChange, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.id !== 0n) {
       writer.uint32(8).uint64(message.id);
     }
@@ -507,11 +507,11 @@ export const ConfChange: MessageFns<ConfChange> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): ConfChange {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseConfChange();
@@ -543,12 +543,12 @@ export const ConfChange: MessageFns<ConfChange> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -584,7 +584,7 @@ function createBaseMessage(): Message {
 }
 
 export const Message: MessageFns<Message> = {
-  encode(message: Message, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: Message, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.type !== 0) {
       writer.uint32(8).int32(message.type);
     }
@@ -629,11 +629,11 @@ export const Message: MessageFns<Message> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): Message {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseMessage();
@@ -719,12 +719,12 @@ export const Message: MessageFns<Message> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 

@@ -5,7 +5,7 @@
 // source: render.proto
 
 /* eslint-disable */
-import { BinaryReader, BinaryWriter, EMPTY, wrongWireType } from "../wire.js";
+import { BinaryReader, type BinaryWriter, EMPTY, takeWriter, wrongWireType } from "../wire.js";
 import type { handleUnaryCall, UntypedServiceImplementation } from "@grpc/grpc-js";
 
 export const protobufPackage = "confetdpb";
@@ -816,7 +816,7 @@ function createBaseStatus(): Status {
 }
 
 export const Status: MessageFns<Status> = {
-  encode(message: Status, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: Status, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.state !== 0) {
       writer.uint32(8).int32(message.state);
     }
@@ -837,11 +837,11 @@ export const Status: MessageFns<Status> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): Status {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseStatus();
@@ -879,12 +879,12 @@ export const Status: MessageFns<Status> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -927,7 +927,7 @@ function createBaseReason(): Reason {
 }
 
 export const Reason: MessageFns<Reason> = {
-  encode(message: Reason, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: Reason, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.code !== 0) {
       writer.uint32(8).int32(message.code);
     }
@@ -984,11 +984,11 @@ export const Reason: MessageFns<Reason> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): Reason {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseReason();
@@ -1098,12 +1098,12 @@ export const Reason: MessageFns<Reason> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -1140,7 +1140,7 @@ function createBaseExit(): Exit {
 }
 
 export const Exit: MessageFns<Exit> = {
-  encode(message: Exit, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: Exit, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.type !== 0) {
       writer.uint32(8).int32(message.type);
     }
@@ -1164,11 +1164,11 @@ export const Exit: MessageFns<Exit> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): Exit {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseExit();
@@ -1212,12 +1212,12 @@ export const Exit: MessageFns<Exit> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -1241,7 +1241,7 @@ function createBaseRenderPreviewRequest(): RenderPreviewRequest {
 }
 
 export const RenderPreviewRequest: MessageFns<RenderPreviewRequest> = {
-  encode(message: RenderPreviewRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: RenderPreviewRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     for (const v of message.keys) {
       ProposedKey.encode(v!, writer.uint32(10).fork()).join();
     }
@@ -1253,11 +1253,11 @@ export const RenderPreviewRequest: MessageFns<RenderPreviewRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): RenderPreviewRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseRenderPreviewRequest();
@@ -1277,12 +1277,12 @@ export const RenderPreviewRequest: MessageFns<RenderPreviewRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -1302,7 +1302,7 @@ function createBaseProposedKey(): ProposedKey {
 }
 
 export const ProposedKey: MessageFns<ProposedKey> = {
-  encode(message: ProposedKey, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: ProposedKey, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.key.length !== 0) {
       writer.uint32(10).bytes(message.key);
     }
@@ -1314,11 +1314,11 @@ export const ProposedKey: MessageFns<ProposedKey> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): ProposedKey {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseProposedKey();
@@ -1338,12 +1338,12 @@ export const ProposedKey: MessageFns<ProposedKey> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -1363,7 +1363,7 @@ function createBaseRenderPreviewResponse(): RenderPreviewResponse {
 }
 
 export const RenderPreviewResponse: MessageFns<RenderPreviewResponse> = {
-  encode(message: RenderPreviewResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: RenderPreviewResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.revision !== 0) {
       writer.uint32(8).int64(message.revision);
     }
@@ -1393,11 +1393,11 @@ export const RenderPreviewResponse: MessageFns<RenderPreviewResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): RenderPreviewResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseRenderPreviewResponse();
@@ -1453,12 +1453,12 @@ export const RenderPreviewResponse: MessageFns<RenderPreviewResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -1494,7 +1494,7 @@ function createBasePreviewedFile(): PreviewedFile {
 }
 
 export const PreviewedFile: MessageFns<PreviewedFile> = {
-  encode(message: PreviewedFile, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: PreviewedFile, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.dest !== "") {
       writer.uint32(10).string(message.dest);
     }
@@ -1527,11 +1527,11 @@ export const PreviewedFile: MessageFns<PreviewedFile> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): PreviewedFile {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBasePreviewedFile();
@@ -1593,12 +1593,12 @@ export const PreviewedFile: MessageFns<PreviewedFile> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -1631,7 +1631,7 @@ function createBaseFileCheck(): FileCheck {
 }
 
 export const FileCheck: MessageFns<FileCheck> = {
-  encode(message: FileCheck, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: FileCheck, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.result !== 0) {
       writer.uint32(8).int32(message.result);
     }
@@ -1646,11 +1646,11 @@ export const FileCheck: MessageFns<FileCheck> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): FileCheck {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseFileCheck();
@@ -1676,12 +1676,12 @@ export const FileCheck: MessageFns<FileCheck> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -1702,7 +1702,7 @@ function createBaseRenderWhyRequest(): RenderWhyRequest {
 }
 
 export const RenderWhyRequest: MessageFns<RenderWhyRequest> = {
-  encode(message: RenderWhyRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: RenderWhyRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.dest !== "") {
       writer.uint32(10).string(message.dest);
     }
@@ -1723,11 +1723,11 @@ export const RenderWhyRequest: MessageFns<RenderWhyRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): RenderWhyRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseRenderWhyRequest();
@@ -1765,12 +1765,12 @@ export const RenderWhyRequest: MessageFns<RenderWhyRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -1817,7 +1817,7 @@ function createBaseRenderWhyResponse(): RenderWhyResponse {
 }
 
 export const RenderWhyResponse: MessageFns<RenderWhyResponse> = {
-  encode(message: RenderWhyResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: RenderWhyResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.status !== undefined) {
       ResourceStatus.encode(message.status, writer.uint32(10).fork()).join();
     }
@@ -1892,11 +1892,11 @@ export const RenderWhyResponse: MessageFns<RenderWhyResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): RenderWhyResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseRenderWhyResponse();
@@ -2042,12 +2042,12 @@ export const RenderWhyResponse: MessageFns<RenderWhyResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -2108,7 +2108,7 @@ function createBaseFileText(): FileText {
 }
 
 export const FileText: MessageFns<FileText> = {
-  encode(message: FileText, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: FileText, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.path !== "") {
       writer.uint32(10).string(message.path);
     }
@@ -2129,11 +2129,11 @@ export const FileText: MessageFns<FileText> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): FileText {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseFileText();
@@ -2171,12 +2171,12 @@ export const FileText: MessageFns<FileText> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -2199,7 +2199,7 @@ function createBaseKeyDependencies(): KeyDependencies {
 }
 
 export const KeyDependencies: MessageFns<KeyDependencies> = {
-  encode(message: KeyDependencies, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: KeyDependencies, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.count !== 0) {
       writer.uint32(8).int64(message.count);
     }
@@ -2211,11 +2211,11 @@ export const KeyDependencies: MessageFns<KeyDependencies> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): KeyDependencies {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseKeyDependencies();
@@ -2235,12 +2235,12 @@ export const KeyDependencies: MessageFns<KeyDependencies> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -2260,7 +2260,7 @@ function createBaseKeyDependency(): KeyDependency {
 }
 
 export const KeyDependency: MessageFns<KeyDependency> = {
-  encode(message: KeyDependency, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: KeyDependency, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.key !== "") {
       writer.uint32(10).string(message.key);
     }
@@ -2275,11 +2275,11 @@ export const KeyDependency: MessageFns<KeyDependency> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): KeyDependency {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseKeyDependency();
@@ -2305,12 +2305,12 @@ export const KeyDependency: MessageFns<KeyDependency> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -2331,7 +2331,7 @@ function createBaseGlobDependencies(): GlobDependencies {
 }
 
 export const GlobDependencies: MessageFns<GlobDependencies> = {
-  encode(message: GlobDependencies, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: GlobDependencies, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.count !== 0) {
       writer.uint32(8).int64(message.count);
     }
@@ -2343,11 +2343,11 @@ export const GlobDependencies: MessageFns<GlobDependencies> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): GlobDependencies {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseGlobDependencies();
@@ -2367,12 +2367,12 @@ export const GlobDependencies: MessageFns<GlobDependencies> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -2392,7 +2392,7 @@ function createBaseGlobDependency(): GlobDependency {
 }
 
 export const GlobDependency: MessageFns<GlobDependency> = {
-  encode(message: GlobDependency, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: GlobDependency, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.glob !== "") {
       writer.uint32(10).string(message.glob);
     }
@@ -2407,11 +2407,11 @@ export const GlobDependency: MessageFns<GlobDependency> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): GlobDependency {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseGlobDependency();
@@ -2437,12 +2437,12 @@ export const GlobDependency: MessageFns<GlobDependency> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -2463,7 +2463,7 @@ function createBaseDirectoryDependencies(): DirectoryDependencies {
 }
 
 export const DirectoryDependencies: MessageFns<DirectoryDependencies> = {
-  encode(message: DirectoryDependencies, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: DirectoryDependencies, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.count !== 0) {
       writer.uint32(8).int64(message.count);
     }
@@ -2475,11 +2475,11 @@ export const DirectoryDependencies: MessageFns<DirectoryDependencies> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): DirectoryDependencies {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseDirectoryDependencies();
@@ -2499,12 +2499,12 @@ export const DirectoryDependencies: MessageFns<DirectoryDependencies> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -2524,7 +2524,7 @@ function createBaseDirectoryDependency(): DirectoryDependency {
 }
 
 export const DirectoryDependency: MessageFns<DirectoryDependency> = {
-  encode(message: DirectoryDependency, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: DirectoryDependency, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.directory !== "") {
       writer.uint32(10).string(message.directory);
     }
@@ -2536,11 +2536,11 @@ export const DirectoryDependency: MessageFns<DirectoryDependency> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): DirectoryDependency {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseDirectoryDependency();
@@ -2560,12 +2560,12 @@ export const DirectoryDependency: MessageFns<DirectoryDependency> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -2585,7 +2585,7 @@ function createBaseOtherDependencies(): OtherDependencies {
 }
 
 export const OtherDependencies: MessageFns<OtherDependencies> = {
-  encode(message: OtherDependencies, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: OtherDependencies, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.count !== 0) {
       writer.uint32(8).int64(message.count);
     }
@@ -2597,11 +2597,11 @@ export const OtherDependencies: MessageFns<OtherDependencies> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): OtherDependencies {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseOtherDependencies();
@@ -2621,12 +2621,12 @@ export const OtherDependencies: MessageFns<OtherDependencies> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -2646,7 +2646,7 @@ function createBaseOtherDependency(): OtherDependency {
 }
 
 export const OtherDependency: MessageFns<OtherDependency> = {
-  encode(message: OtherDependency, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: OtherDependency, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.kind !== "") {
       writer.uint32(10).string(message.kind);
     }
@@ -2661,11 +2661,11 @@ export const OtherDependency: MessageFns<OtherDependency> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): OtherDependency {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseOtherDependency();
@@ -2691,12 +2691,12 @@ export const OtherDependency: MessageFns<OtherDependency> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -2717,7 +2717,7 @@ function createBaseRenderCause(): RenderCause {
 }
 
 export const RenderCause: MessageFns<RenderCause> = {
-  encode(message: RenderCause, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: RenderCause, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.revision !== 0) {
       writer.uint32(8).int64(message.revision);
     }
@@ -2735,11 +2735,11 @@ export const RenderCause: MessageFns<RenderCause> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): RenderCause {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseRenderCause();
@@ -2771,12 +2771,12 @@ export const RenderCause: MessageFns<RenderCause> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -2798,7 +2798,7 @@ function createBaseChangedKey(): ChangedKey {
 }
 
 export const ChangedKey: MessageFns<ChangedKey> = {
-  encode(message: ChangedKey, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: ChangedKey, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.key !== "") {
       writer.uint32(10).string(message.key);
     }
@@ -2819,11 +2819,11 @@ export const ChangedKey: MessageFns<ChangedKey> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): ChangedKey {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseChangedKey();
@@ -2861,12 +2861,12 @@ export const ChangedKey: MessageFns<ChangedKey> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -2891,7 +2891,7 @@ function createBaseAuthor(): Author {
 }
 
 export const Author: MessageFns<Author> = {
-  encode(message: Author, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: Author, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.user !== "") {
       writer.uint32(10).string(message.user);
     }
@@ -2909,11 +2909,11 @@ export const Author: MessageFns<Author> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): Author {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseAuthor();
@@ -2945,12 +2945,12 @@ export const Author: MessageFns<Author> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -2982,7 +2982,7 @@ function createBaseRenderReconcile(): RenderReconcile {
 }
 
 export const RenderReconcile: MessageFns<RenderReconcile> = {
-  encode(message: RenderReconcile, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: RenderReconcile, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.at !== 0) {
       writer.uint32(8).int64(message.at);
     }
@@ -3015,11 +3015,11 @@ export const RenderReconcile: MessageFns<RenderReconcile> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): RenderReconcile {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseRenderReconcile();
@@ -3081,12 +3081,12 @@ export const RenderReconcile: MessageFns<RenderReconcile> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -3117,7 +3117,7 @@ function createBaseRenderPauseRequest(): RenderPauseRequest {
 }
 
 export const RenderPauseRequest: MessageFns<RenderPauseRequest> = {
-  encode(message: RenderPauseRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: RenderPauseRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.dest !== "") {
       writer.uint32(10).string(message.dest);
     }
@@ -3129,11 +3129,11 @@ export const RenderPauseRequest: MessageFns<RenderPauseRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): RenderPauseRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseRenderPauseRequest();
@@ -3153,12 +3153,12 @@ export const RenderPauseRequest: MessageFns<RenderPauseRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -3178,17 +3178,17 @@ function createBaseRenderPauseResponse(): RenderPauseResponse {
 }
 
 export const RenderPauseResponse: MessageFns<RenderPauseResponse> = {
-  encode(_: RenderPauseResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(_: RenderPauseResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     return writer;
   },
 
   decode(input: BinaryReader | Uint8Array, length?: number): RenderPauseResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseRenderPauseResponse();
@@ -3196,12 +3196,12 @@ export const RenderPauseResponse: MessageFns<RenderPauseResponse> = {
         const tag = reader.uint32();
         switch (tag >>> 3) {
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -3219,7 +3219,7 @@ function createBaseRenderResumeRequest(): RenderResumeRequest {
 }
 
 export const RenderResumeRequest: MessageFns<RenderResumeRequest> = {
-  encode(message: RenderResumeRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: RenderResumeRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.dest !== "") {
       writer.uint32(10).string(message.dest);
     }
@@ -3228,11 +3228,11 @@ export const RenderResumeRequest: MessageFns<RenderResumeRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): RenderResumeRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseRenderResumeRequest();
@@ -3246,12 +3246,12 @@ export const RenderResumeRequest: MessageFns<RenderResumeRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -3270,17 +3270,17 @@ function createBaseRenderResumeResponse(): RenderResumeResponse {
 }
 
 export const RenderResumeResponse: MessageFns<RenderResumeResponse> = {
-  encode(_: RenderResumeResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(_: RenderResumeResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     return writer;
   },
 
   decode(input: BinaryReader | Uint8Array, length?: number): RenderResumeResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseRenderResumeResponse();
@@ -3288,12 +3288,12 @@ export const RenderResumeResponse: MessageFns<RenderResumeResponse> = {
         const tag = reader.uint32();
         switch (tag >>> 3) {
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -3311,7 +3311,7 @@ function createBaseRenderAcceptRequest(): RenderAcceptRequest {
 }
 
 export const RenderAcceptRequest: MessageFns<RenderAcceptRequest> = {
-  encode(message: RenderAcceptRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: RenderAcceptRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.dest !== "") {
       writer.uint32(10).string(message.dest);
     }
@@ -3320,11 +3320,11 @@ export const RenderAcceptRequest: MessageFns<RenderAcceptRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): RenderAcceptRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseRenderAcceptRequest();
@@ -3338,12 +3338,12 @@ export const RenderAcceptRequest: MessageFns<RenderAcceptRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -3362,7 +3362,7 @@ function createBaseRenderAcceptResponse(): RenderAcceptResponse {
 }
 
 export const RenderAcceptResponse: MessageFns<RenderAcceptResponse> = {
-  encode(message: RenderAcceptResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: RenderAcceptResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     for (const v of message.dests) {
       writer.uint32(10).string(v!);
     }
@@ -3371,11 +3371,11 @@ export const RenderAcceptResponse: MessageFns<RenderAcceptResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): RenderAcceptResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseRenderAcceptResponse();
@@ -3389,12 +3389,12 @@ export const RenderAcceptResponse: MessageFns<RenderAcceptResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -3413,7 +3413,7 @@ function createBaseRenderRetryRequest(): RenderRetryRequest {
 }
 
 export const RenderRetryRequest: MessageFns<RenderRetryRequest> = {
-  encode(message: RenderRetryRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: RenderRetryRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.dest !== "") {
       writer.uint32(10).string(message.dest);
     }
@@ -3422,11 +3422,11 @@ export const RenderRetryRequest: MessageFns<RenderRetryRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): RenderRetryRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseRenderRetryRequest();
@@ -3440,12 +3440,12 @@ export const RenderRetryRequest: MessageFns<RenderRetryRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -3464,7 +3464,7 @@ function createBaseRenderRetryResponse(): RenderRetryResponse {
 }
 
 export const RenderRetryResponse: MessageFns<RenderRetryResponse> = {
-  encode(message: RenderRetryResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: RenderRetryResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     for (const v of message.dests) {
       writer.uint32(10).string(v!);
     }
@@ -3473,11 +3473,11 @@ export const RenderRetryResponse: MessageFns<RenderRetryResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): RenderRetryResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseRenderRetryResponse();
@@ -3491,12 +3491,12 @@ export const RenderRetryResponse: MessageFns<RenderRetryResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -3515,17 +3515,17 @@ function createBaseRenderStatusRequest(): RenderStatusRequest {
 }
 
 export const RenderStatusRequest: MessageFns<RenderStatusRequest> = {
-  encode(_: RenderStatusRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(_: RenderStatusRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     return writer;
   },
 
   decode(input: BinaryReader | Uint8Array, length?: number): RenderStatusRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseRenderStatusRequest();
@@ -3533,12 +3533,12 @@ export const RenderStatusRequest: MessageFns<RenderStatusRequest> = {
         const tag = reader.uint32();
         switch (tag >>> 3) {
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -3580,7 +3580,7 @@ function createBaseRenderStatusResponse(): RenderStatusResponse {
 }
 
 export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
-  encode(message: RenderStatusResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: RenderStatusResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     for (const v of message.resources) {
       ResourceStatus.encode(v!, writer.uint32(10).fork()).join();
     }
@@ -3655,11 +3655,11 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): RenderStatusResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseRenderStatusResponse();
@@ -3805,12 +3805,12 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -3851,7 +3851,7 @@ function createBaseDeclaredResource(): DeclaredResource {
 }
 
 export const DeclaredResource: MessageFns<DeclaredResource> = {
-  encode(message: DeclaredResource, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: DeclaredResource, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.dest !== "") {
       writer.uint32(10).string(message.dest);
     }
@@ -3866,11 +3866,11 @@ export const DeclaredResource: MessageFns<DeclaredResource> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): DeclaredResource {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseDeclaredResource();
@@ -3896,12 +3896,12 @@ export const DeclaredResource: MessageFns<DeclaredResource> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -3935,7 +3935,7 @@ function createBaseHookStatus(): HookStatus {
 }
 
 export const HookStatus: MessageFns<HookStatus> = {
-  encode(message: HookStatus, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: HookStatus, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.name !== "") {
       writer.uint32(10).string(message.name);
     }
@@ -3977,11 +3977,11 @@ export const HookStatus: MessageFns<HookStatus> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): HookStatus {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseHookStatus();
@@ -4061,12 +4061,12 @@ export const HookStatus: MessageFns<HookStatus> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -4100,7 +4100,7 @@ function createBaseRegistrationStatus(): RegistrationStatus {
 }
 
 export const RegistrationStatus: MessageFns<RegistrationStatus> = {
-  encode(message: RegistrationStatus, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: RegistrationStatus, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.key !== "") {
       writer.uint32(10).string(message.key);
     }
@@ -4115,11 +4115,11 @@ export const RegistrationStatus: MessageFns<RegistrationStatus> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): RegistrationStatus {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseRegistrationStatus();
@@ -4145,12 +4145,12 @@ export const RegistrationStatus: MessageFns<RegistrationStatus> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -4171,7 +4171,7 @@ function createBaseRenderHistogram(): RenderHistogram {
 }
 
 export const RenderHistogram: MessageFns<RenderHistogram> = {
-  encode(message: RenderHistogram, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: RenderHistogram, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.name !== "") {
       writer.uint32(10).string(message.name);
     }
@@ -4193,11 +4193,11 @@ export const RenderHistogram: MessageFns<RenderHistogram> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): RenderHistogram {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseRenderHistogram();
@@ -4253,12 +4253,12 @@ export const RenderHistogram: MessageFns<RenderHistogram> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -4306,7 +4306,7 @@ function createBaseResourceStatus(): ResourceStatus {
 }
 
 export const ResourceStatus: MessageFns<ResourceStatus> = {
-  encode(message: ResourceStatus, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: ResourceStatus, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.name !== "") {
       writer.uint32(10).string(message.name);
     }
@@ -4387,11 +4387,11 @@ export const ResourceStatus: MessageFns<ResourceStatus> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): ResourceStatus {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseResourceStatus();
@@ -4549,12 +4549,12 @@ export const ResourceStatus: MessageFns<ResourceStatus> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -4611,7 +4611,7 @@ function createBaseRunningCommand(): RunningCommand {
 }
 
 export const RunningCommand: MessageFns<RunningCommand> = {
-  encode(message: RunningCommand, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: RunningCommand, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.kind !== 0) {
       writer.uint32(8).int32(message.kind);
     }
@@ -4623,11 +4623,11 @@ export const RunningCommand: MessageFns<RunningCommand> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): RunningCommand {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseRunningCommand();
@@ -4647,12 +4647,12 @@ export const RunningCommand: MessageFns<RunningCommand> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -4672,7 +4672,7 @@ function createBaseServiceStatus(): ServiceStatus {
 }
 
 export const ServiceStatus: MessageFns<ServiceStatus> = {
-  encode(message: ServiceStatus, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: ServiceStatus, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.name !== "") {
       writer.uint32(10).string(message.name);
     }
@@ -4702,11 +4702,11 @@ export const ServiceStatus: MessageFns<ServiceStatus> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): ServiceStatus {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseServiceStatus();
@@ -4762,12 +4762,12 @@ export const ServiceStatus: MessageFns<ServiceStatus> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -4795,7 +4795,7 @@ function createBaseServiceStep(): ServiceStep {
 }
 
 export const ServiceStep: MessageFns<ServiceStep> = {
-  encode(message: ServiceStep, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: ServiceStep, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.ok !== false) {
       writer.uint32(16).bool(message.ok);
     }
@@ -4813,11 +4813,11 @@ export const ServiceStep: MessageFns<ServiceStep> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): ServiceStep {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseServiceStep();
@@ -4849,12 +4849,12 @@ export const ServiceStep: MessageFns<ServiceStep> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -4876,7 +4876,7 @@ function createBaseLineCounts(): LineCounts {
 }
 
 export const LineCounts: MessageFns<LineCounts> = {
-  encode(message: LineCounts, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: LineCounts, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.added !== 0) {
       writer.uint32(8).int64(message.added);
     }
@@ -4891,11 +4891,11 @@ export const LineCounts: MessageFns<LineCounts> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): LineCounts {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseLineCounts();
@@ -4921,12 +4921,12 @@ export const LineCounts: MessageFns<LineCounts> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -4947,7 +4947,7 @@ function createBaseCommandStatus(): CommandStatus {
 }
 
 export const CommandStatus: MessageFns<CommandStatus> = {
-  encode(message: CommandStatus, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: CommandStatus, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.at !== 0) {
       writer.uint32(8).int64(message.at);
     }
@@ -4977,11 +4977,11 @@ export const CommandStatus: MessageFns<CommandStatus> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): CommandStatus {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseCommandStatus();
@@ -5037,12 +5037,12 @@ export const CommandStatus: MessageFns<CommandStatus> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -5068,7 +5068,7 @@ function createBaseRenderWaitRequest(): RenderWaitRequest {
 }
 
 export const RenderWaitRequest: MessageFns<RenderWaitRequest> = {
-  encode(message: RenderWaitRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: RenderWaitRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.revision !== 0) {
       writer.uint32(8).int64(message.revision);
     }
@@ -5092,11 +5092,11 @@ export const RenderWaitRequest: MessageFns<RenderWaitRequest> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): RenderWaitRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseRenderWaitRequest();
@@ -5140,12 +5140,12 @@ export const RenderWaitRequest: MessageFns<RenderWaitRequest> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -5179,7 +5179,7 @@ function createBaseRenderWaitResponse(): RenderWaitResponse {
 }
 
 export const RenderWaitResponse: MessageFns<RenderWaitResponse> = {
-  encode(message: RenderWaitResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: RenderWaitResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     for (const v of message.files) {
       RenderedFile.encode(v!, writer.uint32(10).fork()).join();
     }
@@ -5212,11 +5212,11 @@ export const RenderWaitResponse: MessageFns<RenderWaitResponse> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): RenderWaitResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseRenderWaitResponse();
@@ -5278,12 +5278,12 @@ export const RenderWaitResponse: MessageFns<RenderWaitResponse> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -5310,7 +5310,7 @@ function createBaseRenderProblem(): RenderProblem {
 }
 
 export const RenderProblem: MessageFns<RenderProblem> = {
-  encode(message: RenderProblem, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: RenderProblem, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.dest !== "") {
       writer.uint32(10).string(message.dest);
     }
@@ -5325,11 +5325,11 @@ export const RenderProblem: MessageFns<RenderProblem> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): RenderProblem {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseRenderProblem();
@@ -5355,12 +5355,12 @@ export const RenderProblem: MessageFns<RenderProblem> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -5383,7 +5383,7 @@ function createBaseRenderedFile(): RenderedFile {
 }
 
 export const RenderedFile: MessageFns<RenderedFile> = {
-  encode(message: RenderedFile, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: RenderedFile, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.dest !== "") {
       writer.uint32(10).string(message.dest);
     }
@@ -5398,11 +5398,11 @@ export const RenderedFile: MessageFns<RenderedFile> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): RenderedFile {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseRenderedFile();
@@ -5428,12 +5428,12 @@ export const RenderedFile: MessageFns<RenderedFile> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 

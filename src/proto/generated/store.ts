@@ -5,7 +5,7 @@
 // source: store.proto
 
 /* eslint-disable */
-import { BinaryReader, BinaryWriter, EMPTY, wrongWireType } from "../wire.js";
+import { BinaryReader, type BinaryWriter, EMPTY, takeWriter, wrongWireType } from "../wire.js";
 
 export const protobufPackage = "storepb";
 
@@ -105,7 +105,7 @@ function createBaseStoredEvent(): StoredEvent {
 }
 
 export const StoredEvent: MessageFns<StoredEvent> = {
-  encode(message: StoredEvent, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: StoredEvent, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.kind !== 0) {
       writer.uint32(8).int32(message.kind);
     }
@@ -129,11 +129,11 @@ export const StoredEvent: MessageFns<StoredEvent> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): StoredEvent {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseStoredEvent();
@@ -177,12 +177,12 @@ export const StoredEvent: MessageFns<StoredEvent> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -206,7 +206,7 @@ function createBaseStoredAuthor(): StoredAuthor {
 }
 
 export const StoredAuthor: MessageFns<StoredAuthor> = {
-  encode(message: StoredAuthor, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: StoredAuthor, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.user !== "") {
       writer.uint32(10).string(message.user);
     }
@@ -224,11 +224,11 @@ export const StoredAuthor: MessageFns<StoredAuthor> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): StoredAuthor {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseStoredAuthor();
@@ -260,12 +260,12 @@ export const StoredAuthor: MessageFns<StoredAuthor> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -295,7 +295,7 @@ function createBaseV2Record(): V2Record {
 }
 
 export const V2Record: MessageFns<V2Record> = {
-  encode(message: V2Record, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: V2Record, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.action !== "") {
       writer.uint32(10).string(message.action);
     }
@@ -322,11 +322,11 @@ export const V2Record: MessageFns<V2Record> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): V2Record {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseV2Record();
@@ -376,12 +376,12 @@ export const V2Record: MessageFns<V2Record> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -406,7 +406,7 @@ function createBaseStoredDirectory(): StoredDirectory {
 }
 
 export const StoredDirectory: MessageFns<StoredDirectory> = {
-  encode(message: StoredDirectory, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: StoredDirectory, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.created !== 0) {
       writer.uint32(8).uint64(message.created);
     }
@@ -418,11 +418,11 @@ export const StoredDirectory: MessageFns<StoredDirectory> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): StoredDirectory {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseStoredDirectory();
@@ -442,12 +442,12 @@ export const StoredDirectory: MessageFns<StoredDirectory> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -467,7 +467,7 @@ function createBaseStoredLease(): StoredLease {
 }
 
 export const StoredLease: MessageFns<StoredLease> = {
-  encode(message: StoredLease, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: StoredLease, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.id !== 0n) {
       writer.uint32(8).int64(message.id);
     }
@@ -485,11 +485,11 @@ export const StoredLease: MessageFns<StoredLease> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): StoredLease {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseStoredLease();
@@ -521,12 +521,12 @@ export const StoredLease: MessageFns<StoredLease> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -548,7 +548,7 @@ function createBaseStoredMember(): StoredMember {
 }
 
 export const StoredMember: MessageFns<StoredMember> = {
-  encode(message: StoredMember, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: StoredMember, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.id !== 0n) {
       writer.uint32(8).uint64(message.id);
     }
@@ -569,11 +569,11 @@ export const StoredMember: MessageFns<StoredMember> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): StoredMember {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseStoredMember();
@@ -611,12 +611,12 @@ export const StoredMember: MessageFns<StoredMember> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 

@@ -5,7 +5,7 @@
 // source: wal.proto
 
 /* eslint-disable */
-import { BinaryReader, BinaryWriter, EMPTY, wrongWireType } from "../wire.js";
+import { BinaryReader, type BinaryWriter, EMPTY, takeWriter, wrongWireType } from "../wire.js";
 
 export const protobufPackage = "walpb";
 
@@ -33,7 +33,7 @@ function createBaseRecord(): Record {
 }
 
 export const Record: MessageFns<Record> = {
-  encode(message: Record, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: Record, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.type !== 0) {
       writer.uint32(8).int64(message.type);
     }
@@ -48,11 +48,11 @@ export const Record: MessageFns<Record> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): Record {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseRecord();
@@ -78,12 +78,12 @@ export const Record: MessageFns<Record> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 
@@ -104,7 +104,7 @@ function createBaseMetadata(): Metadata {
 }
 
 export const Metadata: MessageFns<Metadata> = {
-  encode(message: Metadata, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: Metadata, writer: BinaryWriter = takeWriter()): BinaryWriter {
     if (message.nodeId !== 0n) {
       writer.uint32(8).uint64(message.nodeId);
     }
@@ -119,11 +119,11 @@ export const Metadata: MessageFns<Metadata> = {
 
   decode(input: BinaryReader | Uint8Array, length?: number): Metadata {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = reader.depth;
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
       throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
-    reader.depth = previousRecursionDepth + 1;
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseMetadata();
@@ -149,12 +149,12 @@ export const Metadata: MessageFns<Metadata> = {
             continue;
           }
         }
-        reader.skip(tag);
+        reader.skip(tag & 7, tag >>> 3);
       }
       reader.endAt(end);
       return message;
     } finally {
-      reader.depth = previousRecursionDepth;
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
     }
   },
 

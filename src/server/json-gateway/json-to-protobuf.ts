@@ -1,6 +1,6 @@
 import { findJsonSyntaxError, goQuote, jsonKind } from '../../lib/text/index.js';
 import { ENUMS, type FieldDescriptor, MESSAGES } from '../../proto/generated/descriptors.js';
-import { BinaryWriter, WireType } from '../../proto/index.js';
+import { type BinaryWriter, takeWriter, WireType } from '../../proto/index.js';
 import { invalidJson, type Json, JsonNumber } from './json-reader.js';
 
 /** Types whose values are numbers in JSON, or strings with a number, with the range of the integers. */
@@ -18,7 +18,7 @@ const MAX_DIGITS = 20;
  * `rangeEnd`, numbers as strings, and both alphabets of base64. Fails with invalid_argument and Go's messages.
  */
 export function jsonToProtobuf(messageType: string, json: Json): Buffer {
-  const writer = new BinaryWriter();
+  const writer = takeWriter();
   writeFields(writer, messageType, json);
   return writer.finish();
 }

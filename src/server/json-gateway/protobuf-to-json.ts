@@ -43,7 +43,7 @@ function* messageChunks(messageType: string, reader: BinaryReader, end: number):
     const wireType = tag & 7;
     const field = fields?.get(tag >>> 3);
     if (field === undefined) {
-      reader.skip(tag);
+      reader.skip(tag & 7, tag >>> 3);
       continue;
     }
     if (field === previous) {

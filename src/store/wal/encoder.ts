@@ -1,6 +1,6 @@
 import { crc32c } from '../../lib/index.js';
 import { ConfState, type Entry, type HardState, type SnapshotMetadata } from '../../proto/generated/raft.js';
-import { BinaryWriter, varintBytes, WireType, writeVarint, writeVarint64 } from '../../proto/index.js';
+import { takeWriter, varintBytes, WireType, writeVarint } from '../../proto/index.js';
 import { frameBytes, LENGTH_BYTES, padBytes, writeLength } from './frame.js';
 import { RecordType } from './record.js';
 
@@ -15,8 +15,8 @@ const CRC_FIELD_BYTES = 6;
 
 /**
  * Collects frames in a buffer that is reused for every batch, and maintains the chain's rolling CRC. Like etcd it
- * writes fields with zero values too. Encoding is done by hand: the generated codec creates a BigInt for each number
- * and copies each entry three times.
+ * writes fields with zero values too. Entries are encoded by hand, because the generated codec would copy each one
+ * three times.
  */
 export class Encoder {
   #buffer = Buffer.allocUnsafe(INITIAL_BUFFER_BYTES);
@@ -78,24 +78,17 @@ export class Encoder {
   }
 
   addHardState(state: HardState): void {
-    const data = Buffer.allocUnsafe(FRAME_OVERHEAD);
-    data[0] = 0x08;
-    let end = writeVarint(data, 1, state.term);
-    data[end++] = 0x10;
-    end = writeVarint64(data, end, state.vote);
-    data[end++] = 0x18;
-    end = writeVarint(data, end, state.commit);
-    this.#addBytes(RecordType.hardState, data.subarray(0, end));
+    const writer = takeWriter();
+    writer.tag(1, WireType.Varint).uint64(state.term);
+    writer.tag(2, WireType.Varint).uint64(state.vote);
+    writer.tag(3, WireType.Varint).uint64(state.commit);
+    this.#addBytes(RecordType.hardState, writer.finish());
   }
 
   /** walpb.Snapshot has index 1, term 2, conf_state 3, a different order from raftpb's. */
   addSnapshot(snapshot: SnapshotMetadata): void {
     const { index, term, confState } = snapshot;
-    const writer = new BinaryWriter()
-      .tag(1, WireType.Varint)
-      .uint64(index)
-      .tag(2, WireType.Varint)
-      .uint64(term);
+    const writer = takeWriter().tag(1, WireType.Varint).uint64(index).tag(2, WireType.Varint).uint64(term);
     if (confState !== undefined)
       ConfState.encode(confState, writer.tag(3, WireType.LengthDelimited).fork()).join();
     this.#addBytes(RecordType.snapshot, writer.finish());

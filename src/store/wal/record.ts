@@ -25,7 +25,7 @@ export function readSnapshot(data: Buffer): SnapshotMetadata {
     if (tag === 0x08) snapshot.index = reader.uint64Number();
     else if (tag === 0x10) snapshot.term = reader.uint64Number();
     else if (tag === 0x1a) snapshot.confState = ConfState.decode(reader, reader.uint32());
-    else reader.skip(tag);
+    else reader.skip(tag & 7, tag >>> 3);
   }
   return snapshot;
 }

@@ -2,7 +2,7 @@ import * as reference from '@bufbuild/protobuf/wire';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { PutRequest, TxnRequest } from '../../../src/proto/generated/etcd_rpc.js';
-import { BinaryReader, BinaryWriter } from '../../../src/proto/wire.js';
+import { BinaryReader, BinaryWriter, takeWriter } from '../../../src/proto/wire.js';
 import { anyText } from '../../support/any-text.js';
 
 const signed = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n });
@@ -74,8 +74,7 @@ function outcomes(reader: Reader, steps: readonly (Type | number)[]): unknown[] 
   try {
     for (const step of steps) {
       if (reader instanceof reference.BinaryReader && WITH_UINT32.has(step)) refuseLonger(reader);
-      // Ours gets the whole tag.
-      if (typeof step === 'number') reader.skip(reader instanceof BinaryReader ? 8 | step : step);
+      if (typeof step === 'number') reader.skip(step, 1);
       else found.push(step === 'bytes' ? Buffer.from(reader.bytes()) : reader[step]());
       found.push(reader.pos);
     }
@@ -85,10 +84,10 @@ function outcomes(reader: Reader, steps: readonly (Type | number)[]): unknown[] 
   return found;
 }
 
-it('writes the same bytes as the package for which the generated code was made', () => {
+it('writes the same bytes as the package that it extends', () => {
   fc.assert(
     fc.property(fields, (message) => {
-      const bytes = written(new BinaryWriter(), message);
+      const bytes = written(takeWriter(), message);
       expect(bytes).toEqual(written(new reference.BinaryWriter(), message));
     }),
   );
@@ -119,12 +118,14 @@ it('skips varints and groups', () => {
     .tag(1, 4)
     .finish();
   const reader = new BinaryReader(Buffer.concat([Buffer.alloc(1, 7), group]));
-  reader.skip(8);
+  reader.skip(0, 1);
   expect(reader.pos).toBe(1);
-  reader.skip(11);
+  reader.skip(3, 1);
   expect(reader.pos).toBe(group.length + 1);
-  expect(() => new BinaryReader(Buffer.alloc(11, 0xff)).skip(8)).toThrow('invalid varint');
-  expect(() => new BinaryReader(Buffer.alloc(200, 0x0b)).skip(11)).toThrow('recursion');
+  expect(() => new BinaryReader(Buffer.alloc(11, 0xff)).skip(0, 1)).toThrow('invalid varint');
+  const inGroup = Buffer.from([0x08, ...Buffer.alloc(10, 0xff), 0, 0x0c]);
+  expect(() => new BinaryReader(inGroup).skip(3, 1)).toThrow('invalid varint');
+  expect(() => new BinaryReader(Buffer.alloc(200, 0x0b)).skip(3, 1)).toThrow('recursion');
 });
 
 it('reads numbers that are too large as the nearest safe integer', () => {
@@ -138,6 +139,12 @@ it('reads numbers that are too large as the nearest safe integer', () => {
   expect(read(-(2n ** 63n))).toEqual([least, most]);
   expect(read(-5n)).toEqual([-5, most]);
   expect(read(2n ** 40n + 7n)).toEqual([2 ** 40 + 7, 2 ** 40 + 7]);
+});
+
+it('writes the whole part of a number, and the lower 64 bits of a bigint', () => {
+  const again = (value: number | bigint) => new BinaryReader(takeWriter().uint64(value).finish()).int64();
+  expect([1.9, 2 ** 32 - 0.5, 2 ** 40 + 0.5, -1.5].map(again)).toEqual([1n, 2n ** 32n - 1n, 2n ** 40n, -1n]);
+  expect([-1n, 2n ** 64n - 1n, 2n ** 64n + 3n].map(again)).toEqual([-1n, -1n, 3n]);
 });
 
 it('copies bytes unless the reader may share them', () => {
@@ -166,7 +173,7 @@ it('refuses tags and lengths that are longer than 32 bits, instead of reading th
   const tag = Buffer.concat([length(2n ** 32n + 0x0an), Buffer.from([1, 97])]);
   expect(() => PutRequest.decode(tag)).toThrow('more than 32 bits');
   const reader = new BinaryReader(Buffer.concat([length(2n ** 32n), Buffer.alloc(8)]));
-  expect(() => reader.skip(0x0a)).toThrow('more than 32 bits');
+  expect(() => reader.skip(2, 1)).toThrow('more than 32 bits');
 });
 
 it.each(['uint32', 'int32', 'bool', 'int64', 'uint64', 'string', 'bytes'] as const)(
@@ -191,9 +198,23 @@ it('refuses messages that are nested too deeply', () => {
 });
 
 it('a writer that was abandoned does not disturb the next ones', () => {
-  const abandoned = new BinaryWriter().uint32(1);
-  const other = new BinaryWriter().uint32(2);
+  const abandoned = takeWriter().uint32(1);
+  const other = takeWriter().uint32(2);
   abandoned.uint32(3);
   expect(other.uint32(4).finish()).toEqual(Buffer.from([2, 4]));
   expect(abandoned.finish()).toEqual(Buffer.from([1, 3]));
+});
+
+it.each([10, 1_000])('a message of %i bytes stays as it is when its writer is reused', (length) => {
+  const writer = takeWriter();
+  const first = writer.raw(Buffer.alloc(length, 1)).finish();
+  expect(takeWriter()).toBe(writer);
+  expect(writer.raw(Buffer.alloc(length, 2)).finish()).toEqual(Buffer.alloc(length, 2));
+  expect(first).toEqual(Buffer.alloc(length, 1));
+});
+
+it("a writer isn't kept after a long message", () => {
+  const writer = takeWriter();
+  writer.raw(Buffer.alloc(3 * 1024 * 1024)).finish();
+  expect(takeWriter()).not.toBe(writer);
 });

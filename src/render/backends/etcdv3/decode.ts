@@ -28,7 +28,7 @@ export function decodePage(bytes: Buffer): PairsPage {
     else if (tag === MORE) more = reader.bool();
     else {
       if (tag === KV) starts.push(reader.pos);
-      reader.skip(tag);
+      reader.skip(tag & 7, tag >>> 3);
     }
   }
   const decodeAt = <Result>(
@@ -59,7 +59,7 @@ function decodePair(reader: BinaryReader, length: number): Pair {
     else if (tag === VALUE) value = readText(reader);
     else if (tag === MOD_REVISION) modRevision = reader.int64Number();
     else if (tag === LEASE) lease = reader.int64();
-    else reader.skip(tag);
+    else reader.skip(tag & 7, tag >>> 3);
   }
   return withLease({ key, value, modRevision }, lease);
 }

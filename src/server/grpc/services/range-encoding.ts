@@ -2,7 +2,7 @@ import { runInSlices, type Sliced } from '../../../lib/index.js';
 import type { Clock } from '../../../lib/io/index.js';
 import { KeyValue } from '../../../proto/generated/etcd_kv.js';
 import { RangeResponse } from '../../../proto/generated/etcd_rpc.js';
-import { BinaryWriter, EMPTY, WireType } from '../../../proto/index.js';
+import { EMPTY, takeWriter, WireType } from '../../../proto/index.js';
 import { EncodedMessage } from '../call.js';
 
 /** The field numbers of RangeResponse.kvs and KeyValue.value. */
@@ -37,20 +37,23 @@ function* encodeInParts(response: RangeResponse): Sliced<EncodedMessage> {
   let writer = RangeResponse.encode({ ...response, kvs: [] });
   let pairs = 0;
   for (const kv of response.kvs) {
-    writer.tag(KVS_FIELD, WireType.LengthDelimited).fork();
+    writer.tag(KVS_FIELD, WireType.LengthDelimited);
     if (hasLargeValue(kv)) {
       const { value } = kv;
-      KeyValue.encode({ ...kv, value: EMPTY }, writer);
-      writer.tag(VALUE_FIELD, WireType.LengthDelimited).uint32(value.length).join(value.length);
+      const head = KeyValue.encode({ ...kv, value: EMPTY })
+        .tag(VALUE_FIELD, WireType.LengthDelimited)
+        .uint32(value.length)
+        .finish();
+      writer.uint32(head.length + value.length).raw(head);
       parts.push(writer.finish(), value);
-      writer = new BinaryWriter();
+      writer = takeWriter();
     } else {
-      KeyValue.encode(kv, writer).join();
+      KeyValue.encode(kv, writer.fork()).join();
     }
     if (++pairs % SLICE_PAIRS === 0) {
       parts.push(writer.finish());
       yield;
-      writer = new BinaryWriter();
+      writer = takeWriter();
     }
   }
   parts.push(writer.finish());

@@ -1,6 +1,6 @@
 import { Event, Event_EventType as EventType } from '../../../../proto/generated/etcd_kv.js';
 import { WatchResponse } from '../../../../proto/generated/etcd_rpc.js';
-import { BinaryWriter, EMPTY, WireType } from '../../../../proto/index.js';
+import { EMPTY, takeWriter, WireType } from '../../../../proto/index.js';
 import { type StoreEvent, toRpcKeyValue, type WatchBatch } from '../../../../store/mvcc/index.js';
 
 /*
@@ -29,7 +29,7 @@ function encodeEvent(event: StoreEvent, withPrevious: boolean): Buffer {
   const type = event.type === 'put' ? EventType.PUT : EventType.DELETE;
   const previous = withPrevious ? event.previous() : undefined;
   const prevKv = previous && toRpcKeyValue(previous);
-  const writer = new BinaryWriter().tag(EVENTS_FIELD, WireType.LengthDelimited).fork();
+  const writer = takeWriter().tag(EVENTS_FIELD, WireType.LengthDelimited).fork();
   return Event.encode({ type, kv: toRpcKeyValue(event.kv), prevKv }, writer)
     .join()
     .finish();
