@@ -259,7 +259,7 @@ function mistakeIn(literal: string, { name }: TemplateFunction, index: number): 
     return 'executeTemplate runs what a Go template defines: for another file write {{> name}}, or include "name.hbs"';
   if (index === 0 && keyArgument(name) !== undefined) return bracesInKey(literal);
   if (!TAKES_SEPARATORS.test(name) || !/(?<!\\)\\[nt]/.test(literal)) return undefined;
-  return String.raw`quotes have no escapes, so \n and \t would stay as they are: write @nl or @tab, as in {{{join list @nl}}}; for the two characters write (replace … @nl "\n" -1)`;
+  return 'quotes have no escapes, so \\n and \\t would stay as they are: write @nl or @tab, as in {{{join list @nl}}}; for the two characters write (replace … @nl "\\n" -1)';
 }
 
 /** Returns the advice for a name that only an enclosing block has, or ''. */
