@@ -42,10 +42,11 @@ afterAll(async () => {
 // Renders 20,000 files.
 test(`${HOSTS} hosts with ${FILES} files each: status reports add less than 5 % to the puts that cause them`, async () => {
   const clock = new VirtualClock();
-  let [writes, inFlight] = [0, 0];
+  let writes = 0;
+  const inFlight = new Set<Promise<unknown>>();
   const request = async <Result>(response: Promise<Result>): Promise<Result> => {
-    inFlight++;
-    return response.finally(() => inFlight--);
+    inFlight.add(response);
+    return response.finally(() => inFlight.delete(response));
   };
   const api = clientApi(client);
   const counted: FleetApi = {
@@ -64,7 +65,10 @@ test(`${HOSTS} hosts with ${FILES} files each: status reports add less than 5 % 
   const advanceClock = async (ms: number): Promise<void> => {
     for (let remainingMs = ms; remainingMs > 0; remainingMs -= STEP_MS) {
       await clock.advance(Math.min(remainingMs, STEP_MS));
-      while (inFlight > 0) await clock.advance(0);
+      while (inFlight.size > 0) {
+        await Promise.allSettled(inFlight);
+        await clock.advance(0);
+      }
     }
   };
 

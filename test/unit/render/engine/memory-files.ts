@@ -26,6 +26,8 @@ export class MemoryFiles implements RenderFiles {
   #names = new Map<string, Inode>();
   /** Names as of the last sync of their directory. */
   readonly #durable = new Map<string, Inode>();
+  /** The names that have changed since, by directory. */
+  readonly #unsynced = new Map<string, Set<string>>();
   /** Links to files. */
   readonly links = new Map<string, string>();
   /** As after a restart in a container: the same number each time. */
@@ -158,7 +160,7 @@ export class MemoryFiles implements RenderFiles {
       number: ++inodes,
       acl: like === undefined ? undefined : this.#names.get(like)?.acl,
     };
-    this.#names.set(path, inode);
+    this.#bind(path, inode);
     try {
       await this.step('write half', path);
       inode.content = content.subarray(0, content.length >> 1);
@@ -167,7 +169,7 @@ export class MemoryFiles implements RenderFiles {
       await this.step('sync', path);
     } catch (error) {
       // As the contract of `create` is: what failed leaves nothing.
-      this.#names.delete(path);
+      this.#bind(path, undefined);
       throw error;
     }
   }
@@ -186,20 +188,27 @@ export class MemoryFiles implements RenderFiles {
     await this.step('rename', to);
     const inode = this.#names.get(from);
     if (inode === undefined) throw systemError('ENOENT', from);
-    this.#names.delete(from);
-    this.#names.set(to, inode);
+    this.#bind(from, undefined);
+    this.#bind(to, inode);
     this.#saw(to);
   }
 
   async syncDirectory(directory: string): Promise<void> {
     await this.step('sync directory', directory);
-    for (const path of this.#durable.keys()) if (dirname(path) === directory) this.#durable.delete(path);
-    for (const [path, inode] of this.#names) if (dirname(path) === directory) this.#durable.set(path, inode);
+    for (const path of this.#unsynced.get(directory) ?? [])
+      setOrDelete(this.#durable, path, this.#names.get(path));
+    this.#unsynced.delete(directory);
+  }
+
+  #bind(path: string, inode: Inode | undefined): void {
+    setOrDelete(this.#names, path, inode);
+    const directory = dirname(path);
+    this.#unsynced.set(directory, (this.#unsynced.get(directory) ?? new Set<string>()).add(path));
   }
 
   async remove(path: string): Promise<void> {
     await this.step('remove', path);
-    this.#names.delete(path);
+    this.#bind(path, undefined);
   }
 
   async removeIfEmpty(directory: string): Promise<boolean> {
@@ -234,4 +243,9 @@ function textOf(content: Uint8Array | undefined): string | undefined {
 
 export function systemError(code: string, path: string): Error {
   return Object.assign(new Error(`${code}: ${path}`), { code, path });
+}
+
+function setOrDelete(names: Map<string, Inode>, path: string, inode: Inode | undefined): void {
+  if (inode === undefined) names.delete(path);
+  else names.set(path, inode);
 }

@@ -20,8 +20,6 @@ async function start(items: number, more: Partial<Resource>): Promise<Rig> {
   const keys = Array.from({ length: items }, (_, at) => [`/sites/s${at}/port`, '80']);
   const rig = new Rig({ source: sourceOf(Object.fromEntries(keys)) }).template('web', 'unused');
   rig.engine.compile = () => Promise.resolve(SITE);
-  // The sync of the simulated disk visits every file.
-  rig.files.syncDirectory = (directory) => rig.files.step('sync directory', directory);
   // A file that never appears keeps the renderer waiting for all files.
   rig.source.keys.set('/sites/s50/port', 'broken');
   const forEach = { glob: '/sites/s*', root: '/sites', subtrees: ['/sites'], prune: true };
