@@ -88,7 +88,7 @@ const BASE_MODULES = [
   /lib\/(?!crc32c)[\w-]+\.ts/,
   /lib\/(text|flags)\//,
   /lib\/io\/(blocking-writes|clock|disk|log)\.ts/,
-  /lib\/node\/(clock|dns|exec|fs-promises|journal|lazy|random|read-to-end|server-name|stdio)\.ts/,
+  /lib\/node\/(clock|dns|exec|fs-promises|journal|lazy|libc|random|read-to-end|server-name|stdio)\.ts/,
   /lib\/subprocess\/(context|environment|exit|process-group|substitute)\.ts/,
   /cli\/(exit-error|progress|version)\.ts/,
   /main\/own-environment\.ts/,

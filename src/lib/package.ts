@@ -2,7 +2,7 @@
  * Access to confetd's own files and code. They are in the directory of the npm package, or they are assets of the
  * executable (docs/decisions/0028), which has no directory.
  */
-import { existsSync, readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
+import { readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
 import sea from 'node:sea';
@@ -44,11 +44,10 @@ export function helperCommand(
   return [readlinkSync(running) === process.execPath ? process.execPath : running, `__${name}`];
 }
 
-/** The packages that synchronous code loads on first use. build.mjs makes a file of each, except for the addon. */
+/** The packages that synchronous code loads on first use. build.mjs makes a file of each. */
 interface LazyPackages {
   diff: typeof import('diff');
   'handlebars/dist/handlebars.js': typeof import('handlebars');
-  koffi: typeof import('koffi');
   re2js: typeof import('re2js');
   'sorted-btree': typeof import('sorted-btree');
   'toml-eslint-parser': typeof import('toml-eslint-parser');
@@ -59,25 +58,7 @@ interface LazyPackages {
 export function loadPackage<Name extends keyof LazyPackages>(name: Name): LazyPackages[Name] {
   // Tests run src/ as ES modules.
   if (!import.meta.filename.endsWith('.cjs')) return createRequire(import.meta.url)(name);
-  if (name !== 'koffi') return require(`./package-${name.split('/')[0]}.cjs`);
-  koffi ??= koffiAddon() ?? require(name);
-  return koffi as LazyPackages[Name];
-}
-
-const MAPS = '/proc/self/maps';
-let koffi: unknown;
-
-/**
- * koffi's scripts only find its addon, which takes them five times as long as loading it. Undefined unless this process
- * has glibc and the addon is where npm puts it.
- */
-function koffiAddon(): unknown {
-  const { arch } = process;
-  if (isExecutable() || !existsSync(MAPS) || !readFileSync(MAPS, 'latin1').includes('/libc.so.6\n'))
-    return undefined;
-  const path = `@koromix/koffi-linux-${arch}/linux_${arch}/koffi.node`;
-  const found = [`node_modules/${path}`, `../${path}`].map((one) => join(PACKAGE_ROOT, one)).find(existsSync);
-  return found && require(found);
+  return require(`./package-${name.split('/')[0]}.cjs`);
 }
 
 declare module 'node:sea' {

@@ -1,6 +1,6 @@
 import { type FileHandle, open, readFile } from 'node:fs/promises';
-import { getSystemErrorName } from 'node:util';
 import { ConfetdError, isAddonError, messageOf } from '../errors.js';
+import { errnoName, libc } from './libc.js';
 
 // flock(2)
 const LOCK_EX = 2;
@@ -20,9 +20,9 @@ export async function lockDirectory(directory: string): Promise<DirectoryLock> {
   try {
     // The directory itself, because a lock file could be removed while it is held.
     file = await open(directory, 'r');
-    const failure = await lock(file.fd);
     const locked = file;
-    if (failure === undefined) return { release: () => locked.close() };
+    if (libc.flock(file.fd, LOCK_EX | LOCK_NB) === 0) return { release: () => locked.close() };
+    const failure = errnoName();
     // Linux has one number for both names.
     if (failure !== 'EAGAIN' && failure !== 'EWOULDBLOCK') throw new Error(`flock: ${failure}`);
     throw new ConfetdError(
@@ -40,13 +40,6 @@ export async function lockDirectory(directory: string): Promise<DirectoryLock> {
       { cause: error },
     );
   }
-}
-
-/** Calls flock(2), which Node lacks. Returns the name of the error; undefined if the file is locked. */
-async function lock(fd: number): Promise<string | undefined> {
-  const { default: koffi } = await import('koffi');
-  const flock = koffi.load(null).func('int flock(int fd, int operation)');
-  return flock(fd, LOCK_EX | LOCK_NB) === 0 ? undefined : getSystemErrorName(-koffi.errno());
 }
 
 /** The kernel lists locks as `1: FLOCK  ADVISORY  WRITE PID MAJOR:MINOR:INODE 0 EOF`. */

@@ -1,8 +1,7 @@
 import { constants as files } from 'node:fs';
 import { constants } from 'node:os';
-import { getSystemErrorName } from 'node:util';
 import { systemError } from '../errors.js';
-import { loadPackage } from '../package.js';
+import { errnoName, libc } from './libc.js';
 
 // fcntl(2) and signal(2)
 const F_SETFD = 2;
@@ -39,12 +38,7 @@ function callExecvp(
   [program = '', ...args]: readonly string[],
   { argv0 = program, keptDescriptors = [] }: ExecOptions,
 ): Error {
-  const koffi = loadPackage('koffi');
-  const libc = koffi.load(null);
-  const fcntl = libc.func('int fcntl(int fd, int command, ...)');
-  const signal = libc.func('void *signal(int number, void *handler)');
-  const execvp = libc.func('int execvp(const char *program, const char **argv)');
-
+  const { fcntl, signal, execvp } = libc;
   // The program would inherit what Node.js has changed: its writes to a full pipe would fail, and a closed pipe
   // wouldn't end it.
   for (const descriptor of [...STANDARD_STREAMS, ...keptDescriptors]) {
@@ -53,5 +47,5 @@ function callExecvp(
   }
   for (const name of IGNORED_BY_NODE) signal(constants.signals[name], SIG_DFL);
   execvp(program, [argv0, ...args, null]);
-  return systemError(getSystemErrorName(-koffi.errno()), `can't run ${program}`);
+  return systemError(errnoName(), `can't run ${program}`);
 }

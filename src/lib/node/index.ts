@@ -1,9 +1,8 @@
 /**
- * The real implementations of the interfaces in ../io/, and the system calls that Node.js lacks, made through koffi.
+ * The real implementations of the interfaces in ../io/, and the system calls that Node.js lacks (libc.ts).
  *
  * Two rules of the threat model are enforced here: safe-path.ts keeps other accounts from redirecting a path, and
- * child-start.ts keeps child processes from inheriting descriptors. Files that load koffi when they are imported are
- * reached only through lazy.ts.
+ * child-start.ts keeps child processes from inheriting descriptors.
  */
 
 export { blockingDisk } from './blocking-disk.js';
@@ -11,6 +10,7 @@ export { BurstCache } from './burst-cache.js';
 export { lockByte, unlockByte } from './byte-lock.js';
 export { withChildStartLock } from './child-start.js';
 export { NodeClock } from './clock.js';
+export { openCloseOnExec } from './close-on-exec.js';
 export { lockDirectory } from './directory-lock.js';
 export { NodeDisk } from './disk.js';
 export { nodeDns } from './dns.js';
@@ -18,13 +18,12 @@ export { exec } from './exec.js';
 export { readdir, realpath, stat } from './fs-promises.js';
 export { type ClientTlsOptions, HttpTimeoutError, HttpTransport, httpClient } from './http.js';
 export {
-  importCloseOnExec,
   importHttp,
   importInitProcess,
   importSocketOwner,
   importTcpSockets,
-  importUnixDatagram,
 } from './lazy.js';
+export { checked, libc, prctl } from './libc.js';
 export { createLog, logConsoleErrors } from './log.js';
 export { logDestination } from './log-destination.js';
 export { NodeMemory } from './memory.js';
@@ -46,6 +45,7 @@ export { logToStderr, writeStderr, writeStdout } from './stdio.js';
 export { switchAccount } from './switch-account.js';
 export { makeTemporaryDirectory, openMemoryFile } from './temporary.js';
 export { jsonLog, textLog } from './text-log.js';
+export { sendDatagram } from './unix-datagram.js';
 export { untrustedDirectoryWarning, untrustedFileWarning } from './untrusted-directory.js';
 export {
   type Directory,

@@ -2,7 +2,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { subscribe } from 'node:diagnostics_channel';
 import { messageOf } from '../errors.js';
-import { loadPackage } from '../package.js';
+import { libc, loadLibc, siginfo } from './libc.js';
 import { raiseUnlessHandled } from './raise.js';
 import { logToStderr } from './stdio.js';
 
@@ -17,7 +17,6 @@ const WNOHANG = 1;
 const WEXITED = 4;
 const WNOWAIT = 0x1000000;
 const WNOTHREAD = 0x20000000;
-const SIGINFO_BYTES = 128;
 
 /** Gives signals their default action, which the kernel omits for process 1, and reaps orphans. Call it on the main thread. */
 export function actAsInit(): void {
@@ -35,17 +34,17 @@ export function actAsInit(): void {
  */
 function reapOrphans(): void {
   const ownChildren = new Set<number | undefined>();
-  let calls: WaitCalls | undefined;
 
   const reap = (): void => {
     try {
-      calls ??= loadWaitCalls();
+      loadLibc();
     } catch (error) {
       logToStderr(`confetd: can't reap orphaned processes: ${messageOf(error)}\n`, 'error');
       return;
     }
     // One of libuv's children hides those behind it, until its `exit` event.
-    for (let pid = calls.peek(); pid !== 0 && !ownChildren.has(pid); pid = calls.peek()) calls.reap(pid);
+    for (let pid = peekExited(); pid !== 0 && !ownChildren.has(pid); pid = peekExited())
+      libc.waitpid(pid, null, WNOHANG);
   };
 
   subscribe('child_process', (message) => {
@@ -64,25 +63,9 @@ function reapOrphans(): void {
   setTimeout(reap, FIRST_REAP_MS).unref();
 }
 
-interface WaitCalls {
-  /** Returns the PID of a child of this thread that has exited, or 0. The child remains a zombie. */
-  peek(): number;
-  reap(pid: number): void;
-}
-
-function loadWaitCalls(): WaitCalls {
-  const koffi = loadPackage('koffi');
-  const libc = koffi.load(null);
-  const waitid = libc.func('int waitid(int type, unsigned int id, int *info, int options)');
-  const waitpid = libc.func('int waitpid(int pid, int *status, int options)');
-  // In siginfo_t, si_pid follows three integers, and is aligned like a pointer.
-  const pidIndex = koffi.sizeof('void *') === 8 ? 4 : 3;
-  return {
-    peek() {
-      const info = new Int32Array(SIGINFO_BYTES / Int32Array.BYTES_PER_ELEMENT);
-      waitid(P_ALL, 0, info, WEXITED | WNOHANG | WNOWAIT | WNOTHREAD);
-      return info[pidIndex] ?? 0;
-    },
-    reap: (pid) => void waitpid(pid, null, WNOHANG),
-  };
+/** Returns the PID of a child of this thread that has exited, or 0. The child remains a zombie. */
+function peekExited(): number {
+  const info = siginfo.encode();
+  libc.waitid(P_ALL, 0, info, WEXITED | WNOHANG | WNOWAIT | WNOTHREAD);
+  return siginfo.decode(info).si_pid;
 }

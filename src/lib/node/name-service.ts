@@ -1,8 +1,8 @@
 import { constants } from 'node:os';
-import { getSystemErrorName, promisify } from 'node:util';
+import { getSystemErrorName } from 'node:util';
 import { Mutex } from '../concurrency.js';
 import { systemError } from '../errors.js';
-import { loadPackage } from '../package.js';
+import { type CFunction, group, type Lookup, libc, passwd, type Struct } from './libc.js';
 
 /** An account as the host's name service (NSS) knows it, which may ask LDAP or the like. */
 export interface Account {
@@ -18,74 +18,66 @@ export interface Account {
 const BUFFER_BYTES = [4 * 1024, 256 * 1024, 16 * 1024 * 1024];
 /** NGROUPS_MAX of Linux. */
 const MAX_GROUPS = 65_536;
-/** More than struct passwd and struct group need. Both begin with pointers to the name and the password, then the IDs. */
-const ENTRY_BYTES = 128;
 
-type Lookup = 'getpwuid' | 'getpwnam' | 'getgrgid' | 'getgrnam';
-
-/** The output of a lookup. The pointers in `entry` lead into `strings`, and `result` is null if nothing was found. */
-interface Buffers {
-  readonly entry: Buffer;
-  readonly strings: Buffer;
-  readonly result: BigUint64Array;
-}
+/**
+ * One lookup at a time, in the thread pool: a name service may take seconds, and one that hangs must not take all threads
+ * of the pool, which also syncs the WAL.
+ */
+const lookups = new Mutex();
 
 /** Undefined if no account has this ID. Rejects if the name service fails. Only for Linux. */
 export async function findAccount(uid: number): Promise<Account | undefined> {
-  const found = await findEntry('getpwuid', uid);
+  const found = await findEntry(libc.getpwuid_r, passwd, uid);
   if (found === undefined) return undefined;
-  const name = decodeName(found);
+  const { pw_name: name, pw_gid: gid, pw_dir: home } = found;
   const [groups, count] = [new Uint32Array(MAX_GROUPS), Int32Array.of(MAX_GROUPS)];
-  await callAsync(libc().getgrouplist, name, decodeId(found, 1), groups, count);
-  return {
-    name,
-    gid: decodeId(found, 1),
-    home: decodeHome(found),
-    groups: [...groups.subarray(0, count[0])],
-  };
+  await lookups.run(() => libc.getgrouplist.async(name, gid, groups, count));
+  return { name, gid, home, groups: [...groups.subarray(0, count[0])] };
 }
 
 /** The ID of a user; undefined if none has this name. Rejects if the name service fails. */
 export async function findUser(name: string): Promise<number | undefined> {
-  const found = await findEntry('getpwnam', name);
-  return found && decodeId(found, 0);
+  return (await findEntry(libc.getpwnam_r, passwd, name))?.pw_uid;
 }
 
 /** The ID of a group; undefined if none has this name. Rejects if the name service fails. */
 export async function findGroup(name: string): Promise<number | undefined> {
-  const found = await findEntry('getgrnam', name);
-  return found && decodeId(found, 0);
+  return (await findEntry(libc.getgrnam_r, group, name))?.gr_gid;
 }
 
 /** The name of a user; undefined if it can't be found. Blocks the thread, so it is only for error messages. */
 export function userName(uid: number): string | undefined {
-  return findNameSync('getpwuid', uid);
+  return findEntrySync(libc.getpwuid_r, passwd, uid)?.pw_name;
 }
 
 /** The name of a group; undefined if it can't be found. Blocks the thread, so it is only for error messages. */
 export function groupName(gid: number): string | undefined {
-  return findNameSync('getgrgid', gid);
+  return findEntrySync(libc.getgrgid_r, group, gid)?.gr_name;
 }
 
-async function findEntry(lookup: Lookup, key: number | string): Promise<Buffers | undefined> {
+async function findEntry<Key extends number | string, T>(
+  lookup: CFunction<Lookup<Key>>,
+  struct: Struct<T>,
+  key: Key,
+): Promise<T | undefined> {
   // libc would look up only the part before the NUL.
   if (typeof key === 'string' && key.includes('\0')) return undefined;
   let errno = 0;
   for (const bytes of BUFFER_BYTES) {
-    const buffers = allocate(bytes);
-    errno = await callAsync(libc()[lookup], key, buffers.entry, buffers.strings, bytes, buffers.result);
-    if (errno === 0) return buffers.result[0] === 0n ? undefined : buffers;
+    const { entry, strings, result } = allocate(struct, bytes);
+    errno = await lookups.run(() => lookup.async(key, entry, strings, bytes, result));
+    if (errno === 0) return result[0] === 0n ? undefined : struct.decode(entry);
     if (errno !== constants.errno.ERANGE) break;
   }
   throw systemError(getSystemErrorName(-errno), `the name service can't look up ${key}`);
 }
 
-function findNameSync(lookup: Lookup, id: number): string | undefined {
+function findEntrySync<T>(lookup: CFunction<Lookup<number>>, struct: Struct<T>, id: number): T | undefined {
   try {
     for (const bytes of BUFFER_BYTES) {
-      const buffers = allocate(bytes);
-      const errno: number = libc()[lookup](id, buffers.entry, buffers.strings, bytes, buffers.result);
-      if (errno !== constants.errno.ERANGE) return buffers.result[0] === 0n ? undefined : decodeName(buffers);
+      const { entry, strings, result } = allocate(struct, bytes);
+      const errno = lookup(id, entry, strings, bytes, result);
+      if (errno !== constants.errno.ERANGE) return result[0] === 0n ? undefined : struct.decode(entry);
     }
   } catch {
     // If libc can't be loaded, that must not replace the error that the caller is describing.
@@ -93,55 +85,11 @@ function findNameSync(lookup: Lookup, id: number): string | undefined {
   return undefined;
 }
 
-function allocate(stringBytes: number): Buffers {
-  return {
-    entry: Buffer.alloc(ENTRY_BYTES),
-    strings: Buffer.alloc(stringBytes),
-    result: BigUint64Array.of(0n),
-  };
-}
-
-function decodeName({ entry }: Buffers): string {
-  return libc().koffi.decode(entry, 'const char *');
-}
-
-/** In struct passwd of Linux, the two IDs are followed by pointers to the comment and the home directory. */
-function decodeHome({ entry }: Buffers): string {
-  const { koffi } = libc();
-  return koffi.decode(entry, 3 * koffi.sizeof('void *') + 8, 'const char *');
-}
-
-/** ID 0 is that of the user or group itself; ID 1 is a user's primary group. */
-function decodeId({ entry }: Buffers, index: 0 | 1): number {
-  const { koffi } = libc();
-  return koffi.decode(entry, 2 * koffi.sizeof('void *') + 4 * index, 'uint32_t');
-}
-
-/** One lookup at a time: a name service that hangs must not take all threads of the pool, which also syncs the WAL. */
-const lookups = new Mutex();
-
-/** Runs the function in the thread pool, because a name service may take seconds. */
-function callAsync(func: ReturnType<typeof load>[Lookup], ...args: unknown[]): Promise<number> {
-  return lookups.run(() => (promisify(func.async) as (...args: unknown[]) => Promise<number>)(...args));
-}
-
-let loaded: ReturnType<typeof load> | undefined;
-
-/** Loaded on first use, because most runs resolve no name. */
-function libc(): ReturnType<typeof load> {
-  loaded ??= load();
-  return loaded;
-}
-
-function load() {
-  const koffi = loadPackage('koffi');
-  const library = koffi.load(null);
-  return {
-    koffi,
-    getpwuid: library.func('int getpwuid_r(uint32_t, void *, void *, size_t, void *)'),
-    getpwnam: library.func('int getpwnam_r(const char *, void *, void *, size_t, void *)'),
-    getgrgid: library.func('int getgrgid_r(uint32_t, void *, void *, size_t, void *)'),
-    getgrnam: library.func('int getgrnam_r(const char *, void *, void *, size_t, void *)'),
-    getgrouplist: library.func('int getgrouplist(const char *, uint32_t, void *, void *)'),
-  };
+/**
+ * Memory for the output of a lookup. The pointers in `entry` lead into `strings`, so both are one allocation, which lives
+ * as long as either. They are valid only if `result` isn't null.
+ */
+function allocate<T>({ type }: Struct<T>, stringBytes: number) {
+  const entry = Buffer.alloc(type.size + stringBytes);
+  return { entry, strings: entry.subarray(type.size), result: BigUint64Array.of(0n) };
 }

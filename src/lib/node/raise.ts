@@ -1,4 +1,4 @@
-import { loadPackage } from '../package.js';
+import { libc } from './libc.js';
 
 /**
  * Sends this process a signal whose default action is to terminate it. The kernel never takes that action for process 1,
@@ -22,8 +22,7 @@ function isHandled(signal: NodeJS.Signals): boolean {
 function exitBecauseOf(signal: NodeJS.Signals): void {
   const exitCode = 128 + process.getBuiltinModule('node:os').constants.signals[signal];
   try {
-    const koffi = loadPackage('koffi');
-    koffi.load(null).func('void _exit(int status)')(exitCode);
+    libc._exit(exitCode);
   } finally {
     // koffi couldn't be loaded.
     process.exit(exitCode);

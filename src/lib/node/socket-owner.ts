@@ -1,17 +1,18 @@
 import { readFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
-import koffi from 'koffi';
 import { systemCode } from '../errors.js';
+import { checked, libc, sockaddrIn, sockaddrIn6, ucred } from './libc.js';
 import {
   AF_INET,
   AF_INET6,
-  checked,
   IPPROTO_TCP,
-  IS_LITTLE_ENDIAN,
+  inetDiagMsg,
+  inetDiagReq,
   NETLINK_SOCK_DIAG,
   netlink,
+  rtattr,
+  rtmsg,
   SOCK_DIAG_BY_FAMILY,
-  viewOf,
 } from './netlink.js';
 
 /** Where a connection comes from. `unknown` may be this host, so it must not be treated like `remote`. */
@@ -32,15 +33,12 @@ const OVERFLOW_UID = 65_534;
 
 const V4_MAPPED_PREFIX = Buffer.from('00000000000000000000ffff', 'hex');
 
-const libc = koffi.load(null);
-const getsockname = libc.func('int getsockname(int fd, void *address, void *bytes)');
-const getpeername = libc.func('int getpeername(int fd, void *address, void *bytes)');
-const getsockopt = libc.func('int getsockopt(int fd, int level, int name, void *value, void *bytes)');
+const { getpeername, getsockname, getsockopt } = libc;
 
-/** One end of a connection, in network byte order. An IPv4 address has 4 bytes, also if the socket is an IPv6 one. */
+/** One end of a connection. An IPv4 address has 4 bytes, also if the socket is an IPv6 one. */
 interface Endpoint {
-  readonly address: Buffer;
-  readonly port: Buffer;
+  readonly address: Uint8Array;
+  readonly port: number;
 }
 
 /**
@@ -76,26 +74,29 @@ function localOwner(uid: number): ConnectionOwner {
 
 function isUnixSocket(fd: number): boolean {
   const family = Uint16Array.of(0);
-  checked(getsockname(fd, family, Uint32Array.of(family.byteLength)));
+  checked(getsockname(fd, family, Uint32Array.of(family.byteLength)), "can't get an address");
   return family[0] === AF_UNIX;
 }
 
 /** The effective user ID with which the client of a Unix socket has connected. */
 function peerUid(fd: number): number {
-  // struct ucred
-  const credentials = Buffer.alloc(12);
-  checked(getsockopt(fd, SOL_SOCKET, SO_PEERCRED, credentials, Uint32Array.of(credentials.length)));
-  return viewOf(credentials).getUint32(4, IS_LITTLE_ENDIAN);
+  const credentials = ucred.encode();
+  checked(
+    getsockopt(fd, SOL_SOCKET, SO_PEERCRED, credentials, Uint32Array.of(credentials.length)),
+    "can't get the peer's credentials",
+  );
+  return ucred.decode(credentials).uid;
 }
 
 function endpoint(getName: typeof getsockname, fd: number): Endpoint {
-  // struct sockaddr_in or sockaddr_in6
-  const name = Buffer.alloc(28);
-  checked(getName(fd, name, Uint32Array.of(name.length)));
-  const port = name.subarray(2, 4);
-  if (viewOf(name).getUint16(0, IS_LITTLE_ENDIAN) === AF_INET) return { address: name.subarray(4, 8), port };
-  const isMapped = V4_MAPPED_PREFIX.equals(name.subarray(8, 20));
-  return { address: name.subarray(isMapped ? 20 : 8, 24), port };
+  // The larger of the two structures.
+  const name = sockaddrIn6.encode();
+  checked(getName(fd, name, Uint32Array.of(name.length)), "can't get an address");
+  const ipv4 = sockaddrIn.decode(name);
+  if (ipv4.sin_family === AF_INET) return { address: ipv4.sin_addr, port: ipv4.sin_port };
+  const { sin6_addr: address, sin6_port: port } = sockaddrIn6.decode(name);
+  const isMapped = V4_MAPPED_PREFIX.equals(address.subarray(0, V4_MAPPED_PREFIX.length));
+  return { address: isMapped ? address.subarray(V4_MAPPED_PREFIX.length) : address, port };
 }
 
 /** The index of the interface that a connection is tied to, as with link-local addresses or a VRF; otherwise 0. */
@@ -108,38 +109,41 @@ function boundDevice(fd: number): number {
 
 /** The owner of the socket of this host that is connected from `source` to `destination`; undefined if there is none. */
 function uidOf(source: Endpoint, destination: Endpoint, device: number): number | undefined {
-  // struct inet_diag_req_v2. Its cookie of all ones matches any socket.
-  const request = Buffer.alloc(56).fill(0xff, 48);
-  request.set([familyOf(source), IPPROTO_TCP]);
-  request.set(source.port, 8);
-  request.set(destination.port, 10);
-  request.set(source.address, 12);
-  request.set(destination.address, 28);
-  viewOf(request).setUint32(44, device, IS_LITTLE_ENDIAN);
-  // struct inet_diag_msg
-  const found = netlink(NETLINK_SOCK_DIAG, SOCK_DIAG_BY_FAMILY, request, ['ENOENT']);
+  const request = inetDiagReq.encode({
+    sdiag_family: familyOf(source),
+    sdiag_protocol: IPPROTO_TCP,
+    id: {
+      idiag_sport: source.port,
+      idiag_dport: destination.port,
+      idiag_src: source.address,
+      idiag_dst: destination.address,
+      idiag_if: device,
+      // Matches any socket.
+      idiag_cookie: [0xffff_ffff, 0xffff_ffff],
+    },
+  });
+  const response = netlink(NETLINK_SOCK_DIAG, SOCK_DIAG_BY_FAMILY, request, ['ENOENT']);
+  const found = response && inetDiagMsg.decode(response);
   // Without an exact match, the kernel responds with a socket that listens on that port.
-  if (found === undefined || !CONNECTED_STATES.includes(found.getUint8(1))) return undefined;
+  if (found === undefined || !CONNECTED_STATES.includes(found.idiag_state)) return undefined;
   // A socket that its program has closed has no inode, and is reported as root's.
-  return found.getUint32(68, IS_LITTLE_ENDIAN) === 0 ? undefined : found.getUint32(64, IS_LITTLE_ENDIAN);
+  return found.idiag_inode === 0 ? undefined : found.idiag_uid;
 }
 
 /** Whether packets to this address stay on this host, as in `ip route get ADDRESS [oif DEVICE]`. */
 function isOwnAddress(to: Endpoint, device: number): boolean {
-  const { address } = to;
-  // struct rtmsg, and two of struct rtattr
-  const request = Buffer.alloc(24 + address.length);
-  const view = viewOf(request);
-  request.set([familyOf(to), 8 * address.length]);
-  view.setUint16(12, 8, IS_LITTLE_ENDIAN);
-  view.setUint16(14, RTA_OIF, IS_LITTLE_ENDIAN);
-  view.setUint32(16, device, IS_LITTLE_ENDIAN);
-  view.setUint16(20, 4 + address.length, IS_LITTLE_ENDIAN);
-  view.setUint16(22, RTA_DST, IS_LITTLE_ENDIAN);
-  request.set(address, 24);
+  const attribute = (type: number, value: Uint8Array) => [
+    rtattr.encode({ rta_len: rtattr.type.size + value.length, rta_type: type }),
+    value,
+  ];
+  const request = Buffer.concat([
+    rtmsg.encode({ rtm_family: familyOf(to), rtm_dst_len: 8 * to.address.length }),
+    ...attribute(RTA_OIF, new Uint8Array(Uint32Array.of(device).buffer)),
+    ...attribute(RTA_DST, to.address),
+  ]);
   // With routing by source address, there may be no route to a client on another host. A local address always has one.
   const route = netlink(NETLINK_ROUTE, RTM_GETROUTE, request, ['ENETUNREACH', 'EHOSTUNREACH']);
-  return route !== undefined && route.getUint8(7) !== RTN_UNICAST;
+  return route !== undefined && rtmsg.decode(route).rtm_type !== RTN_UNICAST;
 }
 
 function mapsAllAccounts(): boolean {

@@ -1,6 +1,4 @@
-import { getSystemErrorName } from 'node:util';
-import { systemError } from '../errors.js';
-import { loadPackage } from '../package.js';
+import { checked, libc, loadLibc, prctl } from './libc.js';
 
 // prctl(2) and capset(2)
 const PR_SET_KEEPCAPS = 8;
@@ -28,20 +26,15 @@ export function switchAccount(
   if (!process.setgroups || !process.setgid || !process.setuid)
     throw new Error('this system has no accounts');
   // The other account may not be able to read the addon, which `exec` needs too.
-  const koffi = loadPackage('koffi');
-  const libc = koffi.load(null);
-  const check = (result: number): void => {
-    if (result < 0) throw systemError(getSystemErrorName(-koffi.errno()), "can't keep the capabilities");
-  };
-  const prctl = (option: number, ...values: readonly number[]): void =>
-    check(libc.func('int prctl(int, ...)')(option, ...values.flatMap((value) => ['unsigned long', value])));
+  loadLibc();
+  const check = (result: number) => checked(result, "can't keep the capabilities");
   const kept = capabilities.map((name) => {
     const number = CAPABILITIES.get(name);
     if (number === undefined) throw new Error(`unknown capability ${name}`);
     return number;
   });
 
-  if (kept.length > 0) prctl(PR_SET_KEEPCAPS, 1, 0, 0, 0);
+  if (kept.length > 0) check(prctl(PR_SET_KEEPCAPS, 1));
   process.setgroups(groups);
   process.setgid(gid);
   process.setuid(uid);
@@ -49,6 +42,6 @@ export function switchAccount(
   // The effective, the permitted and the inheritable set, and then their upper halves.
   const mask = kept.reduce((bits, number) => bits | (1 << number), 0);
   const sets = Uint32Array.of(mask, mask, mask, 0, 0, 0);
-  check(libc.func('int capset(void *, void *)')(Uint32Array.of(CAPABILITY_VERSION_3, 0), sets));
-  for (const number of kept) prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_RAISE, number, 0, 0);
+  check(libc.capset(Uint32Array.of(CAPABILITY_VERSION_3, 0), sets));
+  for (const number of kept) check(prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_RAISE, number));
 }

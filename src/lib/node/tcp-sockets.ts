@@ -2,11 +2,11 @@ import {
   AF_INET,
   AF_INET6,
   IPPROTO_TCP,
-  IS_LITTLE_ENDIAN,
+  inetDiagMsg,
+  inetDiagReq,
   NETLINK_SOCK_DIAG,
   netlinkDump,
   SOCK_DIAG_BY_FAMILY,
-  viewOf,
 } from './netlink.js';
 
 export interface TcpSocket {
@@ -30,21 +30,19 @@ const STATES = 0xfff & ~(1 << TCP_TIME_WAIT) & ~(1 << TCP_LISTEN);
 export async function listTcpSockets(ports: ReadonlySet<number>): Promise<readonly TcpSocket[]> {
   const sockets: TcpSocket[] = [];
   for (const family of [AF_INET, AF_INET6]) {
-    // struct inet_diag_req_v2, which can select one port.
-    const request = Buffer.alloc(56);
-    request.set([family, IPPROTO_TCP]);
-    viewOf(request).setUint32(4, STATES, IS_LITTLE_ENDIAN);
-    if (ports.size === 1) request.writeUInt16BE([...ports][0] ?? 0, 10);
+    // A request can select only one port.
+    const id = { idiag_dport: ports.size === 1 ? ([...ports][0] ?? 0) : 0 };
+    const request = inetDiagReq.encode({
+      sdiag_family: family,
+      sdiag_protocol: IPPROTO_TCP,
+      idiag_states: STATES,
+      id,
+    });
     await netlinkDump(NETLINK_SOCK_DIAG, SOCK_DIAG_BY_FAMILY, request, (entry) => {
-      // struct inet_diag_msg
-      const port = entry.readUInt16BE(6);
-      if (!ports.has(port)) return;
-      sockets.push({
-        address: Buffer.from(entry.subarray(24, family === AF_INET ? 28 : 40)),
-        port,
-        uid: viewOf(entry).getUint32(64, IS_LITTLE_ENDIAN),
-        inode: viewOf(entry).getUint32(68, IS_LITTLE_ENDIAN),
-      });
+      const { id: found, idiag_uid: uid, idiag_inode: inode } = inetDiagMsg.decode(entry);
+      if (!ports.has(found.idiag_dport)) return;
+      const address = Buffer.from(found.idiag_dst.subarray(0, family === AF_INET ? 4 : 16));
+      sockets.push({ address, port: found.idiag_dport, uid, inode });
     });
   }
   return sockets;

@@ -1,8 +1,8 @@
 import { type FileHandle, mkdtemp, open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { getSystemErrorName } from 'node:util';
-import { ConfetdError, messageOf, systemCode, systemError } from '../errors.js';
+import { ConfetdError, messageOf, systemCode } from '../errors.js';
+import { checked, libc } from './libc.js';
 
 /** memfd_create(2) */
 const MFD_CLOEXEC = 1;
@@ -24,17 +24,11 @@ export async function makeTemporaryDirectory(prefix: string): Promise<string> {
 
 /** Opens a new file that is in no directory, so it needs no writable one and leaves nothing behind. Needs Linux and /proc. */
 export async function openMemoryFile(name: string): Promise<FileHandle> {
-  const { default: koffi } = await import('koffi');
-  const libc = koffi.load(null);
-  const descriptor: number = libc.func('int memfd_create(const char *name, unsigned int flags)')(
-    name,
-    MFD_CLOEXEC,
-  );
-  if (descriptor < 0) throw systemError(getSystemErrorName(-koffi.errno()), "can't create a file in memory");
+  const descriptor = checked(libc.memfd_create(name, MFD_CLOEXEC), "can't create a file in memory");
   try {
     // Node.js makes a FileHandle only from a path.
     return await open(`/proc/self/fd/${descriptor}`, 'r+');
   } finally {
-    libc.func('int close(int fd)')(descriptor);
+    libc.close(descriptor);
   }
 }

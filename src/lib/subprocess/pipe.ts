@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process';
 import { closeSync, constants, fchownSync, readSync } from 'node:fs';
 import { Socket } from 'node:net';
-import { getSystemErrorName } from 'node:util';
 import { withChildStartLock } from '../node/child-start.js';
+import { errnoName, libc } from '../node/libc.js';
 import { searchPath } from './environment.js';
 
 // pipe2(2) and fcntl(2)
@@ -13,33 +13,14 @@ const READ_BYTES = 64 * 1024;
 /** A pipe holds at most 1 MiB (pipe(7)). The limit matters if a background process fills it as fast as it is read. */
 const MAX_FINAL_READS = 16;
 
-/** The calls for pipes that Node.js lacks. */
-export interface PipeCalls {
-  /** Returns the read end and the write end, which children don't inherit. Throws if descriptors have run out. */
-  pipe(): readonly [number, number];
-  setNonBlocking(descriptor: number): void;
-}
-
-let calls: PipeCalls | undefined;
-
-/** Loads koffi on demand, because many runs need no command. A failure isn't remembered. */
-export async function loadPipeCalls(): Promise<PipeCalls> {
-  if (calls !== undefined) return calls;
-  const { default: koffi } = await import('koffi');
-  const libc = koffi.load(null);
-  const fcntl = libc.func('int fcntl(int fd, int command, ...)');
+/** Returns the read end and the write end, which children don't inherit. Throws if descriptors have run out. */
+function createPipe(): readonly [number, number] {
+  const ends = new Int32Array(2);
   // macOS has no pipe2, but there a child inherits only the descriptors that it is given.
-  const pipe2 = libc.func(`int ${process.platform === 'darwin' ? 'pipe' : 'pipe2'}(int *fds, int flags)`);
-  calls = {
-    pipe() {
-      const ends = new Int32Array(2);
-      if (pipe2(ends, O_CLOEXEC) !== 0) throw new Error(`pipe2: ${getSystemErrorName(-koffi.errno())}`);
-      const [readEnd = -1, writeEnd = -1] = ends;
-      return [readEnd, writeEnd];
-    },
-    setNonBlocking: (descriptor) => void fcntl(descriptor, F_SETFL, 'int', constants.O_NONBLOCK),
-  };
-  return calls;
+  const result = process.platform === 'darwin' ? libc.pipe(ends) : libc.pipe2(ends, O_CLOEXEC);
+  if (result !== 0) throw new Error(`pipe2: ${errnoName()}`);
+  const [readEnd = -1, writeEnd = -1] = ends;
+  return [readEnd, writeEnd];
 }
 
 /**
@@ -47,17 +28,15 @@ export async function loadPipeCalls(): Promise<PipeCalls> {
  * opened by name: nginx, whose log is /dev/stdout in its container image, would fail every check.
  */
 export class OutputPipe {
-  readonly #calls: PipeCalls;
   readonly #readEnd: number;
   readonly #writeEnd: number;
   readonly #reader: Socket;
   readonly #onOutput: (chunk: Buffer) => void;
 
   /** Throws if descriptors have run out. Call {@link connect} once, and {@link close} at the end. */
-  constructor(pipeCalls: PipeCalls, onOutput: (chunk: Buffer) => void) {
-    this.#calls = pipeCalls;
+  constructor(onOutput: (chunk: Buffer) => void) {
     this.#onOutput = onOutput;
-    [this.#readEnd, this.#writeEnd] = pipeCalls.pipe();
+    [this.#readEnd, this.#writeEnd] = createPipe();
     this.#reader = new Socket({ fd: this.#readEnd, readable: true, writable: false });
     // A read error ends the output, not the command.
     this.#reader.on('data', onOutput).on('error', () => {});
@@ -90,7 +69,7 @@ export class OutputPipe {
     else {
       // `cat` didn't start, so this process keeps reading for the background processes. The failed spawn has made the
       // descriptor blocking.
-      this.#calls.setNonBlocking(this.#readEnd);
+      libc.fcntl(this.#readEnd, F_SETFL, 'int', constants.O_NONBLOCK);
       this.#reader.off('data', this.#onOutput).resume().unref();
     }
   }

@@ -4,7 +4,7 @@ import { type Clock, unlessAborted, withTimeout } from '../io/clock.js';
 import { withChildStartLock } from '../node/child-start.js';
 import { invocationOf } from './context.js';
 import type { Exit } from './exit.js';
-import { loadPipeCalls, OutputPipe } from './pipe.js';
+import { OutputPipe } from './pipe.js';
 import { killProcessGroup } from './process-group.js';
 import { loadSpawn } from './spawn.js';
 import type { CommandOptions, CommandSpec, RunCommand } from './types.js';
@@ -43,10 +43,10 @@ async function run(
   onOutput: (chunk: Buffer) => void,
   clock: Clock,
 ): Promise<Exit> {
-  const [spawn, pipeCalls] = await Promise.all([loadSpawn(), loadPipeCalls()]);
+  const spawn = await loadSpawn();
   if (options.signal?.aborted === true) return { type: 'cancelled' };
   const { argv, env } = invocationOf(spec, options.env, options.context);
-  const pipe = new OutputPipe(pipeCalls, onOutput);
+  const pipe = new OutputPipe(onOutput);
   let stdoutPipe: OutputPipe | undefined;
   try {
     const credentials = options.context?.credentials;
@@ -64,7 +64,7 @@ async function run(
       });
     const { child, failure } = withChildStartLock(() =>
       pipe.connect((stderr) => {
-        stdoutPipe = options.onStdout && new OutputPipe(pipeCalls, options.onStdout);
+        stdoutPipe = options.onStdout && new OutputPipe(options.onStdout);
         return stdoutPipe === undefined
           ? start(stderr, stderr)
           : stdoutPipe.connect((stdout) => start(stdout, stderr));

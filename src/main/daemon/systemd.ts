@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { codeOf, messageOf } from '../../lib/index.js';
 import type { Clock, Log } from '../../lib/io/index.js';
-import { importUnixDatagram, SdNotify } from '../../lib/node/index.js';
+import { SdNotify, sendDatagram } from '../../lib/node/index.js';
 import type { RenderEvent } from '../../render/index.js';
 import type { Config } from '../flags/config.js';
 import { usesBackend } from '../flags/layers.js';
@@ -25,7 +25,7 @@ export function connectToSystemd(
     env: { ...env },
     pid: process.pid,
     intervalMs: watchdogIntervalMs,
-    send: async (path, text) => (await importUnixDatagram()).sendDatagram(path, text),
+    send: async (path, text) => sendDatagram(path, text),
     clock,
     log,
   });

@@ -1,7 +1,7 @@
 import { constants } from 'node:os';
 import { ConfetdError, messageOf } from '../../errors.js';
 import { type Log, logTo } from '../../io/log.js';
-import { loadPackage } from '../../package.js';
+import { prctl } from '../libc.js';
 import type { HelperMessage, PathOperation, Request, Response } from './protocol.js';
 
 /** Shorter than the time after which the preview thread ends, so that this thread can still reap its helpers. */
@@ -15,8 +15,7 @@ type AnyOperation = PathOperation<Request['args'], unknown>;
 export function serveOperations(create: (log: Log) => readonly AnyOperation[]): void {
   // A helper that hangs can't notice that its parent is gone. It would resume its operation when the mount returns, and
   // could overwrite the work of the next daemon. So the kernel kills it when the thread that started it ends.
-  const prctl = loadPackage('koffi').load(null).func('int prctl(int option, ...)');
-  prctl(PR_SET_PDEATHSIG, 'unsigned long', constants.signals.SIGKILL);
+  prctl(PR_SET_PDEATHSIG, constants.signals.SIGKILL);
   // A service manager may send SIGTERM to all processes, while the daemon still has to finish a swap. SIGUSR1 would open
   // Node's inspector.
   for (const signal of ['SIGTERM', 'SIGUSR1']) process.on(signal, () => {});

@@ -1,7 +1,7 @@
 import { text } from 'node:stream/consumers';
 import type { RunCommand } from '../../../lib/subprocess/index.js';
 import { runForFiles } from '../../service/index.js';
-import { type Linux, loadLinux } from './linux.js';
+import { limitCapabilities, setAmbientCapabilities } from './linux.js';
 import { lacksCapability, wasDenied } from './privileges.js';
 import { ReadWatch } from './reads.js';
 import { ThrowawayRoot } from './root.js';
@@ -40,16 +40,13 @@ export async function serveSandbox(run: RunCommand): Promise<void> {
     throw new Error('this program only runs in the namespaces that confetd creates for it');
   const { files, commands, emulatesRoot } = JSON.parse(await text(process.stdin)) as HelperJob;
   const isRoot = process.geteuid?.() === 0;
-  const linux = loadLinux();
-  new ThrowawayRoot(linux, isRoot).enter(files);
-  if (isRoot) linux.limitCapabilities(new Set(Object.values(CAPABILITIES)));
-  else linux.setAmbientCapabilities(Object.values(CAPABILITIES));
+  new ThrowawayRoot(isRoot).enter(files);
+  if (isRoot) limitCapabilities(new Set(Object.values(CAPABILITIES)));
+  else setAmbientCapabilities(Object.values(CAPABILITIES));
   process.stdout.write(`${READY}\n`);
   exitWithReader();
   for (const command of commands)
-    process.stdout.write(
-      `${JSON.stringify(await runCommand(run, linux, command, { isRoot, emulatesRoot }))}\n`,
-    );
+    process.stdout.write(`${JSON.stringify(await runCommand(run, command, { isRoot, emulatesRoot }))}\n`);
 }
 
 /** If confetd is killed, nothing else would stop the commands. Only a write shows that its end of the pipe is closed. */
@@ -60,7 +57,6 @@ function exitWithReader(): void {
 
 async function runCommand(
   run: RunCommand,
-  linux: Linux,
   { kind, command, dests, revision, timeoutMs, context }: SandboxCommand,
   { isRoot, emulatesRoot }: SandboxOptions & { readonly isRoot: boolean },
 ): Promise<SandboxResult> {
@@ -79,9 +75,9 @@ async function runCommand(
       ],
       options,
     );
-  linux.setAmbientCapabilities([...Object.values(CAPABILITIES), CAP_SYS_ADMIN]);
+  setAmbientCapabilities([...Object.values(CAPABILITIES), CAP_SYS_ADMIN]);
   const second = await runForFiles(inOwnNetwork, command, target, limits);
-  linux.setAmbientCapabilities(Object.values(CAPABILITIES));
+  setAmbientCapabilities(Object.values(CAPABILITIES));
   if (!second.ok) return { type: 'denied', ...result };
   // The host's network has denied it, as it would deny the check of a daemon with this account.
   return { type: 'ran', ...(emulatesRoot ? second : result), unread: reads.unread };

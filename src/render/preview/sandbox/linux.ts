@@ -1,5 +1,5 @@
-import { getSystemErrorName } from 'node:util';
-import { loadPackage, systemError } from '../../../lib/index.js';
+// The system calls for a sandbox that Node.js lacks. They throw system errors.
+import { checked, libc, prctl } from '../../../lib/node/index.js';
 
 // mount(2)
 export const MS_RDONLY = 1;
@@ -18,48 +18,27 @@ const PR_CAP_AMBIENT = 47;
 const PR_CAP_AMBIENT_RAISE = 2;
 const PR_CAP_AMBIENT_CLEAR_ALL = 4;
 
-/** The system calls for a sandbox that Node.js lacks. They throw system errors. */
-export interface Linux {
-  mount(source: string, target: string, type: string, flags: number, options?: string): void;
-  /** Makes a mount the root directory, and detaches all mounts outside of it. */
-  switchRoot(directory: string): void;
-  /** For root: limits the programs that this thread starts to these capabilities, for good. */
-  limitCapabilities(kept: ReadonlySet<number>): void;
-  /** For another account: gives the programs that this thread starts exactly these capabilities. */
-  setAmbientCapabilities(capabilities: Iterable<number>): void;
+export function mount(source: string, target: string, type: string, flags: number, options = ''): void {
+  checked(libc.mount(source, target, type, flags, options), `can't mount ${source}`);
 }
 
-export function loadLinux(): Linux {
-  const koffi = loadPackage('koffi');
-  const libc = koffi.load(null);
-  const declare = (prototype: string): ((...values: unknown[]) => number) => libc.func(prototype);
-  const mount = declare('int mount(const char *, const char *, const char *, unsigned long, const char *)');
-  const umount = declare('int umount2(const char *, int)');
-  const pivotRoot = declare('int pivot_root(const char *, const char *)');
-  const prctl = declare('int prctl(int, ...)');
-  const check = (result: number, action: string): void => {
-    if (result < 0) throw systemError(getSystemErrorName(-koffi.errno()), `can't ${action}`);
-  };
-  return {
-    mount: (source, target, type, flags, options = '') =>
-      check(mount(source, target, type, flags, options), `mount ${source}`),
-    switchRoot(directory) {
-      // See the notes in pivot_root(2): the old root ends up on top of the new one.
-      process.chdir(directory);
-      check(pivotRoot('.', '.'), 'change the root directory');
-      check(umount('.', MNT_DETACH), 'detach the old root directory');
-    },
-    limitCapabilities(kept) {
-      for (let capability = 0; prctl(PR_CAPBSET_READ, 'unsigned long', capability) >= 0; capability++)
-        if (!kept.has(capability))
-          check(prctl(PR_CAPBSET_DROP, 'unsigned long', capability), 'drop a capability');
-    },
-    setAmbientCapabilities(capabilities) {
-      const ambient = (...values: readonly number[]): number =>
-        prctl(PR_CAP_AMBIENT, ...[...values, 0, 0].flatMap((value) => ['unsigned long', value]));
-      check(ambient(PR_CAP_AMBIENT_CLEAR_ALL, 0), 'drop the capabilities');
-      for (const capability of capabilities)
-        check(ambient(PR_CAP_AMBIENT_RAISE, capability), 'pass on a capability');
-    },
-  };
+/** Makes a mount the root directory, and detaches all mounts outside of it. */
+export function switchRoot(directory: string): void {
+  // As pivot_root(2) describes, the old root ends up on top of the new one.
+  process.chdir(directory);
+  checked(libc.pivot_root('.', '.'), "can't change the root directory");
+  checked(libc.umount2('.', MNT_DETACH), "can't detach the old root directory");
+}
+
+/** For root: limits the programs that this thread starts to these capabilities, for good. */
+export function limitCapabilities(kept: ReadonlySet<number>): void {
+  for (let capability = 0; prctl(PR_CAPBSET_READ, capability) >= 0; capability++)
+    if (!kept.has(capability)) checked(prctl(PR_CAPBSET_DROP, capability), "can't drop a capability");
+}
+
+/** For another account: gives the programs that this thread starts exactly these capabilities. */
+export function setAmbientCapabilities(capabilities: Iterable<number>): void {
+  checked(prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL), "can't drop the capabilities");
+  for (const capability of capabilities)
+    checked(prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_RAISE, capability), "can't pass on a capability");
 }

@@ -18,7 +18,6 @@ import {
 import { dirname, join } from 'node:path';
 import { isWithin, systemCode } from '../../../lib/index.js';
 import {
-  type Linux,
   MS_BIND,
   MS_NODEV,
   MS_NOEXEC,
@@ -26,6 +25,8 @@ import {
   MS_RDONLY,
   MS_REC,
   MS_REMOUNT,
+  mount,
+  switchRoot,
 } from './linux.js';
 import { type HelperFile, PID_OR_LOG } from './types.js';
 
@@ -51,7 +52,6 @@ const PID_AND_LOG_DIRECTORIES = ['/run', '/var/log'];
  * from the host is mounted read-only, which also protects its owner, mode and times.
  */
 export class ThrowawayRoot {
-  readonly #linux: Linux;
   /** False in a user namespace, where the files of other accounts can be neither changed nor imitated. */
   readonly #isRoot: boolean;
   /** An overlay doesn't show mounts below its lower layer, so these directories are rebuilt entry by entry. */
@@ -59,22 +59,21 @@ export class ThrowawayRoot {
   readonly #removed = new Set<string>();
   #overlays = 0;
 
-  constructor(linux: Linux, isRoot: boolean) {
-    this.#linux = linux;
+  constructor(isRoot: boolean) {
     this.#isRoot = isRoot;
   }
 
   enter(files: readonly HelperFile[]): void {
     const cwd = process.cwd();
-    this.#linux.mount('tmpfs', STAGE, 'tmpfs', MS_NOSUID, TMPFS_OPTIONS);
+    mount('tmpfs', STAGE, 'tmpfs', MS_NOSUID, TMPFS_OPTIONS);
     mkdirSync(ROOT);
     chmodSync(ROOT, 0o755);
     for (const file of files) this.#place(file);
     if (!this.#isRoot) this.#takeOverServiceFiles();
     for (const name of list('/')) if (!['dev', 'proc', 'sys'].includes(name)) this.#show(`/${name}`);
     this.#mountKernelDirectories();
-    this.#linux.mount(ROOT, ROOT, '', MS_BIND | MS_REC);
-    this.#linux.switchRoot(ROOT);
+    mount(ROOT, ROOT, '', MS_BIND | MS_REC);
+    switchRoot(ROOT);
     process.chdir(cwd);
     for (const path of this.#removed) rmSync(path, { force: true });
   }
@@ -151,7 +150,7 @@ export class ThrowawayRoot {
     try {
       const layers = `lowerdir=${open(path)},upperdir=${open(ROOT + path)},workdir=${work}`;
       const options = this.#isRoot ? layers : `${layers},userxattr`;
-      this.#linux.mount('overlay', ROOT + path, 'overlay', MS_NOSUID | MS_NODEV, options);
+      mount('overlay', ROOT + path, 'overlay', MS_NOSUID | MS_NODEV, options);
       return true;
     } catch {
       return false;
@@ -161,17 +160,17 @@ export class ThrowawayRoot {
   }
 
   #bindReadOnly(path: string, restrictions = MS_NODEV): void {
-    this.#linux.mount(path, ROOT + path, '', MS_BIND);
+    mount(path, ROOT + path, '', MS_BIND);
     this.#makeReadOnly(path, restrictions);
   }
 
   #makeReadOnly(path: string, restrictions: number): void {
     const flags = MS_REMOUNT | MS_BIND | MS_RDONLY | MS_NOSUID | restrictions;
     try {
-      this.#linux.mount(path, ROOT + path, '', flags);
+      mount(path, ROOT + path, '', flags);
     } catch {
       // A user namespace can't clear this flag of the host's mount.
-      this.#linux.mount(path, ROOT + path, '', flags | MS_NOEXEC);
+      mount(path, ROOT + path, '', flags | MS_NOEXEC);
     }
   }
 
@@ -185,14 +184,14 @@ export class ThrowawayRoot {
     for (const [name, descriptor] of Object.entries(DEVICE_LINKS))
       symlinkSync(`/proc/self/fd${descriptor}`, `${ROOT}/dev/${name}`);
     this.#show('/dev/shm');
-    this.#linux.mount('proc', `${ROOT}/proc`, 'proc', MS_RDONLY | MS_NOSUID | MS_NODEV | MS_NOEXEC);
+    mount('proc', `${ROOT}/proc`, 'proc', MS_RDONLY | MS_NOSUID | MS_NODEV | MS_NOEXEC);
     if (this.#isRoot) this.#bindReadOnly('/sys');
     else this.#showSysWithMounts();
   }
 
   /** A user namespace can't separate /sys from the mounts below it, where the account may own control groups. */
   #showSysWithMounts(): void {
-    this.#linux.mount('/sys', `${ROOT}/sys`, '', MS_BIND | MS_REC);
+    mount('/sys', `${ROOT}/sys`, '', MS_BIND | MS_REC);
     for (const path of mountPoints().filter((point) => isWithin('/sys', point)))
       try {
         this.#makeReadOnly(path, MS_NODEV);

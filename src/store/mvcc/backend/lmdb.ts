@@ -3,7 +3,7 @@ import { setImmediate, setTimeout } from 'node:timers/promises';
 import type { Database, RootDatabase, RootDatabaseOptionsWithPath } from 'lmdb';
 import { type ByteString, ConfetdError, messageOf } from '../../../lib/index.js';
 import { type Disk, writeFile } from '../../../lib/io/index.js';
-import { importCloseOnExec } from '../../../lib/node/index.js';
+import { openCloseOnExec } from '../../../lib/node/index.js';
 import {
   type Backend,
   type BackendCopy,
@@ -93,7 +93,6 @@ export class LmdbBackend implements Backend {
   /** @throws `data_dir` if LMDB can't open or create the database, and `config` for an untested version of lmdb. */
   static async open(options: LmdbOptions): Promise<LmdbBackend> {
     const lmdb = await loadLmdb();
-    const { openCloseOnExec } = await importCloseOnExec();
     try {
       await allocateLockFile(options.disk, options.directory);
       await checkFileLength(options.disk, options.directory, DATA_FILE);

@@ -29,7 +29,6 @@ beforeAll(async () => {
   await build({
     input: 'src/lib/node/directory-lock.ts',
     platform: 'node',
-    external: ['koffi'],
     output: { dir: program },
   });
   await symlink(resolve('node_modules'), join(program, 'node_modules'));
