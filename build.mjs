@@ -7,36 +7,13 @@ import { build } from 'rolldown';
 import { bundledPackages, components, notices, sbom } from './packaging/third-party.mjs';
 
 /**
- * Up to version 22, Node.js compiles a large regular expression for the first `isIPv6`, which takes 8 ms. `isIP` needs it
- * only for what isn't an IPv4 address.
- */
-function quickAddressTests() {
-  const advice = 'adapt quickAddressTests in build.mjs to this version of @grpc/grpc-js';
-  let hasMatched = false;
-  return {
-    name: 'quick-address-tests',
-    transform: {
-      filter: { id: /@grpc\/grpc-js/, code: 'isIPv6' },
-      handler(original, id) {
-        const code = original.replace(/\(0, net_1\.isIPv6\)\(([\w.[\]]+)\)/g, '((0, net_1.isIP)($1) === 6)');
-        if (/\bisIPv6\b/.test(code)) this.error(`${id} still uses isIPv6: ${advice}`);
-        hasMatched ||= code !== original;
-        return { code, map: null };
-      },
-    },
-    buildEnd(error) {
-      if (error === undefined && !hasMatched) this.error(`no call of isIPv6 was replaced: ${advice}`);
-    },
-  };
-}
-
-/**
  * Loads Node's larger modules on first use. Many files import one for a single function that most runs don't call, and
  * each takes up to 4 ms. The first use replaces the proxy with the module, so later ones cost nothing extra.
  */
 function lazyBuiltins() {
   const IMPORT =
     /^let (\w+) = (require\("node:(?:child_process|crypto|dgram|dns|dns\/promises|fs\/promises|net|os|timers\/promises|tls|tty|v8|vm|zlib)"\));$/gm;
+  let hasMatched = false;
   return {
     name: 'lazy-builtins',
     renderChunk(original) {
@@ -47,7 +24,11 @@ function lazyBuiltins() {
           ? line
           : `let ${name} = new Proxy({}, { get: (_, key) => (${name} = ${load})[key] });`;
       });
+      hasMatched ||= code !== original;
       return { code, map: null };
+    },
+    generateBundle() {
+      if (!hasMatched) this.error('no import was replaced: adapt lazyBuiltins in build.mjs to this version of rolldown');
     },
   };
 }
@@ -96,7 +77,7 @@ const BASE_MODULES = [
 
 const programs = await build({
   cwd: import.meta.dirname,
-  plugins: [quickAddressTests(), withoutPackageVariables(), lazyBuiltins()],
+  plugins: [withoutPackageVariables(), lazyBuiltins()],
   input: {
     confetd: 'src/main/confetd.ts',
     confetctl: 'src/main/confetctl.ts',

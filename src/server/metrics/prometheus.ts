@@ -1,6 +1,6 @@
 // The only module that imports prom-client. It is loaded at the first scrape.
 import { setTimeout } from 'node:timers/promises';
-import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom-client';
+import { AggregatorRegistry, type Counter, collectDefaultMetrics, type PrometheusContentType, Registry } from 'prom-client';
 import type { Buckets, Metric, Sample } from './metric.js';
 
 /** Interval at which the delay of the event loop is sampled. */
@@ -10,8 +10,10 @@ const SAMPLE_INTERVAL_MS = 10;
 let processRegistry: Promise<Registry> | undefined;
 
 export async function scrape(metrics: readonly Metric[]): Promise<{ contentType: string; body: string }> {
-  const registry = Registry.merge([await processMetrics()]);
-  for (const metric of metrics) register(registry, metric);
+  const ofProcess = await processMetrics();
+  // Only `aggregate` accepts a histogram that was counted elsewhere.
+  const own = AggregatorRegistry.aggregate<PrometheusContentType>([await Promise.all(metrics.map(read))]);
+  const registry = Registry.merge([ofProcess, own]);
   return { contentType: registry.contentType, body: await registry.metrics() };
 }
 
@@ -41,32 +43,25 @@ async function startProcessMetrics(): Promise<Registry> {
   return registry;
 }
 
-function register(registry: Registry, metric: Metric): void {
-  const { name, help, labelNames = [] } = metric;
-  const options = { name, help, labelNames, registers: [registry] };
-  if (metric.type === 'histogram') {
-    Object.assign(new Histogram(options), {
-      // The registry calls this for the text format, although its types don't declare it.
-      async getForPromString() {
-        const values = (await metric.read()).flatMap((sample) => histogramLines(name, sample));
-        return { name, help, type: 'histogram', aggregator: 'sum', values };
-      },
-    });
-    return;
-  }
-  new (metric.type === 'gauge' ? Gauge : Counter)({
-    ...options,
-    async collect(this: Gauge | Counter) {
-      for (const [value, labels = {}] of await metric.read()) this.inc(labels, value);
-    },
-  });
+/** Reads a metric, in the format of prom-client's `getMetricsAsJSON`. */
+async function read(metric: Metric): Promise<object> {
+  const { name, help, type, labelNames = [] } = metric;
+  const description = { name, help, type, aggregator: 'sum' };
+  if (metric.type === 'histogram')
+    return {
+      ...description,
+      values: (await metric.read()).flatMap((sample) => histogramLines(name, sample)),
+    };
+  const values = (await metric.read()).map(([value, labels = {}]) => ({ value, labels }));
+  // A metric without labels always has its one series.
+  if (values.length === 0 && labelNames.length === 0) values.push({ value: 0, labels: {} });
+  return { ...description, values };
 }
 
-function histogramLines(name: string, [{ bounds, counts, sum }, sharedLabels = {}]: Sample<Buckets>) {
+function histogramLines(name: string, [{ bounds, counts, sum }, labels = {}]: Sample<Buckets>) {
   const line = (suffix: string, value: number, le?: number | string) => ({
     metricName: `${name}_${suffix}`,
-    labels: le === undefined ? {} : { le },
-    sharedLabels,
+    labels: le === undefined ? labels : { le, ...labels },
     value,
   });
   let cumulative = 0;
