@@ -28,7 +28,8 @@ function lazyBuiltins() {
       return { code, map: null };
     },
     generateBundle() {
-      if (!hasMatched) this.error('no import was replaced: adapt lazyBuiltins in build.mjs to this version of rolldown');
+      if (!hasMatched)
+        this.error('no import was replaced: adapt lazyBuiltins in build.mjs to this version of rolldown');
     },
   };
 }
@@ -59,6 +60,7 @@ const LAZY_PACKAGES = [
   'handlebars/dist/handlebars.js',
   're2js',
   'sorted-btree',
+  'string-width',
   'toml-eslint-parser',
   'yaml',
 ];
@@ -71,7 +73,7 @@ const BASE_MODULES = [
   /lib\/io\/(blocking-writes|clock|disk|log)\.ts/,
   /lib\/node\/(clock|dns|exec|fs-promises|journal|lazy|libc|random|read-to-end|server-name|stdio)\.ts/,
   /lib\/subprocess\/(context|environment|exit|process-group|substitute)\.ts/,
-  /cli\/(exit-error|progress|version)\.ts/,
+  /cli\/(exit-error|progress|version|width)\.ts/,
   /main\/own-environment\.ts/,
 ];
 

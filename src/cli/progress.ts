@@ -1,5 +1,6 @@
 import { type Clock, type Log, logTo, type Timer } from '../lib/io/index.js';
 import { printableLine, truncatedList } from '../lib/text/index.js';
+import { displayWidth } from './width.js';
 
 /** The terminal stream, usually standard error, on which a status line may be shown. */
 export interface StatusStream {
@@ -133,16 +134,13 @@ export function abbreviateList(names: readonly string[]): string {
   return truncatedList(names, 3);
 }
 
-/**
- * Truncates text to a number of columns, because a line that wraps can't be cleared. Characters outside Latin may be
- * two columns wide.
- */
+/** Truncates text to a number of columns, because a line that wraps can't be cleared. */
 function truncateToWidth(text: string, columns: number): string {
   const printableText = printableLine(text);
   if (displayWidth(printableText) <= columns) return printableText;
   let line = '';
   let width = ELLIPSIS.length;
-  for (const character of printableText) {
+  for (const { segment: character } of new Intl.Segmenter().segment(printableText)) {
     width += displayWidth(character);
     if (width > columns) break;
     line += character;
@@ -151,9 +149,3 @@ function truncateToWidth(text: string, columns: number): string {
 }
 
 const ELLIPSIS = '...';
-
-function displayWidth(text: string): number {
-  let width = 0;
-  for (const character of text) width += (character.codePointAt(0) ?? 0) > 0xff ? 2 : 1;
-  return width;
-}

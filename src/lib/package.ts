@@ -50,6 +50,8 @@ interface LazyPackages {
   'handlebars/dist/handlebars.js': typeof import('handlebars');
   re2js: typeof import('re2js');
   'sorted-btree': typeof import('sorted-btree');
+  /** A file of the bundle that has only a default export is that export itself. */
+  'string-width': typeof import('string-width') | typeof import('string-width').default;
   'toml-eslint-parser': typeof import('toml-eslint-parser');
   yaml: typeof import('yaml');
 }

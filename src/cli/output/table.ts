@@ -1,3 +1,4 @@
+import { displayWidth } from '../width.js';
 import {
   type Columns,
   HASH_COLUMNS,
@@ -50,7 +51,7 @@ export function table(
   align: 'left' | 'right' = 'right',
 ): string {
   const widths = titles.map((title, column) =>
-    Math.max(width(title), ...rows.map((row) => width(row[column] ?? ''))),
+    Math.max(displayWidth(title), ...rows.map((row) => displayWidth(row[column] ?? ''))),
   );
   const rule = `+${widths.map((columns) => '-'.repeat(columns + 2)).join('+')}+\n`;
   const line = (cells: readonly string[]): string => `|${cells.map((cell) => ` ${cell} `).join('|')}|\n`;
@@ -59,7 +60,7 @@ export function table(
     line(
       widths.map((columns, column) => {
         const cell = row[column] ?? '';
-        const gap = ' '.repeat(columns - width(cell));
+        const gap = ' '.repeat(columns - displayWidth(cell));
         return align === 'right' ? gap + cell : cell + gap;
       }),
     ),
@@ -68,12 +69,7 @@ export function table(
 }
 
 function center(text: string, columns: number): string {
-  const gap = columns - width(text);
+  const gap = columns - displayWidth(text);
   const left = Math.floor(gap / 2);
   return ' '.repeat(left) + text + ' '.repeat(gap - left);
-}
-
-function width(text: string): number {
-  // Counts code points, as etcdctl does; combining marks and wide characters are rare in names and URLs.
-  return Array.from(text).length;
 }

@@ -1,6 +1,12 @@
 // The only module that imports prom-client. It is loaded at the first scrape.
 import { setTimeout } from 'node:timers/promises';
-import { AggregatorRegistry, type Counter, collectDefaultMetrics, type PrometheusContentType, Registry } from 'prom-client';
+import {
+  AggregatorRegistry,
+  type Counter,
+  collectDefaultMetrics,
+  type PrometheusContentType,
+  Registry,
+} from 'prom-client';
 import type { Buckets, Metric, Sample } from './metric.js';
 
 /** Interval at which the delay of the event loop is sampled. */

@@ -132,6 +132,9 @@ describe('the status line', () => {
     progress.show(() => '名'.repeat(20));
     clock.advance(100);
     expect(screen.current).toBe(`${'名'.repeat(8)}...`);
+    progress.show(() => 'я'.repeat(20));
+    clock.advance(100);
+    expect(screen.current).toBe(`${'я'.repeat(16)}...`);
   });
 
   test.each([

@@ -8,6 +8,11 @@ test('a table counts characters, not bytes', () => {
   );
 });
 
+test('as in etcdctl, a wide character takes two columns, and a combining mark none', () => {
+  const rows = table(['name'], [['名前'], ['e\u0301']]).split('\n');
+  expect(rows.slice(1, 5)).toEqual(['| NAME |', '+------+', '| 名前 |', '|    e\u0301 |']);
+});
+
 test.each([
   [9, '9 B'],
   [999, '999 B'],
