@@ -126,6 +126,25 @@ export class Struct<T> {
     if (memory.length < this.type.size) throw new RangeError('a C structure is incomplete');
     return loadLibc().koffi.decode(memory, this.type);
   }
+
+  /** Reads one member. For long lists, because `decode` takes up to 15 microseconds. */
+  read<Name extends keyof T & string>(memory: Buffer, name: Name): T[Name] {
+    const { offset, type } = this.#locate(memory, name);
+    return loadLibc().koffi.decode(memory, offset, type);
+  }
+
+  /** The memory of one member, without a copy. */
+  slice(memory: Buffer, name: keyof T & string): Buffer {
+    const { offset, type } = this.#locate(memory, name);
+    return memory.subarray(offset, offset + type.size);
+  }
+
+  #locate(memory: Buffer, name: string): { readonly offset: number; readonly type: TypeObject } {
+    const member = this.type.members?.[name];
+    if (member === undefined || memory.length < this.type.size)
+      throw new RangeError(`a C structure lacks ${name}`);
+    return member;
+  }
 }
 
 /** Of 64-bit Linux. */

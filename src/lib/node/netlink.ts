@@ -126,7 +126,7 @@ export async function netlinkDump(
     for (const buffer = Buffer.alloc(DUMP_BYTES); ; ) {
       await setImmediate();
       for (let rest = receive(fd, buffer); rest.length > 0; ) {
-        const { nlmsg_len: bytes, nlmsg_type: received } = nlmsghdr.decode(rest);
+        const [bytes, received] = [nlmsghdr.read(rest, 'nlmsg_len'), nlmsghdr.read(rest, 'nlmsg_type')];
         const body = rest.subarray(nlmsghdr.type.size, bytes);
         if (received === NLMSG_DONE || received === NLMSG_ERROR) {
           const { error } = outcome.decode(body);

@@ -4,6 +4,7 @@ import {
   IPPROTO_TCP,
   inetDiagMsg,
   inetDiagReq,
+  inetDiagSockid,
   NETLINK_SOCK_DIAG,
   netlinkDump,
   SOCK_DIAG_BY_FAMILY,
@@ -39,10 +40,17 @@ export async function listTcpSockets(ports: ReadonlySet<number>): Promise<readon
       id,
     });
     await netlinkDump(NETLINK_SOCK_DIAG, SOCK_DIAG_BY_FAMILY, request, (entry) => {
-      const { id: found, idiag_uid: uid, idiag_inode: inode } = inetDiagMsg.decode(entry);
-      if (!ports.has(found.idiag_dport)) return;
-      const address = Buffer.from(found.idiag_dst.subarray(0, family === AF_INET ? 4 : 16));
-      sockets.push({ address, port: found.idiag_dport, uid, inode });
+      const ends = inetDiagMsg.slice(entry, 'id');
+      const port = inetDiagSockid.read(ends, 'idiag_dport');
+      if (!ports.has(port)) return;
+      sockets.push({
+        address: Buffer.from(
+          inetDiagSockid.slice(ends, 'idiag_dst').subarray(0, family === AF_INET ? 4 : 16),
+        ),
+        port,
+        uid: inetDiagMsg.read(entry, 'idiag_uid'),
+        inode: inetDiagMsg.read(entry, 'idiag_inode'),
+      });
     });
   }
   return sockets;

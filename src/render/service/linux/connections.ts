@@ -36,7 +36,7 @@ function networkOf(pid: number | 'self'): number {
   return statSync(`/proc/${pid}/net/dev`).ino;
 }
 
-/** Sees only confetd's own network, but with 23,000 sockets takes an eighth of the time of {@link readTables}. */
+/** Sees only confetd's own network, but with 23,000 sockets is much faster than {@link readTables}. */
 async function askKernel(ports: ReadonlySet<number>): Promise<readonly Connection[]> {
   const { listTcpSockets } = await importTcpSockets();
   return (await listTcpSockets(ports)).map(({ address, port, uid, inode }) => ({

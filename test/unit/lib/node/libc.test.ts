@@ -53,6 +53,9 @@ test('what is left out of a structure is zero, and nothing is read beyond the gi
   const memory = c.sockaddrIn6.encode({ sin6_port: 0x1234, sin6_addr: Uint8Array.of(1, 2, 3, 4) });
   expect(memory.toString('hex')).toBe('000012340000000001020304'.padEnd(56, '0'));
   expect(() => c.sockaddrIn6.decode(memory.subarray(1))).toThrow(RangeError);
+  expect(c.sockaddrIn6.read(memory, 'sin6_port')).toBe(0x1234);
+  expect(c.sockaddrIn6.slice(memory, 'sin6_port').toString('hex')).toBe('1234');
+  expect(() => c.sockaddrIn6.read(memory.subarray(1), 'sin6_port')).toThrow(RangeError);
 });
 
 test('a failed call throws its own error', () => {
