@@ -1,4 +1,4 @@
-// The help of confetd and its subcommands. packaging/manuals makes the man page and the reference from the same parts.
+// The help of confetd and its subcommands. docs/generator builds the man page and the reference from the same parts.
 import { isConfetctlCommand } from '../cli/index.js';
 import {
   asksForAllHelp,

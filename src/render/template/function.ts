@@ -134,6 +134,14 @@ type Arguments<P extends readonly Param[]> = P extends readonly [
 /**
  * Declares a template function. The types of the body's arguments are inferred from `params`.
  *
+ * `npm run docs` builds the reference from the doc comment before each call:
+ * - It begins with "`name PARAMETER OTHER`: ", and a description in Markdown. `…` marks a repeated parameter that isn't
+ *   the last.
+ * - `@example`, or `@failingExample`, is an expression with the same result in both languages, or a whole Go template.
+ *   It is run with the keys of docs/generator/example-keys.yaml.
+ * - `@section` names a heading of the reference; the default is that of the array's doc comment.
+ * - Another name of a function has only `@alias` and that function.
+ *
  * @example
  * define('repeat', ['int', 'string'], 'string', (context, count, text) => text.repeat(count));
  */

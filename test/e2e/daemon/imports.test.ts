@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { BundledFile } from '../../support/bundle.js';
+import { bundledModules } from '../../support/bundle.js';
 import { Child } from '../../support/child.js';
 import { claimPort, Daemon, scratch, waitForFile, withArguments, writeFiles } from '../../support/daemon.js';
 import { NPM_CONFETD } from '../../support/programs.js';
@@ -34,7 +34,7 @@ async function startRecorded(args: readonly string[]) {
   /** The matching modules that a thread has loaded: paths in src/, paths of packages, and `node:NAME`. */
   const loaded = (thread: 'main' | 'renderer', pattern: RegExp): string[] =>
     [...new Set(readFileSync(`${env.LOADED}.${thread}`, 'utf8').split('\n'))]
-      .flatMap((path) => (path.includes('/dist/main/') ? new BundledFile(path).modules : [path]))
+      .flatMap((path) => (path.includes('/dist/main/') ? bundledModules(path) : [path]))
       .filter((path) => pattern.test(path));
   return { daemon, loaded };
 }

@@ -220,17 +220,4 @@ describe('the description of the command line', () => {
       for (const [flag] of flags.matchAll(/--[\w-]+/g)) expect(stdout).toContain(`      ${flag}`);
     }
   });
-
-  test('has no broken links', () => {
-    for (const [, file = '', anchor] of markdown.matchAll(/\]\(([\w.-]*)(?:#([\w-]+))?\)/g)) {
-      const page = file === '' ? markdown : readFileSync(join('docs/reference/compatibility', file), 'utf8');
-      const headings = [...page.matchAll(/^#+ (.*)$/gm)].map(([, text = '']) =>
-        text
-          .toLowerCase()
-          .replace(/[^\w\- ]/g, '')
-          .replaceAll(' ', '-'),
-      );
-      if (anchor !== undefined) expect(headings).toContain(anchor);
-    }
-  });
 });

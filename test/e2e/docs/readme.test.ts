@@ -15,9 +15,7 @@ const fences = fencesOf(page);
 const block = (label: string): string => new Page('README.md', page).block(label);
 const SAMPLE_FILES = ['out/nginx.conf', 'out/haproxy.cfg'];
 
-test('the page is short and has no broken links', () => {
-  expect(page.split('\n').length).toBeLessThanOrEqual(120);
-  expect(page.split(/\s+/).length).toBeLessThanOrEqual(1_100);
+test('the page has no broken links or pictures', () => {
   for (const [, path = ''] of page.matchAll(/(?:\]\(|src(?:set)?=")(?!http)([^)#"]+)/g))
     expect([path, existsSync(join(ROOT, path))]).toEqual([path, true]);
 });

@@ -1,5 +1,5 @@
 /** Generates the terminal recording at the top of README.md: `npm run demo`. */
-import { cpSync, existsSync, readFileSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import { run } from '../../support/child.js';
@@ -73,8 +73,9 @@ test.skipIf(!hasTerminals || peer('nginx') === undefined)(
     const committed = existsSync(IMAGE) ? readFileSync(IMAGE, 'utf8') : '';
     const withoutTimes = (svg: string): string =>
       svg.replace(/[\d.]+ m?s\b/g, 'TIME').replace(/textLength="[\d.]+"/g, '');
-    const isSame = withoutTimes(recorded) === withoutTimes(committed);
-    await expect(isSame ? committed : recorded, 'run `npm run demo`').toMatchFileSnapshot(IMAGE);
+    if (withoutTimes(recorded) === withoutTimes(committed)) return;
+    if (process.env.TEST_WRITE_PICTURES === '1') writeFileSync(IMAGE, recorded);
+    else expect(withoutTimes(recorded), 'run `npm run demo`').toBe(withoutTimes(committed));
   },
   400_000,
 );

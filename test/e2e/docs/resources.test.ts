@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { SETTINGS } from '../../../packaging/conf.d-reference/settings.js';
+import { SETTINGS } from '../../../docs/generator/conf.d/settings.js';
 import { formatProblem, load } from '../../../src/render/confdir/load.js';
 import type { Generation, Problem, Resource } from '../../../src/render/confdir/types.js';
 import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';

@@ -1,4 +1,5 @@
 /** Parses the examples in docs/reference/templates.md and template-examples.md. */
+import type { Language } from '../../../docs/generator/examples.js';
 
 /** A fenced code block, with its info string. */
 export interface Fence {
@@ -6,8 +7,6 @@ export interface Fence {
   readonly line: number;
   readonly lines: readonly string[];
 }
-
-export type Language = 'hbs' | 'go';
 
 /** A template, in one or both languages, and its expected result. */
 export interface Example {

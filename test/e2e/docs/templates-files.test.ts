@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { keys, type Language } from '../../../docs/generator/examples.js';
 import { BUILT_IN_DEFAULTS } from '../../../src/render/confdir/reloading.js';
 import { LOOKUP_TIMEOUT_MS } from '../../../src/render/engine/desired/file-renderer.js';
 import { peer } from '../../support/peers.js';
-import type { Language } from './template-page.js';
-import { files, fixture, keys, markdown, render, renderSetup } from './template-page-render.js';
+import { files, fixture, markdown, render, renderSetup } from './template-page-render.js';
 
 /** Returns the value in a row of the table of limits. */
 function limit(what: string): string {

@@ -1,16 +1,10 @@
 import { describe, expect, test } from 'vitest';
+import type { Language } from '../../../docs/generator/examples.js';
 import { goFunctions } from '../../../src/render/template/engines/gotemplate/functions.js';
 import { isKeyword } from '../../../src/render/template/engines/gotemplate/parse/tokens.js';
 import { functions } from '../../../src/render/template/functions/registry.js';
 import { renderError } from '../../unit/render/template/support.js';
-import {
-  blockNames,
-  type Entry,
-  type Example,
-  type Language,
-  readPage,
-  signatures,
-} from './template-page.js';
+import { blockNames, type Entry, type Example, readPage, signatures } from './template-page.js';
 import { fixture, markdown, render, renderSetup } from './template-page-render.js';
 
 async function outcome(language: Language, text: string, { info }: Example): Promise<Example['outcome']> {
@@ -58,7 +52,6 @@ describe('the fixture itself', () => {
     const known = ({ info }: { info: string }): boolean => {
       const [language = '', name = ''] = info.split(' ');
       if (name === '' || language === 'text') return info === '' || language === 'text';
-      if (language === 'yaml') return ['keys.yaml', 'host.yaml'].includes(name);
       if (language === 'hbs' || language === 'gotemplate') {
         return name.endsWith(language === 'hbs' ? '.hbs' : '.tmpl');
       }

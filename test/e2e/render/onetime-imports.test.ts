@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { BundledFile } from '../../support/bundle.js';
+import { bundledModules } from '../../support/bundle.js';
 import { run } from '../../support/child.js';
 import { claimPort, scratch, withArguments, writeFiles } from '../../support/daemon.js';
 import { NPM_CONFETD } from '../../support/programs.js';
@@ -41,7 +41,7 @@ async function loadedBy(...source: readonly string[]): Promise<readonly string[]
   );
   const loaded = readFileSync(list, 'utf8')
     .split('\n')
-    .flatMap((path) => (path.includes('/dist/main/') ? new BundledFile(path).modules : [path]));
+    .flatMap((path) => (path.includes('/dist/main/') ? bundledModules(path) : [path]));
   expect(loaded).toContain('main/commands/onetime.ts');
   return loaded;
 }

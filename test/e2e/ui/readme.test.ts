@@ -68,8 +68,7 @@ test.skipIf(CHROMIUM === undefined)(
       await page.emulateMedia({ colorScheme });
       const { data } = await browser.send('Page.captureScreenshot', { format: 'webp', quality: 60 });
       const picture = Buffer.from(data, 'base64');
-      // With `--update`, as for the other files that tests write.
-      if (expect.getState().snapshotState.snapshotUpdateState === 'all')
+      if (process.env.TEST_WRITE_PICTURES === '1')
         writeFileSync(`${IMAGES}/page-${colorScheme}.webp`, picture);
       expect(picture.length).toBeLessThan(100_000);
     }

@@ -3,16 +3,31 @@ import { define, FunctionError } from '../function.js';
 import { describeValue, newMap } from '../values.js';
 import { toInteger } from './numbers.js';
 
-/** Functions that take URLs and `HOST:PORT` apart and put addresses together, without any lookup. */
+/**
+ * Functions that take URLs and `HOST:PORT` apart and put addresses together, without any lookup.
+ * @section Network
+ */
 export const addressFunctions = [
+  /**
+   * `urlParse URL`: A map with `scheme`, `userinfo`, `host`, `hostname`, `path`, `query`, `fragment` and `opaque`.
+   * They may contain `;`.
+   * @example index (urlParse "http://db:80/") "host"
+   */
   define('urlParse', ['string'], 'url', (_, text) => newMap(Object.entries(parseUrl(text)))),
-  // Like Go's net.SplitHostPort.
+  /**
+   * `splitHostPort ADDRESS`: A map with `host` and `port`.
+   * @example splitHostPort "[fd00::7]:80"
+   */
   define('splitHostPort', ['string'], 'any', (_, address) => {
     const [, ipv6, host = ipv6, port] = /^(?:\[([^[\]]*)\]|([^[\]:]*)):([^[\]:]*)$/.exec(address) ?? [];
     if (port === undefined) throw new FunctionError(NOT_AN_ADDRESS, { summary: NOT_AN_ADDRESS });
     return newMap(Object.entries({ host, port }));
   }),
   // Unlike Go's net.JoinHostPort, this accepts a host that has its brackets already, as the type `ip` requires.
+  /**
+   * `joinHostPort HOST PORT`: The reverse; adds brackets for IPv6.
+   * @example joinHostPort "fd00::7" 80
+   */
   define('joinHostPort', ['string', 'any'], 'string', (_, host, port) => {
     const portText = typeof port === 'string' ? port : toInteger(port);
     if (portText === undefined)

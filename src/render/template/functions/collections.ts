@@ -13,21 +13,57 @@ import {
 } from '../values.js';
 import { toInteger } from './numbers.js';
 
-/** Functions that build, inspect, sort and reverse lists and maps. */
+/**
+ * Functions that build, inspect, sort and reverse lists and maps.
+ * @section Lists and maps
+ */
 export const collectionFunctions = [
+  /** @alias dict */
   define('map', ['any...'], 'any', (context, ...entries) => buildMap(context, entries)),
+  /**
+   * `dict KEY-AND-VALUE`: Builds a map.
+   * @example dict "port" 80
+   */
   define('dict', ['any...'], 'any', (context, ...entries) => buildMap(context, entries)),
+  /**
+   * `list VALUE`: Builds a list.
+   * @example list "a" 1
+   */
   define('list', ['any...'], 'list', (_, ...items) => items),
+  /**
+   * `hasKey MAP KEY`: Whether the entry exists.
+   * @example hasKey (dict) "a"
+   */
   define('hasKey', ['map', 'string'], 'boolean', (_, map, key) => Object.hasOwn(map, key)),
+  /**
+   * `keys MAP`: The keys; unlike in Sprig, sorted.
+   * @example keys (dict "a" 1)
+   */
   define('keys', ['map'], 'strings', (_, map) => Object.keys(map).sort(compareBytes)),
+  /**
+   * `values MAP`: The values; unlike in Sprig, sorted by key.
+   * @example values (dict "a" 1)
+   */
   define('values', ['map'], 'list', (_, map) => sortedEntries(map).map(([, value]) => value)),
+  /**
+   * `append LIST VALUE`: Adds an item. In Go, use `concat` for the results of `split` or `ls`.
+   * @example append (list 1) 2
+   */
   define('append', ['list', 'any'], 'list', (context, list, item) => {
     context.reserve(list.length + 1);
     return [...list, item];
   }),
+  /**
+   * `pluck KEY MAP`: This entry of each map that has it.
+   * @example pluck "a" (dict "a" 1)
+   */
   define('pluck', ['string', 'map...'], 'list', (_, key, ...maps) =>
     maps.filter((map) => Object.hasOwn(map, key)).map((map) => map[key]),
   ),
+  /**
+   * `dig KEY OTHER… FALLBACK MAP`: Follows keys through nested maps. Unlike in Sprig, `null` gives the fallback.
+   * @example dig "port" 80 (dict)
+   */
   define(
     'dig',
     ['any', 'any', 'any', 'any...'],
@@ -35,16 +71,33 @@ export const collectionFunctions = [
     (_, ...args) => dig(args.at(-1), args.slice(0, -2)) ?? args.at(-2),
     { acceptsAbsent: true },
   ),
+  /**
+   * `merge MAP DEFAULTS`: Fills in absent entries, at any depth. Unlike Sprig, keeps empty ones and changes no
+   * argument.
+   * @example merge (dict "a" 0) (dict "a" 1)
+   */
   define('merge', ['map', 'map...'], 'any', (context, ...maps) =>
     maps.reduce((a, b) => merge(context, a, b)),
   ),
+  /**
+   * `len VALUE`: Counts items, entries or bytes.
+   * @example len "ä"
+   */
   define('len', ['any'], 'number', (_, value) => {
     if (typeof value === 'string') return byteLength(value);
     if (isList(value)) return value.length;
     if (isMap(value)) return Object.keys(value).length;
     throw new FunctionError(`${describeValue(value)} has no length`);
   }),
+  /**
+   * `index VALUE STEP`: An item, counted from 0, or a map entry. Further steps go deeper.
+   * @example index (ls "/services") 1
+   */
   define('index', ['any', 'any...'], 'any', (_, value, ...keys) => keys.reduce<Value>(indexOnce, value)),
+  /**
+   * `slice VALUE FROM TO`: Part of a list or text, excluding `TO`. Sprig's takes only lists.
+   * @example slice "abcdef" 2 4
+   */
   define('slice', ['any', 'int?', 'int?'], 'any', (_, value, from, to) => {
     if (typeof value !== 'string' && !isList(value))
       throw new FunctionError(`${describeValue(value)} can't be sliced`);
@@ -58,10 +111,22 @@ export const collectionFunctions = [
       ? byteText(bytesOf(value).subarray(start, end))
       : value.slice(start, end);
   }),
+  /**
+   * `reverse LIST`: Reverses the order.
+   * @example reverse (ls "/services")
+   */
   define('reverse', ['list'], 'list', (_, list) => list.toReversed()),
+  /**
+   * `sortByLength LIST`: Sorts texts, shortest first.
+   * @example sortByLength (split "aa,b" ",")
+   */
   define('sortByLength', ['list'], 'strings', (context, list) =>
     sortByLength(context, list, (item) => (typeof item === 'string' ? item : undefined), 'texts'),
   ),
+  /**
+   * `sortKVByLength PAIRS`: Sorts pairs, shortest key first.
+   * @example first (sortKVByLength (gets "/app/*"))
+   */
   define('sortKVByLength', ['list'], 'pairs', (context, list) =>
     sortByLength(context, list, (item) => (item instanceof KeyValue ? item.key : undefined), 'pairs'),
   ),

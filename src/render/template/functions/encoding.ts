@@ -7,21 +7,73 @@ import { define, type FunctionContext, FunctionError, goErrorPrefix, hint } from
 import { Float64, newMap } from '../values.js';
 import { parseInt64 } from './numbers.js';
 
-/** Functions that parse, serialize, encode and hash: JSON, YAML, TOML, base64, numbers and booleans. */
+/**
+ * Functions that parse, serialize, encode and hash: JSON, YAML, TOML, base64, numbers and booleans.
+ * @section Data formats
+ */
 export const encodingFunctions = [
+  /**
+   * `json TEXT`: Parses a JSON object.
+   * @example json "{\"a\":1}"
+   */
   define('json', ['string'], 'any', (context, text) => unmarshalJson(text, context, 'object') ?? newMap([])),
+  /**
+   * `jsonArray TEXT`: Parses a JSON array.
+   * @example jsonArray "[1,2]"
+   */
   define('jsonArray', ['string'], 'list', (context, text) => unmarshalJson(text, context, 'array') ?? []),
+  /**
+   * `fromJson TEXT`: Parses any JSON value.
+   * @example fromJson "12"
+   */
   define('fromJson', ['string'], 'any', (context, text) => unmarshalJson(text, context)),
+  /**
+   * `toJson VALUE`: Writes JSON, and escapes `<`, `>` and `&`.
+   * @example toJson (ls "/services")
+   */
   define('toJson', ['any'], 'string', (context, value) => marshalJson(context, value)),
+  /** @alias toJson */
   define('toJSON', ['any'], 'string', (context, value) => marshalJson(context, value)),
+  /**
+   * `toYAML VALUE`: Writes YAML, and quotes ambiguous text.
+   * @example toYAML (dict "debug" "off")
+   */
   define('toYAML', ['any'], 'string', (context, value) => marshalYaml(context, value)),
+  /** @alias toYAML */
   define('toYaml', ['any'], 'string', (context, value) => marshalYaml(context, value)),
+  /**
+   * `toTOML MAP`: Writes TOML. In Go, numbers from JSON become floats.
+   * @example toTOML (dict "port" 80)
+   */
   define('toTOML', ['any'], 'string', (context, value) => marshalToml(context, value)),
+  /**
+   * `toPrettyJson VALUE`: Writes indented JSON.
+   * @example toPrettyJson (list 1)
+   */
   define('toPrettyJson', ['any'], 'string', (context, value) => marshalJson(context, value, '  ')),
+  /**
+   * `base64Encode TEXT`: Encodes standard Base64.
+   * @section Hashes and encodings
+   * @example base64Encode "shop"
+   */
   define('base64Encode', ['string'], 'string', encodeBase64),
+  /** @alias base64Encode */
   define('b64enc', ['string'], 'string', encodeBase64),
+  /**
+   * `base64Decode TEXT`: Decodes it; padding is required. Invalid input is an error, where Sprig returns the message
+   * as text.
+   * @section Hashes and encodings
+   * @example base64Decode "c2hvcA=="
+   */
   define('base64Decode', ['string'], 'string', decodeBase64),
+  /** @alias base64Decode */
   define('b64dec', ['string'], 'string', decodeBase64),
+  /**
+   * `parseBool TEXT`: Parses `1`, `t`, `T`, `true`, `True`, `TRUE` and their opposites. In Handlebars, also `on`,
+   * `off`, `yes` and `no`, in any case.
+   * @section Logic
+   * @example parseBool "0"
+   */
   define('parseBool', ['string'], 'boolean', (context, text) => {
     const value =
       parseBool(text) ?? (context.language === 'go' ? undefined : SWITCHES.get(text.toLowerCase()));
@@ -29,7 +81,11 @@ export const encodingFunctions = [
     const message = `strconv.ParseBool: parsing ${goQuote(text)}: invalid syntax`;
     throw new FunctionError(message + hint(context, 'true or false was expected'));
   }),
-  // consul-template's parsing functions; empty text is 0 or an empty map.
+  /**
+   * `parseInt TEXT`: Like `atoi`, but empty text is 0.
+   * @section Numbers
+   * @example parseInt ""
+   */
   define('parseInt', ['string'], 'number', (context, text) => {
     if (text === '') return 0;
     const prefix = `${goErrorPrefix(context, 'parseInt')}strconv.ParseInt: parsing ${goQuote(text)}: `;
@@ -40,6 +96,11 @@ export const encodingFunctions = [
     }
     return number;
   }),
+  /**
+   * `parseFloat TEXT`: Parses a number; empty text is 0.
+   * @section Numbers
+   * @example parseFloat "2.50"
+   */
   define('parseFloat', ['string'], 'number', (context, text) => {
     if (text === '') return new Float64(0);
     const prefix = `${goErrorPrefix(context, 'parseFloat')}strconv.ParseFloat: parsing ${goQuote(text)}: `;
@@ -53,16 +114,39 @@ export const encodingFunctions = [
     if (!Number.isFinite(number)) throw new FunctionError(`${prefix}value out of range`);
     return new Float64(number);
   }),
+  /**
+   * `parseJSON TEXT`: Like `fromJson`, but accepts empty text.
+   * @example parseJSON ""
+   */
   define('parseJSON', ['string'], 'any', (context, text) =>
     text === '' ? newMap([]) : unmarshalJson(text, context),
   ),
+  /**
+   * `parseYAML TEXT`: Parses any YAML value.
+   * @example parseYAML "[a,b]"
+   */
   define('parseYAML', ['string'], 'any', (context, text) =>
     text === '' ? newMap([]) : unmarshalYaml(context, text),
   ),
-  // Hashes are printed in hexadecimal.
+  /**
+   * `sha256sum TEXT`: SHA-256, in hexadecimal.
+   * @section Hashes and encodings
+   * @example slice (sha256sum "shop") 0 8
+   */
   define('sha256sum', ['string'], 'string', (_, text) => hash('sha256', bytesOf(text))),
+  /** @alias sha256sum */
   define('sha256Hex', ['string'], 'string', (_, text) => hash('sha256', bytesOf(text))),
+  /**
+   * `md5sum TEXT`: MD5, in hexadecimal.
+   * @section Hashes and encodings
+   * @example md5sum "shop"
+   */
   define('md5sum', ['string'], 'string', (_, text) => hash('md5', bytesOf(text))),
+  /**
+   * `hmacSHA256Hex MESSAGE KEY`: HMAC, in hexadecimal.
+   * @section Hashes and encodings
+   * @example slice (hmacSHA256Hex "message" "secret") 0 8
+   */
   define('hmacSHA256Hex', ['string', 'string'], 'string', (_, message, key) =>
     createHmac('sha256', bytesOf(key)).update(bytesOf(message)).digest('hex'),
   ),

@@ -3,45 +3,92 @@ import { define, type FunctionContext, FunctionError } from '../function.js';
 import { Time } from '../values.js';
 import { requestLookup } from './network.js';
 
-/** Functions that read the host's environment: variables, files, other templates and the time. */
+/**
+ * Functions that read the host's environment: variables, files, other templates and the time.
+ * @section Files and environment
+ */
 export const environmentFunctions = [
   // As in confd, the default also replaces an empty value.
+  /**
+   * `getenv NAME DEFAULT`: A variable, or the default if it is unset or empty.
+   * @example getenv "REGION"
+   */
   define(
     'getenv',
     ['string', 'string?'],
     'string',
     ({ env }, name, fallback = '') => readVariable(env, name) || fallback,
   ),
+  /**
+   * `env NAME`: A variable, or empty text.
+   * @example env "REGION"
+   */
   define('env', ['string'], 'string', ({ env }, name) => readVariable(env, name) ?? ''),
+  /**
+   * `mustEnv NAME`: A variable; fails if it is unset or empty.
+   * @example mustEnv "REGION"
+   */
   define('mustEnv', ['string'], 'string', ({ env }, name) => {
     const value = readVariable(env, name);
     if (!value) throw new FunctionError(`required environment variable ${name} is empty`);
     return value;
   }),
-  // Unlike with getenv, the default doesn't replace an empty value.
+  /**
+   * `envOrDefault NAME DEFAULT`: Like `getenv`, but keeps an empty value.
+   * @example envOrDefault "NONE" "x"
+   */
   define(
     'envOrDefault',
     ['string', 'string'],
     'string',
     ({ env }, name, fallback) => readVariable(env, name) ?? fallback,
   ),
+  /**
+   * `fileExists PATH`: Whether the path exists.
+   * @example fileExists "/etc/none"
+   */
   define('fileExists', ['string'], 'boolean', (context, path) =>
     requestLookup<'file-exists'>(context, { type: 'file-exists', path }, false),
   ),
+  /**
+   * `file PATH`: A file's content, read again every `--interval`. Refuses links that other accounts could have
+   * placed.
+   * @example file "/etc/region"
+   */
   define('file', ['string'], 'string', (context, path) =>
     requestLookup<'file'>(context, { type: 'file', path }, '', { isRequired: true }),
   ),
+  /**
+   * `include NAME DATA`: Renders another file below `templates/`. The name must be a literal.
+   * @example include "item" "shop"
+   */
   define('include', ['string', 'any?'], 'string', (context, name, data) => context.include(name, data)),
   // consul-template's name for this function; in Go templates both names also find the file's own {{define}}s.
+  /**
+   * `executeTemplate NAME DATA`: Go only: renders a part that `define` has named.
+   * @example {{define "a"}}x{{end}}{{executeTemplate "a"}}
+   */
   define('executeTemplate', ['string', 'any?'], 'string', (context, name, data) =>
     context.include(name, data),
   ),
   // The time stays the same until a dependency of the template changes, so it causes no reload by itself.
+  /**
+   * `datetime LAYOUT`: The time. In Go, it has the methods `Format`, `String`, `Unix`, `UnixMilli`, `UnixNano`,
+   * `Year`, `Month`, `Day`, `Weekday`, `YearDay`, `Hour`, `Minute`, `Second`, `Nanosecond`, `Add`, `AddDate`,
+   * `After`, `Before`, `UTC` and `Local`.
+   * @section Time
+   * @example datetime "2006-01-02"
+   */
   define('datetime', ['string?'], 'any', (context, layout) =>
     layout === undefined
       ? new Time(context.nowMs('datetime'))
       : formatTimeLayout(context.nowMs('datetime'), layout),
   ),
+  /**
+   * `timestamp LAYOUT`: The time in RFC 3339 format, or seconds for `"unix"`.
+   * @section Time
+   * @example timestamp
+   */
   define('timestamp', ['string?'], 'string', (context, layout = '2006-01-02T15:04:05Z07:00') => {
     const nowMs = context.nowMs('timestamp');
     return layout === 'unix' ? String(Math.floor(nowMs / 1000)) : formatTimeLayout(nowMs, layout);

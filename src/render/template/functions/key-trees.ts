@@ -3,23 +3,49 @@ import { define, type FunctionContext, FunctionError } from '../function.js';
 import type { KeyView } from '../types.js';
 import { describeValue, isMap, KeyValue, newMap, type Value, type ValueMap } from '../values.js';
 
-/** consul-template's functions that read the store. As there, a path may omit its leading slash. */
+/**
+ * consul-template's functions that read the store. As there, a path may omit its leading slash.
+ * @section Keys
+ */
 export const treeFunctions = [
-  // The default also replaces an empty value.
+  /**
+   * `keyOrDefault KEY DEFAULT`: Like `getv`, but also replaces an empty value.
+   * @example keyOrDefault "/app/motd" "x"
+   */
   define(
     'keyOrDefault',
     ['string', 'string'],
     'string',
     ({ keys }, key, fallback) => keys.get(toAbsolute(key))?.value || fallback,
   ),
+  /**
+   * `safeLs DIRECTORY`: Like `safeTree`, but only directly below.
+   * @example safeLs "/services/api"
+   */
   define('safeLs', ['string'], 'pairs', ({ keys }, path) =>
     requireNonEmpty(listChildren(keys, toDirectory(path)), path),
   ),
+  /**
+   * `tree DIRECTORY`: All pairs below, with relative keys.
+   * @example tree "/services/api"
+   */
   define('tree', ['string'], 'pairs', (context, path) => listDescendants(context, toDirectory(path))),
+  /**
+   * `safeTree DIRECTORY`: Like `tree`, but fails if there are none.
+   * @failingExample safeTree "/none"
+   */
   define('safeTree', ['string'], 'pairs', (context, path) =>
     requireNonEmpty(listDescendants(context, toDirectory(path)), path),
   ),
+  /**
+   * `explode PAIRS`: Turns pairs into nested maps. Names that are 0, 1, 2 and so on become a list.
+   * @example explode (tree "/services/api")
+   */
   define('explode', ['list'], 'any', (context, pairs) => withLists(explode(context, pairs.map(asPair)))),
+  /**
+   * `byKey PAIRS`: Groups pairs by the first part of their key.
+   * @example keys (byKey (tree "/services"))
+   */
   define('byKey', ['list'], 'any', (_, pairs) => groupByKey(pairs.map(asPair))),
 ];
 

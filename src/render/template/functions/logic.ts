@@ -10,8 +10,13 @@ export const NUMBERS_AS_TEXT =
 /**
  * Functions for conditions and comparisons. From `and` on they are only for Handlebars: Go templates have their own
  * (engines/gotemplate/builtins).
+ * @section Logic
  */
 export const logicFunctions = [
+  /**
+   * `default FALLBACK VALUE`: Replaces an empty value. Avoid it for numbers: weight 0 would be lost.
+   * @example default 1 0
+   */
   define(
     'default',
     ['any', 'any'],
@@ -23,18 +28,42 @@ export const logicFunctions = [
     },
     { acceptsAbsent: true },
   ),
+  /**
+   * `ifAbsent FALLBACK VALUE`: Replaces an absent value. For missing keys, use `getv`'s default.
+   * @example ifAbsent 1 0
+   */
   define('ifAbsent', ['any', 'any'], 'any', (_, fallback, value) => value ?? fallback, {
     acceptsAbsent: true,
   }),
+  /**
+   * `coalesce VALUE`: The first nonempty value.
+   * @example coalesce "" "x"
+   */
   define('coalesce', ['any...'], 'any', (_, ...values) => values.find(isTruthy), { acceptsAbsent: true }),
+  /**
+   * `empty VALUE`: Whether the value is empty.
+   * @example empty ""
+   */
   define('empty', ['any'], 'boolean', (_, value) => !isTruthy(value), { acceptsAbsent: true }),
+  /**
+   * `ternary YES NO CONDITION`: Selects a value; both are evaluated.
+   * @example ternary "on" "off" true
+   */
   define('ternary', ['any', 'any', 'bool'], 'any', (_, whenTrue, whenFalse, condition) =>
     condition ? whenTrue : whenFalse,
   ),
   // The messages of these two may quote values, so they are no summaries.
+  /**
+   * `fail MESSAGE`: Fails the render.
+   * @failingExample fail "unset"
+   */
   define('fail', ['string'], 'string', (_, message) => {
     throw new FunctionError(message);
   }),
+  /**
+   * `required MESSAGE VALUE`: The value; fails if it is absent or empty text.
+   * @failingExample required "unset" ""
+   */
   define(
     'required',
     ['any', 'any'],
@@ -46,20 +75,57 @@ export const logicFunctions = [
     { acceptsAbsent: true },
   ),
   // The last operand is the result whatever it is, so it isn't a condition.
+  /**
+   * `and VALUE OTHER`: The first empty value, or the last.
+   * @example and true false
+   */
   define('and', ['any', 'any...'], 'operand', (_, ...values) =>
     values.at(values.slice(0, -1).findIndex((value) => !strictTruthy(value))),
   ),
+  /**
+   * `or VALUE OTHER`: The first nonempty value, or the last. Only Go's `and` and `or` stop evaluating early.
+   * @example or "" "x"
+   */
   define('or', ['any', 'any...'], 'operand', (_, ...values) =>
     values.at(values.slice(0, -1).findIndex(strictTruthy)),
   ),
+  /**
+   * `not VALUE`: Negates a condition.
+   * @example not true
+   */
   define('not', ['any'], 'boolean', (_, value) => !strictTruthy(value)),
+  /**
+   * `eq A B OTHER`: Whether `A` equals any other.
+   * @example eq 1 2 1
+   */
   define('eq', ['any', 'any', 'any...'], 'boolean', (_, first, ...others) =>
     others.some((other) => equal(first, other)),
   ),
+  /**
+   * `ne A B`: Not equal.
+   * @example ne 1 2
+   */
   define('ne', ['any', 'any'], 'boolean', (_, a, b) => !equal(a, b)),
+  /**
+   * `lt A B`: Less than. Text is compared by bytes, but two numbers as text are an error in Handlebars, and a warning
+   * in Go if that changes the result. Convert them with `atoi`.
+   * @example lt (atoi "9") 10
+   */
   define('lt', ['any', 'any'], 'boolean', (context, a, b) => compare(context, a, b) < 0),
+  /**
+   * `le A B`: Less or equal.
+   * @example le 2 2
+   */
   define('le', ['any', 'any'], 'boolean', (context, a, b) => compare(context, a, b) <= 0),
+  /**
+   * `gt A B`: Greater than.
+   * @example gt 1 2
+   */
   define('gt', ['any', 'any'], 'boolean', (context, a, b) => compare(context, a, b) > 0),
+  /**
+   * `ge A B`: Greater or equal.
+   * @example ge 1 2
+   */
   define('ge', ['any', 'any'], 'boolean', (context, a, b) => compare(context, a, b) >= 0),
 ];
 

@@ -7,13 +7,31 @@ import { SrvRecord, type Value } from '../values.js';
  * Functions for names and addresses. Results are sorted, because name servers shuffle their responses and that must not
  * change a file. A name that doesn't exist has no addresses. A failed lookup is an error in Handlebars; in Go templates
  * the result is empty, as in confd.
+ * @section Network
  */
 export const networkFunctions = [
+  /**
+   * `lookupIP HOST`: All addresses.
+   * @example lookupIP "db.internal"
+   */
   define('lookupIP', ['string'], 'strings', lookUpAddresses),
+  /**
+   * `lookupIPV4 HOST`: The IPv4 addresses.
+   * @example lookupIPV4 "db.internal"
+   */
   define('lookupIPV4', ['string'], 'strings', (context, host) => lookUpAddresses(context, host).filter(isV4)),
+  /**
+   * `lookupIPV6 HOST`: The IPv6 addresses.
+   * @example lookupIPV6 "db.internal"
+   */
   define('lookupIPV6', ['string'], 'strings', (context, host) =>
     lookUpAddresses(context, host).filter((address) => !isV4(address)),
   ),
+  /**
+   * `lookupSRV SERVICE PROTOCOL DOMAIN`: The records of `_SERVICE._PROTOCOL.DOMAIN`, with `target`, `port`,
+   * `priority` and `weight`. Go capitalizes these, and ends targets with a dot.
+   * @example len (lookupSRV "http" "tcp" "internal")
+   */
   define(
     'lookupSRV',
     ['string', 'string', 'string'],
@@ -26,12 +44,20 @@ export const networkFunctions = [
         )
         .sort((a, b) => compareBytes(sortKey(a), sortKey(b))),
   ),
+  /**
+   * `lookupIfaceIPV4 INTERFACE`: Its first IPv4 address, or empty text.
+   * @example lookupIfaceIPV4 "eth0"
+   */
   define(
     'lookupIfaceIPV4',
     ['string'],
     'string',
     (context, name) => requestLookup<'interface'>(context, { type: 'interface', name }, []).find(isV4) ?? '',
   ),
+  /**
+   * `lookupIfaceIPV6 INTERFACE`: The same for IPv6.
+   * @example lookupIfaceIPV6 "eth0"
+   */
   define(
     'lookupIfaceIPV6',
     ['string'],
@@ -41,6 +67,10 @@ export const networkFunctions = [
         (address) => !isV4(address),
       ) ?? '',
   ),
+  /**
+   * `hostname`: This host's name.
+   * @example hostname
+   */
   define('hostname', [], 'string', (context) => requestLookup<'hostname'>(context, { type: 'hostname' }, '')),
 ];
 

@@ -5,31 +5,79 @@ import { describeValue, Float64, type Int, normalizeInt, Uint, type Value } from
 /**
  * Integer functions as in confd; results beyond 2^53 are rejected. Go templates have their own arithmetic, which wraps
  * at 64 bits.
+ * @section Numbers
  */
 export const numberFunctions = [
+  /**
+   * `add A B`: Adds.
+   * @example add 7 2
+   */
   define('add', ['int', 'int'], 'number', (_, a, b) => checkSafeInteger(a + b)),
+  /**
+   * `sub A B`: Subtracts.
+   * @example sub 7 2
+   */
   define('sub', ['int', 'int'], 'number', (_, a, b) => checkSafeInteger(a - b)),
+  /**
+   * `mul A B`: Multiplies.
+   * @example mul 7 2
+   */
   define('mul', ['int', 'int'], 'number', (_, a, b) => checkSafeInteger(a * b)),
+  /**
+   * `div A B`: Divides, rounding towards zero.
+   * @example div -7 2
+   */
   define('div', ['int', 'int'], 'number', (_, a, b) => checkSafeInteger(Math.trunc(a / checkDivisor(b)))),
+  /**
+   * `mod A B`: The remainder, with the sign of `A`.
+   * @example mod -7 2
+   */
   define('mod', ['int', 'int'], 'number', (_, a, b) => checkSafeInteger(a % checkDivisor(b))),
+  /**
+   * `int VALUE`: Converts to a whole number. Fails where Sprig guesses, as for `010`, other text and absent values.
+   * @example int "3"
+   */
   define('int', ['any'], 'number', truncate),
+  /**
+   * `max VALUE OTHER`: The largest, converted as by `int`.
+   * @example max 1 "3"
+   */
   define('max', ['any', 'any...'], 'number', (context, ...values) =>
     values.map((value) => truncate(context, value)).reduce((a, b) => (b > a ? b : a)),
   ),
+  /**
+   * `min VALUE OTHER`: The smallest, converted as by `int`.
+   * @example min 1 "3"
+   */
   define('min', ['any', 'any...'], 'number', (context, ...values) =>
     values.map((value) => truncate(context, value)).reduce((a, b) => (b < a ? b : a)),
   ),
+  /**
+   * `seq FIRST LAST`: Counts up to and including `LAST`. Unlike Sprig's, gives a list, and never counts down.
+   * @example seq 1 3
+   */
   define('seq', ['int', 'int'], 'numbers', (context, first, last) => integerRange(context, first, last + 1)),
   // As in Sprig, a negative count counts down.
+  /**
+   * `until END`: Counts from 0 towards `END`, which is excluded.
+   * @example until 3
+   */
   define('until', ['int'], 'numbers', (context, count) =>
     integerRange(context, 0, Math.abs(count)).map((number) => (count < 0 ? 0 - number : number)),
   ),
-  // As in consul-template: counts up to the number, or from the first number up to the second, which is excluded.
+  /**
+   * `loop FROM-OR-END END`: Counts up to but excluding `END`, by default from 0.
+   * @example loop 3
+   */
   define('loop', ['any', 'any?'], 'numbers', (context, first, second) => {
     const from = second === undefined ? 0 : loopBound(context, first);
     const to = loopBound(context, second === undefined ? first : second);
     return integerRange(context, from, to);
   }),
+  /**
+   * `atoi TEXT`: Parses a whole number.
+   * @example atoi "12"
+   */
   define('atoi', ['string'], 'number', (context, text) => {
     const prefix = `strconv.Atoi: parsing ${goQuote(text)}: `;
     if (!/^[+-]?[0-9]+$/.test(text)) {

@@ -1,8 +1,17 @@
 import { posix } from 'node:path';
 import { define } from '../function.js';
 
+/** @section Text */
 export const pathFunctions = [
+  /**
+   * `base PATH`: The last part.
+   * @example base "/a/b"
+   */
   define('base', ['string'], 'string', (_, path) => pathBase(path)),
+  /**
+   * `dir PATH`: All but the last part.
+   * @example dir "/a/b"
+   */
   define('dir', ['string'], 'string', (_, path) => pathDir(path)),
 ];
 

@@ -5,18 +5,48 @@ import { define, type FunctionContext, FunctionError } from '../function.js';
 import { Float64, type Value } from '../values.js';
 import { toInteger } from './numbers.js';
 
-/** Go's printing and escaping functions for Handlebars; Go templates have their own (engines/gotemplate/builtins). */
+/**
+ * Go's printing and escaping functions for Handlebars; Go templates have their own (engines/gotemplate/builtins).
+ * @section Text
+ */
 export const printFunctions = [
+  /**
+   * `printf FORMAT VALUE`: Formats with Go's verbs. A mismatch is an error in Handlebars; Go prints it into the file.
+   * @example printf "%03d" 7
+   */
   define('printf', ['string', 'any...'], 'string', (context, format, ...args) => {
     const { text, badVerbs } = sprintf(format, args, coerceForVerb, context.maxSize);
     if (badVerbs.length > 0)
       throw new FunctionError(`${JSON.stringify(format)} doesn't fit its arguments: ${badVerbs[0]}`);
     return text;
   }),
+  /**
+   * `print VALUE`: Concatenates, with a space between values that aren't text.
+   * @example print "db" 1
+   */
   define('print', ['any...'], 'string', (context, ...args) => printAll(context, args, false)),
+  /**
+   * `println VALUE`: Joins with spaces, and adds a line break.
+   * @example println "a"
+   */
   define('println', ['any...'], 'string', (context, ...args) => `${printAll(context, args, true)}\n`),
+  /**
+   * `html VALUE`: Escapes for HTML.
+   * @section Hashes and encodings
+   * @example html "a&b"
+   */
   define('html', ['any...'], 'string', (context, ...args) => escapeHtml(escaperInput(context, args))),
+  /**
+   * `js VALUE`: Escapes for a JavaScript string.
+   * @section Hashes and encodings
+   * @example js "it's"
+   */
   define('js', ['any...'], 'string', (context, ...args) => escapeJs(escaperInput(context, args))),
+  /**
+   * `urlquery VALUE`: Escapes for a URL query.
+   * @section Hashes and encodings
+   * @example urlquery "a&b"
+   */
   define('urlquery', ['any...'], 'string', (context, ...args) => escapeQuery(escaperInput(context, args))),
 ];
 

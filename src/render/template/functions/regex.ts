@@ -5,15 +5,28 @@ import { define, type FunctionContext, FunctionError } from '../function.js';
 /**
  * Regular expressions in RE2's syntax, as in Go. Matching takes linear time, so no user's pattern can block a render.
  * Positions are in UTF-16 code units.
+ * @section Regular expressions
  */
 export const regexFunctions = [
+  /**
+   * `regexMatch PATTERN TEXT`: Whether it matches anywhere.
+   * @example regexMatch "^db" "db1"
+   */
   define('regexMatch', ['string', 'string'], 'boolean', (context, pattern, text) =>
     compile(context, pattern).matcher(text).find(),
   ),
+  /**
+   * `regexFind PATTERN TEXT`: The first match, or empty text.
+   * @example regexFind "[0-9]+" "db22"
+   */
   define('regexFind', ['string', 'string'], 'string', (context, pattern, text) => {
     const matcher = compile(context, pattern).matcher(text);
     return matcher.find() ? (matcher.group() ?? '') : '';
   }),
+  /**
+   * `regexReplaceAll PATTERN TEXT NEW`: Replaces all matches; `$1` is the first group.
+   * @example regexReplaceAll "db(.)" "db1" "$1"
+   */
   define('regexReplaceAll', ['string', 'string', 'string'], 'string', (context, pattern, text, replacement) =>
     replaceAll(context, pattern, text, replacement),
   ),

@@ -14,7 +14,13 @@ import {
 } from '../values.js';
 import { isDecimal } from './numbers.js';
 
+/** @section Lists and maps */
 export const sortingFunctions = [
+  /**
+   * `sortBy FIELD ITEMS`: Sorts a list, or the values of a map, by a field such as `meta.weight`, or pairs by `key`
+   * or `value`. Numbers are compared as numbers, also within text. Equal items keep their order.
+   * @example sortBy "n" (list (dict "n" "10") (dict "n" "9"))
+   */
   define('sortBy', ['string', 'any'], 'list', (context, field, items) => {
     const list = isMap(items) ? sortedEntries(items).map(([, item]) => item) : items;
     if (!isList(list)) throw new FunctionError(`a list or a map was expected, not ${describeValue(items)}`);

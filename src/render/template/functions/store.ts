@@ -7,12 +7,22 @@ import { checkKeyPath } from './key-arguments.js';
 
 /**
  * Functions that read the store. `context.keys` records each lookup as a dependency, including those that find nothing.
+ * @section Keys
  */
 export const storeFunctions = [
+  /**
+   * `exists KEY`: Whether the key exists; a directory isn't a key.
+   * @example exists "/app"
+   */
   define('exists', ['string'], 'boolean', (context, key) => {
     checkKeyPath(context, key, 'key');
     return context.keys.get(key) !== undefined;
   }),
+  /**
+   * `get KEY`: The key with its value: `key` and `value` in Handlebars, `.Key` and `.Value` in Go. Sprig's `get` is
+   * `index` here.
+   * @example get "/app/name"
+   */
   define('get', ['string'], 'pair', (context, key) => {
     const { keys } = context;
     const pair = keys.get(key);
@@ -21,9 +31,18 @@ export const storeFunctions = [
     checkKeyPath(context, key, 'key');
     return new KeyValue(key, '');
   }),
+  /**
+   * `gets PATTERN`: The matching pairs, sorted by key as text: `10` precedes `2`. For a list, use `explode` or
+   * `sortBy`.
+   * @example gets "/services/api/*"
+   */
   define('gets', ['string'], 'pairs', (context, pattern) => {
     return globPairs(context, pattern).map((pair) => new KeyValue(pair.key, pair.value));
   }),
+  /**
+   * `getv KEY DEFAULT`: The key's value. Without a default, a missing key is an error.
+   * @example getv "/app/none" "x"
+   */
   define('getv', ['string', 'string?'], 'string', (context, key, fallback) => {
     const { keys } = context;
     const value = keys.get(key)?.value ?? fallback ?? (keys.missingKey === 'zero' ? '' : undefined);
@@ -31,17 +50,29 @@ export const storeFunctions = [
     checkKeyPath(context, key, 'key');
     return value;
   }),
+  /**
+   * `getvs PATTERN`: The matching values, sorted.
+   * @example getvs "/services/web/*"
+   */
   define('getvs', ['string'], 'strings', (context, pattern) => {
     return sortAsBytes(globPairs(context, pattern).map((pair) => pair.value));
   }),
   // In confd, `ls ""`, `lsdir "/"` and `lsdir "/a//"` return nothing, and `ls "/"` returns only keys. Go templates keep
   // this behavior.
+  /**
+   * `ls DIRECTORY`: The names directly below, sorted.
+   * @example ls "/services/web"
+   */
   define('ls', ['string'], 'strings', (context, path) => {
     const { keys, language } = context;
     checkKeyPath(context, path, 'directory');
     if (language === 'handlebars' || !/^\/*$/.test(path)) return keys.ls(path);
     return path === '' ? [] : keys.ls('/').filter((name) => keys.get(`/${name}`) !== undefined);
   }),
+  /**
+   * `lsdir DIRECTORY`: Like `ls`, but only directories.
+   * @example lsdir "/services"
+   */
   define('lsdir', ['string'], 'strings', (context, path) => {
     checkKeyPath(context, path, 'directory');
     return context.language === 'handlebars' || !/^\/?$|\/\//.test(path) ? context.keys.lsdir(path) : [];

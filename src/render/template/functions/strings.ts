@@ -11,16 +11,32 @@ const TRIMMED = new RegExp(`[^${SPACES}](?:.*[^${SPACES}])?`, 's');
 /** A character at the start, after white space, or after any ASCII character but a letter, a digit and `_`. */
 const WORD_START = new RegExp(String.raw`(?<=^|[${SPACES}]|[^\w\x80-\u{10ffff}]).`, 'gu');
 
-/** String functions. They count bytes or code points where Go does. */
+/**
+ * String functions. They count bytes or code points where Go does.
+ * @section Text
+ */
 export const stringFunctions = [
+  /**
+   * `split TEXT SEPARATOR`: Splits text into a list, like Sprig's `splitList`. Empty text gives one empty item, which
+   * `compact` removes.
+   * @example split "a,b" ","
+   */
   define('split', ['string', 'string'], 'strings', (_, text, separator) =>
     separator === '' ? Array.from(text) : text.split(separator),
   ),
+  /**
+   * `join LIST SEPARATOR`: Joins a list.
+   * @example join (ls "/services") ","
+   */
   define('join', ['list', 'string'], 'string', (context, list, separator) => {
     const texts = list.map((item, index) => joinElement(item, index));
     context.reserve(texts.reduce((sum, text) => sum + text.length + separator.length, 0));
     return texts.join(separator);
   }),
+  /**
+   * `replace TEXT OLD NEW COUNT`: Replaces `COUNT` occurrences; -1 means all. Sprig's has no count.
+   * @example replace "a.b.c" "." "-" 1
+   */
   define('replace', ['string', 'string', 'string', 'int'], 'string', (context, text, from, to, limit) => {
     // An empty `from` matches before every character and at the end.
     const parts = from === '' ? ['', ...Array.from(text), ''] : text.split(from);
@@ -33,36 +49,101 @@ export const stringFunctions = [
         .join('') + parts.slice(count).join(from)
     );
   }),
+  /**
+   * `toUpper TEXT`: Upper case.
+   * @example toUpper "eu"
+   */
   define('toUpper', ['string'], 'string', (_, text) => mapCase(text, 'toUpperCase')),
+  /**
+   * `toLower TEXT`: Lower case.
+   * @example toLower "EU"
+   */
   define('toLower', ['string'], 'string', (_, text) => mapCase(text, 'toLowerCase')),
+  /** @alias toUpper */
   define('upper', ['string'], 'string', (_, text) => mapCase(text, 'toUpperCase')),
+  /** @alias toLower */
   define('lower', ['string'], 'string', (_, text) => mapCase(text, 'toLowerCase')),
+  /**
+   * `title TEXT`: Capitalizes each word.
+   * @example title "web-shop"
+   */
   define('title', ['string'], 'string', (_, text) =>
     text.replace(WORD_START, (char) => mapCase(char, 'toUpperCase')),
   ),
+  /**
+   * `toString VALUE`: Converts to text.
+   * @example toString 80
+   */
   define('toString', ['any'], 'string', toText),
+  /**
+   * `trim TEXT`: Removes white space at both ends.
+   * @example trim " a"
+   */
   define('trim', ['string'], 'string', (_, text) => TRIMMED.exec(text)?.[0] ?? ''),
-  // These two are Sprig's, which takes the text last. The next three are confd's, which takes it first.
+  /**
+   * `hasPrefix PREFIX TEXT`: Tests the beginning. The text comes last.
+   * @example hasPrefix "db" "db1"
+   */
   define('hasPrefix', ['string', 'string'], 'boolean', (_, prefix, text) => text.startsWith(prefix)),
+  /**
+   * `hasSuffix SUFFIX TEXT`: Tests the end. The text comes last.
+   * @example hasSuffix ".conf" "a.txt"
+   */
   define('hasSuffix', ['string', 'string'], 'boolean', (_, suffix, text) => text.endsWith(suffix)),
+  /**
+   * `contains TEXT PART`: Whether the part occurs.
+   * @example contains "shop" "ho"
+   */
   define('contains', ['string', 'string'], 'boolean', (_, text, part) => text.includes(part)),
+  /**
+   * `trimSuffix TEXT SUFFIX`: Removes a suffix once.
+   * @example trimSuffix "a.conf" ".conf"
+   */
   define('trimSuffix', ['string', 'string'], 'string', (_, text, suffix) =>
     text.endsWith(suffix) ? text.slice(0, text.length - suffix.length) : text,
   ),
+  /**
+   * `trimPrefix TEXT PREFIX`: Removes a prefix once.
+   * @example trimPrefix "www.shop" "www."
+   */
   define('trimPrefix', ['string', 'string'], 'string', (_, text, prefix) =>
     text.startsWith(prefix) ? text.slice(prefix.length) : text,
   ),
+  /**
+   * `repeat COUNT TEXT`: Repeats text.
+   * @example repeat 3 "ab"
+   */
   define('repeat', ['int', 'string'], 'string', (context, count, text) => {
     context.reserve(count * text.length);
     return text.repeat(Math.max(count, 0));
   }),
-  // As in Sprig, this counts bytes, and a negative length keeps the end.
+  /**
+   * `trunc LENGTH TEXT`: The first bytes, or the last if `LENGTH` is negative.
+   * @example trunc 3 "abcdef"
+   */
   define('trunc', ['int', 'string'], 'string', (_, length, text) =>
     byteText(length < 0 ? bytesOf(text).subarray(length) : bytesOf(text).subarray(0, length)),
   ),
+  /**
+   * `nospace TEXT`: Removes all white space. Unlike Sprig's, keeps characters outside of ASCII intact.
+   * @example nospace "a b"
+   */
   define('nospace', ['string'], 'string', (_, text) => text.replace(SPACE, '')),
+  /**
+   * `snakecase TEXT`: Joins words with `_`. Unlike in Sprig, a digit begins no word, and only `_`, `-`, spaces and
+   * capitals separate words.
+   * @example snakecase "maxConns"
+   */
   define('snakecase', ['string'], 'string', (_, text) => lowerWords(text).join('_')),
+  /**
+   * `kebabcase TEXT`: Like `snakecase`, with `-`.
+   * @example kebabcase "maxConns"
+   */
   define('kebabcase', ['string'], 'string', (_, text) => lowerWords(text).join('-')),
+  /**
+   * `camelcase TEXT`: Joins the same words with capitals. Unlike in Sprig, the first is lower-case.
+   * @example camelcase "max_conns"
+   */
   define('camelcase', ['string'], 'string', (_, text) =>
     splitWords(text)
       .map((word, index) => {
@@ -72,21 +153,44 @@ export const stringFunctions = [
       })
       .join(''),
   ),
+  /**
+   * `indent SPACES TEXT`: Indents each line. Unlike in Sprig, empty text stays empty.
+   * @example indent 1 "a"
+   */
   define('indent', ['int', 'string'], 'string', (context, spaces, text) => indent(context, spaces, text)),
+  /**
+   * `nindent SPACES TEXT`: Like `indent`, after a line break.
+   * @example nindent 1 "a"
+   */
   define(
     'nindent',
     ['int', 'string'],
     'string',
     (context, spaces, text) => `\n${indent(context, spaces, text)}`,
   ),
+  /**
+   * `quote TEXT`: Double quotes, with Go's escapes.
+   * @example quote "a\"b"
+   */
   define('quote', ['string'], 'string', (_, text) => goQuote(text)),
-  // Quotes for YAML and SQL; use shquote for a shell.
+  /**
+   * `squote TEXT`: Single quotes, for YAML and SQL. Unlike Sprig's, doubles those in the text.
+   * @example squote "it's"
+   */
   define('squote', ['string'], 'string', (_, text) => `'${text.replaceAll("'", "''")}'`),
+  /**
+   * `shquote TEXT`: One shell word.
+   * @example shquote "it's"
+   */
   define('shquote', ['string'], 'string', (_, text) => {
     if (text.includes('\0')) throw new FunctionError('a shell word cannot contain a NUL');
     return `'${text.replaceAll("'", `'\\''`)}'`;
   }),
   // The separators are the first arguments, so that text can be piped into the function.
+  /**
+   * `splitToMap BETWEEN WITHIN TEXT`: Splits text into map entries.
+   * @example splitToMap ";" "=" "a=1;b=2"
+   */
   define('splitToMap', ['string', 'string', 'string'], 'any', (_, pairSeparator, keySeparator, text) =>
     newMap(
       text

@@ -5,8 +5,16 @@ import { KeyValue } from '../values.js';
 import { checkKeyPath } from './key-arguments.js';
 import { globPairs, missingKeyError } from './store.js';
 
-/** Functions that read the store like `gets`, `getv`, `ls` and `lsdir`, but skip what isn't safe to print. */
+/**
+ * Functions that read the store like `gets`, `getv`, `ls` and `lsdir`, but skip what isn't safe to print.
+ * @section Validation
+ */
 export const validationFunctions = [
+  /**
+   * `validGets PATTERN TYPE`: Like `gets`, but skips values of another type. What a wildcard matches must be a
+   * `name`, with colons allowed in the last part.
+   * @example validGets "/services/api/*" "ip:port"
+   */
   define('validGets', ['string', 'string'], 'pairs', (context, pattern, type) => {
     const check = parseValueType(type);
     const literals = pattern.split('/').map((part) => (/[*?[\\]/.test(part) ? undefined : part));
@@ -19,6 +27,10 @@ export const validationFunctions = [
     }
     return pairs;
   }),
+  /**
+   * `validGetv KEY TYPE DEFAULT`: Like `getv`, but an invalid value gives the default, or else an error.
+   * @example validGetv "/app/name" "port" "80"
+   */
   define('validGetv', ['string', 'string', 'string?'], 'string', (context, key, type, fallback) => {
     const check = parseValueType(type);
     const value = context.keys.get(key)?.value;
@@ -33,9 +45,17 @@ export const validationFunctions = [
     if (error !== undefined) context.skipped.add(key, error);
     return fallback;
   }),
+  /**
+   * `validLs DIRECTORY`: Like `ls`, but skips what isn't a `name`, and duplicates in another case.
+   * @example validLs "/nodes"
+   */
   define('validLs', ['string'], 'strings', (context, path) =>
     validNames(context, path, context.keys.ls(path)),
   ),
+  /**
+   * `validLsdir DIRECTORY`: Like `validLs`, but only directories.
+   * @example validLsdir "/services"
+   */
   define('validLsdir', ['string'], 'strings', (context, path) =>
     validNames(context, path, context.keys.lsdir(path)),
   ),

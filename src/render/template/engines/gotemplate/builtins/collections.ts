@@ -75,6 +75,11 @@ export const collectionBuiltins = [
     if (type === '[]string' || type === '[]memkv.KVPair') return (list as Value[]).reverse();
     return typedList(type, list.toReversed());
   }),
+  /**
+   * `call FUNCTION VALUE`: Go only: always fails, as there are no function values.
+   * @section Files and environment
+   * @failingExample {{call "x"}}
+   */
   goFunction('call', ['value', 'value...'], (_, [item]) => {
     if (isAbsent(item)) throw new FunctionError('call of nil');
     throw new FunctionError(`non-function of type ${typeName(item)}`);

@@ -1,16 +1,12 @@
-/** Generates the list in docs/reference/services.md from the shipped recipes: `npm run docs`. */
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { expect, it } from 'vitest';
-import { commandText, substitute } from '../../../../src/lib/subprocess/substitute.js';
-import type { CommandSpec } from '../../../../src/lib/subprocess/types.js';
-import { type FilledRecipe, fillRecipe } from '../../../../src/render/confdir/recipes/fill.js';
-import { fillText } from '../../../../src/render/confdir/recipes/placeholders.js';
-import { shippedRecipes } from '../../../../src/render/confdir/recipes/recipes.js';
-import { COMMON_SETTINGS, type Recipe } from '../../../../src/render/confdir/recipes/types.js';
-import type { ProofQuery } from '../../../../src/render/service/types.js';
+// The list in docs/reference/services.md, from the shipped recipes.
+import { commandText, substitute } from '../../src/lib/subprocess/substitute.js';
+import type { CommandSpec } from '../../src/lib/subprocess/types.js';
+import { type FilledRecipe, fillRecipe } from '../../src/render/confdir/recipes/fill.js';
+import { fillText } from '../../src/render/confdir/recipes/placeholders.js';
+import { shippedRecipes } from '../../src/render/confdir/recipes/recipes.js';
+import { COMMON_SETTINGS, type Recipe } from '../../src/render/confdir/recipes/types.js';
+import type { ProofQuery } from '../../src/render/service/types.js';
 
-const PAGE = join(import.meta.dirname, '../../../../docs/reference/services.md');
 const [BEGIN, END] = ['<!-- Written by `npm run docs` from here … -->\n', '<!-- … to here. -->\n'];
 
 function recipes(): readonly Recipe[] {
@@ -57,7 +53,10 @@ function describeRoles(recipe: Recipe, { roles }: FilledRecipe): string[] {
   return roles
     .filter(({ name }) => name !== 'main' && name !== 'fragment')
     .map(({ name, files, content }) => {
-      const selectors = [...files.map((glob) => `\`${glob}\``), ...(content === undefined ? [] : ['by content'])];
+      const selectors = [
+        ...files.map((glob) => `\`${glob}\``),
+        ...(content === undefined ? [] : ['by content']),
+      ];
       const help = recipe.roles.find((role) => role.name === name)?.help ?? '';
       return `Role \`${name}\` (${selectors.join(', ')}): ${help}`;
     });
@@ -99,7 +98,7 @@ function describeProof({ spec: { proof, reload, programs } }: FilledRecipe): str
     case 'log':
       return 'log';
     case 'haproxy':
-      return "a new worker that has loaded the files";
+      return 'a new worker that has loaded the files';
     case 'query':
       return describeQuery(proof.query, programs);
   }
@@ -119,11 +118,10 @@ function code(spec: CommandSpec, programs: readonly string[]): string {
   return program === undefined ? 'a script' : `a script with \`${program}\``;
 }
 
-it('docs/reference/services.md is up to date with the recipes; otherwise run `npm run docs`', async () => {
-  const page = readFileSync(PAGE, 'utf8');
-  const [before, rest] = page.split(BEGIN);
-  const [, after] = (rest ?? '').split(END);
-  if (after === undefined) throw new Error(`${PAGE} has lost its marks ${BEGIN}${END}`);
-  const list = recipes().map(section).join('\n');
-  await expect(`${before}${BEGIN}\n${list}\n${END}${after}`).toMatchFileSnapshot(PAGE);
-});
+/** Replaces the list between the page's marks. */
+export function withServices(page: string): string {
+  const [before, rest = ''] = page.split(BEGIN);
+  const [, after] = rest.split(END);
+  if (after === undefined) throw new Error(`the page has lost its marks ${BEGIN}${END}`);
+  return `${before}${BEGIN}\n${recipes().map(section).join('\n')}\n${END}${after}`;
+}

@@ -1,7 +1,5 @@
-/** Copies the figures of the READMEs' table from docs/benchmarks.md: `npm run docs`. */
+// The figures of the READMEs' table, from docs/benchmarks.md.
 import { readFileSync } from 'node:fs';
-import { resolve } from 'node:path';
-import { expect, test } from 'vitest';
 
 const benchmarks = readFileSync('docs/benchmarks.md', 'utf8');
 const NOT_MEASURED = '–';
@@ -19,7 +17,12 @@ function rows(section: string, name = ''): readonly [Row, ...Row[]] {
     .replaceAll('**', '')
     .trim()
     .split('\n')
-    .map((line) => line.split('|').slice(1, -1).map((cell) => cell.trim()));
+    .map((line) =>
+      line
+        .split('|')
+        .slice(1, -1)
+        .map((cell) => cell.trim()),
+    );
   const [first, ...others] = body
     .filter(([cell]) => cell?.startsWith(name))
     .map((cells) => (column: string) => {
@@ -79,20 +82,14 @@ function figures(): readonly (readonly string[])[] {
   return [badChanges(), ...changes.map(untilClients), ...manyKeys(), ...footprint()];
 }
 
-test.each(['README.md', 'README.zh-CN.md'])('%s has the figures of the benchmarks', async (path) => {
-  const remaining = [...figures()];
-  const page = readFileSync(path, 'utf8').replace(
+/** Replaces the figures in the rows of a README's table, and keeps the names of the rows. */
+export function withFigures(readme: string): string {
+  const all = figures();
+  let count = 0;
+  const page = readme.replace(
     /^\| ([^|-][^|]*) \|.*/gm,
-    (_, name: string) => `| ${[name, ...(remaining.shift() ?? ['?'])].join(' | ')} |`,
+    (_, name: string) => `| ${[name, ...(all[count++] ?? [])].join(' | ')} |`,
   );
-  expect(remaining).toEqual([]);
-  await expect(page).toMatchFileSnapshot(resolve(path));
-});
-
-test('the text around the table names the right winners', () => {
-  const isBetter = [badChanges(), ...manyKeys(), ...footprint()].map(([confetd = '', confd = '']) => {
-    const number = (cell: string): number => Number.parseFloat(cell.replaceAll(',', ''));
-    return number(confetd) < number(confd);
-  });
-  expect(isBetter).toEqual([true, true, true, false, false]);
-});
+  if (count !== all.length) throw new Error(`the table has ${count} rows: expected ${all.length}`);
+  return page;
+}

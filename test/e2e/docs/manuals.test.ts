@@ -1,31 +1,18 @@
+import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { confetctlManual } from '../../../../packaging/manuals/confetctl.js';
-import { confetdManual } from '../../../../packaging/manuals/confetd.js';
-import { helpText, type Manual, section, terms } from '../../../../packaging/manuals/manual.js';
-import { toMarkdown } from '../../../../packaging/manuals/markdown.js';
-import { toRoff } from '../../../../packaging/manuals/roff.js';
-import { COMMANDS } from '../../../../src/cli/confetctl/registry.js';
-import { execSettings } from '../../../../src/main/flags/config-file.js';
-import { DAEMON_FLAGS } from '../../../../src/main/flags/flags.js';
-import { parseToml } from '../../../../src/render/confdir/toml/parse.js';
+import { confdManual } from '../../../docs/generator/conf.d/manual.js';
+import { referencePage } from '../../../docs/generator/conf.d/page.js';
+import { SETTINGS } from '../../../docs/generator/conf.d/settings.js';
+import { helpText, type Manual, section, terms } from '../../../docs/generator/manuals/manual.js';
+import { toMarkdown } from '../../../docs/generator/manuals/markdown.js';
+import { toRoff } from '../../../docs/generator/manuals/roff.js';
+import { COMMANDS } from '../../../src/cli/confetctl/registry.js';
+import { execSettings } from '../../../src/main/flags/config-file.js';
+import { DAEMON_FLAGS } from '../../../src/main/flags/flags.js';
+import { parseToml } from '../../../src/render/confdir/toml/parse.js';
 
-const confetd = toMarkdown(
-  await confetdManual(),
-  'packaging/manuals/confetd.ts',
-  'See also [conf.d](conf.d.md), [backends](backends.md), and the differences from [etcd](compatibility/etcd.md) and [confd](compatibility/confd.md). A flag is shown with its default.',
-);
-const confetctl = toMarkdown(
-  await confetctlManual(),
-  'packaging/manuals/confetctl.ts',
-  'See also the [exit codes](exit-codes.md), and the [differences from etcdctl](compatibility/etcd.md). A flag is shown with its default.',
-);
-
-test.each([
-  ['confetd', confetd],
-  ['confetctl', confetctl],
-])('docs/reference/%s.md is up to date', async (name, page) => {
-  await expect(page).toMatchFileSnapshot(`../../../../docs/reference/${name}.md`);
-});
+const confetd = readFileSync('docs/reference/confetd.md', 'utf8');
+const confetctl = readFileSync('docs/reference/confetctl.md', 'utf8');
 
 test('the page of confetd names every flag, also the hidden ones', () => {
   const missing = Object.keys(DAEMON_FLAGS).filter((name) => !new RegExp(`--${name}[=\`]`).test(confetd));
@@ -42,7 +29,10 @@ test('the page of confetctl names every flag of a command under that command', a
 });
 
 function readExecSection(text: string) {
-  return execSettings({ path: 'confd.toml', text, table: parseToml(text).table ?? {}, entries: {}, warnings: [] }, undefined);
+  return execSettings(
+    { path: 'confd.toml', text, table: parseToml(text).table ?? {}, entries: {}, warnings: [] },
+    undefined,
+  );
 }
 
 test('[exec] has the documented keys, and the example is valid', () => {
@@ -68,4 +58,17 @@ test('both formats escape what they would interpret', () => {
   expect(toRoff(manual, 'date', 'x 1')).toContain(
     '.SH USE\n.PP\n\\&.a <b> * with \\fBc*\\fR \\-\\-d:\n.PP\n.RS\n.nf\ne \\e f\n.fi\n.RE\n.TP\n\\fB\\-\\-g\\fR\n_h\n',
   );
+});
+
+test('the page of conf.d can neither leave out a setting nor invent one', () => {
+  expect(() => referencePage('@settings template: src\n')).toThrow(/lacks .*template\.dest/);
+  expect(() => referencePage('@settings hook: src\n')).toThrow("hook.src, which isn't a setting");
+});
+
+test('the man page of conf.d has every setting, and no Markdown', () => {
+  const page = toRoff(confdManual(), '2026-01-02', 'confetd');
+  for (const { key } of SETTINGS)
+    expect(page).toMatch(new RegExp(`^\\.TP\\n\\\\fB(\\w+\\.)?${key} \\(`, 'm'));
+  expect(page).toContain('.TP\n\\fBwait.min (duration; required)\\fR\nHow long to wait');
+  expect(page.split('\n').filter((line) => /\\\(ga|\*\*\w|\]\(|^[|@#]|<!/.test(line))).toEqual([]);
 });

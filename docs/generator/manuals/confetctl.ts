@@ -1,11 +1,11 @@
 // The manual of confetctl. Commands and flags are described by the definitions that --help uses.
 import { isDeepStrictEqual } from 'node:util';
-import { GLOBAL_FLAGS } from '../../src/cli/confetctl/globals.js';
-import { COMMAND_HEADINGS, EXAMPLES } from '../../src/cli/confetctl/help.js';
-import { COMMANDS } from '../../src/cli/confetctl/registry.js';
-import { API_2 } from '../../src/cli/etcdctl-v2/registry.js';
-import { ExitError } from '../../src/cli/exit-error.js';
-import { flagRows, type Row, underHeadings } from '../../src/lib/flags/usage.js';
+import { GLOBAL_FLAGS } from '../../../src/cli/confetctl/globals.js';
+import { COMMAND_HEADINGS, EXAMPLES } from '../../../src/cli/confetctl/help.js';
+import { COMMANDS } from '../../../src/cli/confetctl/registry.js';
+import { API_2 } from '../../../src/cli/etcdctl-v2/registry.js';
+import { ExitError } from '../../../src/cli/exit-error.js';
+import { flagRows, type Row, underHeadings } from '../../../src/lib/flags/usage.js';
 import { type Block, code, flagList, helpText, type Manual, paragraph, section, terms } from './manual.js';
 
 interface CommandHelp {

@@ -1,23 +1,21 @@
-import { expect, onTestFinished, test } from 'vitest';
-import { registerCertificateMetrics } from '../../../../src/server/metrics/certificates.js';
-import { registerClusterMetrics } from '../../../../src/server/metrics/cluster.js';
-import { CallCounts } from '../../../../src/server/metrics/grpc-calls.js';
-import { healthCounter } from '../../../../src/server/metrics/health.js';
+// docs/reference/metrics.md, from the registry.
+import { registerCertificateMetrics } from '../../src/server/metrics/certificates.js';
+import { registerClusterMetrics } from '../../src/server/metrics/cluster.js';
+import { CallCounts } from '../../src/server/metrics/grpc-calls.js';
+import { healthCounter } from '../../src/server/metrics/health.js';
 import {
   registerMemberCounts,
   registerMetrics,
   registerSnapshotMetrics,
-} from '../../../../src/server/metrics/member.js';
-import { registerProxyMetrics } from '../../../../src/server/metrics/proxy.js';
-import type { Metric } from '../../../../src/server/metrics/metric.js';
-import { Registry } from '../../../../src/server/metrics/registry.js';
-import { registerRenderMetrics } from '../../../../src/server/metrics/render.js';
-import { registerClientTraffic, registerPeerTraffic } from '../../../../src/server/metrics/traffic.js';
-import { claimPort, Daemon, eventually, scratch, spawnConfetd, writeFiles } from '../../../support/daemon.js';
-import { scrape } from '../../../support/metrics.js';
+} from '../../src/server/metrics/member.js';
+import type { Metric } from '../../src/server/metrics/metric.js';
+import { registerProxyMetrics } from '../../src/server/metrics/proxy.js';
+import { Registry } from '../../src/server/metrics/registry.js';
+import { registerRenderMetrics } from '../../src/server/metrics/render.js';
+import { registerClientTraffic, registerPeerTraffic } from '../../src/server/metrics/traffic.js';
 
 /** Every metric, by name. Nothing is scraped, so the sources of the values aren't used. */
-function definitions(): readonly Metric[] {
+export function metricDefinitions(): readonly Metric[] {
   const registry = new Registry();
   const unused = {} as never;
   const member = { identity: { memberId: 1n } } as never;
@@ -56,8 +54,8 @@ function row({ name, labelNames = [], type, help }: Metric): string {
   return `| \`${name}${labels}\` | ${type} | ${help.replaceAll(/--[\w-]+/g, '`$&`')} |\n`;
 }
 
-function page(): string {
-  const metrics = definitions();
+export function metricsPage(): string {
+  const metrics = metricDefinitions();
   const sections = SECTIONS.map((section) => {
     const own = metrics.filter(({ name }) => SECTIONS.find(({ names }) => names.test(name)) === section);
     const text = section.text === undefined ? '' : `${section.text}\n\n`;
@@ -70,29 +68,3 @@ function page(): string {
 
 ${sections.join('\n')}`;
 }
-
-test('docs/reference/metrics.md is up to date', async () => {
-  await expect(page()).toMatchFileSnapshot('../../../../docs/reference/metrics.md');
-});
-
-test('it lists exactly the metrics that a member and a proxy serve', async () => {
-  const cwd = scratch();
-  writeFiles(cwd, {
-    'snapshots/.keep': '',
-    'templates/a': '',
-    'conf.d/a.toml': '[template]\nsrc = "a"\ndest = "a"\n',
-  });
-  const member = await Daemon.start({ cwd, args: ['--confdir', '.', '--snapshot-dir', 'snapshots'] });
-  onTestFinished(async () => void (await member.stop()));
-  const endpoint = `127.0.0.1:${await claimPort()}`;
-  const proxy = spawnConfetd([
-    ...['--proxy', 'on', '--initial-cluster', `a=http://127.0.0.1:${member.peerPort}`, '--no-render'],
-    ...['--data-dir', scratch(), '--listen-client-urls', `http://${endpoint}`],
-  ]);
-  onTestFinished(async () => void (await proxy.end('SIGTERM')));
-  const ofProxy = await eventually(() => scrape(endpoint), { what: () => proxy.output });
-  const served = [...(await scrape(member.endpoint)).types, ...ofProxy.types];
-  expect(new Map(served.filter(([name]) => !/^(process|nodejs)_/.test(name)))).toEqual(
-    new Map(definitions().map(({ name, type }) => [name, type])),
-  );
-});

@@ -1,0 +1,61 @@
+// Writes the generated pages, and the generated parts of other files: `npm run docs`.
+// With --check, it changes nothing, and fails if a file isn't up to date.
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { parseArgs } from 'node:util';
+import { referencePage } from './conf.d/page.js';
+import { functionsPage } from './functions.js';
+import { confetctlManual } from './manuals/confetctl.js';
+import { confetdManual } from './manuals/confetd.js';
+import { toMarkdown } from './manuals/markdown.js';
+import { metricsPage } from './metrics.js';
+import { withFigures } from './readme-figures.js';
+import { withServices } from './services.js';
+import { TRIED_RECIPES, withTestedVersions, withTrials } from './trials.js';
+
+/** Returns the new text of a file, given the current one. */
+type Generate = (current: string) => string | Promise<string>;
+
+const FILES: Readonly<Record<string, Generate>> = {
+  'docs/reference/conf.d.md': () => referencePage(),
+  'docs/reference/confetd.md': async () =>
+    toMarkdown(
+      await confetdManual(),
+      'docs/generator/manuals/confetd.ts',
+      'See also [conf.d](conf.d.md), [backends](backends.md), and the differences from [etcd](compatibility/etcd.md) and [confd](compatibility/confd.md). A flag is shown with its default.',
+    ),
+  'docs/reference/confetctl.md': async () =>
+    toMarkdown(
+      await confetctlManual(),
+      'docs/generator/manuals/confetctl.ts',
+      'See also the [exit codes](exit-codes.md), and the [differences from etcdctl](compatibility/etcd.md). A flag is shown with its default.',
+    ),
+  'docs/reference/functions.md': functionsPage,
+  'docs/reference/metrics.md': metricsPage,
+  'docs/reference/services.md': withServices,
+  'docs/reference/trials.md': withTrials,
+  'README.md': withFigures,
+  'README.zh-CN.md': withFigures,
+  ...Object.fromEntries(
+    TRIED_RECIPES.map((name) => [`services/${name}.toml`, (text: string) => withTestedVersions(name, text)]),
+  ),
+};
+
+const { check } = parseArgs({ options: { check: { type: 'boolean' } } }).values;
+
+for (const [path, generate] of Object.entries(FILES)) {
+  try {
+    const current = existsSync(path) ? readFileSync(path, 'utf8') : '';
+    const text = await generate(current);
+    if (text === current) continue;
+    if (check === true) {
+      console.error(`${path} isn't up to date: run npm run docs`);
+      process.exitCode = 1;
+    } else {
+      writeFileSync(path, text);
+      console.log(`wrote ${path}`);
+    }
+  } catch (error) {
+    console.error(`${path} can't be generated:`, error);
+    process.exitCode = 1;
+  }
+}
