@@ -1,56 +1,79 @@
-import { Connection, type ConnectionOptions } from './grpc-connection.js';
+import { once } from 'node:events';
+import {
+  type ClientHttp2Session,
+  connect,
+  type IncomingHttpHeaders,
+  type OutgoingHttpHeaders,
+} from 'node:http2';
+import { framed, MESSAGE_PREFIX_BYTES } from '../src/proto/grpc-framing.js';
 import { PATHS, putAll } from './messages.js';
 
-/** The gRPC client for the measurements that don't use etcd's Go client, over several connections. */
+export interface ConnectionOptions {
+  /** How long the server may take to accept the connection. */
+  readonly timeoutMs?: number;
+  /** The authentication token to send with each call. */
+  readonly token?: string;
+}
+
+const HEADERS = { ':method': 'POST', 'content-type': 'application/grpc', te: 'trailers' };
+
+/** Makes unary gRPC calls over several connections, for the measurements that don't use etcd's Go client. */
 export class LoadClient {
-  readonly #connections: readonly Connection[];
+  readonly #sessions: readonly ClientHttp2Session[];
+  readonly #headers: OutgoingHttpHeaders;
   #next = 0;
 
-  private constructor(connections: readonly Connection[]) {
-    this.#connections = connections;
+  private constructor(sessions: readonly ClientHttp2Session[], token: string | undefined) {
+    this.#sessions = sessions;
+    this.#headers = { ...HEADERS, token };
   }
 
   /** `endpoint` is HOST:PORT. Calls use the connections round-robin. */
-  static async connect(endpoint: string, connections = 1, options?: ConnectionOptions): Promise<LoadClient> {
-    const [host, port] = endpoint.split(':') as [string, string];
-    const opened = await Promise.allSettled(
-      Array.from({ length: connections }, () => Connection.open(host, Number(port), options)),
-    );
-    const client = new LoadClient(
-      opened.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : [])),
-    );
-    const failed = opened.find((result) => result.status === 'rejected');
-    if (failed !== undefined) {
+  static async connect(
+    endpoint: string,
+    connections = 1,
+    { timeoutMs = 30_000, token }: ConnectionOptions = {},
+  ): Promise<LoadClient> {
+    // The calls of a session report its errors.
+    const open = () => connect(`http://${endpoint}`, { maxSessionMemory: 1_000 }).on('error', () => {});
+    const sessions = Array.from({ length: connections }, open);
+    const client = new LoadClient(sessions, token);
+    const signal = AbortSignal.timeout(timeoutMs);
+    try {
+      await Promise.all(sessions.map((session) => once(session, 'remoteSettings', { signal })));
+    } catch (error) {
       client.close();
-      throw failed.reason;
+      throw error;
     }
     return client;
   }
 
-  /** Makes one unary call over the next connection; `done` receives the length of the response message. */
+  /** Makes one call; `onResponse` receives the length of the response message. */
   start(
     path: string,
     message: Uint8Array,
-    done: (error: Error | undefined, responseBytes: number) => void,
+    onResponse: (error: Error | undefined, responseBytes: number) => void,
   ): void {
-    let responseBytes = 0;
-    this.#connection().call(path, message, {
-      message: (bytes) => {
-        responseBytes = bytes.length;
-      },
-      end: (error) => done(error, responseBytes),
-    });
+    this.call(path, message).then(
+      ({ length }) => onResponse(undefined, length),
+      (error: Error) => onResponse(error, 0),
+    );
   }
 
-  /** Makes one unary call and returns the bytes of the response. */
+  /** Makes one call and returns the bytes of the response. */
   call(path: string, message: Uint8Array): Promise<Buffer> {
     return new Promise((resolve, reject) => {
-      let response: Buffer = Buffer.alloc(0);
-      this.#connection().call(path, message, {
-        message: (bytes) => {
-          response = Buffer.from(bytes);
-        },
-        end: (error) => (error === undefined ? resolve(response) : reject(error)),
+      const session = this.#sessions[this.#next++ % this.#sessions.length] as ClientHttp2Session;
+      const stream = session.request({ ...this.#headers, ':path': path }).end(framed(message));
+      const chunks: Buffer[] = [];
+      let last: IncomingHttpHeaders = {};
+      const onHeaders = (headers: IncomingHttpHeaders) => (last = headers);
+      stream.on('response', onHeaders).on('trailers', onHeaders).on('error', reject);
+      stream.on('data', (chunk: Buffer) => chunks.push(chunk));
+      stream.on('close', () => {
+        if (last['grpc-status'] === '0') resolve(Buffer.concat(chunks).subarray(MESSAGE_PREFIX_BYTES));
+        else
+          reject(new Error(`${path}: ${String(last['grpc-message'] ?? 'the call ended without a status')}`));
       });
     });
   }
@@ -63,7 +86,7 @@ export class LoadClient {
         const batch: (readonly [string, Buffer | string])[] = [];
         while (batch.length < perTransaction) {
           const next = source.next();
-          if (next.done === true) break;
+          if (next.onResponse === true) break;
           batch.push(next.value);
         }
         if (batch.length === 0) return;
@@ -75,12 +98,6 @@ export class LoadClient {
 
   /** Calls in progress fail. */
   close(): void {
-    for (const connection of this.#connections) connection.close();
-  }
-
-  #connection(): Connection {
-    const connection = this.#connections[this.#next++ % this.#connections.length];
-    if (connection === undefined) throw new Error('no connection');
-    return connection;
+    for (const session of this.#sessions) session.destroy();
   }
 }

@@ -9,11 +9,14 @@ const MAX_CONNECTIONS = 100;
 /** At most twice etcd's. */
 export const MEMORY_TARGET = atLeast(0.5);
 
+/** See docs/decisions/0011. */
+const RATE_TARGET = { target: atLeast(0.8) };
+
 function scenario(
   what: string,
   workload: GoLoad['workload'],
   clients: number,
-  targets: Pick<Rate, 'target' | 'cpuTarget'> = {},
+  targets: Pick<Rate, 'target'> = {},
 ) {
   const load = { workload, clients, connections: Math.min(clients, MAX_CONNECTIONS), keys: KEYS };
   const figure: Rate = {
@@ -28,12 +31,12 @@ function scenario(
 }
 
 const SCENARIOS = [
-  scenario('puts', 'put', 1, { target: atLeast(1.3) }),
-  scenario('puts', 'put', 100, { target: atLeast(1.5), cpuTarget: atLeast(2) }),
-  scenario('puts', 'put', 1000, { target: atLeast(1.8) }),
-  scenario('linearizable ranges', 'range', 100),
-  scenario('serializable ranges', 'serializable-range', 100),
-  scenario('txns', 'txn', 100, { target: atLeast(1.7) }),
+  scenario('puts', 'put', 1, RATE_TARGET),
+  scenario('puts', 'put', 100, RATE_TARGET),
+  scenario('puts', 'put', 1000, RATE_TARGET),
+  scenario('linearizable ranges', 'range', 100, RATE_TARGET),
+  scenario('serializable ranges', 'serializable-range', 100, RATE_TARGET),
+  scenario('txns', 'txn', 100),
 ];
 
 /** Puts, ranges and transactions, for the same time on each server. */

@@ -1,4 +1,5 @@
-import { MAX_UNSENT_BYTES } from './limits.js';
+/** Unsent responses to one kind of request above which no more of that kind are served on the connection. */
+export const MAX_UNSENT_BYTES = 32 * 1024 * 1024;
 
 /** A stream that waits until fewer responses are queued. */
 export interface WaitingStream {
@@ -18,10 +19,6 @@ export class Backlog {
   unsentBytes = 0;
   readonly #waiting = new Set<WaitingStream>();
 
-  get hasWaiting(): boolean {
-    return this.#waiting.size > 0;
-  }
-
   /** If it is full, the stream is notified when that may have changed. */
   isFull(stream: WaitingStream): boolean {
     if (this.unsentBytes <= MAX_UNSENT_BYTES) return false;
@@ -30,7 +27,8 @@ export class Backlog {
   }
 
   remove(stream: WaitingStream): void {
-    this.#waiting.delete(stream);
+    // A lookup would make V8 assign a hash to the stream.
+    if (this.#waiting.size > 0) this.#waiting.delete(stream);
   }
 
   /** Notifies the waiting streams, the oldest first, for as long as there is room. */

@@ -1,16 +1,20 @@
 import type { IncomingHttpHeaders } from 'node:http';
+import { constants } from 'node:http2';
 import type { Socket } from 'node:net';
 import { Readable, Writable } from 'node:stream';
-import type { Clock } from '../../lib/io/index.js';
 import { CHUNK_OVERHEAD_BYTES } from '../http/body.js';
 import type { IncomingRequest, OutgoingResponse } from '../http/messages.js';
-import { CODE } from './errors.js';
-import { HeaderEncoder } from './hpack/encoder.js';
-import { CONNECTION_SPECIFIC } from './request-headers.js';
-import { type Http2Stream, NO_TRAILERS } from './stream.js';
+import { toHeaderObject } from './request-headers.js';
+import type { Http2Stream } from './stream.js';
 
-const ENCODER = new HeaderEncoder();
-const CONTINUE = ENCODER.encode([':status', '100']);
+/** Headers that belong to HTTP/1.1's connections (RFC 9113, section 8.2.2). */
+const CONNECTION_SPECIFIC = new Set([
+  'connection',
+  'keep-alive',
+  'proxy-connection',
+  'transfer-encoding',
+  'upgrade',
+]);
 /** Headers that aren't lists. As over HTTP/1.1, the first value counts. */
 const SINGLE_VALUED = new Set(['authorization', 'content-length', 'content-type', 'host']);
 
@@ -60,7 +64,7 @@ export class Http2Request extends Readable implements IncomingRequest {
   override _read(): void {}
 
   override _destroy(error: Error | null, callback: (error: Error | null) => void): void {
-    if (!this.complete) this.#stream.fail(CODE.cancel);
+    if (!this.complete) this.#stream.fail(constants.NGHTTP2_CANCEL);
     callback(error);
   }
 
@@ -79,7 +83,7 @@ function toHttp1Fields({ headers, hasBody }: Http2Stream): string[] {
     const name = headers.fields[at] as string;
     if (!name.startsWith(':') && name !== 'host') fields.push(name, headers.fields[at + 1] as string);
   }
-  if (hasBody && headers.contentLength < 0) fields.push('transfer-encoding', 'chunked');
+  if (hasBody && headers.get('content-length') === undefined) fields.push('transfer-encoding', 'chunked');
   return fields;
 }
 
@@ -93,39 +97,30 @@ function byName(fields: readonly string[]): IncomingHttpHeaders {
   return headers;
 }
 
-/** The response on an HTTP/2 stream. A write is complete when flow control has let all of it pass. */
+/** The response on an HTTP/2 stream. A write is complete when all of it has been sent. */
 export class Http2Response extends Writable implements OutgoingResponse {
   readonly req: Http2Request;
   statusCode = 200;
   headersSent = false;
   readonly #stream: Http2Stream;
-  readonly #clock: Clock;
   #onSent: (() => void) | undefined;
 
-  constructor(stream: Http2Stream, request: Http2Request, clock: Clock) {
+  constructor(stream: Http2Stream, request: Http2Request) {
     super();
     this.req = request;
     this.#stream = stream;
-    this.#clock = clock;
-  }
-
-  writeContinue(): void {
-    this.#stream.respond(CONTINUE);
   }
 
   writeHead(status: number, headers: readonly string[]): void {
     this.statusCode = status;
     this.headersSent = true;
     const fields = [':status', String(status)];
-    let hasDate = false;
     for (let at = 0; at < headers.length; at += 2) {
       const [name, value] = [(headers[at] as string).toLowerCase(), headers[at + 1] as string];
       if (name === 'connection' && value === 'close') this.#stream.drainConnection();
       if (!CONNECTION_SPECIFIC.has(name)) fields.push(name, value);
-      hasDate ||= name === 'date';
     }
-    if (!hasDate) fields.push('date', new Date(this.#clock.wallMs()).toUTCString());
-    this.#stream.respond(ENCODER.encode(fields));
+    this.#stream.respond(toHeaderObject(fields));
   }
 
   /** The connection sends the headers at the end of this iteration of the event loop anyway. */
@@ -136,24 +131,23 @@ export class Http2Response extends Writable implements OutgoingResponse {
     if (this.#stream.unsentBytes > 0) return;
     const onSent = this.#onSent;
     this.#onSent = undefined;
-    // Not from within the connection's send loop, which further writes would otherwise keep running.
-    if (onSent !== undefined) queueMicrotask(onSent);
+    onSent?.();
   }
 
   override _write(chunk: Buffer, _encoding: BufferEncoding, callback: () => void): void {
-    if (this.req.method !== 'HEAD' && chunk.length > 0) this.#stream.write(chunk);
+    if (chunk.length > 0) this.#stream.write([chunk]);
     if (this.#stream.isClosed) this.destroy();
     else if (this.#stream.unsentBytes === 0) callback();
     else this.#onSent = callback;
   }
 
   override _final(callback: () => void): void {
-    this.#stream.end(NO_TRAILERS);
+    this.#stream.end();
     callback();
   }
 
   override _destroy(error: Error | null, callback: (error: Error | null) => void): void {
-    if (!this.writableFinished) this.#stream.reset(CODE.internal);
+    if (!this.writableFinished) this.#stream.reset(constants.NGHTTP2_INTERNAL_ERROR);
     this.req.destroy();
     callback(error);
   }

@@ -6,18 +6,17 @@ import type { Http2Stream } from './stream.js';
 /** Is offered each request first, and returns whether it serves it. */
 export type InterceptStream = (stream: Http2Stream) => boolean;
 
-/** An HTTP/2 server for sockets that a listener has accepted. */
+/**
+ * An HTTP/2 server for sockets that a listener has accepted. `node:http2` implements the protocol. This directory adds
+ * what it lacks: one limit for the memory of all connections, backpressure across streams, keep-alive pings and a
+ * graceful shutdown. See docs/decisions/0011.
+ */
 export class Http2Server {
   readonly #deps: ConnectionDeps;
   readonly #connections = new Set<Connection>();
-  /** Connections that have something to send. */
-  #dirty: Connection[] = [];
 
-  constructor(deps: Omit<ConnectionDeps, 'scheduleFlush' | 'memory'>) {
-    const scheduleFlush = (connection: Connection): void => {
-      if (this.#dirty.push(connection) === 1) setImmediate(() => this.#flush());
-    };
-    this.#deps = { ...deps, scheduleFlush, memory: new MemoryBudget(deps.limits.maxBufferedBytes) };
+  constructor(deps: Omit<ConnectionDeps, 'memory'>) {
+    this.#deps = { ...deps, memory: new MemoryBudget(deps.limits.maxBufferedBytes) };
   }
 
   /** Takes over a socket from its first byte on. */
@@ -39,16 +38,9 @@ export class Http2Server {
     await Promise.all(
       [...this.#connections].map((connection) => {
         const closed = new Promise((resolve) => connection.socket.once('close', resolve));
-        connection.drain('the server is stopping');
+        connection.drain();
         return closed;
       }),
     );
-  }
-
-  /** Runs once per iteration of the event loop, because a write costs more than everything else in a short call. */
-  #flush(): void {
-    const connections = this.#dirty;
-    this.#dirty = [];
-    for (const connection of connections) connection.flush();
   }
 }

@@ -1,19 +1,21 @@
+import { constants, type OutgoingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
 import type { Duplex } from 'node:stream';
+import { CHUNK_OVERHEAD_BYTES } from '../http/body.js';
 import type { RequestBudget } from '../listener/request-budget.js';
-import { ByteQueue } from './byte-queue.js';
-import { CODE } from './errors.js';
-import { FLAG, FRAME, MAX_WINDOW } from './frames.js';
-import type { BlockedStream, Output } from './output.js';
+import type { Backlog, WaitingStream } from './backlog.js';
 import type { RequestHeaders } from './request-headers.js';
 
-/** Makes {@link Http2Stream.end} end a response without trailers. */
-export const NO_TRAILERS = Buffer.alloc(0);
+const NO_BYTES = Buffer.alloc(0);
+/** The parts of a write are joined if they have less than this in all: a copy costs less than a write for each. */
+const MAX_JOINED_BYTES = 4 * 1024;
+/** Without this option, Node.js 20 ends a response cleanly before it resets the stream, which hides that it is incomplete. */
+const WITH_TRAILERS = { waitForTrailers: true };
 
 /** Receives the events of a stream until this side has ended it. */
 export interface StreamReceiver {
   /**
-   * The next part of the request; empty if only its end has arrived (see {@link Http2Stream.isRequestComplete}). The
-   * buffer stays valid after the call.
+   * The next part of the request; empty at its end (see {@link Http2Stream.isRequestComplete}). The buffer stays valid
+   * after the call, but keeps all data in memory that was read from the socket with it.
    */
   onData(bytes: Buffer): void;
   /** Some of the queued data has been sent. */
@@ -28,61 +30,82 @@ export type ServeStream = (stream: Http2Stream) => void;
 /** The part of a connection that its streams use. */
 export interface StreamOwner {
   readonly socket: Duplex;
-  readonly output: Output;
   readonly requestBudget: RequestBudget | undefined;
-  /** Bytes of a request that the client may send before they are read. */
-  readonly streamWindow: number;
+  /** The queued responses to one kind of request. */
+  backlog(kind: string): Backlog;
+  /** Charges memory, or releases it if `bytes` is negative. Returns false if the stream must be reset. */
+  trackMemory(bytes: number): boolean;
   /** Calls back when the client acknowledges a ping; never if the connection is lost first. */
   ping(onAck: () => void): void;
   /** Counts a cancelled stream toward the limit of concurrent streams until the work for it has ended. */
   keepSlotUntil(work: Promise<void>): void;
   /** Asks the client to send no more requests, and closes the connection after the last response. */
-  drain(reason: string): void;
-  /** The stream has ended on this side. `isEarly`: the client may still send something for it. */
-  onStreamClosed(stream: Http2Stream, isEarly: boolean): void;
+  drain(): void;
+  /** The client has sent something. */
+  onActivity(): void;
+  /** `isCancelled`: by the client. */
+  onStreamClosed(isCancelled: boolean): void;
 }
 
-/** One request and its response. */
-export class Http2Stream implements BlockedStream {
-  readonly id: number;
+/**
+ * - `open`: the response isn't complete.
+ * - `ending`: it is, but hasn't been sent.
+ * - `reset`: this side has reset the stream.
+ * - `closed`: Node.js has released the stream.
+ */
+type State = 'open' | 'ending' | 'reset' | 'closed';
+
+/**
+ * One request and its response: a stream of `node:http2` whose memory is accounted for, and whose methods never throw.
+ *
+ * A stream ends only after the current iteration of the event loop has read its input. The limit of concurrent streams
+ * therefore also limits the requests that a connection can start in one iteration.
+ */
+export class Http2Stream implements WaitingStream {
   readonly headers: RequestHeaders;
+  /** False if the request has ended with its headers. */
+  readonly hasBody: boolean;
   /**
    * The kind of request, for {@link isBackpressured}. May be set before anything is written, to one of a fixed number of
    * names.
    */
   kind = '';
-  /** False if the request has ended with its headers. */
-  hasBody = true;
   isRequestComplete = false;
-  headersSent = false;
-  /** Data that is queued because of flow control. */
+  /** Data that hasn't been passed to the system yet. */
   unsentBytes = 0;
-  /** Whether this side has ended the stream, or the client has reset it. */
-  isClosed = false;
+  readonly #native: ServerHttp2Stream;
   readonly #owner: StreamOwner;
+  #state: State = 'open';
   #receiver: StreamReceiver | undefined;
-  /** Bytes that the client may still send. */
-  #receiveWindow: number;
-  #receivedBytes = 0;
   #isPaused = false;
-  #sendWindow: number;
-  readonly #queue = new ByteQueue();
+  /** Whether Node's stream has ever been paused. From then on, what it buffers is charged to this one. */
+  #chargesInput = false;
   /** The part of the request that the receiver still has in memory. */
   #retainedBytes = 0;
-  /** All memory that is charged to this stream: headers, retained request data and queued responses. */
+  /** All memory that is charged to this stream: itself, its request and its queued responses. */
   #memoryBytes = 0;
-  #trailers: Buffer | undefined;
 
-  constructor(id: number, headers: RequestHeaders, sendWindow: number, owner: StreamOwner) {
-    this.id = id;
-    this.headers = headers;
-    this.#sendWindow = sendWindow;
+  constructor(native: ServerHttp2Stream, headers: RequestHeaders, owner: StreamOwner) {
+    this.#native = native;
     this.#owner = owner;
-    this.#receiveWindow = owner.streamWindow;
+    this.headers = headers;
+    this.hasBody = !native.endAfterHeaders;
+    native.on('data', (bytes: Buffer) => this.#onData(bytes));
+    native.on('end', () => this.#onEnd());
+    native.on('close', () => this.#onClose());
   }
 
   get socket(): Duplex {
     return this.#owner.socket;
+  }
+
+  get headersSent(): boolean {
+    return this.#native.headersSent;
+  }
+
+  /** Whether this side has ended the stream, or the client has reset it. */
+  get isClosed(): boolean {
+    return this.#state !== 'open';
   }
 
   /** Must be called synchronously when the stream is opened. */
@@ -90,37 +113,74 @@ export class Http2Stream implements BlockedStream {
     this.#receiver = receiver;
   }
 
-  /** Sends the response's headers, which must precede any data. With `isEnd`, they are the whole response. */
-  respond(block: Buffer, isEnd = false): void {
-    if (this.isClosed) return;
-    this.headersSent = true;
-    this.#owner.output.headers(this.id, block, isEnd);
-    if (isEnd) this.#end();
+  /** Asks the client for the body of the request (RFC 9110, section 15.2.1). */
+  sendContinue(): void {
+    if (this.#isWritable) this.#native.additionalHeaders({ ':status': 100 });
   }
 
-  /** Sends or queues the data. It isn't copied, so it must never be modified afterwards. */
-  write(data: Buffer | readonly Buffer[]): void {
+  /** Sends the response's headers, which must precede any data. With `isEnd`, they are the whole response. */
+  respond(headers: OutgoingHttpHeaders, isEnd = false): void {
+    if (!this.#isWritable) return;
+    if (isEnd) {
+      this.#stopReceiving('ending');
+      setImmediate(() => this.#finish(() => this.#native.respond(headers, { endStream: true })));
+      return;
+    }
+    try {
+      this.#native.respond(headers, WITH_TRAILERS);
+    } catch {
+      this.fail(constants.NGHTTP2_INTERNAL_ERROR);
+    }
+  }
+
+  /** Queues the data. It isn't copied, so it must never be modified afterwards. */
+  write(parts: readonly Buffer[]): void {
+    const native = this.#native;
+    // Node.js ends the responses to HEAD, and those whose status allows no content.
+    if (!this.#isWritable || native.writableEnded) return;
+    const bytes = parts.reduce((sum, { length }) => sum + length, 0);
+    const chunks = bytes < MAX_JOINED_BYTES ? [Buffer.concat(parts, bytes)] : parts;
+    const memoryBytes = bytes + chunks.length * CHUNK_OVERHEAD_BYTES;
+    this.trackMemory(memoryBytes);
     if (this.isClosed) return;
-    if (Buffer.isBuffer(data)) this.#queue.push(data);
-    else for (const bytes of data) this.#queue.push(bytes);
-    // If earlier data is queued, this stream has to wait like the others.
-    let canSend = this.unsentBytes === 0;
-    while (canSend && this.#queue.length > 0) canSend = this.#sendFrame();
-    this.#updateUnsent();
-    if (this.#queue.length > 0 && this.#sendWindow > 0) this.#owner.output.enqueue(this);
+    this.#addUnsent(bytes);
+    const onSent = () => this.#onSent(bytes, memoryBytes);
+    native.cork();
+    chunks.forEach(
+      (chunk, index) => void native.write(chunk, index === chunks.length - 1 ? onSent : undefined),
+    );
+    native.uncork();
   }
 
   /** Ends the response once everything is sent. */
-  end(trailers: Buffer): void {
-    if (this.isClosed) return;
-    this.#trailers = trailers;
-    if (this.#queue.length === 0) this.#finish(trailers);
+  end(trailers: OutgoingHttpHeaders = {}): void {
+    if (!this.#isWritable) return;
+    const native = this.#native;
+    this.#stopReceiving('ending');
+    native.on('wantTrailers', () => this.#finish(() => native.sendTrailers(trailers)));
+    native.end();
   }
 
+  /** Resets the stream with an error code of RFC 9113, section 7, and discards what is queued. */
   reset(code: number): void {
-    if (this.isClosed) return;
-    this.#owner.output.frames.reset(this.id, code);
-    this.#close(true);
+    if (this.#state === 'reset' || this.#state === 'closed') return;
+    this.#stopReceiving('reset');
+    setImmediate(() => {
+      this.#native.close(code);
+      this.#native.destroy();
+    });
+  }
+
+  /** Resets the stream, and tells its receiver. */
+  fail(code: number): void {
+    // Deferred, because the receiver may be in the middle of a call to this stream.
+    if (!this.isClosed) queueMicrotask(() => this.#receiver?.onAbort());
+    this.reset(code);
+  }
+
+  /** Resets the stream to free its memory. */
+  evict(): void {
+    this.fail(constants.NGHTTP2_ENHANCE_YOUR_CALM);
   }
 
   /** Calls back when the client acknowledges a ping; never if the connection is lost first. */
@@ -130,7 +190,7 @@ export class Http2Stream implements BlockedStream {
 
   /** Makes the client use a new connection for further requests. Active ones aren't affected. */
   drainConnection(): void {
-    this.#owner.drain('connect again for further requests');
+    this.#owner.drain();
   }
 
   /** Must be called if the receiver's work continues after the client has cancelled the stream. */
@@ -143,7 +203,11 @@ export class Http2Stream implements BlockedStream {
    * {@link StreamReceiver.onReady} is called when that may have changed.
    */
   isBackpressured(): boolean {
-    return this.#owner.output.isBackpressured(this, this.kind);
+    return !this.isClosed && this.#owner.backlog(this.kind).isFull(this);
+  }
+
+  onBackpressureEased(): void {
+    if (!this.isClosed) this.#receiver?.onReady();
   }
 
   /** Records how much of the request the receiver has in memory, because it is incomplete or paused. */
@@ -160,127 +224,97 @@ export class Http2Stream implements BlockedStream {
    * exceeded.
    */
   trackMemory(bytes: number): void {
-    if (this.isClosed) return;
+    if (this.#state === 'closed') return;
     this.#memoryBytes += bytes;
-    if (!this.#owner.output.trackMemory(bytes)) this.evict();
+    if (!this.#owner.trackMemory(bytes)) this.evict();
   }
 
-  /** Resets the stream to free its memory. */
-  evict(): void {
-    if (this.isClosed) return;
-    this.reset(CODE.enhanceYourCalm);
-    // Deferred, because the receiver may be in the middle of a call to this stream.
-    queueMicrotask(() => this.#receiver?.onAbort());
-  }
-
-  /** While paused, the client's window isn't replenished. Data that still arrives is passed to the receiver. */
+  /** While paused, the client's window isn't replenished. One more part of the request may still arrive. */
   setPaused(isPaused: boolean): void {
     this.#isPaused = isPaused;
-    this.#replenishReceiveWindow();
+    if (!isPaused && this.#chargesInput) this.#native.resume();
   }
 
-  onBackpressureEased(): void {
-    this.#receiver?.onReady();
+  get #isWritable(): boolean {
+    return !this.isClosed && !this.#native.closed;
   }
 
-  sendNext(): void {
-    this.#sendFrame();
-    this.#updateUnsent();
-    if (this.#queue.length > 0) {
-      if (this.#sendWindow > 0) this.#owner.output.enqueue(this);
-    } else if (this.#trailers !== undefined) {
-      this.#finish(this.#trailers);
-      return;
-    }
-    this.#receiver?.onReady();
-  }
-
-  /**
-   * Applies a WINDOW_UPDATE or a change of settings, which may make the window negative. Returns false if it overflows.
-   */
-  adjustSendWindow(bytes: number): boolean {
-    this.#sendWindow += bytes;
-    if (this.#sendWindow > 0 && this.#queue.length > 0) this.#owner.output.enqueue(this);
-    return this.#sendWindow <= MAX_WINDOW;
-  }
-
-  /**
-   * Passes a part of the request to the receiver. `frameBytes` is its length with padding. Returns the code of a stream
-   * error, or CODE.none.
-   */
-  receive(bytes: Buffer, frameBytes: number, isEnd: boolean): number {
-    const { contentLength } = this.headers;
-    this.#receiveWindow -= frameBytes;
-    if (this.#receiveWindow < 0) return CODE.flowControl;
-    this.#receivedBytes += bytes.length;
-    if (
-      contentLength >= 0 &&
-      (isEnd ? this.#receivedBytes !== contentLength : this.#receivedBytes > contentLength)
-    )
-      return CODE.protocol;
-    this.isRequestComplete = isEnd;
+  #onData(bytes: Buffer): void {
+    if (this.#chargesInput) this.trackMemory(-bytes.length - CHUNK_OVERHEAD_BYTES);
+    if (this.isClosed) return;
+    this.#owner.onActivity();
+    // Every unary call is paused after its request, and gets no more data. That is why the pause begins only here.
+    const wasPaused = this.#isPaused;
     this.#receiver?.onData(bytes);
-    this.#replenishReceiveWindow();
-    return CODE.none;
+    if (wasPaused && this.#isPaused && !this.isClosed) this.#pause();
   }
 
-  /** Resets the stream because of a stream error (RFC 9113, section 5.4.2). */
-  fail(code: number): void {
-    if (this.isClosed) return;
-    this.reset(code);
-    this.#receiver?.onAbort();
+  /**
+   * A paused stream still buffers up to a window of data, and no event reports it. Each chunk is also a view that keeps
+   * a whole read from the socket in memory. So chunks are copied and charged where they enter the buffer.
+   */
+  #pause(): void {
+    const native = this.#native.pause();
+    if (this.#chargesInput) return;
+    this.#chargesInput = true;
+    this.trackMemory(native.readableLength + CHUNK_OVERHEAD_BYTES);
+    const push = native.push.bind(native);
+    native.push = (chunk: Buffer | null) => {
+      if (chunk === null) return push(null);
+      this.trackMemory(chunk.length + CHUNK_OVERHEAD_BYTES);
+      return push(Buffer.alloc(chunk.length, chunk));
+    };
+    // Node.js would close the stream only when its buffer has been read.
+    native.on('aborted', () => native.resume());
   }
 
-  /** The client has reset the stream, or the connection is lost. */
-  abort(): void {
-    if (this.isClosed) return;
-    this.#close(false);
-    this.#receiver?.onAbort();
+  #onEnd(): void {
+    // Node.js also ends a request that was reset, or whose connection was lost.
+    if (this.#native.closed) this.#native.destroy();
+    else {
+      this.isRequestComplete = true;
+      if (!this.isClosed) this.#receiver?.onData(NO_BYTES);
+    }
   }
 
-  #replenishReceiveWindow(): void {
-    const { streamWindow } = this.#owner;
-    const bytes = streamWindow - this.#receiveWindow;
-    if (this.#isPaused || this.isRequestComplete || this.isClosed || bytes < streamWindow / 2) return;
-    this.#receiveWindow = streamWindow;
-    this.#owner.output.frames.windowUpdate(this.id, bytes);
+  #addUnsent(bytes: number): void {
+    this.unsentBytes += bytes;
+    this.#owner.backlog(this.kind).unsentBytes += bytes;
   }
 
-  /** Returns false if the windows or the socket have no room. */
-  #sendFrame(): boolean {
-    const bytes = this.#owner.output.data(this.id, this.#queue, this.#sendWindow);
-    this.#sendWindow -= bytes;
-    return bytes > 0;
+  #onSent(bytes: number, memoryBytes: number): void {
+    if (this.#state === 'closed') return;
+    this.#addUnsent(-bytes);
+    this.trackMemory(-memoryBytes);
+    this.#owner.backlog(this.kind).resumeWaiting();
+    if (this.#isWritable) this.#receiver?.onReady();
   }
 
-  /** Must be called after the queue has changed. */
-  #updateUnsent(): void {
-    const delta = this.#queue.length - this.unsentBytes;
-    if (delta === 0) return;
-    this.unsentBytes += delta;
-    this.#owner.output.addUnsent(this.kind, delta);
-    this.trackMemory(delta);
+  /** Sends the last headers of the response. The client needn't send the rest of its request. */
+  #finish(send: () => void): void {
+    if (this.#state !== 'ending' || this.#native.closed) return;
+    try {
+      send();
+    } catch {
+      this.reset(constants.NGHTTP2_INTERNAL_ERROR);
+    }
+    if (!this.isRequestComplete) this.reset(constants.NGHTTP2_NO_ERROR);
   }
 
-  #finish(trailers: Buffer): void {
-    if (trailers === NO_TRAILERS) this.#owner.output.frames.frame(FRAME.data, FLAG.endStream, this.id);
-    else this.#owner.output.headers(this.id, trailers, true);
-    this.#end();
-  }
-
-  /** The response is complete. The client needn't send the rest of its request. */
-  #end(): void {
-    if (!this.isRequestComplete) this.#owner.output.frames.reset(this.id, CODE.none);
-    this.#close(!this.isRequestComplete);
-  }
-
-  #close(isEarly: boolean): void {
+  #stopReceiving(state: Exclude<State, 'open'>): void {
     this.setRetainedBytes(0);
-    this.#queue.clear();
-    this.#updateUnsent();
-    this.trackMemory(-this.#memoryBytes);
-    this.isClosed = true;
-    this.#owner.output.remove(this, this.kind);
-    this.#owner.onStreamClosed(this, isEarly);
+    this.#state = state;
+    this.#owner.backlog(this.kind).remove(this);
+    this.setPaused(false);
+  }
+
+  #onClose(): void {
+    const previous = this.#state;
+    this.#stopReceiving('closed');
+    this.#addUnsent(-this.unsentBytes);
+    this.#owner.trackMemory(-this.#memoryBytes);
+    if (previous === 'open') this.#receiver?.onAbort();
+    this.#owner.onStreamClosed(previous !== 'reset' && (previous === 'open' || this.#native.rstCode !== 0));
+    this.#owner.backlog(this.kind).resumeWaiting();
   }
 }

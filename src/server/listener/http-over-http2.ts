@@ -1,8 +1,8 @@
 import { METHODS } from 'node:http';
+import { constants } from 'node:http2';
 import type { Clock, Timer } from '../../lib/io/index.js';
 import type { HttpHandler } from '../http/messages.js';
 import { send, text } from '../http/response.js';
-import { CODE } from '../http2/errors.js';
 import { Http2Request, Http2Response } from '../http2/http-messages.js';
 import type { RequestHeaders } from '../http2/request-headers.js';
 import type { InterceptStream } from '../http2/server.js';
@@ -29,7 +29,7 @@ export function httpOverHttp2(serve: HttpHandler, limits: HttpLimits, clock: Clo
     if (isGrpc(stream.headers)) return false;
     // Over HTTP/1.1, each request needs a connection, so the limit of connections also bounds the memory for responses.
     if (active >= limits.maxConnections) {
-      stream.reset(CODE.refusedStream);
+      stream.reset(constants.NGHTTP2_REFUSED_STREAM);
       return true;
     }
     active++;
@@ -53,9 +53,9 @@ function serveStream(
   clock: Clock,
 ): Http2Response {
   const request = new Http2Request(stream);
-  const response = new Http2Response(stream, request, clock);
+  const response = new Http2Response(stream, request);
   const timer: Timer | undefined = stream.hasBody
-    ? clock.schedule(limits.requestMs, () => stream.fail(CODE.cancel))
+    ? clock.schedule(limits.requestMs, () => stream.fail(constants.NGHTTP2_CANCEL))
     : undefined;
   response.on('error', () => {});
   response.on('close', () => timer?.cancel());
@@ -68,7 +68,7 @@ function serveStream(
     } else if (!VALID_METHODS.has(request.method) || !VALID_TARGET.test(request.url)) {
       send(response, text(400, '400 Bad Request'));
     } else {
-      if (request.headers.expect === '100-continue') response.writeContinue();
+      if (request.headers.expect === '100-continue') stream.sendContinue();
       serve(request, response);
     }
   };
@@ -81,6 +81,6 @@ function serveStream(
     onAbort: () => response.destroy(),
   });
   // The frames that arrived with the headers are read first: they may complete the request, or cancel it.
-  queueMicrotask(start);
+  setImmediate(start);
   return response;
 }

@@ -1,6 +1,9 @@
 import type { Socket } from 'node:net';
 import type { Clock } from '../../lib/io/index.js';
-import { HEAD_BYTES, PREFACE } from '../http2/frames.js';
+
+/** The first bytes of an HTTP/2 connection, and the length of a frame's header (RFC 9113, sections 3.4 and 4.1). */
+const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
+const HEAD_BYTES = 9;
 
 export type Protocol = 'http1' | 'http2';
 

@@ -3,10 +3,11 @@ import { Readable } from 'node:stream';
 import { REQUIRE_AUTHENTICATION, restrictionMessage } from '../authorization/restricted-callers.js';
 import { endWithError } from '../grpc/response.js';
 import type { GrpcStatus } from '../grpc/status.js';
-import { HeaderEncoder } from '../http2/hpack/encoder.js';
+import { toHeaderObject } from '../http2/request-headers.js';
 import type { Http2Stream, StreamReceiver } from '../http2/stream.js';
 
-const ENCODER = new HeaderEncoder();
+/** The size of unsent responses above which no more is read from the member. */
+const MAX_UNSENT_BYTES = 64 * 1024;
 
 /** The client's side of a proxied gRPC call. Reading this stream yields the raw bytes of the request. */
 export class ClientCall extends Readable implements StreamReceiver {
@@ -25,7 +26,7 @@ export class ClientCall extends Readable implements StreamReceiver {
     super();
     this.#stream = stream;
     this.#onEnd = onEnd;
-    this.headers = toNodeHeaders(stream.headers.fields);
+    this.headers = toHeaderObject(stream.headers.fields);
     if (restrictionMessage(stream.socket) !== undefined) this.headers[REQUIRE_AUTHENTICATION] = 'true';
     stream.setReceiver(this);
   }
@@ -68,18 +69,18 @@ export class ClientCall extends Readable implements StreamReceiver {
   }
 
   respond(headers: IncomingHttpHeaders, isEnd: boolean): void {
-    this.#stream.respond(ENCODER.encode(toHeaderFields(headers)), isEnd);
+    this.#stream.respond(headers, isEnd);
     if (isEnd) this.#onEnd();
   }
 
   /** Returns false if the rest should wait for {@link onDrain}. */
   write(bytes: Buffer): boolean {
-    this.#stream.write(bytes);
-    return this.#stream.unsentBytes === 0;
+    this.#stream.write([bytes]);
+    return this.#stream.unsentBytes <= MAX_UNSENT_BYTES;
   }
 
   end(trailers: IncomingHttpHeaders): void {
-    this.#stream.end(ENCODER.encode(toHeaderFields(trailers)));
+    this.#stream.end(trailers);
     this.#onEnd();
   }
 
@@ -93,21 +94,4 @@ export class ClientCall extends Readable implements StreamReceiver {
     this.#stream.reset(code);
     this.#onEnd();
   }
-}
-
-function toNodeHeaders(fields: readonly string[]): OutgoingHttpHeaders {
-  const headers: Record<string, string[]> = {};
-  for (let at = 0; at < fields.length; at += 2) {
-    const name = fields[at] as string;
-    headers[name] = [...(headers[name] ?? []), fields[at + 1] as string];
-  }
-  return Object.fromEntries(
-    Object.entries(headers).map(([name, values]) => [name, values.length === 1 ? values[0] : values]),
-  );
-}
-
-function toHeaderFields(headers: IncomingHttpHeaders): string[] {
-  return Object.entries(headers).flatMap(([name, value]) =>
-    [value ?? []].flat().flatMap((item) => [name, String(item)]),
-  );
 }

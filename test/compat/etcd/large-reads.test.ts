@@ -11,7 +11,7 @@ import {
   WatchService,
 } from '../../../src/proto/generated/etcd_rpc.js';
 import { framed, MESSAGE_PREFIX_BYTES, MessageReader } from '../../../src/proto/grpc-framing.js';
-import { MAX_UNSENT_BYTES } from '../../../src/server/http2/limits.js';
+import { MAX_UNSENT_BYTES } from '../../../src/server/http2/backlog.js';
 import { Child } from '../../support/child.js';
 import { claimPort, eventually, scratch, spawnConfetd } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';

@@ -5,9 +5,11 @@ import {
   CONTINUATION,
   DATA,
   type Frame,
+  frame,
   frames,
   GOAWAY,
   HEADERS,
+  PING,
   PREFACE,
   RST_STREAM,
   SETTINGS,
@@ -193,7 +195,11 @@ export class Connection {
     let end = 0;
     while (end + 9 <= bytes.length && end + 9 + bytes.readUIntBE(end, 3) <= bytes.length)
       end += 9 + bytes.readUIntBE(end, 3);
-    this.received.push(...frames(bytes.subarray(0, end)));
+    for (const received of frames(bytes.subarray(0, end))) {
+      this.received.push(received);
+      if (received.type === PING && received.flags === 0 && this.socket.writable)
+        this.send(frame(PING, 1, 0, received.payload));
+    }
     this.#partialFrame = bytes.subarray(end);
     this.#wake();
   }

@@ -128,8 +128,9 @@ test('many large responses that are requested at once and never read', async () 
   const connection = await Connection.open(harness.port, [INITIAL_WINDOW_SIZE, 0]);
   const streams = Array.from({ length: 200 }, (_, index) => 1 + 2 * index);
   connection.send(...streams.map((stream) => request(stream, RANGE, range)));
-  const isReset = () => streams.some((stream) => connection.reset(stream) === 'ENHANCE_YOUR_CALM');
-  expect(await connection.until(isReset)).toBe(true);
+  connection.send(frame(PING, 0, 0, Buffer.alloc(8)));
+  expect(await connection.until(() => connection.received.some(({ type }) => type === PING))).toBe(true);
+  await canary.probe();
   expect((await usedBytes()) - bytesBefore).toBeLessThan(MAX_BUFFERED_BYTES + MAX_GROWTH_BYTES);
   await canary.probe();
   connection.close();

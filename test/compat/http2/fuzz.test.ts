@@ -1,8 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { silentLog } from '../../../src/lib/io/log.js';
 import { PutRequest } from '../../../src/proto/generated/etcd_rpc.js';
-import { ConnectionError } from '../../../src/server/http2/errors.js';
-import { FrameReader, MAX_FRAME_BYTES } from '../../../src/server/http2/frames.js';
 import { NIGHTLY, SEED } from '../../support/nightly.js';
 import { Harness } from '../../unit/server/harness.js';
 import { Canary } from './canary.js';
@@ -13,7 +11,6 @@ import { SessionGenerator } from './session-generator.js';
 
 /** A session has 24 frames on average, so the nightly run sends more than two million. */
 const SESSIONS = NIGHTLY ? 90_000 : 300;
-const SPLIT_FRAMES = NIGHTLY ? 3_000_000 : 10_000;
 const MALFORMED_MESSAGES = NIGHTLY ? 200_000 : 500;
 const TIMEOUT_MS = NIGHTLY ? 7_200_000 : 120_000;
 /** The number of sessions that are open at a time. */
@@ -25,6 +22,9 @@ let harness: Harness;
 let canary: Canary;
 beforeAll(async () => {
   harness = await Harness.start({
+    // After some protocol errors, only the keep-alive ends a connection: see docs/decisions/0011.
+    keepaliveIntervalMs: 200,
+    keepaliveTimeoutMs: 2_000,
     log: { ...silentLog, error: (fields, text) => errors.push({ ...fields, text }) },
   });
   canary = await Canary.open(harness.port);
@@ -34,7 +34,7 @@ afterAll(async () => {
   await harness.stop();
 });
 
-/** Sends a session and disconnects. The server must close its side too. */
+/** Sends a session and disconnects. The server must close its side too, at the latest when a ping times out. */
 async function runSession(seed: number): Promise<void> {
   const sessions = new SessionGenerator(seed);
   const connection = new Connection(harness.port);
@@ -107,37 +107,6 @@ test(
     connection.close();
     expect(harness.member.revision).toBe(1);
     await canary.probe();
-  },
-  TIMEOUT_MS,
-);
-
-/** The frames that the server's reader finds in these pieces, followed by the error at which it stops, if any. */
-function framesIn(pieces: readonly Buffer[]): string[] {
-  const found: string[] = [];
-  const reader = new FrameReader(MAX_FRAME_BYTES, (type, flags, stream, payload) =>
-    found.push(`${type} ${flags} ${stream} ${payload.toString('hex')}`),
-  );
-  try {
-    for (const piece of pieces) reader.read(piece);
-  } catch (error) {
-    if (!(error instanceof ConnectionError)) throw error;
-    found.push(error.message);
-  }
-  return found;
-}
-
-// TCP may join pieces again, so these go to the reader directly.
-test(
-  `${SPLIT_FRAMES} frames of corrupted sessions are parsed identically when they are split at every byte`,
-  async () => {
-    for (let seed = SEED * SPLIT_FRAMES, count = 0; count < SPLIT_FRAMES; seed++) {
-      const bytes = Buffer.concat(new SessionGenerator(seed).corrupted().slice(1));
-      const whole = framesIn([bytes]);
-      const split = framesIn(Array.from(bytes, (_, at) => bytes.subarray(at, at + 1)));
-      expect(split, `seed ${seed}`).toEqual(whole);
-      count += whole.length;
-      await new Promise(setImmediate);
-    }
   },
   TIMEOUT_MS,
 );

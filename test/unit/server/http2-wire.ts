@@ -1,6 +1,3 @@
-import http2, { type OutgoingHttpHeaders } from 'node:http2';
-import { Duplex } from 'node:stream';
-
 export const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
 
 export const DATA = 0;
@@ -58,31 +55,4 @@ export function frames(bytes: Buffer): Frame[] {
     at += 9 + size;
   }
   return found;
-}
-
-/** Encodes the header blocks of consecutive requests on one connection with an independent encoder, that of Node.js. */
-export async function encoded(...requests: readonly OutgoingHttpHeaders[]): Promise<Buffer[]> {
-  const written: Buffer[] = [];
-  const wire = new Duplex({
-    read() {},
-    write(chunk: Buffer, _encoding, done) {
-      written.push(Buffer.from(chunk));
-      done();
-    },
-  });
-  const session = http2.connect('http://nowhere', { createConnection: () => wire });
-  session.on('error', () => {});
-  for (const headers of requests) session.request(headers, { endStream: true }).on('error', () => {});
-  for (;;) {
-    const bytes = Buffer.concat(written);
-    const blocks =
-      bytes.length > PREFACE.length
-        ? frames(bytes.subarray(PREFACE.length)).filter(({ type }) => type === HEADERS)
-        : [];
-    if (blocks.length === requests.length) {
-      session.destroy();
-      return blocks.map(({ payload }) => payload);
-    }
-    await new Promise(setImmediate);
-  }
 }

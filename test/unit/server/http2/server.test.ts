@@ -1,135 +1,203 @@
-import { beforeEach, describe, expect, it } from 'vitest';
-import { silentLog } from '../../../../src/lib/io/log.js';
-import { FRAME, MAX_WINDOW, PREFACE } from '../../../../src/server/http2/frames.js';
-import { DEFAULT_HTTP2_LIMITS, MAX_UNSENT_BYTES } from '../../../../src/server/http2/limits.js';
-import { Http2Server } from '../../../../src/server/http2/server.js';
+import { once } from 'node:events';
+import { type ClientHttp2Session, constants } from 'node:http2';
+import { connect } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { MAX_UNSENT_BYTES } from '../../../../src/server/http2/backlog.js';
+import { DEFAULT_HTTP2_LIMITS } from '../../../../src/server/http2/limits.js';
 import type { Http2Stream } from '../../../../src/server/http2/stream.js';
-import { ManualClock } from '../../../support/clocks.js';
-import { BLOCK, FakeSocket, REQUEST } from './fake-socket.js';
+import { PREFACE, settings } from '../http2-wire.js';
+import { post, resetCode, roundTrips, startServer } from './rig.js';
 
+const { NGHTTP2_CANCEL, NGHTTP2_ENHANCE_YOUR_CALM, NGHTTP2_INTERNAL_ERROR, NGHTTP2_NO_ERROR } = constants;
+const OK = { ':status': 200 };
+const CLOSED_WINDOWS = { initialWindowSize: 0 };
 const MAX_BUFFERED_BYTES = 1_000_000;
 
-describe('an HTTP/2 server', () => {
-  let clock: ManualClock;
-  let server: Http2Server;
-  let streams: Http2Stream[];
-  let aborted: Http2Stream[];
+let streams: Http2Stream[];
+let aborted: Http2Stream[];
+let received: Buffer[];
+beforeEach(() => {
+  [streams, aborted, received] = [[], [], []];
+});
 
-  const connect = async (): Promise<FakeSocket> => {
-    const socket = new FakeSocket();
-    server.accept(socket);
-    socket.client.raw(PREFACE);
-    socket.client.settings([]);
-    await socket.flush();
-    return socket;
-  };
-  /** Opens a stream and returns it. */
-  const open = async (socket: FakeSocket, id: number): Promise<Http2Stream> => {
-    socket.client.headers(id, REQUEST, false);
-    await socket.flush();
-    return streams.at(-1) as Http2Stream;
-  };
-
-  beforeEach(() => {
-    clock = new ManualClock();
-    [streams, aborted] = [[], []];
-    const serve = (stream: Http2Stream) => {
-      streams.push(stream);
-      stream.setReceiver({ onData: () => {}, onReady: () => {}, onAbort: () => void aborted.push(stream) });
-    };
-    const limits = { ...DEFAULT_HTTP2_LIMITS, maxBufferedBytes: MAX_BUFFERED_BYTES };
-    server = new Http2Server({ serve, limits, clock, log: silentLog });
+function serve(stream: Http2Stream): void {
+  streams.push(stream);
+  stream.setReceiver({
+    onData: (bytes) => void received.push(bytes),
+    onReady: () => {},
+    // The streams of an earlier test end when its server is closed.
+    onAbort: () => void (streams.includes(stream) && aborted.push(stream)),
   });
+}
 
-  it('limits the memory for all clients together, and leaves each of them a share', async () => {
-    const [greedy, modest] = [await connect(), await connect()];
-    for (let id = 1; id < 100; id += 2) {
-      const stream = await open(greedy, id);
-      stream.respond(BLOCK);
-      stream.write(Buffer.alloc(100_000));
+/** Opens a stream, and returns both of its ends. */
+async function open(session: ClientHttp2Session) {
+  const request = post(session);
+  await roundTrips(session);
+  return { request, stream: streams.at(-1) as Http2Stream };
+}
+
+describe('memory', () => {
+  it('is limited for all clients together, and each of them keeps a share', async () => {
+    const server = await startServer(serve, { maxBufferedBytes: MAX_BUFFERED_BYTES });
+    const [greedy, modest] = [await server.connect(CLOSED_WINDOWS), await server.connect()];
+    const codes: number[] = [];
+    for (let count = 0; count < 20; count++) void resetCode(post(greedy)).then((code) => codes.push(code));
+    await roundTrips(greedy);
+    for (const stream of streams) {
+      stream.respond(OK);
+      stream.write([Buffer.alloc(100_000)]);
     }
-    const buffered = () => streams.reduce((sum, { unsentBytes }) => sum + unsentBytes, 0);
-    expect(buffered()).toBeLessThan(MAX_BUFFERED_BYTES + 100_000);
-    expect(greedy.received(FRAME.reset).map(({ payload }) => payload.readUInt32BE(0))).toContain(11);
-    expect(aborted).toHaveLength(greedy.received(FRAME.reset).length);
+    await roundTrips(greedy);
+    const buffered = streams.reduce((sum, { unsentBytes }) => sum + unsentBytes, 0);
+    expect(buffered).toBeLessThan(MAX_BUFFERED_BYTES + 100_000);
+    expect(codes).toEqual(Array(10).fill(NGHTTP2_ENHANCE_YOUR_CALM));
 
-    const stream = await open(modest, 1);
+    const { stream } = await open(modest);
     stream.trackMemory(MAX_BUFFERED_BYTES / 3);
-    await modest.flush();
     expect(stream.isClosed).toBe(false);
     stream.trackMemory(MAX_BUFFERED_BYTES / 3);
-    await modest.flush();
+    await roundTrips(modest);
     expect([stream.isClosed, aborted.at(-1)]).toEqual([true, stream]);
 
     greedy.destroy();
-    await modest.flush();
-    (await open(modest, 3)).trackMemory(MAX_BUFFERED_BYTES);
+    await expect.poll(() => aborted).toHaveLength(streams.length);
+    (await open(modest)).stream.trackMemory(MAX_BUFFERED_BYTES);
     expect(streams.at(-1)?.isClosed).toBe(false);
   });
 
-  it('applies backpressure because of unsent responses, but not because of partial requests', async () => {
-    server = new Http2Server({
-      serve: (stream) => void streams.push(stream),
-      limits: DEFAULT_HTTP2_LIMITS,
-      clock,
-      log: silentLog,
-    });
-    const socket = await connect();
-    const [first, second] = [await open(socket, 1), await open(socket, 3)];
-    first.setRetainedBytes(MAX_UNSENT_BYTES + 1);
-    expect(second.isBackpressured()).toBe(false);
-    first.respond(BLOCK);
-    first.write(Buffer.alloc(MAX_UNSENT_BYTES + 100_000));
-    expect(second.isBackpressured()).toBe(true);
-    first.abort();
-    expect(second.isBackpressured()).toBe(false);
+  it('includes what Node.js buffers for a paused stream', async () => {
+    const session = await (await startServer(serve, { maxBufferedBytes: 100_000 })).connect();
+    const { request, stream } = await open(session);
+    stream.setPaused(true);
+    request.write(Buffer.alloc(200_000));
+    expect(await resetCode(request)).toBe(NGHTTP2_ENHANCE_YOUR_CALM);
+  });
+});
+
+describe('flow control', () => {
+  it('gives a paused stream no more than a window, and loses nothing', async () => {
+    const session = await (await startServer(serve, { maxBufferedBytes: MAX_BUFFERED_BYTES })).connect();
+    const { request, stream } = await open(session);
+    const body = Buffer.alloc(8 * DEFAULT_HTTP2_LIMITS.streamWindow, 'abc');
+    stream.setPaused(true);
+    request.end(body);
+    await roundTrips(session);
+    expect(request.writableFinished).toBe(false);
+    stream.setPaused(false);
+    await expect.poll(() => stream.isRequestComplete).toBe(true);
+    expect(Buffer.concat(received).equals(body)).toBe(true);
   });
 
-  it('serves requests that were in flight when the first GOAWAY was sent', async () => {
-    const socket = await connect();
-    const first = await open(socket, 1);
+  it('holds back requests of a kind whose responses are queued, but no others', async () => {
+    const session = await (await startServer(serve)).connect(CLOSED_WINDOWS);
+    const [first, second, other] = [await open(session), await open(session), await open(session)];
+    other.stream.kind = 'watch';
+    first.stream.setRetainedBytes(MAX_UNSENT_BYTES + 1);
+    expect(second.stream.isBackpressured()).toBe(false);
+    first.stream.respond(OK);
+    first.stream.write([Buffer.alloc(MAX_UNSENT_BYTES + 1)]);
+    expect([second.stream.isBackpressured(), other.stream.isBackpressured()]).toEqual([true, false]);
+    first.request.close(NGHTTP2_CANCEL);
+    await roundTrips(session);
+    expect(second.stream.isBackpressured()).toBe(false);
+  });
+});
+
+describe('a stream', () => {
+  it('whose connection is lost has no complete request', async () => {
+    const server = await startServer(serve);
+    const { request, stream } = await open(await server.connect());
+    request.write('half');
+    await expect.poll(() => received).toHaveLength(1);
+    server.sockets[0]?.destroy();
+    await expect.poll(() => aborted.includes(stream)).toBe(true);
+    expect(stream.isRequestComplete).toBe(false);
+  });
+
+  it('sends its whole response before it stops an unfinished request', async () => {
+    const { request, stream } = await open(await (await startServer(serve)).connect());
+    const trailers = once(request, 'trailers');
+    const closed = new Promise((resolve) => request.on('aborted', () => resolve(request.rstCode)));
+    let bytes = 0;
+    request.on('data', (chunk: Buffer) => (bytes += chunk.length));
+    stream.respond(OK);
+    stream.write([Buffer.alloc(500_000)]);
+    stream.end({ result: 'done' });
+    expect((await trailers)[0]).toMatchObject({ result: 'done' });
+    expect([await closed, bytes]).toEqual([NGHTTP2_NO_ERROR, 500_000]);
+  });
+
+  it('is reset if its headers are invalid in HTTP/2', async () => {
+    const { request, stream } = await open(await (await startServer(serve)).connect());
+    stream.respond({ ...OK, connection: 'close' });
+    expect(await resetCode(request)).toBe(NGHTTP2_INTERNAL_ERROR);
+    expect(aborted.includes(stream)).toBe(true);
+  });
+});
+
+describe('a connection', () => {
+  it('keeps its other streams if the client cancels thousands', async () => {
+    const session = await (await startServer(serve)).connect();
+    const kept = await open(session);
+    kept.stream.respond(OK);
+    const requests = Array.from({ length: 3_000 }, () => post(session));
+    await expect.poll(() => streams, { timeout: 30_000 }).toHaveLength(3_001);
+    const goAway = once(session, 'goaway');
+    for (const request of requests) request.close(NGHTTP2_CANCEL);
+    await expect.poll(() => aborted.length, { timeout: 30_000 }).toBe(3_000);
+    expect((await goAway)[0]).toBe(NGHTTP2_NO_ERROR);
+    kept.stream.write([Buffer.from('event')]);
+    kept.stream.end();
+    expect(await text(kept.request.end())).toBe('event');
+  });
+
+  it('is drained after its last response', async () => {
+    const { server, connect } = await startServer(serve);
+    const session = await connect();
+    const response = text((await open(session)).request.end());
     const drained = server.drain();
-    await socket.flush();
-    const goAways = () => socket.received(FRAME.goAway).map(({ payload }) => payload.readUInt32BE(0));
-    expect(goAways()).toEqual([MAX_WINDOW]);
-    const second = await open(socket, 3);
-    const [ping] = socket.received(FRAME.ping);
-    socket.client.frame(FRAME.ping, 1, 0, ping?.payload);
-    await socket.flush();
-    expect(goAways()).toEqual([MAX_WINDOW, 3]);
-    expect(await open(socket, 5)).toBe(second);
-    for (const stream of [first, second]) {
-      stream.respond(BLOCK, true);
-      await socket.flush();
-    }
-    expect(socket.writableFinished).toBe(true);
-    socket.push(null);
-    await socket.flush();
+    await once(session, 'goaway');
+    streams[0]?.respond(OK);
+    streams[0]?.write([Buffer.from('served')]);
+    streams[0]?.end();
+    expect(await response).toBe('served');
     await drained;
   });
 
-  it('drains even if its ping is not acknowledged', async () => {
-    const socket = await connect();
+  /** Connects a client that answers nothing, and never closes its side. */
+  async function silentClient(limits = {}) {
+    const server = await startServer(serve, limits);
+    const socket = connect({ port: server.port, host: '127.0.0.1', allowHalfOpen: true }).on(
+      'error',
+      () => {},
+    );
+    onTestFinished(() => void socket.destroy());
+    socket.write(Buffer.concat([PREFACE, settings()]));
+    await once(socket, 'data');
+    const isClosedAfter = (ms: number) => {
+      server.clock.advance(ms);
+      return server.sockets[0]?.destroyed;
+    };
+    return { ...server, socket, isClosedAfter };
+  }
+
+  it('is drained even if its client answers nothing', async () => {
+    const { server, isClosedAfter } = await silentClient();
     const drained = server.drain();
-    await socket.flush();
-    clock.advance(1_000);
-    await socket.flush();
-    expect(socket.writableFinished).toBe(true);
-    clock.advance(1_000);
+    await expect.poll(() => isClosedAfter(1_000)).toBe(true);
     await drained;
   });
 
-  it('destroys a connection whose client has half-closed it and reads nothing', async () => {
-    const socket = await connect();
-    const stream = await open(socket, 1);
-    socket.isBlocked = true;
-    stream.respond(BLOCK);
-    await socket.flush();
-    socket.push(null);
-    await socket.flush();
-    expect(aborted).toEqual([stream]);
-    clock.advance(1_000);
-    await socket.flush();
-    expect(socket.destroyed).toBe(true);
+  it('is closed if its client doesn’t acknowledge a ping', async () => {
+    const { isClosedAfter } = await silentClient({ keepaliveIntervalMs: 1_000, keepaliveTimeoutMs: 1_000 });
+    await expect.poll(() => isClosedAfter(1_000)).toBe(true);
+  });
+
+  it('is closed if its client has closed its side', async () => {
+    const { socket, isClosedAfter } = await silentClient();
+    socket.end();
+    await expect.poll(() => isClosedAfter(0)).toBe(true);
   });
 });

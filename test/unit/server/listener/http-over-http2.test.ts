@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
-import http2, { type ClientHttp2Session, type ClientHttp2Stream, type OutgoingHttpHeaders } from 'node:http2';
+import http2, { type ClientHttp2Session, type OutgoingHttpHeaders } from 'node:http2';
 import { buffer, text } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { silentLog } from '../../../../src/lib/io/log.js';
@@ -8,14 +8,16 @@ import { NodeClock } from '../../../../src/lib/node/clock.js';
 import type { AdminGroup } from '../../../../src/server/authorization/admin-group.js';
 import type { ClientApiOptions } from '../../../../src/server/client-api.js';
 import type { HttpHandler, IncomingRequest, OutgoingResponse } from '../../../../src/server/http/messages.js';
-import { DEFAULT_HTTP2_LIMITS, STREAM_WINDOW } from '../../../../src/server/http2/limits.js';
+import { DEFAULT_HTTP2_LIMITS } from '../../../../src/server/http2/limits.js';
 import { Http2Server } from '../../../../src/server/http2/server.js';
 import { Listener, type ListenerLimits } from '../../../../src/server/listener/listener.js';
 import type { ListenerTls } from '../../../../src/server/listener/tls-files.js';
 import { Certificates } from '../certificates.js';
 import { Harness } from '../harness.js';
+import { resetCode, roundTrips } from '../http2/rig.js';
 
 const { NGHTTP2_CANCEL, NGHTTP2_INTERNAL_ERROR, NGHTTP2_REFUSED_STREAM } = http2.constants;
+const STREAM_WINDOW = DEFAULT_HTTP2_LIMITS.streamWindow;
 const PUT = { ':method': 'POST', ':path': '/v3/kv/put' };
 const A_PUT = '{"key":"YQ==","value":"Yg=="}';
 
@@ -61,16 +63,6 @@ async function request(session: ClientHttp2Session, sent: OutgoingHttpHeaders, b
   if (body !== undefined) stream.end(body);
   const [headers] = (await once(stream, 'response')) as [http2.IncomingHttpHeaders];
   return { status: Number(headers[':status']), headers, body: await text(stream) };
-}
-
-function resetCode(stream: ClientHttp2Stream): Promise<number> {
-  stream.on('error', () => {}).resume();
-  return new Promise((resolve) => stream.on('close', () => resolve(stream.rstCode)));
-}
-
-/** Resolves when the server has read what was sent, and the client what the server has sent in return. */
-async function roundTrips(session: ClientHttp2Session): Promise<void> {
-  for (let count = 0; count < 10; count++) await new Promise((resolve) => session.ping(resolve));
 }
 
 describe('the HTTP API over HTTP/2', () => {
