@@ -8,7 +8,11 @@ const NEEDED_BYTES = 4 * 2 ** 30;
 const FILE = join(root, 'bench/recorded.json');
 
 /** How many times better confetd was, by figure. */
-type Ratios = Readonly<Record<string, number>>;
+export type Ratios = Readonly<Record<string, number>>;
+
+export function recordedRatios(): Ratios {
+  return JSON.parse(readFileSync(FILE, 'utf8'));
+}
 
 /** Prints the main figures beside the recorded ratios, and replaces those if `isRecorded`. */
 export async function quick(measure: () => Promise<readonly Row[]>, isRecorded: boolean): Promise<void> {
@@ -17,7 +21,7 @@ export async function quick(measure: () => Promise<readonly Row[]>, isRecorded: 
     // The time of a synced write varies too much to compare one day with another.
     if (bavail * bsize > NEEDED_BYTES) process.env.TMPDIR = TMPFS;
   }
-  const recorded: Ratios = JSON.parse(readFileSync(FILE, 'utf8'));
+  const recorded = recordedRatios();
   const rows = await measure();
   process.stdout.write(figureTable(rows, recorded));
   if (!isRecorded) return;

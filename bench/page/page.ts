@@ -1,6 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { root } from '../distributions.js';
+import { type Ratios, recordedRatios } from '../quick.js';
 import { format, type Row, type TextTable } from '../report.js';
 import type { Results } from '../results.js';
 import { ratioChart } from './chart.js';
@@ -16,22 +17,28 @@ confetd compared with etcd, and with confd and consul-template, which also rende
 
 const METHOD = `The columns with the programs' names contain medians over all rounds. “Times better” is the median ratio of both in the same round: with 2.00, confetd handles twice as many requests, or needs half the time or memory; below 1.00, the other program is better. The programs are measured in turn and share the processor with the clients. A difference of a few percent means nothing: the same program varies as much from run to run.
 
-Figures that name a number of connections, and those of watches, are measured with etcd's Go client, clientv3, which can need more processor time than the server. The others use a lighter client of the benchmark's own. “Processor time” is the server's, for one request unless the section says otherwise. “Peak memory” is the most resident memory that the server had during the measurement, including the pages of its database file.
+Figures that name a number of connections, and those of watches, are measured with etcd's Go client, clientv3, which can need more processor time than the server. The others use a client on \`node:http2\`. “Processor time” is the server's, for one request unless the section says otherwise. “Peak memory” is the most resident memory that the server had during the measurement, including the pages of its database file.
 
 To repeat the measurements, install Go, build consul-template with \`test/support/peers/consul.sh\`, put confd 0.16.0 into \`~/.cache/confetd-peers/confd-0.16/\` or name it in \`CONFD\`, then run \`BENCH_ROUNDS=3 BENCH_LONG_ROUNDS=3 npm run bench\` on a machine that does nothing else. That takes about 70 minutes and rewrites this page. \`npm run bench -- kv\` measures only one part. All parts but “Footprint” run the npm package, or the executable that \`TEST_EXECUTABLE\` names; the last line of each section says which. The load average there includes that of the previous part. The values of all rounds are written to \`out/bench/\`.
 `;
 
+const QUICK = `## Short runs, with the data in memory
+These are the ratios of \`npm run bench -- quick\`. Its runs are short, its stores are small, and no write waits for a disk. Several are worse for confetd than those above: Node.js needs some seconds to compile the code that it runs most, and a disk hides differences in processor time.`;
+
+/** A row of the part `reloads`: the change, both times, and confetd's as a share of confd's. */
+const UNTIL_CLIENTS = /^\| ([^|]+) \| ([\d,.]+) ms \| ([\d,.]+) ms \| ([\d.]+) \|/;
+
 /** Rewrites the section of this part, and the table and the chart of the main figures. Returns the page's path. */
 export async function writePage(part: PartName, results: Results): Promise<string> {
   const page = await readFile(PAGE, 'utf8').catch(() => '');
-  const written = withSection(page, part, results);
+  const written = withSection(page, part, results, recordedRatios());
   await writeFile(PAGE, written);
   await writeFile(CHART, renderChart(written));
   return PAGE;
 }
 
 /** The page with a new section for this part. The other sections stay as they are. */
-export function withSection(page: string, part: PartName, results: Results): string {
+export function withSection(page: string, part: PartName, results: Results, recorded: Ratios = {}): string {
   const sections = new Map(
     page
       .split(/^(?=## )/m)
@@ -43,13 +50,20 @@ export function withSection(page: string, part: PartName, results: Results): str
   const rows = mainFigures(inOrder.join('\n'));
   const header = ['', 'unit', 'confetd', 'compared with', 'times better'];
   const summary = rows.length > 0 ? [CHART_LINK, markdown({ header, rows })] : [];
-  return `${[INTRODUCTION, ...summary, METHOD, ...inOrder].map((text) => text.trimEnd()).join('\n\n')}\n`;
+  return `${[INTRODUCTION, ...summary, METHOD, ...inOrder, ...quickSection(recorded)].map((text) => text.trimEnd()).join('\n\n')}\n`;
 }
 
-/** The rows of all sections whose names are bold. */
+function quickSection(recorded: Ratios): readonly string[] {
+  const rows = Object.entries(recorded).map(([name, ratio]) => [name, ratio.toFixed(2)]);
+  return rows.length === 0 ? [] : [QUICK, markdown({ header: ['', 'times better'], rows })];
+}
+
+/** The times until a change reaches the clients, and the rows of all sections whose names are bold. */
 function mainFigures(sections: string): readonly (readonly string[])[] {
   let baseline = '';
   return sections.split('\n').flatMap((line) => {
+    const [, change, ours, theirs, share] = UNTIL_CLIENTS.exec(line) ?? [];
+    if (change !== undefined) return [[change, 'ms', `${ours}`, `confd: ${theirs}`, (1 / Number(share)).toFixed(2)]];
     const [title = '', unit = '', confetd = '', baselineValue, ratio = '–'] = line.slice(2, -2).split(' | ');
     if (ratio === 'times better') baseline = baselineValue ?? '';
     const [, name] = /^\*\*(.*)\*\*$/.exec(title) ?? [];

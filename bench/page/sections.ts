@@ -34,6 +34,34 @@ The last two columns are the time from the change of the key until a request rea
 
 The first two rows [drain each server](how-to/deploy.md). The others stop it 2 s after its key is deleted; with \`--wait --fleet\`, that was the best that confetd offered before it could drain. The delay is the time from a server’s last successful response until it has exited, and \`register\` with it. The target is no failed request, and a delay of at most 1 s. Two rows are measured at a time, so the machine is busy. All programs share one table of connections, which then has about 65,000 lines.`,
   },
+  render: {
+    title: 'Rendering',
+    about:
+      'The time from the start of a put until the file is replaced, without a check or reload command, for a file with 20 servers and one with 10,000, and a run with `--onetime` that writes 500 upstreams; confd uses an etcd for all. Then how the store responds while a template is rendered that takes two seconds.',
+  },
+  scale: {
+    title: 'Ten thousand files',
+    about:
+      'A `for_each` with one reload command, with 100 files and with almost 10,000: the time from the start of a put until the file is written, and the processor time of the daemon, which includes its store. After a restart, a key is changed as soon as the store responds, while the daemon still compares its files with the keys. confd has no `for_each`.',
+  },
+  hooks: {
+    title: 'Hooks',
+    about: `A \`[[hook]]\` on confetd’s own store, compared with \`etcdctl watch -- sh -c …\` on an etcd. First the time from the start of a put until a shell has written the value to a file, with 20 ms between the puts. Then 20 clients put 500 values, until the last one is in a file. etcdctl starts a shell for each event. The hook gets all that are waiting in one run, and saves its position after each run.
+
+Commit 9c554610, from before hooks had guards, was measured twice directly after its successor, and isn’t measured again. Its command began after 2.7 and 2.8 times the time of etcdctl, and it delivered 2.5 times as many events a second. That rate includes the time of the puts.`,
+  },
+  fleet: {
+    title: 'A thousand hosts',
+    about: `What hosts cost an etcd on loopback. The figures are counts and bytes. On a busy machine some counts are higher, because hosts report changes that stay pending, and queue for a hook whose last host is late.
+
+“Before” is from builds before [the records of the fleet](decisions/0032-the-records-of-the-fleet.md) were designed anew, and isn't measured again. The first figure was measured in the same way with commit b251c41e, and that of \`fleet status\` is scaled from what it read for 10 hosts. That of a new site is from a trial by hand with commit e3631bec. Those builds couldn't wait for the fleet on etcd, and their rollouts and hooks weren't measured at these sizes.
+
+The growth of etcd is that of the pages in use, without compaction, as the mean of several puts. Each of these hosts is a process of confetd, with one file for each site.
+
+The other hosts run 500 to a process. Each has its own connection, and the real renderer, hooks, reports, answers and queues; its disk, its service and its commands are simulated. Of the 2,000 files that it reports, two are rendered. The commands are the real confetctl. The rollout has \`parallel = 1\`. Requests are the gRPC messages that etcd has received, including the reports that a change causes, and events are the changes that it has sent to watchers. Heartbeats, which a host sends whether or not anything changes, are counted separately. They aren't sent to etcd, and leases last a day instead, so that none expires on a busy machine.
+
+The last column is calculated, not measured: it multiplies by the number of hosts. It leaves out etcd's processor time. One part of that grows with the square of the hosts: to find a host's predecessor in a queue, etcd counts the entries ahead of it, which is 50 million steps through its index when 10,000 hosts join. A rollout of one host at a time also takes ten times as long, so such a fleet needs a higher \`parallel\`.`,
+  },
   kv: {
     title: 'Puts, ranges and transactions',
     about:
@@ -75,34 +103,6 @@ The idle programs have rendered one file. A member is a cluster of one, and is c
     title: 'A million keys',
     about:
       'Loading them, the memory that they need, and how long the server needs to start with them. The start of etcd includes a random wait of up to a second for its election.',
-  },
-  render: {
-    title: 'Rendering',
-    about:
-      'The time from the start of a put until the file is replaced, without a check or reload command, for a file with 20 servers and one with 10,000, and a run with `--onetime` that writes 500 upstreams; confd uses an etcd for all. Then how the store responds while a template is rendered that takes two seconds.',
-  },
-  scale: {
-    title: 'Ten thousand files',
-    about:
-      'A `for_each` with one reload command, with 100 files and with almost 10,000: the time from the start of a put until the file is written, and the processor time of the daemon, which includes its store. After a restart, a key is changed as soon as the store responds, while the daemon still compares its files with the keys. confd has no `for_each`.',
-  },
-  hooks: {
-    title: 'Hooks',
-    about: `A \`[[hook]]\` on confetd’s own store, compared with \`etcdctl watch -- sh -c …\` on an etcd. First the time from the start of a put until a shell has written the value to a file, with 20 ms between the puts. Then 20 clients put 500 values, until the last one is in a file. etcdctl starts a shell for each event. The hook gets all that are waiting in one run, and saves its position after each run.
-
-Commit 9c554610, from before hooks had guards, was measured twice directly after its successor, and isn’t measured again. Its command began after 2.7 and 2.8 times the time of etcdctl, and it delivered 2.5 times as many events a second. That rate includes the time of the puts.`,
-  },
-  fleet: {
-    title: 'A thousand hosts',
-    about: `What hosts cost an etcd on loopback. The figures are counts and bytes. On a busy machine some counts are higher, because hosts report changes that stay pending, and queue for a hook whose last host is late.
-
-“Before” is from builds before [the records of the fleet](decisions/0032-the-records-of-the-fleet.md) were designed anew, and isn't measured again. The first figure was measured in the same way with commit b251c41e, and that of \`fleet status\` is scaled from what it read for 10 hosts. That of a new site is from a trial by hand with commit e3631bec. Those builds couldn't wait for the fleet on etcd, and their rollouts and hooks weren't measured at these sizes.
-
-The growth of etcd is that of the pages in use, without compaction, as the mean of several puts. Each of these hosts is a process of confetd, with one file for each site.
-
-The other hosts run 500 to a process. Each has its own connection, and the real renderer, hooks, reports, answers and queues; its disk, its service and its commands are simulated. Of the 2,000 files that it reports, two are rendered. The commands are the real confetctl. The rollout has \`parallel = 1\`. Requests are the gRPC messages that etcd has received, including the reports that a change causes, and events are the changes that it has sent to watchers. Heartbeats, which a host sends whether or not anything changes, are counted separately. They aren't sent to etcd, and leases last a day instead, so that none expires on a busy machine.
-
-The last column is calculated, not measured: it multiplies by the number of hosts. It leaves out etcd's processor time. One part of that grows with the square of the hosts: to find a host's predecessor in a queue, etcd counts the entries ahead of it, which is 50 million steps through its index when 10,000 hosts join. A rollout of one host at a time also takes ten times as long, so such a fleet needs a higher \`parallel\`.`,
   },
   cluster: {
     title: 'Clusters of three',

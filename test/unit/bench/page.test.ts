@@ -53,6 +53,13 @@ test('begins with the main figures of all sections', () => {
   );
 });
 
+test('the time until a change reaches the clients comes first, and the short runs last', () => {
+  const reloads = '\n## From a put to the clients\n| nginx | 50.0 ms | 1,000 ms | 0.050 | ≤ 1: reached |\n';
+  const page = withSection(reloads, 'kv', measured(1_000, 4_000, { isMain: true }), { puts: 0.5 });
+  expect(page).toContain('| nginx | ms | 50.0 | confd: 1,000 | 20.00 |\n| puts | 1/s |');
+  expect(page.endsWith('| puts | 0.50 |\n')).toBe(true);
+});
+
 test('says what could not be measured, and where and how the rest was', () => {
   const report = new Report();
   report.add({ name: 'puts', unit: '1/s', better: 'higher' }, 'confetd', 7);
