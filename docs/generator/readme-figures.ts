@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 
 const benchmarks = readFileSync('docs/benchmarks.md', 'utf8');
-const NOT_MEASURED = '–';
+const NO_RATIO = '–';
 
 /** A row of a table. Its first cell is the name. */
 type Row = (column: string) => string;
@@ -37,21 +37,28 @@ function rows(section: string, name = ''): readonly [Row, ...Row[]] {
 function measured(section: string, name: string, confdColumn: string): readonly string[] {
   const [row] = rows(section, name);
   const figures = [row('confetd'), row(confdColumn).replace(/^confd: /, '')];
-  return [...figures.map((figure) => `${figure} ${row('unit')}`), NOT_MEASURED];
+  return [...figures.map((figure) => `${figure} ${row('unit')}`), ratio(1 / Number(row('times better')))];
+}
+
+function ratio(value: number): string {
+  return value.toPrecision(2);
 }
 
 function untilClients(name: string): readonly string[] {
-  const section = 'From a put to the clients';
-  if (textOf(section).includes('Not measured yet.')) return [NOT_MEASURED, NOT_MEASURED, NOT_MEASURED];
-  const [row] = rows(section, name);
-  return [row('confetd'), row('confd 0.16'), NOT_MEASURED];
+  const [row] = rows('From a put to the clients', name);
+  return [row('confetd'), row('confd 0.16'), ratio(Number(row('ratio')))];
 }
 
 function badChanges(): readonly string[] {
   const bad = rows('Bad changes');
-  return ['confetd', 'confd 0.16', 'consul-template'].map(
-    (program) => `${bad.filter((row) => row(program).includes('can’t start again')).length} / ${bad.length}`,
-  );
+  const broken = (program: string) => bad.filter((row) => row(program).includes('can’t start again')).length;
+  return [`${broken('confetd')} / ${bad.length}`, `${broken('confd 0.16')} / ${bad.length}`, NO_RATIO];
+}
+
+function deployment(): readonly string[] {
+  const failed = (name: string) =>
+    rows('A rolling deployment', name)[0]('failed requests').replace(' of ', ' / ').replace(/ \(.*/, '');
+  return [failed('`del --drain`'), failed('confd'), NO_RATIO];
 }
 
 function manyKeys(): readonly (readonly string[])[] {
@@ -79,7 +86,7 @@ function figures(): readonly (readonly string[])[] {
     'nginx, 300 sites: one upstream',
     'nginx, 300 sites: ten certificates, and one with confd',
   ];
-  return [badChanges(), ...changes.map(untilClients), ...manyKeys(), ...footprint()];
+  return [badChanges(), deployment(), ...changes.map(untilClients), ...manyKeys(), ...footprint()];
 }
 
 /** Replaces the figures in the rows of a README's table, and keeps the names of the rows. */

@@ -1,4 +1,4 @@
-import { cpSync, existsSync, readFileSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync, symlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { type Result, run } from '../../support/child.js';
@@ -57,6 +57,7 @@ async function startDemo() {
   const directory = scratch();
   for (const name of ['conf.d', 'templates'])
     cpSync(join(ROOT, name), join(directory, name), { recursive: true });
+  symlinkSync(join(ROOT, 'bin'), join(directory, 'bin'));
   const ports = new Map<string, number>();
   for (const port of ['8080', '8081', '8001', '8002']) ports.set(port, await claimPort());
   const here = (text: string): string => text.replace(/\b\d{4}\b/g, (port) => `${ports.get(port) ?? port}`);
@@ -105,7 +106,7 @@ test('the three jobs and the three hosts work as typed, one after the other in o
     expect(await type(block('nginx'))).not.toContain('emerg');
     // Either server may be the first.
     await eventually(async () => expect(['a\nb\n', 'b\na\n']).toContain(await responses()));
-    await type(inline('kill %2'));
+    await type(inline('kill $b'));
     for (const name of SAMPLE_FILES)
       await waitForFile(join(directory, name), (text) => !text.includes(here('127.0.0.1:8002')));
     await eventually(async () => expect(await responses()).toBe('a\na\n'));
@@ -114,7 +115,7 @@ test('the three jobs and the three hosts work as typed, one after the other in o
         /^up to date +out\/nginx\.conf +rev \d+, loaded by nginx$/m,
       ),
     );
-    await type(inline('kill %1;'));
+    await type(inline('kill $a;'));
     await eventually(() => expect(existsSync(join(directory, 'out/nginx.pid'))).toBe(false));
   }
 
@@ -134,7 +135,7 @@ test('the three jobs and the three hosts work as typed, one after the other in o
   expect(await type(`${curl} --cert $ETCDCTL_CERT --key $ETCDCTL_KEY`)).toContain('"value":"b"');
   expect(await terminal.type(curl)).toMatchObject({ output: '', failed: [expect.any(String)] });
 
-  await type(inline('kill %1 %2 %3'));
+  await type(inline('kill $(cat'));
   expect(await type('jobs -r')).toBe('');
 });
 
