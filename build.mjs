@@ -71,7 +71,11 @@ const BASE_MODULES = [
   /lib\/(?!crc32c)[\w-]+\.ts/,
   /lib\/(text|flags)\//,
   /lib\/io\/(blocking-writes|clock|disk|log)\.ts/,
-  /lib\/node\/(clock|dns|exec|fs-promises|journal|lazy|libc|random|read-to-end|server-name|stdio)\.ts/,
+  /lib\/node\/(clock|random)\.ts/,
+  /lib\/log\/(journal|stdio)\.ts/,
+  /lib\/net\/(dns|lazy|server-name)\.ts/,
+  /lib\/fs\/(fs-promises|read-to-end)\.ts/,
+  /lib\/linux\/(exec|lazy|libc)\.ts/,
   /lib\/subprocess\/(context|environment|exit|process-group|substitute)\.ts/,
   /cli\/(exit-error|progress|version|width)\.ts/,
   /main\/own-environment\.ts/,
@@ -130,7 +134,7 @@ const programs = await build({
         },
         { name: 'commands', test: /src\/cli\/confetctl\/(run|command|arguments)\.ts$/, priority: 2 },
         // The renderer needs this too, and must not load the client for it.
-        { name: 'pem', test: /src\/lib\/node\/pem\.ts$/, priority: 2 },
+        { name: 'pem', test: /src\/lib\/net\/pem\.ts$/, priority: 2 },
         // Daemons need these without the client.
         { name: 'tls-options', test: /src\/client\/tls-options\.ts$/, priority: 2 },
         { name: 'protocol', test: /src\/proto\/(generated\/etcd_rpc|alarms)\.ts$/, priority: 2 },

@@ -15,14 +15,14 @@ const UNIT = 'test/unit/**/*.test.ts';
 const EXHAUSTIVE = [
   'test/unit/**/{*crash,*fuzz,chaos,malformed,store-model}.test.ts',
   'test/unit/store/member/{durability,interrupted-start,long-entries,directory/state-directory}.test.ts',
-  'test/unit/{render/engine/groups,render/engine/scale,store/mvcc/backend/lmdb-file,store/mvcc/backend/full-disk,lib/node/directory-lock}.test.ts',
+  'test/unit/{render/engine/groups,render/engine/scale,store/mvcc/backend/lmdb-file,store/mvcc/backend/full-disk,lib/fs/directory-lock}.test.ts',
 ];
 
 /** Unit tests that take seconds, because of large inputs, many keys to generate or many files to sync. */
 const LARGE = [
   'cli/confetctl/{run,certificates/commands,files/status,hosts/commands}',
   'fleet/rollout/{rollouts,slot-coordinator}',
-  'main/flags/{confd,etcd}-flag-table',
+  'config/{confd,etcd}-flag-table',
   'render/confdir/{resolve,problems,schema/schema,toml/positions}',
   'render/engine/{converge,for-each,loops,config/expansion,controller/{backlog,controller}}',
   'render/template/{engines/*/limits,functions/validation}',
@@ -36,7 +36,7 @@ const LARGE = [
 /** Unit tests that wait for real timers or processes, so that a busy machine can disturb them. */
 const REAL_TIME = [
   'client/{client,connection,keepalive,watch}',
-  'lib/{node/http,subprocess/run}',
+  'lib/{net/http,subprocess/run}',
   'main/threads/renderer/server',
   'render/backends/{http-nodes,retry,tls}',
   'render/confdir/watch',

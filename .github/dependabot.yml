@@ -35,7 +35,7 @@ updates:
 
   # After an update, run `npm run proto` and commit the result.
   - package-ecosystem: npm
-    directory: /tools/proto
+    directory: /packaging/proto-tools
     schedule:
       interval: monthly
     cooldown:

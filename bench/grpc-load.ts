@@ -86,7 +86,7 @@ export class LoadClient {
         const batch: (readonly [string, Buffer | string])[] = [];
         while (batch.length < perTransaction) {
           const next = source.next();
-          if (next.onResponse === true) break;
+          if (next.done === true) break;
           batch.push(next.value);
         }
         if (batch.length === 0) return;

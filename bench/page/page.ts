@@ -63,7 +63,8 @@ function mainFigures(sections: string): readonly (readonly string[])[] {
   let baseline = '';
   return sections.split('\n').flatMap((line) => {
     const [, change, ours, theirs, share] = UNTIL_CLIENTS.exec(line) ?? [];
-    if (change !== undefined) return [[change, 'ms', `${ours}`, `confd: ${theirs}`, (1 / Number(share)).toFixed(2)]];
+    if (change !== undefined)
+      return [[change, 'ms', `${ours}`, `confd: ${theirs}`, (1 / Number(share)).toFixed(2)]];
     const [title = '', unit = '', confetd = '', baselineValue, ratio = '–'] = line.slice(2, -2).split(' | ');
     if (ratio === 'times better') baseline = baselineValue ?? '';
     const [, name] = /^\*\*(.*)\*\*$/.exec(title) ?? [];

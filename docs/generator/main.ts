@@ -36,7 +36,10 @@ const FILES: Readonly<Record<string, Generate>> = {
   'README.md': withFigures,
   'README.zh-CN.md': withFigures,
   ...Object.fromEntries(
-    TRIED_RECIPES.map((name) => [`services/${name}.toml`, (text: string) => withTestedVersions(name, text)]),
+    TRIED_RECIPES.map((name) => [
+      `src/assets/recipes/${name}.toml`,
+      (text: string) => withTestedVersions(name, text),
+    ]),
   ),
 };
 

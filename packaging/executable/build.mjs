@@ -108,7 +108,7 @@ try {
     koffi: join(koffiAddon, `linux_${cpu}/koffi.node`),
     'lmdb.node': join(lmdbAddon, 'node.napi.glibc.node'),
   };
-  for (const path of ['package.json', ...['dist/ui', 'services', 'starters'].flatMap(filesBelow)])
+  for (const path of ['package.json', ...['dist/ui', 'src/assets'].flatMap(filesBelow)])
     assets[path] = join(root, path);
 
   const lmdb = await bundleLmdb();

@@ -2,8 +2,7 @@
 
 import { relative } from 'node:path';
 import type { Clock } from '../lib/io/index.js';
-import type { SourceSpec } from '../render/backends/index.js';
-import { sourceAddresses } from '../render/backends/index.js';
+import { type SourceSpec, sourceAddresses } from '../render/backends/index.js';
 import type { Activity } from '../render/index.js';
 import { abbreviateList, formatElapsed, Progress, type StatusStream } from './progress.js';
 

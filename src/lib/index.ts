@@ -1,9 +1,11 @@
 /**
- * Code that knows nothing of the store or the renderer, and that every other directory may import.
+ * Code that several directories share. It imports none of them, and every one may import it.
  *
  * - This level: errors and their codes (errors.ts), keys as byte strings (bytes.ts), backoff, the mutex, and work that
- *   yields to the event loop (sliced.ts).
- * - io/: the interfaces for time, disk, randomness and logging. node/: their real implementations, and system calls.
+ *   yields to the event loop (sliced.ts). Also what both halves must agree on: etcd's errors, the reserved keys
+ *   (keyspace.ts), and how the history of a store is identified (store-history.ts).
+ * - io/: the interfaces for time, disk, network, randomness and logging. node/, fs/, net/ and log/ implement them.
+ * - linux/: the system calls that Node.js lacks.
  * - subprocess/ runs commands, flags/ parses command lines, and text/ formats and escapes text.
  */
 
@@ -59,14 +61,6 @@ export {
   USER_HEADER,
   withoutReserved,
 } from './keyspace.js';
-export {
-  isRelatedToLoop,
-  isSelfTriggered,
-  LOOP_THRESHOLD,
-  type Loop,
-  loopEndsAtMs,
-  nextLoopCount,
-} from './loop.js';
 export { isLoopback } from './loopback.js';
 export {
   givenEnvironment,
@@ -83,7 +77,6 @@ export {
   readPackageFile,
 } from './package.js';
 export { compileGlob, type Glob } from './path-match.js';
-export { Prng } from './prng.js';
 export {
   canonicalHost,
   formatServerAddress,

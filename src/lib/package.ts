@@ -18,7 +18,7 @@ export function isExecutable(): boolean {
   return sea.isSea();
 }
 
-/** Reads a file of the package, such as `services/nginx.toml`. Throws if there is none. */
+/** Reads a file of the package, such as `src/assets/recipes/nginx.toml`. Throws if there is none. */
 export function readPackageFile(path: string): Buffer {
   return isExecutable() ? Buffer.from(sea.getAsset(path)) : readFileSync(join(PACKAGE_ROOT, path));
 }

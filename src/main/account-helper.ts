@@ -2,7 +2,8 @@
 // options of setpriv(1) that `dropPrivileges` writes.
 import { parseArgs } from 'node:util';
 import { isExecutable, messageOf } from '../lib/index.js';
-import { exec, switchAccount, writeStderr } from '../lib/node/index.js';
+import { exec, switchAccount } from '../lib/linux/index.js';
+import { writeStderr } from '../lib/log/index.js';
 
 const TEXT = { type: 'string' } as const;
 

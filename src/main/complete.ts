@@ -1,6 +1,5 @@
 import { complete } from '../cli/index.js';
-import { BACKENDS } from './flags/confd-flags.js';
-import { DAEMON_FLAGS } from './flags/flags.js';
+import { BACKENDS, DAEMON_FLAGS } from '../config/index.js';
 import { SUBCOMMANDS } from './subcommands.js';
 
 /** Lists the completions of the last word of a command line of confetd. */

@@ -2,9 +2,10 @@
 
 import { isatty } from 'node:tty';
 import { packageVersion } from '../cli/index.js';
+import { type Config, importConfig, importSettings } from '../config/index.js';
 import { codeOf, givenEnvironment, messageOf } from '../lib/index.js';
-import { importInitProcess, logToStderr, raise, writeStdout } from '../lib/node/index.js';
-import type { Config } from './flags/config.js';
+import { importInitProcess, raise } from '../lib/linux/index.js';
+import { logToStderr, writeStdout } from '../lib/log/index.js';
 import { dropForeignVariables } from './own-environment.js';
 import { SUBCOMMANDS } from './subcommands.js';
 
@@ -47,7 +48,7 @@ async function run(): Promise<number> {
   const subcommand = Object.hasOwn(SUBCOMMANDS, first) ? await SUBCOMMANDS[first]?.load() : undefined;
   if (subcommand !== undefined) return await subcommand.run(rest, givenEnvironment());
   // Loaded late, because `confetd ctl` doesn't need the daemon's flags.
-  const { readConfig } = await import('./flags/config.js');
+  const { readConfig } = await importConfig();
   let config: Config | undefined;
   try {
     config = readConfig(argv, givenEnvironment());
@@ -74,7 +75,7 @@ async function run(): Promise<number> {
   try {
     // Loaded late, so that --help and --version don't wait for these modules.
     const { flags } = config;
-    const { PREVIEW_ALIASES } = await import('./flags/settings.js');
+    const { PREVIEW_ALIASES } = await importSettings();
     if (PREVIEW_ALIASES.some((name) => flags[name]))
       return await (await import('./commands/aliases.js')).runAlias(config, givenEnvironment());
     if (flags.onetime) {

@@ -1,5 +1,6 @@
 // The help of confetd and its subcommands. docs/generator builds the man page and the reference from the same parts.
 import { isConfetctlCommand } from '../cli/index.js';
+import { BACKENDS, DAEMON_FLAGS, HEADINGS, SUBCOMMAND_SUMMARIES } from '../config/index.js';
 import {
   asksForAllHelp,
   type FlagSet,
@@ -10,10 +11,6 @@ import {
   wrapLines,
 } from '../lib/flags/index.js';
 import type { Subcommand } from './commands/subcommand.js';
-import { BACKENDS } from './flags/confd-flags.js';
-import { DAEMON_FLAGS } from './flags/flags.js';
-import { HEADINGS } from './flags/headings.js';
-import { SUBCOMMAND_SUMMARIES } from './flags/subcommand-summaries.js';
 
 export const ABOUT = 'confetd stores keys like etcd, and renders configuration files from them like confd.\n';
 

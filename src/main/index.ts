@@ -1,8 +1,7 @@
 /**
- * The two programs, confetd.ts and confetctl.ts: flags, threads and wiring. This is the only directory that may import both
- * the store and the renderer, and nothing in src/ imports it, so this file exports nothing.
+ * The two programs, confetd.ts and confetctl.ts: threads and wiring. This is the only directory that connects the store
+ * and the renderer, as config/ describes them. Nothing in src/ imports it, so this file exports nothing.
  *
- * - flags/ turns the command line, the environment and the configuration file into a `Config` (config.ts).
  * - daemon/ starts the daemon's components in order, and closes them in reverse. Start reading at daemon/daemon.ts.
  * - commands/ has the commands that run once and exit: `--onetime`, and those that subcommands.ts lists. help.ts has the help,
  *   and complete.ts the shell's completions.

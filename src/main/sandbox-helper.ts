@@ -1,6 +1,7 @@
 // Entry point of the process that sets up a sandbox for the services' checks, and runs them in it.
 import { messageOf } from '../lib/index.js';
-import { NodeClock, writeStderr } from '../lib/node/index.js';
+import { writeStderr } from '../lib/log/index.js';
+import { NodeClock } from '../lib/node/index.js';
 import { commandRunner } from '../lib/subprocess/index.js';
 import { serveSandbox } from '../render/preview/index.js';
 

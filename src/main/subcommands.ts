@@ -1,5 +1,5 @@
+import { SUBCOMMAND_SUMMARIES } from '../config/index.js';
 import type { Subcommand } from './commands/subcommand.js';
-import { SUBCOMMAND_SUMMARIES } from './flags/subcommand-summaries.js';
 
 interface SubcommandEntry {
   readonly summary: string;

@@ -1,5 +1,5 @@
 // Writes src/proto/generated from the .proto files: `npm run proto`. It installs buf and ts-proto from the lock file in
-// tools/proto. The output is committed, so building needs neither tool.
+// packaging/proto-tools. The output is committed, so building needs neither tool.
 // With --check, it changes nothing, and fails if the output would differ from what is there.
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -14,7 +14,7 @@ import { rewrite } from './rewrite.mjs';
 const { check } = parseArgs({ options: { check: { type: 'boolean' } } }).values;
 const here = dirname(fileURLToPath(import.meta.url));
 const out = join(here, 'generated');
-const tools = join(here, '../../tools/proto');
+const tools = join(here, '../../packaging/proto-tools');
 execFileSync(
   'npm',
   ['ci', '--include=dev', '--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error'],

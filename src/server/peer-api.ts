@@ -1,6 +1,5 @@
 import type { Socket } from 'node:net';
-import type { Clock, Log } from '../lib/io/index.js';
-import { rateLimitedLog } from '../lib/io/index.js';
+import { type Clock, type Log, rateLimitedLog } from '../lib/io/index.js';
 import type { MemberService } from '../store/index.js';
 import type { AdminGroup } from './authorization/admin-group.js';
 import { type BrowserPolicy, enforceBrowserPolicy } from './http/browser-policy.js';

@@ -1,8 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { DiskFile } from '../../src/lib/io/disk.js';
-import { type Disk, readFile } from '../../src/lib/io/disk.js';
-import { Prng } from '../../src/lib/prng.js';
+import { type Disk, type DiskFile, readFile } from '../../src/lib/io/disk.js';
+import { Prng } from '../../src/store/raft/prng.js';
 import { VirtualClock } from './clock.js';
 import { SimDisk } from './disk.js';
 

@@ -1,7 +1,7 @@
 import { assert } from '../../src/lib/assert.js';
 import { type Clock, sleep } from '../../src/lib/io/clock.js';
 import type { Disk, DiskFile, OpenMode } from '../../src/lib/io/disk.js';
-import type { Prng } from '../../src/lib/prng.js';
+import type { Prng } from '../../src/store/raft/prng.js';
 import { type Change, DirectoryNode, FileNode, type Node } from './inode.js';
 
 const STREAM_BYTES = 4096;

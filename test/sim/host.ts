@@ -1,10 +1,10 @@
 import type { ConfetdError } from '../../src/lib/errors.js';
 import { silentLog } from '../../src/lib/io/log.js';
-import { Prng } from '../../src/lib/prng.js';
 import { parseInitialCluster } from '../../src/store/cluster/initial-cluster.js';
 import type { Member } from '../../src/store/member/member.js';
 import type { MemberOptions } from '../../src/store/member/options.js';
 import { startMember } from '../../src/store/member/start.js';
+import { Prng } from '../../src/store/raft/prng.js';
 import { quickAuthProviders } from '../support/auth-providers.js';
 import type { MemoryBackend } from '../support/memory-backend.js';
 import { type SimBackend, SimBackends } from './backend.js';

@@ -1,4 +1,4 @@
-import type { Prng } from '../../src/lib/prng.js';
+import type { Prng } from '../../src/store/raft/prng.js';
 
 /** Number of bytes that a disk writes atomically. */
 const SECTOR = 512;

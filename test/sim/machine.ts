@@ -1,11 +1,11 @@
 import { ConfetdError, messageOf, systemCode } from '../../src/lib/errors.js';
 import type { Log } from '../../src/lib/io/log.js';
-import type { Prng } from '../../src/lib/prng.js';
 import type { InitialCluster } from '../../src/store/cluster/initial-cluster.js';
 import type { Member } from '../../src/store/member/member.js';
 import type { MemberOptions, StartMemberDeps } from '../../src/store/member/options.js';
 import { startMember } from '../../src/store/member/start.js';
 import { readApplied } from '../../src/store/mvcc/meta.js';
+import type { Prng } from '../../src/store/raft/prng.js';
 import { quickAuthProviders } from '../support/auth-providers.js';
 import { type SimBackend, SimBackends } from './backend.js';
 import { SimDisk } from './disk.js';

@@ -1,4 +1,4 @@
-import type { Prng } from '../../src/lib/prng.js';
+import type { Prng } from '../../src/store/raft/prng.js';
 import type { FaultKind } from './faults/nemesis.js';
 import type { Tuning } from './machine.js';
 import { type NetworkConditions, RELIABLE } from './network/conditions.js';

@@ -1,7 +1,7 @@
-import { Prng } from '../../src/lib/prng.js';
 import type { Hello } from '../../src/proto/generated/peer.js';
 import { type Message, MessageType } from '../../src/proto/generated/raft.js';
 import type { StartMemberDeps } from '../../src/store/member/options.js';
+import { Prng } from '../../src/store/raft/prng.js';
 import { HistoryCheck } from './check/history-check.js';
 import { LeaseCheck, MAX_RATE } from './check/lease-check.js';
 import { LogCheck } from './check/log-check.js';

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# booted-host-daemons.sh BASE TREE: fills TREE with a copy of BASE, and installs the daemon of every recipe in services/
+# booted-host-daemons.sh BASE TREE: fills TREE with a copy of BASE, and installs the daemon of every shipped recipe
 # and the clients that the trials ask them with. No daemon is enabled. test/support/booted-host.ts runs this script in a
 # mount namespace, and caches the result.
 set -euo pipefail

@@ -54,7 +54,7 @@ const REMOVE_OLD = 'find "$(dirname "$0")" -mindepth 1 -maxdepth 1 -type d -mmin
 /** Returns the executable of this checkout and its dist/, with a link `confetctl` beside it. */
 export async function builtExecutable(): Promise<string> {
   const sources = await checkedOut(
-    'conf.d docs/generator packaging services starters templates package.json package-lock.json',
+    'conf.d docs/generator packaging src/assets templates package.json package-lock.json',
   );
   const built = ['dist/main', 'dist/ui'].flatMap((path) => readdirSync(path).map((name) => join(path, name)));
   const directory = await cached(

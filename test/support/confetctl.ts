@@ -3,8 +3,8 @@ import { createReadStream } from 'node:fs';
 import type { CliDeps, CommandExit } from '../../src/cli/confetctl/deps.js';
 import { runConfetctl } from '../../src/cli/confetctl/run.js';
 import type { Timer } from '../../src/lib/io/clock.js';
+import { nodeDns } from '../../src/lib/net/dns.js';
 import { NodeClock } from '../../src/lib/node/clock.js';
-import { nodeDns } from '../../src/lib/node/dns.js';
 import { NodeRandom } from '../../src/lib/node/random.js';
 import { listKeyFiles } from '../../src/render/backends/index.js';
 

@@ -1,16 +1,17 @@
 import { assert } from '../../src/lib/assert.js';
 import { toByteString, toBytes } from '../../src/lib/bytes.js';
 import { ConfetdError } from '../../src/lib/errors.js';
-import type {
-  Backend,
-  BackendCopy,
-  Row,
-  RowRange,
-  StateSize,
-  TableName,
-  Write,
+import {
+  type Backend,
+  type BackendCopy,
+  HISTORY_TABLES,
+  type Row,
+  type RowRange,
+  type StateSize,
+  TABLES,
+  type TableName,
+  type Write,
 } from '../../src/store/mvcc/backend/backend.js';
-import { HISTORY_TABLES, TABLES } from '../../src/store/mvcc/backend/backend.js';
 import { type OrderedMap, orderedMap } from '../../src/store/mvcc/ordered-map.js';
 import { EMPTY_VALUE } from '../../src/store/mvcc/record.js';
 

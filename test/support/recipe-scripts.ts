@@ -15,7 +15,7 @@ export interface Script {
  * placeholder that is inserted as one word becomes a quoted variable, so a linter sees that its value is unknown.
  */
 export function shippedScripts(): readonly Script[] {
-  const samples = ['starters', 'conf.d'].flatMap((directory) =>
+  const samples = ['src/assets/starters', 'conf.d'].flatMap((directory) =>
     readdirSync(directory, { recursive: true, encoding: 'utf8' }).map((file) => join(directory, file)),
   );
   return [
@@ -34,7 +34,10 @@ function scriptsOfRecipe(name: string): readonly Script[] {
     text
       .replace(/\{\{\{(\w+)\}\}\}/g, (_, setting) => fill(recipe.settings.get(setting)?.fallback ?? ''))
       .replace(/\{\{(\w+)\}\}/g, (_, setting) => `"\${SETTING_${setting.toUpperCase()}}"`);
-  return commandsIn(recipe, `services/${name}.toml`).map(({ name, text }) => ({ name, text: fill(text) }));
+  return commandsIn(recipe, `src/assets/recipes/${name}.toml`).map(({ name, text }) => ({
+    name,
+    text: fill(text),
+  }));
 }
 
 function commandsIn(value: unknown, name: string): readonly Script[] {

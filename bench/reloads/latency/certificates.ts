@@ -1,5 +1,5 @@
 import { generateKeyPairSync } from 'node:crypto';
-import { createCertificate } from '../../../src/lib/node/x509.js';
+import { createCertificate } from '../../../src/lib/net/x509.js';
 import { type BadChange, type Change, numbers, type ScenarioFile, siteName } from './scenario.js';
 
 const DAY_MS = 86_400_000;

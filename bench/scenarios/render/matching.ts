@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { NodeDisk } from '../../../src/lib/node/disk.js';
+import { NodeDisk } from '../../../src/lib/fs/disk.js';
 import { Mirror } from '../../../src/render/backends/mirror.js';
 import { MirrorView } from '../../../src/render/engine/keys/view.js';
 import { GoTemplateEngine } from '../../../src/render/template/engines/gotemplate/engine.js';

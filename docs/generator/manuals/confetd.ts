@@ -1,11 +1,12 @@
 // The manual of confetd. Commands and flags are described by the definitions that --help uses.
+
+import { CONFD_IGNORED_REASONS } from '../../../src/config/confd-fork-flags.js';
+import { ETCD_IGNORED_REASONS, FEATURE_GATES } from '../../../src/config/etcd-ignored-flags.js';
+import { DAEMON_FLAGS } from '../../../src/config/flags.js';
+import { UNSUPPORTED_BACKEND_FLAGS } from '../../../src/config/unsupported-backends.js';
 import { formatDuration } from '../../../src/lib/duration.js';
 import type { FlagSet } from '../../../src/lib/flags/spec.js';
 import { flagRows } from '../../../src/lib/flags/usage.js';
-import { CONFD_IGNORED_REASONS } from '../../../src/main/flags/confd-fork-flags.js';
-import { ETCD_IGNORED_REASONS, FEATURE_GATES } from '../../../src/main/flags/etcd-ignored-flags.js';
-import { DAEMON_FLAGS } from '../../../src/main/flags/flags.js';
-import { UNSUPPORTED_BACKEND_FLAGS } from '../../../src/main/flags/unsupported-backends.js';
 import { ABOUT, EXAMPLES, FLAG_SYNTAX, flagSections, splitFlags, USAGES } from '../../../src/main/help.js';
 import { SUBCOMMANDS } from '../../../src/main/subcommands.js';
 import { EXEC_DEFAULTS } from '../../../src/render/service/supervisor/settings.js';

@@ -1,6 +1,6 @@
 import type { TlsOptions } from '../../client/index.js';
 import { type Clock, type HttpResponse, retryFor } from '../../lib/io/index.js';
-import type { HttpTransport } from '../../lib/node/index.js';
+import type { HttpTransport } from '../../lib/net/index.js';
 import { goQuote } from '../output/text.js';
 import { badArguments, explanationOf, RequestError } from './errors.js';
 import { createTransport, sendHttp } from './http.js';

@@ -1,7 +1,7 @@
 import { diagnoseTlsFailure, type TlsOptions } from '../../client/index.js';
 import { messageOf, systemCode } from '../../lib/index.js';
 import type { Clock, HttpResponse } from '../../lib/io/index.js';
-import { HttpTimeoutError, HttpTransport } from '../../lib/node/index.js';
+import { HttpTimeoutError, HttpTransport } from '../../lib/net/index.js';
 import { RequestError } from './errors.js';
 
 /** Maximum size of a response; a longer one doesn't fit into a string. */

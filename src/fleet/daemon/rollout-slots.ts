@@ -1,6 +1,5 @@
 import { hostname } from 'node:os';
-import type { Log } from '../../lib/io/index.js';
-import { type Clock, withTimeout } from '../../lib/io/index.js';
+import { type Clock, type Log, withTimeout } from '../../lib/io/index.js';
 import type { RolloutReport, RolloutSlots, SlotDecision, SlotRequest } from '../../render/index.js';
 import { SlotCoordinator } from '../rollout/slot-coordinator.js';
 import type { FleetStore } from './store.js';

@@ -1,11 +1,8 @@
 import type { Client } from '../../client/index.js';
-import type { Backoff } from '../../lib/index.js';
-import { backoffMs, ConfetdError, messageOf } from '../../lib/index.js';
-import type { Log } from '../../lib/io/index.js';
-import { type Clock, sleep } from '../../lib/io/index.js';
+import { type Backoff, backoffMs, ConfetdError, messageOf } from '../../lib/index.js';
+import { type Clock, type Log, sleep } from '../../lib/io/index.js';
 import { NodeRandom } from '../../lib/node/index.js';
-import type { SourceSpec } from '../../render/backends/index.js';
-import { openClusterClient } from '../../render/backends/index.js';
+import { openClusterClient, type SourceSpec } from '../../render/backends/index.js';
 import type { QueueDeps } from '../queue/queue.js';
 import { Session } from '../queue/session.js';
 import { clientApi, type FleetApi } from '../records/api.js';

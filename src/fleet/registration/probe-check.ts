@@ -1,6 +1,5 @@
 import type { Clock } from '../../lib/io/index.js';
-import type { Probe } from '../../render/service/index.js';
-import { linuxHost, probe } from '../../render/service/index.js';
+import { linuxHost, type Probe, probe } from '../../render/service/index.js';
 import type { HealthCheck } from './health.js';
 
 /**

@@ -5,8 +5,7 @@ import type { RegistrationSpec } from '../../render/confdir/index.js';
 import type { Probe } from '../../render/service/index.js';
 import type { HealthCheck } from './health.js';
 import { Registration, type RegistrationDeps } from './registration.js';
-import type { RegistrationState } from './state.js';
-import { describeFailedRemoval, describeRegistration } from './state.js';
+import { describeFailedRemoval, describeRegistration, type RegistrationState } from './state.js';
 
 interface RegistrationSetDeps extends Omit<RegistrationDeps, 'onChange'> {
   readonly log: Log;

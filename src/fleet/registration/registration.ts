@@ -1,10 +1,7 @@
-import type { Backoff } from '../../lib/index.js';
-import { backoffMs, codeOf, messageOf } from '../../lib/index.js';
-import type { Random } from '../../lib/io/index.js';
-import { type Clock, withTimeout } from '../../lib/io/index.js';
+import { type Backoff, backoffMs, codeOf, messageOf } from '../../lib/index.js';
+import { type Clock, type Random, withTimeout } from '../../lib/io/index.js';
 import { bytesOf, byteText, wellFormed } from '../../lib/text/index.js';
-import type { HealthCheck } from './health.js';
-import { watchHealth } from './health.js';
+import { type HealthCheck, watchHealth } from './health.js';
 import type { ProcessLeases } from './process-leases.js';
 import type { RegistrationState } from './state.js';
 import type { RegistrationStore, StoredKey } from './store.js';

@@ -1,5 +1,5 @@
 /**
- * The interface through which HTTP requests are sent, so that tests can replace the network. node/http.ts implements
+ * The interface through which HTTP requests are sent, so that tests can replace the network. net/http.ts implements
  * it.
  */
 

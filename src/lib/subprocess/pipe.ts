@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process';
 import { closeSync, constants, fchownSync, readSync } from 'node:fs';
 import { Socket } from 'node:net';
-import { withChildStartLock } from '../node/child-start.js';
-import { errnoName, libc } from '../node/libc.js';
+import { withChildStartLock } from '../linux/child-start.js';
+import { errnoName, libc } from '../linux/libc.js';
 import { searchPath } from './environment.js';
 
 // pipe2(2) and fcntl(2)

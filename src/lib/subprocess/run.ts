@@ -1,7 +1,7 @@
 import { Readable, type Writable } from 'node:stream';
 import { messageOf, systemCode } from '../errors.js';
 import { type Clock, unlessAborted, withTimeout } from '../io/clock.js';
-import { withChildStartLock } from '../node/child-start.js';
+import { withChildStartLock } from '../linux/child-start.js';
 import { invocationOf } from './context.js';
 import type { Exit } from './exit.js';
 import { OutputPipe } from './pipe.js';

@@ -1,5 +1,5 @@
 import { constants } from 'node:os';
-import { withChildStartLock } from '../node/child-start.js';
+import { withChildStartLock } from '../linux/child-start.js';
 import type { Spawn } from './spawn.js';
 
 /** Nothing is written to its input, which the kernel closes when this process ends. */

@@ -17,13 +17,11 @@ export {
 } from './byte-text.js';
 export { closestMatch, didYouMean, didYouMeanClause } from './did-you-mean.js';
 export { filesNamed, type NamedFile } from './file-names.js';
-export { type FloatVerb, formatFloat } from './go-float.js';
 export { type GoJson, type GoJsonObject, goJson, goJsonString } from './go-json.js';
 export { goQuote, goQuoteRune, isPrintable, parseBool, unquote, unquoteChar } from './go-strconv.js';
 export { humanBytes } from './human-bytes.js';
 export { fieldsOf, isRecord, parseJson } from './json.js';
 export { findJsonSyntaxError, jsonKind, locateJsonSyntaxError } from './json-syntax-error.js';
-export { itemsOfList } from './numbered-entries.js';
 export { oneLine, plural } from './phrases.js';
 export { invalidUtf8Position, positionAt, type TextPosition } from './position.js';
 export { printable, printableData, printableJson, printableLine } from './printable.js';

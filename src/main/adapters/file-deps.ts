@@ -1,9 +1,15 @@
+import { blockingDisk, makeTemporaryDirectory } from '../../lib/fs/index.js';
 import { givenEnvironment } from '../../lib/index.js';
 import type { Clock, Log } from '../../lib/io/index.js';
-import { blockingDisk, makeTemporaryDirectory, NodeMemory, NodeRandom } from '../../lib/node/index.js';
+import { NodeMemory, NodeRandom } from '../../lib/node/index.js';
 import { commandRunner } from '../../lib/subprocess/index.js';
-import type { RenderDeps } from '../../render/index.js';
-import { hostAccounts, isolatedFiles, isWorldReadable, NodeLocks } from '../../render/index.js';
+import {
+  hostAccounts,
+  isolatedFiles,
+  isWorldReadable,
+  NodeLocks,
+  type RenderDeps,
+} from '../../render/index.js';
 import {
   importGoTemplateEngine,
   importHandlebarsEngine,

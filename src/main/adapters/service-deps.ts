@@ -3,8 +3,7 @@ import type { RegisterDeps } from '../../cli/index.js';
 import { currentProcess, probeCheckFactory } from '../../fleet/index.js';
 import { NodeClock } from '../../lib/node/index.js';
 import { loadChildStarter } from '../../lib/subprocess/index.js';
-import type { ProcessInfo } from '../../render/service/index.js';
-import { FORWARDED_SIGNALS, linuxProcesses } from '../../render/service/index.js';
+import { FORWARDED_SIGNALS, linuxProcesses, type ProcessInfo } from '../../render/service/index.js';
 
 const SIGNALS = ['SIGTERM', 'SIGINT', 'SIGHUP', ...FORWARDED_SIGNALS] as const;
 

@@ -1,7 +1,9 @@
 import { resolve } from 'node:path';
 import type { SnapshotFiles } from '../../cli/index.js';
+import { DEFAULT_QUOTA_BYTES, readMemberIdentity } from '../../config/index.js';
+import { lockDirectory, NodeDisk } from '../../lib/fs/index.js';
 import { silentLog } from '../../lib/io/index.js';
-import { lockDirectory, NodeClock, NodeDisk, NodeRandom } from '../../lib/node/index.js';
+import { NodeClock, NodeRandom } from '../../lib/node/index.js';
 import { parseInitialCluster } from '../../store/cluster/index.js';
 import { archiveUnusedMember, findUnusedMember, prepareDirectory } from '../../store/index.js';
 import {
@@ -11,8 +13,6 @@ import {
   saveSnapshot,
   snapshotStatus,
 } from '../../store/snapshot/index.js';
-import { DEFAULT_QUOTA_BYTES } from '../flags/flags.js';
-import { readMemberIdentity } from '../flags/member-identity.js';
 import { lmdbStateDeps } from './lmdb-state.js';
 
 const disk = new NodeDisk();

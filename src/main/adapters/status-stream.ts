@@ -1,5 +1,5 @@
 import type { StatusStream } from '../../cli/index.js';
-import { raiseUnlessHandled } from '../../lib/node/index.js';
+import { raiseUnlessHandled } from '../../lib/linux/index.js';
 
 /** Clears the current line of the terminal. */
 const CLEAR = '\r\u001b[2K';

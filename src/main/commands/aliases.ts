@@ -1,7 +1,5 @@
-import type { FlagSet } from '../../lib/flags/index.js';
-import { type FlagValues, parseFlags, resolveSettings } from '../../lib/flags/index.js';
-import type { Config } from '../flags/config.js';
-import { type PreviewCommandLine, RENDER_FLAGS, VALIDATE_FLAGS } from '../flags/preview-flags.js';
+import { type Config, type PreviewCommandLine, RENDER_FLAGS, VALIDATE_FLAGS } from '../../config/index.js';
+import { type FlagSet, type FlagValues, parseFlags, resolveSettings } from '../../lib/flags/index.js';
 import { commandLog } from './log.js';
 import { exitOnClosedPipe } from './preview-command.js';
 import { runRender } from './render.js';

@@ -1,6 +1,7 @@
 import module from 'node:module';
 import { messageOf, restoreVariables, systemCode } from '../../lib/index.js';
-import { exec, writeStderr } from '../../lib/node/index.js';
+import { exec } from '../../lib/linux/index.js';
+import { writeStderr } from '../../lib/log/index.js';
 
 /**
  * Makes this process become the command instead of exiting: by then, all output is written and all files are closed.

@@ -1,6 +1,6 @@
+import type { Config } from '../../config/index.js';
 import type { Log } from '../../lib/io/index.js';
-import { jsonLog, logToStderr, textLog } from '../../lib/node/index.js';
-import type { Config } from '../flags/config.js';
+import { jsonLog, logToStderr, textLog } from '../../lib/log/index.js';
 
 /** The log of a command that runs once. It writes to standard error, without the cost of loading a logging library. */
 export function commandLog({ flags, logLevel }: Pick<Config, 'flags' | 'logLevel'>): Log {

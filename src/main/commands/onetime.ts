@@ -1,15 +1,17 @@
 import { resolve } from 'node:path';
 import { OnetimeProgress } from '../../cli/index.js';
+import {
+  type Config,
+  confdirOptions,
+  logSource,
+  onetimeSourceSpec,
+  renderOptions,
+} from '../../config/index.js';
 import { givenEnvironment } from '../../lib/index.js';
 import { NodeClock } from '../../lib/node/index.js';
-import type { Source } from '../../render/backends/index.js';
-import { combinedSubtrees, storeOf } from '../../render/backends/index.js';
-import type { Generation, Resource } from '../../render/confdir/index.js';
-import { load, logProblems } from '../../render/confdir/index.js';
-import type { OnceFile, OnceResult, OnceSettings } from '../../render/index.js';
-import { usesColor } from '../../render/index.js';
-import { type Config, confdirOptions, renderOptions } from '../flags/config.js';
-import { logSource, onetimeSourceSpec } from '../flags/source-spec.js';
+import { combinedSubtrees, type Source, storeOf } from '../../render/backends/index.js';
+import { type Generation, load, logProblems, type Resource } from '../../render/confdir/index.js';
+import { type OnceFile, type OnceResult, type OnceSettings, usesColor } from '../../render/index.js';
 import { execAtExit } from './exec.js';
 import { commandLog } from './log.js';
 import type { openRollouts } from './onetime-rollouts.js';

@@ -1,10 +1,10 @@
 // The code that `confetd render` and `confetd validate` share.
 
+import { type PreviewCommandLine, parsePreviewCommandLine } from '../../config/index.js';
 import type { FlagSet } from '../../lib/flags/index.js';
 import { messageOf } from '../../lib/index.js';
-import { writeStderr, writeStdout } from '../../lib/node/index.js';
+import { writeStderr, writeStdout } from '../../lib/log/index.js';
 import { printDocument, withoutPosition } from '../../render/preview/index.js';
-import { type PreviewCommandLine, parsePreviewCommandLine } from '../flags/preview-flags.js';
 
 /** A command that shows or checks files without writing them. */
 interface PreviewCommand<Flags extends FlagSet> {

@@ -1,14 +1,13 @@
 // The templates of `confetd render --template`.
 
 import { resolve } from 'node:path';
+import { confdirOptions, type PreviewCommandLine, type RENDER_FLAGS } from '../../config/index.js';
+import { blockingDisk } from '../../lib/fs/index.js';
 import { ConfetdError } from '../../lib/index.js';
-import { blockingDisk } from '../../lib/node/index.js';
 import { byteText } from '../../lib/text/index.js';
 import { type Resource, readsStandardInput, resourcesFromArguments } from '../../render/confdir/index.js';
 import { type RenderDeps, Templates, TextDisk } from '../../render/engine/index.js';
 import type { TemplateDisk } from '../../render/template/index.js';
-import { confdirOptions } from '../flags/config.js';
-import type { PreviewCommandLine, RENDER_FLAGS } from '../flags/preview-flags.js';
 
 /** That of a template file. */
 const MAX_INPUT_BYTES = 4 * 1024 * 1024;

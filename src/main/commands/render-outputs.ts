@@ -1,5 +1,5 @@
 import { silentLog } from '../../lib/io/index.js';
-import { writeStderr } from '../../lib/node/index.js';
+import { writeStderr } from '../../lib/log/index.js';
 import { isFailure } from '../../proto/index.js';
 import type { Snapshot } from '../../render/backends/index.js';
 import { isPrinted } from '../../render/confdir/index.js';

@@ -1,5 +1,14 @@
 import { resolve } from 'node:path';
 import { OnetimeProgress } from '../../cli/index.js';
+import {
+  backendNames,
+  confdirOptions,
+  mockSourceSpec,
+  onetimeSourceSpec,
+  type PreviewCommandLine,
+  parseRevisionRange,
+  RENDER_FLAGS,
+} from '../../config/index.js';
 import { ConfetdError } from '../../lib/index.js';
 import { NodeClock } from '../../lib/node/index.js';
 import {
@@ -11,22 +20,18 @@ import {
   requireDefinitions,
 } from '../../render/confdir/index.js';
 import { type RenderDeps, usesColor } from '../../render/index.js';
-import type { RenderCommandOutput, RenderRequest } from '../../render/preview/index.js';
 import {
   changedDests,
   Keyless,
   Previewer,
   printRenderResult,
+  type RenderCommandOutput,
+  type RenderRequest,
   renderAtRevision,
   renderBetweenRevisions,
   selectResources,
 } from '../../render/preview/index.js';
 import { renderDeps } from '../adapters/render-deps.js';
-import { confdirOptions } from '../flags/config.js';
-import { backendNames } from '../flags/layers.js';
-import type { PreviewCommandLine } from '../flags/preview-flags.js';
-import { parseRevisionRange, RENDER_FLAGS } from '../flags/preview-flags.js';
-import { mockSourceSpec, onetimeSourceSpec } from '../flags/source-spec.js';
 import { execAtExit } from './exec.js';
 import { messageLog } from './log.js';
 import { runPreviewCommand } from './preview-command.js';

@@ -1,6 +1,6 @@
 import { type FlagSet, type FlagValues, parseFlags, resolveSettings } from '../../lib/flags/index.js';
 import { codeOf, messageOf } from '../../lib/index.js';
-import { writeStderr, writeStdout } from '../../lib/node/index.js';
+import { writeStderr, writeStdout } from '../../lib/log/index.js';
 import { subcommandHelp } from '../help.js';
 import type { Subcommand } from './subcommand.js';
 

@@ -1,14 +1,11 @@
 import { closeSync } from 'node:fs';
 import { isatty } from 'node:tty';
+import { type DaemonFlags, withSrvNodes } from '../../config/index.js';
 import { ConfetdError } from '../../lib/index.js';
-import type { Clock, Log, Timer } from '../../lib/io/index.js';
-import { retryFor, silentLog } from '../../lib/io/index.js';
+import { type Clock, type Log, retryFor, silentLog, type Timer } from '../../lib/io/index.js';
 import { NodeClock, NodeRandom } from '../../lib/node/index.js';
-import type { Source, SourceSpec } from '../../render/backends/index.js';
-import { openSource, type SourceDeps } from '../../render/backends/index.js';
+import { openSource, type Source, type SourceDeps, type SourceSpec } from '../../render/backends/index.js';
 import { watchPaths } from '../../render/confdir/index.js';
-import type { DaemonFlags } from '../flags/flags.js';
-import { withSrvNodes } from '../flags/srv.js';
 
 /** Like {@link withSrvNodes}, but waits --timeout for records that don't exist yet. */
 export function waitForSrvNodes(

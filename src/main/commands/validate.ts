@@ -1,4 +1,11 @@
 import { resolve } from 'node:path';
+import {
+  confdirOptions,
+  mockSourceSpec,
+  onetimeSourceSpec,
+  type PreviewCommandLine,
+  VALIDATE_FLAGS,
+} from '../../config/index.js';
 import { ConfetdError } from '../../lib/index.js';
 import { NodeClock } from '../../lib/node/index.js';
 import type { Snapshot } from '../../render/backends/index.js';
@@ -12,10 +19,6 @@ import {
   validateConfdir,
 } from '../../render/preview/index.js';
 import { renderDeps } from '../adapters/render-deps.js';
-import { confdirOptions } from '../flags/config.js';
-import type { PreviewCommandLine } from '../flags/preview-flags.js';
-import { VALIDATE_FLAGS } from '../flags/preview-flags.js';
-import { mockSourceSpec, onetimeSourceSpec } from '../flags/source-spec.js';
 import { messageLog } from './log.js';
 import { runPreviewCommand } from './preview-command.js';
 import { abortOnSignals, abortOnTimeout, openCommandSource, waitForSrvNodes } from './source.js';

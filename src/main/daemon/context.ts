@@ -1,19 +1,17 @@
 import { isatty } from 'node:tty';
 import { DaemonProgress } from '../../cli/index.js';
-import type { Clock, Log, LogLevel } from '../../lib/io/index.js';
 import {
-  createLog,
-  logConsoleErrors,
-  logDestination,
-  NodeClock,
-  type SdNotify,
-  textLog,
-} from '../../lib/node/index.js';
-import type { Config } from '../flags/config.js';
-import type { DaemonFlags } from '../flags/flags.js';
-import { usesBackend } from '../flags/layers.js';
-import { logSource, sourceSpec } from '../flags/source-spec.js';
-import { withSrvNodes } from '../flags/srv.js';
+  type Config,
+  type DaemonFlags,
+  logSource,
+  sourceSpec,
+  usesBackend,
+  withSrvNodes,
+} from '../../config/index.js';
+import type { Clock, Log, LogLevel } from '../../lib/io/index.js';
+import type { SdNotify } from '../../lib/linux/index.js';
+import { createLog, logConsoleErrors, logDestination, textLog } from '../../lib/log/index.js';
+import { NodeClock } from '../../lib/node/index.js';
 import { Lifecycle } from './lifecycle.js';
 import { untrustedDirectoryWarnings } from './privilege-warnings.js';
 import { connectToSystemd, withStateDirectory } from './systemd.js';

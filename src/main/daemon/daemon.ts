@@ -1,10 +1,8 @@
 import { closeSync, writeFileSync } from 'node:fs';
 import { isatty } from 'node:tty';
-import type { Config } from '../flags/config.js';
-import { sourceSpec } from '../flags/source-spec.js';
+import { type Config, sourceSpec } from '../../config/index.js';
 import type { RendererClient } from '../threads/renderer/client.js';
-import type { DaemonContext } from './context.js';
-import { createContext } from './context.js';
+import { createContext, type DaemonContext } from './context.js';
 import { StartupInterruptedError } from './lifecycle.js';
 import { metricsUrls } from './listeners.js';
 import { chooseMode, type DaemonMode, startServer } from './mode.js';

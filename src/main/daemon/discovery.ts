@@ -1,3 +1,4 @@
+import { type Config, type DaemonFlags, type MemberConfig, memberConfig } from '../../config/index.js';
 import { ConfetdError } from '../../lib/index.js';
 import type { Dns, SendHttp } from '../../lib/io/index.js';
 import {
@@ -8,9 +9,6 @@ import {
   formatRegistration,
 } from '../../store/cluster/index.js';
 import { peerListenerRequiredError } from '../../store/index.js';
-import type { Config } from '../flags/config.js';
-import type { DaemonFlags } from '../flags/flags.js';
-import { type MemberConfig, memberConfig } from '../flags/member-config.js';
 
 export interface DiscoveryNetwork extends Omit<DiscoveryDeps, 'send'> {
   readonly dns: Dns;

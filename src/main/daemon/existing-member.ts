@@ -3,8 +3,9 @@
 // reported.
 
 import { join } from 'node:path';
+import { backendNames, type Config, type DaemonFlags, dataDirectory } from '../../config/index.js';
+import { lockDirectory } from '../../lib/fs/index.js';
 import { codeOf, messageOf } from '../../lib/index.js';
-import { lockDirectory } from '../../lib/node/index.js';
 import {
   formatId,
   hashClusterToken,
@@ -12,12 +13,13 @@ import {
   parseMembers,
   samePeerUrls,
 } from '../../store/cluster/index.js';
-import type { DirectoryIdentity, StoredCluster } from '../../store/index.js';
-import { archiveUnusedMember, findUnusedMember, type UnusedMemberDeps } from '../../store/index.js';
-import type { Config } from '../flags/config.js';
-import { dataDirectory } from '../flags/data-directory.js';
-import type { DaemonFlags } from '../flags/flags.js';
-import { backendNames } from '../flags/layers.js';
+import {
+  archiveUnusedMember,
+  type DirectoryIdentity,
+  findUnusedMember,
+  type StoredCluster,
+  type UnusedMemberDeps,
+} from '../../store/index.js';
 
 /**
  * Archives a member that never had keys or users, if the flags ask for a proxy or for another cluster.

@@ -1,7 +1,7 @@
 // Finds the daemon's cluster, and starts a member or a proxy. Only the code of the one that is started is loaded.
 
-import { httpClient, nodeDns } from '../../lib/node/index.js';
-import type { MemberConfig } from '../flags/member-config.js';
+import type { MemberConfig } from '../../config/index.js';
+import { httpClient, nodeDns } from '../../lib/net/index.js';
 import type { DaemonContext } from './context.js';
 import { clusterFullError, type DiscoveryNetwork, discoverMember } from './discovery.js';
 import type { AccessPolicy } from './listeners.js';

@@ -1,11 +1,13 @@
 // The addresses on which the daemon listens, and who may connect to them.
 
+import { type Config, type DaemonFlags, requiresPeerCertificate, usesBackend } from '../../config/index.js';
 import { ConfetdError, isTlsUrl } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
-import { findAccount, findGroup, importSocketOwner } from '../../lib/node/index.js';
-import type { BrowserPolicy, ConfiguredAddress } from '../../server/index.js';
+import { findAccount, findGroup, importSocketOwner } from '../../lib/linux/index.js';
 import {
   AdminGroup,
+  type BrowserPolicy,
+  type ConfiguredAddress,
   Exposure,
   listedHosts,
   metricsAddresses,
@@ -13,10 +15,6 @@ import {
   parseListenUrl,
   readHostNames,
 } from '../../server/index.js';
-import type { Config } from '../flags/config.js';
-import type { DaemonFlags } from '../flags/flags.js';
-import { usesBackend } from '../flags/layers.js';
-import { requiresPeerCertificate } from '../flags/tls-settings.js';
 
 /** The access rules that all listeners share. */
 export interface AccessPolicy {

@@ -1,7 +1,15 @@
 import { access, constants } from 'node:fs/promises';
 import { relative, resolve } from 'node:path';
+import {
+  commandWithOtherPorts,
+  createTokens,
+  type DaemonFlags,
+  type MemberConfig,
+  readRootPassword,
+} from '../../config/index.js';
+import { lockDirectory, NodeDisk } from '../../lib/fs/index.js';
 import { ConfetdError, storeOrigin, systemCode } from '../../lib/index.js';
-import { lockDirectory, NodeDisk, NodeRandom } from '../../lib/node/index.js';
+import { NodeRandom } from '../../lib/node/index.js';
 import {
   apiVersions,
   ClientApi,
@@ -21,26 +29,24 @@ import {
 } from '../../server/index.js';
 import { Passwords } from '../../store/auth/index.js';
 import { formatId } from '../../store/cluster/index.js';
-import type { Member, MemberOptions } from '../../store/index.js';
-import { prepareDirectory, setRootPassword, startMember } from '../../store/index.js';
-
+import {
+  type Member,
+  type MemberOptions,
+  prepareDirectory,
+  setRootPassword,
+  startMember,
+} from '../../store/index.js';
 import { DamagedStateError } from '../../store/mvcc/index.js';
 import { ScheduledSnapshots, type ScheduledSnapshotsDeps, Snapshots } from '../../store/snapshot/index.js';
 import { lmdbStateDeps } from '../adapters/lmdb-state.js';
 import { memberFeed } from '../adapters/member-feed.js';
 import { memberKeys } from '../adapters/member-keys.js';
-
-import { createTokens, readRootPassword } from '../flags/auth-flags.js';
-import type { DaemonFlags } from '../flags/flags.js';
-import type { MemberConfig } from '../flags/member-config.js';
-import { commandWithOtherPorts } from '../flags/other-ports.js';
 import { BcryptClient } from '../threads/bcrypt/client.js';
 import { exportInThread } from '../threads/snapshot/client.js';
 import type { DaemonContext } from './context.js';
 import { createPageLink } from './demo.js';
 import { settingsConflicts } from './existing-member.js';
-import type { AccessPolicy } from './listeners.js';
-import { createExposure, localClientUrl } from './listeners.js';
+import { type AccessPolicy, createExposure, localClientUrl } from './listeners.js';
 import type { DaemonServer } from './server.js';
 import { loadClientTls, loadPeerTls } from './tls.js';
 

@@ -1,5 +1,5 @@
+import { logsIn } from '../../config/index.js';
 import { openMetricsListeners } from '../../server/index.js';
-import { logsIn } from '../flags/source-spec.js';
 import type { RendererClient } from '../threads/renderer/client.js';
 import type { DaemonContext } from './context.js';
 import { metricsUrls } from './listeners.js';

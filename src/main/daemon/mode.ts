@@ -3,11 +3,16 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { NodeDisk } from '../../lib/node/index.js';
+import {
+  dataDirectory,
+  importMemberConfig,
+  type MemberConfig,
+  proxiesBackend,
+  quotaBytes,
+  usesBackend,
+} from '../../config/index.js';
+import { NodeDisk } from '../../lib/fs/index.js';
 import { probeAddress, waitForAddresses } from '../../server/index.js';
-import { dataDirectory, quotaBytes } from '../flags/data-directory.js';
-import { proxiesBackend, usesBackend } from '../flags/layers.js';
-import type { MemberConfig } from '../flags/member-config.js';
 import type { DaemonContext } from './context.js';
 import { createAccessPolicy, listenAddresses } from './listeners.js';
 import { type ProxyConfig, proxyConfig } from './proxy-config.js';
@@ -33,7 +38,7 @@ export async function chooseMode(context: DaemonContext): Promise<DaemonMode> {
   await existing?.archiveIfUnused();
   const proxy = proxyConfig(config);
   if (proxy !== undefined) return { kind: 'proxy', proxy };
-  return { kind: 'member', member: (await import('../flags/member-config.js')).memberConfig(config) };
+  return { kind: 'member', member: (await importMemberConfig()).memberConfig(config) };
 }
 
 /** Returns undefined if the data directory has no member. */

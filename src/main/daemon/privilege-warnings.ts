@@ -2,13 +2,11 @@
 
 import { constants, readdirSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { type DaemonFlags, dataDirectory, servesKeys } from '../../config/index.js';
+import { untrustedDirectoryWarning, untrustedFileWarning } from '../../lib/fs/index.js';
 import { isTlsUrl, parseUnixUrl } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
-import { untrustedDirectoryWarning, untrustedFileWarning } from '../../lib/node/index.js';
 import type { RenderEvent } from '../../render/index.js';
-import { dataDirectory } from '../flags/data-directory.js';
-import type { DaemonFlags } from '../flags/flags.js';
-import { servesKeys } from '../flags/layers.js';
 
 /**
  * Returns a listener for the renderer's events. When the first file is rendered, it warns if this daemon runs as root and

@@ -1,8 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Config } from '../flags/config.js';
-import { dataDirectory } from '../flags/data-directory.js';
-import { usesBackend } from '../flags/layers.js';
+import { type Config, dataDirectory, usesBackend } from '../../config/index.js';
 
 export interface ProxyConfig {
   readonly directory: string;

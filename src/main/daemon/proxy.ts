@@ -1,7 +1,17 @@
 import { join, resolve } from 'node:path';
 import type { Client } from '../../client/index.js';
+import {
+  commandWithOtherPorts,
+  type DaemonFlags,
+  dataDirectory,
+  logsIn,
+  sourceSpec,
+  withMemberAsEtcd,
+} from '../../config/index.js';
+import { lockDirectory, NodeDisk } from '../../lib/fs/index.js';
 import { ConfetdError, toBytes } from '../../lib/index.js';
-import { httpClient, lockDirectory, NodeDisk, NodeRandom } from '../../lib/node/index.js';
+import { httpClient } from '../../lib/net/index.js';
+import { NodeRandom } from '../../lib/node/index.js';
 import { nodeTlsOptions, openClusterClient, openTls, storeOf } from '../../render/backends/index.js';
 import {
   apiVersions,
@@ -20,16 +30,10 @@ import {
 } from '../../server/proxy/index.js';
 import { findSrvUrls, parseMembers, waitForRegisteredMembers } from '../../store/cluster/index.js';
 import { prepareDirectory } from '../../store/index.js';
-import { dataDirectory } from '../flags/data-directory.js';
-import type { DaemonFlags } from '../flags/flags.js';
-import { withMemberAsEtcd } from '../flags/layers.js';
-import { commandWithOtherPorts } from '../flags/other-ports.js';
-import { logsIn, sourceSpec } from '../flags/source-spec.js';
 import type { DaemonContext } from './context.js';
 import { createPageLink } from './demo.js';
 import { type DiscoveryNetwork, parseDiscoveryProxy, rejectConflictingBootstrapFlags } from './discovery.js';
-import type { AccessPolicy } from './listeners.js';
-import { createExposure, localClientUrl } from './listeners.js';
+import { type AccessPolicy, createExposure, localClientUrl } from './listeners.js';
 import type { DaemonServer } from './server.js';
 import { clientCertificate, loadClientTls, loadPeerTls, loadUpstreamTls } from './tls.js';
 

@@ -1,13 +1,15 @@
 import { resolve } from 'node:path';
+import {
+  commandWithOtherPorts,
+  type DaemonFlags,
+  dataDirectory,
+  logsIn,
+  sourceSpec,
+} from '../../config/index.js';
 import { storeOf } from '../../render/backends/index.js';
 import { importRenderApi, type RenderApi } from '../../server/index.js';
-import { dataDirectory } from '../flags/data-directory.js';
-import type { DaemonFlags } from '../flags/flags.js';
-import { commandWithOtherPorts } from '../flags/other-ports.js';
-import { logsIn, sourceSpec } from '../flags/source-spec.js';
 import type { DaemonContext } from './context.js';
-import type { AccessPolicy } from './listeners.js';
-import { createExposure, listensWithTls } from './listeners.js';
+import { type AccessPolicy, createExposure, listensWithTls } from './listeners.js';
 import type { DaemonServer } from './server.js';
 
 /**

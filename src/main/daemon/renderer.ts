@@ -1,4 +1,5 @@
 import { packageVersion } from '../../cli/index.js';
+import { backendNames, servesKeys, sourceSpec } from '../../config/index.js';
 import {
   FleetHooks,
   FleetReports,
@@ -10,10 +11,7 @@ import {
 } from '../../fleet/index.js';
 import { ConfetdError, messageOf } from '../../lib/index.js';
 import { storeOf } from '../../render/backends/index.js';
-import type { RenderEvent } from '../../render/index.js';
-import { terminal } from '../../render/index.js';
-import { backendNames, servesKeys } from '../flags/layers.js';
-import { sourceSpec } from '../flags/source-spec.js';
+import { type RenderEvent, terminal } from '../../render/index.js';
 import { RendererClient } from '../threads/renderer/client.js';
 import type { DaemonContext } from './context.js';
 import { demoHint, pageHint } from './demo.js';

@@ -1,8 +1,8 @@
+import type { DaemonFlags } from '../../config/index.js';
 import type { LocalMember } from '../../fleet/index.js';
 import type { EmbeddedFeed } from '../../render/backends/index.js';
 import type { Exposure, ListenerTls, Registry, RenderControl } from '../../server/index.js';
 import type { Member } from '../../store/index.js';
-import type { DaemonFlags } from '../flags/flags.js';
 
 /** The component of the daemon that serves clients: a member, a proxy, or just the renderer's API. */
 export interface DaemonServer {

@@ -1,10 +1,9 @@
 import { join } from 'node:path';
+import { type Config, usesBackend } from '../../config/index.js';
 import { codeOf, messageOf } from '../../lib/index.js';
 import type { Clock, Log } from '../../lib/io/index.js';
-import { SdNotify, sendDatagram } from '../../lib/node/index.js';
+import { SdNotify, sendDatagram } from '../../lib/linux/index.js';
 import type { RenderEvent } from '../../render/index.js';
-import type { Config } from '../flags/config.js';
-import { usesBackend } from '../flags/layers.js';
 import type { RendererClient } from '../threads/renderer/client.js';
 import type { UnitState } from './unit-reporter.js';
 

@@ -1,4 +1,6 @@
 // Converts the TLS flags to the certificates of listeners and of outgoing connections.
+
+import { type DaemonFlags, requiresPeerCertificate, tlsProtocol } from '../../config/index.js';
 import { parseUnixUrl } from '../../lib/index.js';
 import { nodeTlsOptions, openTls } from '../../render/backends/index.js';
 import {
@@ -10,8 +12,6 @@ import {
   type TlsDeps,
 } from '../../server/index.js';
 import type { PeerTls } from '../../store/transport/index.js';
-import type { DaemonFlags } from '../flags/flags.js';
-import { requiresPeerCertificate, tlsProtocol } from '../flags/tls-settings.js';
 import { listensWithTls } from './listeners.js';
 
 /**

@@ -1,5 +1,5 @@
 import { posix } from 'node:path';
-import { formatFloat } from '../../lib/text/index.js';
+import { formatFloat } from './go-float.js';
 import { cleanKey } from './subtree.js';
 
 /** More than any real configuration needs, and well within the call stack's limit. */

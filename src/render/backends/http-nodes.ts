@@ -2,7 +2,7 @@ import * as v from 'valibot';
 import { diagnoseTlsFailure, type UserCredentials } from '../../client/index.js';
 import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
 import type { Clock, HttpResponse } from '../../lib/io/index.js';
-import { HttpTransport } from '../../lib/node/index.js';
+import { HttpTransport } from '../../lib/net/index.js';
 import { parseJson } from '../../lib/text/index.js';
 import { nodeTlsOptions, type TlsProvider } from './tls.js';
 

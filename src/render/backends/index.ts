@@ -23,10 +23,12 @@ export { formatKeysFile } from './file/format.js';
 export { MAX_STRICT_BYTES, parseKeysFile, TOO_LARGE } from './file/keys-file.js';
 export { listKeyFiles } from './file/read.js';
 export { flatten } from './flatten.js';
+export { type FloatVerb, formatFloat } from './go-float.js';
 export { consulVariables, vaultVariables } from './hashicorp-variables.js';
 export { withStoreChanges } from './layered/stack.js';
 export { LocalRevisions } from './local-revisions.js';
 export { inByteOrder, isHiddenKey, Mirror } from './mirror.js';
+export { itemsOfList } from './numbered-entries.js';
 export {
   type BackendSpec,
   layersOf,

@@ -4,7 +4,7 @@ import { checkServerIdentity, type PeerCertificate } from 'node:tls';
 import { type TlsOptions, tlsOptions } from '../../client/index.js';
 import { ConfetdError, messageOf } from '../../lib/index.js';
 import type { Clock, Log } from '../../lib/io/index.js';
-import { loadReloadableTls, type PemFile, serverName } from '../../lib/node/index.js';
+import { loadReloadableTls, type PemFile, serverName } from '../../lib/net/index.js';
 
 /**
  * The files given by `--client-cert`, `--client-key` and `--client-ca-keys`. Plain data, because it is sent to the

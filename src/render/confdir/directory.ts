@@ -1,7 +1,7 @@
 import { closeSync, constants, fstatSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { readdir, realpath, stat } from '../../lib/fs/index.js';
 import { messageOf, systemCode } from '../../lib/index.js';
-import { readdir, realpath, stat } from '../../lib/node/index.js';
 import { fileProblem, type Problem } from './types.js';
 
 /** Limits for a directory tree; files beyond them are skipped, with a problem. */

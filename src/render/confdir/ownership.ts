@@ -1,5 +1,5 @@
+import { realPath, realPaths } from '../../lib/fs/index.js';
 import { isWithin } from '../../lib/index.js';
-import { realPath, realPaths } from '../../lib/node/index.js';
 import type { ConfdFile, Resource } from './types.js';
 
 /** A directory that must not contain any destination. */

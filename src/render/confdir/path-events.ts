@@ -1,8 +1,8 @@
 import { type FSWatcher, watch } from 'node:fs';
 import { readlink } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
+import { isOnRemoteMount } from '../../lib/fs/index.js';
 import { systemCode } from '../../lib/index.js';
-import { isOnRemoteMount } from '../../lib/node/index.js';
 
 /** As on Linux. */
 const MAX_LINKS = 40;

@@ -1,7 +1,7 @@
 import { statSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
+import { realPath, realPaths } from '../../lib/fs/index.js';
 import { ConfetdError, isWithin, messageOf } from '../../lib/index.js';
-import { realPath, realPaths } from '../../lib/node/index.js';
 import { listFiles } from './directory.js';
 import { reservedForHelpers } from './helper-files.js';
 import { type LoadOptions, optionsContext } from './load.js';

@@ -1,9 +1,18 @@
 /**
- * What files and hooks share to tell keys that were lost from keys that were deleted. Nothing here has I/O or a clock.
+ * What files and hooks share to tell keys that were lost from keys that were deleted, and to detect a task that
+ * triggers itself (`loop.ts`). Nothing here has I/O or a clock.
  *
  * `lost-keys.ts` examines the entries of `keys` in each layer, and `lease-guard.ts` detects leases that expire together.
  * What follows from a loss is decided in `engine/desired/key-guard.ts` for a file, and in `hooks/guarded-feed.ts` for a hook.
  */
 
 export { type KeyReaders, LeaseGuard, type Outage } from './lease-guard.js';
+export {
+  isRelatedToLoop,
+  isSelfTriggered,
+  LOOP_THRESHOLD,
+  type Loop,
+  loopEndsAtMs,
+  nextLoopCount,
+} from './loop.js';
 export { backendOf, countKeys, entryIn, entryName, hasHistory, hasKeys, populatedIn } from './lost-keys.js';

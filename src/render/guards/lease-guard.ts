@@ -1,6 +1,14 @@
 import { compileGlob } from '../../lib/index.js';
-import type { Change, ChangeBatch, Pair, PairLease, Snapshot } from '../backends/index.js';
-import { cleanKey, isHiddenKey, keyOfChange } from '../backends/index.js';
+import {
+  type Change,
+  type ChangeBatch,
+  cleanKey,
+  isHiddenKey,
+  keyOfChange,
+  type Pair,
+  type PairLease,
+  type Snapshot,
+} from '../backends/index.js';
 
 /** All leased keys of a directory have expired within one TTL. The files in `dests` still see `pairs`. */
 export interface Outage {

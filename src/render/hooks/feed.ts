@@ -1,5 +1,11 @@
-import type { Change, ChangeBatch, Pair, Snapshot } from '../backends/index.js';
-import { inSubtrees, keyOfChange } from '../backends/index.js';
+import {
+  type Change,
+  type ChangeBatch,
+  inSubtrees,
+  keyOfChange,
+  type Pair,
+  type Snapshot,
+} from '../backends/index.js';
 import { hasHistory } from '../guards/index.js';
 import type { Checkpoint } from './checkpoints.js';
 import { changeOfPut, type HookEvent } from './event.js';

@@ -1,6 +1,16 @@
 import type { Clock, Log, Timer } from '../../lib/io/index.js';
-import type { ChangeBatch, LayerKeys, Snapshot, Source, SourceListener } from '../backends/index.js';
-import { cleanKey, ENVIRONMENT, inSubtree, inSubtrees, Mirror } from '../backends/index.js';
+import {
+  type ChangeBatch,
+  cleanKey,
+  ENVIRONMENT,
+  inSubtree,
+  inSubtrees,
+  type LayerKeys,
+  Mirror,
+  type Snapshot,
+  type Source,
+  type SourceListener,
+} from '../backends/index.js';
 import type { Hook } from '../confdir/index.js';
 import { hasHistory, LeaseGuard, populatedIn } from '../guards/index.js';
 import type { Checkpoint, GuardState } from './checkpoints.js';

@@ -1,6 +1,7 @@
-import { type Backoff, type Loop, loopEndsAtMs, nextLoopCount } from '../../lib/index.js';
+import type { Backoff } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
 import type { Wait } from '../confdir/index.js';
+import { type Loop, loopEndsAtMs, nextLoopCount } from '../guards/index.js';
 import type { HookBatch } from './input.js';
 
 /** It starts lower than that of reloads: in any burst, all changes arrive during runs, and its end mustn't be late. */

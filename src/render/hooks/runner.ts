@@ -1,8 +1,7 @@
 import type { Log } from '../../lib/io/index.js';
 import type { CommandResult, CommandSpec, RunCommand } from '../../lib/subprocess/index.js';
 import { EventQueue, type QueueLimits } from './event-queue.js';
-import type { HookBatch, HookInput } from './input.js';
-import { hookEnvironment, toJsonLines } from './input.js';
+import { type HookBatch, type HookInput, hookEnvironment, toJsonLines } from './input.js';
 
 export interface HookOptions {
   /** Name for log entries. */

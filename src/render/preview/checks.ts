@@ -1,6 +1,5 @@
 import { messageOf } from '../../lib/index.js';
-import type { CommandResult } from '../../lib/subprocess/index.js';
-import { describeExit } from '../../lib/subprocess/index.js';
+import { type CommandResult, describeExit } from '../../lib/subprocess/index.js';
 import { checkUserOf, inRole, type Resource } from '../confdir/index.js';
 import {
   checkFailure,

@@ -1,4 +1,4 @@
-import { writeStdout } from '../../lib/node/index.js';
+import { writeStdout } from '../../lib/log/index.js';
 import { printableJson } from '../../lib/text/index.js';
 import type { DocumentProblem, FileDocument } from './document.js';
 

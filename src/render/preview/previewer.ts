@@ -1,10 +1,16 @@
 import { join } from 'node:path';
 import { mapConcurrently } from '../../lib/index.js';
 import type { Snapshot } from '../backends/index.js';
-import type { Problem, Resource } from '../confdir/index.js';
-import { reservedDirectories } from '../confdir/index.js';
-import type { Activity, Expanded, PreviewFile, Reason, RenderDeps } from '../engine/index.js';
-import { DryRun, Templates } from '../engine/index.js';
+import { type Problem, type Resource, reservedDirectories } from '../confdir/index.js';
+import {
+  type Activity,
+  DryRun,
+  type Expanded,
+  type PreviewFile,
+  type Reason,
+  type RenderDeps,
+  Templates,
+} from '../engine/index.js';
 import { type CheckRequest, checkFiles, type Verdict } from './checks.js';
 import { checkKeyPairs } from './key-pairs.js';
 import { problemAt } from './locate-error.js';

@@ -3,8 +3,15 @@ import {
   type PreviewedFile,
   type RenderPreviewResponse,
 } from '../../proto/generated/render.js';
-import type { Change, Snapshot, Subtree } from '../backends/index.js';
-import { cleanKey, combinedSubtrees, inSubtrees, withStoreChanges } from '../backends/index.js';
+import {
+  type Change,
+  cleanKey,
+  combinedSubtrees,
+  inSubtrees,
+  type Snapshot,
+  type Subtree,
+  withStoreChanges,
+} from '../backends/index.js';
 import type { Resource } from '../confdir/index.js';
 import { encodeReason, type Reason, skippedItem, skippedOfChange, unifiedDiff } from '../engine/index.js';
 import { byDest, type Previewer, type PreviewFile } from './previewer.js';

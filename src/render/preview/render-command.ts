@@ -1,22 +1,17 @@
 import { stateOf } from '../engine/index.js';
-import { explainProblem } from './compare.js';
+import { compareRevisions, compareWithDisk, type Difference, explainProblem } from './compare.js';
 
 // The work and the output of `confetd render`. Its flags are in main/commands/render.ts.
 
-import { writeStderr, writeStdout } from '../../lib/node/index.js';
+import { writeStderr, writeStdout } from '../../lib/log/index.js';
 import { isFailure } from '../../proto/index.js';
-import type { Snapshot, Source } from '../backends/index.js';
-import { combinedSubtrees } from '../backends/index.js';
-import type { Problem, Resource } from '../confdir/index.js';
-import { isFatal, isPrinted } from '../confdir/index.js';
-import type { Difference } from './compare.js';
-import { compareRevisions, compareWithDisk } from './compare.js';
+import { combinedSubtrees, type Snapshot, type Source } from '../backends/index.js';
+import { isFatal, isPrinted, type Problem, type Resource } from '../confdir/index.js';
 import { documentProblems, fileDocument } from './document.js';
 import { formatContents, formatDifference } from './format.js';
 import { changedKeys, requireHistory, withDeletionRevisions } from './key-changes.js';
 import { printDocument, withoutPosition } from './output.js';
-import type { PreviewFile } from './previewer.js';
-import { byDest, type Previewer } from './previewer.js';
+import { byDest, type Previewer, type PreviewFile } from './previewer.js';
 
 export interface RenderRequest {
   readonly source: Pick<Source, 'name' | 'load' | 'history'>;

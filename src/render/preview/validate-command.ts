@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, isAbsolute, join } from 'node:path';
 import { ConfetdError, messageOf } from '../../lib/index.js';
-import { writeStdout } from '../../lib/node/index.js';
+import { writeStdout } from '../../lib/log/index.js';
 import { goQuote, plural, truncatedList } from '../../lib/text/index.js';
 import { type Finding, isFailure } from '../../proto/index.js';
 import { cleanKey, type Snapshot, type Source } from '../backends/index.js';
@@ -18,8 +18,7 @@ import {
 } from '../confdir/index.js';
 import { describeReason, discard, type RenderFiles } from '../engine/index.js';
 import type { Verdict } from './checks.js';
-import type { FileDocument } from './document.js';
-import { documentHeader, documentProblems, fileDocument } from './document.js';
+import { documentHeader, documentProblems, type FileDocument, fileDocument } from './document.js';
 import { locateReason } from './locate-error.js';
 import { printDocument } from './output.js';
 import { type Previewer, type PreviewFile, type PreviewOptions, problemOf } from './previewer.js';

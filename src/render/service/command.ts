@@ -1,8 +1,10 @@
-import type { CommandResult, CommandSpec, RunCommand } from '../../lib/subprocess/index.js';
 import {
+  type CommandResult,
+  type CommandSpec,
   commandText,
   describeExit,
   fitsEnvironmentVariable,
+  type RunCommand,
   substitute,
 } from '../../lib/subprocess/index.js';
 import { hideSecrets } from './check/secrets.js';

@@ -1,6 +1,6 @@
 /**
  * Activates rendered files in the services that read them, such as nginx or HAProxy, as their recipes
- * (services/NAME.toml) describe.
+ * (src/assets/recipes/NAME.toml) describe.
  *
  * For each change, a service is found (`process/`), and its driver reads the files (`driver.ts`). `decide.ts` chooses a
  * runtime update, a reload, a restart or a start. That is verified by the service's proof, which shows that it has loaded

@@ -1,7 +1,6 @@
 import { type Backoff, backoffMs, formatSeconds, messageOf } from '../../lib/index.js';
 import { sleep, unlessAborted, withDeadline } from '../../lib/io/index.js';
-import type { CommandSpec } from '../../lib/subprocess/index.js';
-import { commandTitle, describeExit } from '../../lib/subprocess/index.js';
+import { type CommandSpec, commandTitle, describeExit } from '../../lib/subprocess/index.js';
 import type { Host } from './host.js';
 import type { Probe } from './types.js';
 

@@ -1,6 +1,6 @@
 import { messageOf, systemCode } from '../../lib/index.js';
-import type { CommandSpec } from '../../lib/subprocess/index.js';
 import {
+  type CommandSpec,
   commandText,
   commandTitle,
   describeExit,

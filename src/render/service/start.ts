@@ -1,6 +1,5 @@
 import { formatSeconds } from '../../lib/index.js';
-import type { CommandSpec } from '../../lib/subprocess/index.js';
-import { commandTitle, describeExit } from '../../lib/subprocess/index.js';
+import { type CommandSpec, commandTitle, describeExit } from '../../lib/subprocess/index.js';
 import type { Address } from './addresses.js';
 import { UNIT_USER } from './check/context.js';
 import type { StartInspector } from './check/inspector.js';

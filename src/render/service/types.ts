@@ -1,7 +1,7 @@
 import type { CommandContext, CommandSpec, Exit } from '../../lib/subprocess/index.js';
 
 /**
- * One running service: its recipe (the definition in services/NAME.toml) with all settings filled in. Commands contain
+ * One running service: its recipe with all settings filled in. Commands contain
  * no placeholders except `{{src}}` and `{{dest}}`. Durations are in milliseconds.
  */
 export interface ServiceSpec {

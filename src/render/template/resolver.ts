@@ -1,8 +1,8 @@
 import { lookup, resolveSrv } from 'node:dns/promises';
 import { closeSync, constants } from 'node:fs';
 import { hostname, networkInterfaces } from 'node:os';
+import { openFile, readToEnd, withEntry } from '../../lib/fs/index.js';
 import { ConfetdError, systemCode } from '../../lib/index.js';
-import { openFile, readToEnd, withEntry } from '../../lib/node/index.js';
 import { byteText } from '../../lib/text/index.js';
 import type { Lookup, LookupResult, Resolver } from './lookups.js';
 

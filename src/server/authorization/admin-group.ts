@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { Mutex, messageOf } from '../../lib/index.js';
 import { type Clock, withTimeout } from '../../lib/io/index.js';
-import type { Account, ConnectionOwner } from '../../lib/node/index.js';
+import type { Account, ConnectionOwner } from '../../lib/linux/index.js';
 
 export interface AdminGroupDeps {
   readonly clock: Clock;

@@ -1,6 +1,11 @@
 import { ConfetdError, etcdError, FROM_KEY_END, isLoopback, utf8ToByteString } from '../../lib/index.js';
-import type { AuthRules, Caller } from '../../store/auth/index.js';
-import { ANONYMOUS, type KeyAccess, type Principal } from '../../store/auth/index.js';
+import {
+  ANONYMOUS,
+  type AuthRules,
+  type Caller,
+  type KeyAccess,
+  type Principal,
+} from '../../store/auth/index.js';
 import type { MemberService } from '../../store/index.js';
 import { UNIX_CLIENT } from '../listener/unix-socket.js';
 import { type MemberGate, type Method, method, type UnarySpec } from '../methods/method.js';

@@ -1,7 +1,7 @@
 import { Socket } from 'node:net';
 import { unescape as percentDecoded } from 'node:querystring';
 import { USER_HEADER } from '../../lib/index.js';
-import { importSocketOwner } from '../../lib/node/index.js';
+import { importSocketOwner } from '../../lib/linux/index.js';
 import type { Caller, Credentials } from '../../store/auth/index.js';
 import { REQUIRE_AUTHENTICATION, restrictionMessage } from '../authorization/restricted-callers.js';
 import { peerCommonName } from '../http/caller.js';

@@ -5,8 +5,7 @@ import type { PathMethods, PathResults } from '../methods/http-paths.js';
 import type { Method } from '../methods/method.js';
 import { RAFT_STATES } from './raft-states.js';
 import { formatRenderReadiness } from './render-readiness.js';
-import type { Reply } from './response.js';
-import { json, text } from './response.js';
+import { json, type Reply, text } from './response.js';
 import type { Route } from './router.js';
 
 /** For each path, the function that formats the result of its method. */

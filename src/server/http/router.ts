@@ -1,13 +1,11 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import type { ByteString } from '../../lib/index.js';
-import { ConfetdError } from '../../lib/index.js';
+import { type ByteString, ConfetdError } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
 import type { RequestBudget } from '../listener/request-budget.js';
 import { RequestBody } from './body.js';
 import type { HttpHandler, IncomingRequest, OutgoingResponse } from './messages.js';
 import { cleanPath, escapePath, parseTarget } from './request-target.js';
-import type { Reply } from './response.js';
-import { json, NOT_FOUND, send, text } from './response.js';
+import { json, NOT_FOUND, type Reply, send, text } from './response.js';
 
 export type Verb = 'GET' | 'HEAD' | 'PUT' | 'POST' | 'DELETE';
 

@@ -1,19 +1,18 @@
 import { METHODS } from '../../proto/generated/descriptors.js';
 import { tooLarge } from '../../proto/index.js';
-import type { StreamContext } from '../grpc/call.js';
 import {
   type Definition,
   type GrpcService,
   isStreaming,
   type OpenStream,
+  type StreamContext,
   type UnaryHandler,
 } from '../grpc/call.js';
 import type { GrpcServices } from '../grpc/services/handlers.js';
 import { Status, toGrpcStatus } from '../grpc/status.js';
 import { Batcher } from '../http/batcher.js';
 import { GatewayCaller } from '../http/caller.js';
-import type { Reply } from '../http/response.js';
-import { sendChunked } from '../http/response.js';
+import { type Reply, sendChunked } from '../http/response.js';
 import type { HttpRequest, Route, Verb } from '../http/router.js';
 import { maxReceiveBytes } from '../methods/limits.js';
 import type { ApiVersions } from '../methods/versions.js';

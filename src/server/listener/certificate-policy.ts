@@ -1,6 +1,6 @@
 import type { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
-import { alternativeNames } from '../../lib/node/index.js';
+import { alternativeNames } from '../../lib/net/index.js';
 import { revokedSerial } from './revocation.js';
 import type { AllowedNames, ListenerTls } from './tls-files.js';
 

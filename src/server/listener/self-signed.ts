@@ -3,7 +3,7 @@ import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
-import { createCertificate, generatePrivateKey, privateKeyPem } from '../../lib/node/index.js';
+import { createCertificate, generatePrivateKey, privateKeyPem } from '../../lib/net/index.js';
 import { DAY_MS, EXPIRES_SOON_MS, type TlsFiles } from './tls-files.js';
 
 /**

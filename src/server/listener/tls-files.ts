@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { createSecureContext, type SecureContextOptions } from 'node:tls';
 import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
 import type { Clock, Log } from '../../lib/io/index.js';
-import { certificateIn, certificateWithKey, loadReloadableTls, type PemFile } from '../../lib/node/index.js';
+import { certificateIn, certificateWithKey, loadReloadableTls, type PemFile } from '../../lib/net/index.js';
 import { parseRevocationList, type RevokedSerials } from './revocation.js';
 
 export const DAY_MS = 24 * 60 * 60 * 1000;

@@ -1,8 +1,8 @@
 import { lstat, unlink } from 'node:fs/promises';
 import { connect, type Socket } from 'node:net';
 import { dirname, resolve } from 'node:path';
+import { untrustedDirectoryWarning } from '../../lib/fs/index.js';
 import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
-import { untrustedDirectoryWarning } from '../../lib/node/index.js';
 
 /** The size of `sun_path` without its terminator. Node.js would silently shorten a longer path. */
 const MAX_PATH_BYTES = process.platform === 'linux' ? 107 : 103;

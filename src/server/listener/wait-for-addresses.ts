@@ -1,7 +1,6 @@
 import { createServer } from 'node:net';
 import { ConfetdError, systemCode } from '../../lib/index.js';
-import type { Log } from '../../lib/io/index.js';
-import { type Clock, sleep } from '../../lib/io/index.js';
+import { type Clock, type Log, sleep } from '../../lib/io/index.js';
 import { type ConfiguredAddress, hostPort, unavailableAddressReason } from './listen-url.js';
 
 const POLL_MS = 500;

@@ -11,8 +11,13 @@ import { INTERNAL_PRINCIPAL } from '../../store/auth/index.js';
 import type { MemberService } from '../../store/index.js';
 import { healthCounter } from '../metrics/health.js';
 import type { Registry } from '../metrics/registry.js';
-import type { ServerStreamHandler } from './method.js';
-import { type MemberGate, type Method, method, type StreamMethod } from './method.js';
+import {
+  type MemberGate,
+  type Method,
+  method,
+  type ServerStreamHandler,
+  type StreamMethod,
+} from './method.js';
 
 /** How long a check waits for a linearizable read. */
 const READ_INDEX_TIMEOUT_MS = 1_000;

@@ -5,8 +5,7 @@ import type {
   LeaseTimeToLiveRequest,
   LeaseTimeToLiveResponse,
 } from '../../proto/generated/etcd_rpc.js';
-import type { Accesses } from '../../store/auth/index.js';
-import { type AccessPolicy, requirePermission } from '../../store/auth/index.js';
+import { type Accesses, type AccessPolicy, requirePermission } from '../../store/auth/index.js';
 import type { MemberService } from '../../store/index.js';
 import type { MemberGate, ServiceMethods } from './method.js';
 import type { ResponseHeaders } from './response-headers.js';

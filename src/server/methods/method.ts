@@ -1,5 +1,4 @@
-import type { SliceBudget, Sliced, Thenable } from '../../lib/index.js';
-import { ConfetdError, etcdError } from '../../lib/index.js';
+import { ConfetdError, etcdError, type SliceBudget, type Sliced, type Thenable } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
 import type { LeaderRequest, LeaderResponse } from '../../proto/generated/etcd_election.js';
 import type {
@@ -10,11 +9,11 @@ import type {
   SnapshotRequest,
   SnapshotResponse,
 } from '../../proto/generated/etcd_rpc.js';
-import type { Caller } from '../../store/auth/index.js';
 import {
   type AccessPolicy,
   ANONYMOUS,
   ANONYMOUS_CALLER,
+  type Caller,
   type Principal,
   requirePermission,
 } from '../../store/auth/index.js';

@@ -3,10 +3,18 @@ import type { Member } from '../../proto/generated/etcd_rpc.js';
 import type { V2Request } from '../../proto/generated/member.js';
 import { requirePermission } from '../../store/auth/index.js';
 import type { MemberService, MemberStatistics } from '../../store/index.js';
-import type { Watcher } from '../../store/mvcc/index.js';
-import { checkKey } from '../../store/mvcc/index.js';
-import type { V2ActionCounts, V2Event, V2Query, V2WatchSink, V2WatchSpec } from '../../store/v2/index.js';
-import { changeAccesses, nodeAccesses, treeAccesses, V2Error } from '../../store/v2/index.js';
+import { checkKey, type Watcher } from '../../store/mvcc/index.js';
+import {
+  changeAccesses,
+  nodeAccesses,
+  treeAccesses,
+  type V2ActionCounts,
+  V2Error,
+  type V2Event,
+  type V2Query,
+  type V2WatchSink,
+  type V2WatchSpec,
+} from '../../store/v2/index.js';
 import type { MemberGate, Method, StreamMethod } from './method.js';
 
 /** In etcd, the role with this name applies to callers without credentials; here it is the user with this name. */

@@ -1,13 +1,11 @@
 import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
-import type { Log } from '../../lib/io/index.js';
-import { type Clock, withTimeout } from '../../lib/io/index.js';
+import { type Clock, type Log, withTimeout } from '../../lib/io/index.js';
 import type { RenderStatusResponse } from '../../proto/generated/render.js';
 import type { MemberService } from '../../store/index.js';
 import { grpcServer } from '../grpc/server.js';
 import { PATH_FORMATTERS, type PathFormatters, pathRoutes } from '../http/path-routes.js';
 import { json, text } from '../http/response.js';
-import type { Route } from '../http/router.js';
-import { httpRouter } from '../http/router.js';
+import { httpRouter, type Route } from '../http/router.js';
 import { DEFAULT_HTTP2_LIMITS } from '../http2/limits.js';
 import { Http2Server } from '../http2/server.js';
 import { hostPort, type ListenAddress, unavailableAddressReason } from '../listener/listen-url.js';

@@ -1,16 +1,17 @@
 import { assert, ConfetdError } from '../../lib/index.js';
-import type { Clock, Log, Random } from '../../lib/io/index.js';
-import { rateLimitedLog } from '../../lib/io/index.js';
+import { type Clock, type Log, type Random, rateLimitedLog } from '../../lib/io/index.js';
 import type { PeerRequest, PeerResponse } from '../../proto/generated/peer.js';
-import type { PeerHandler, PeerNetwork, Transport } from '../../store/transport/index.js';
 import {
   DEFAULT_PEER_LIMITS,
   dial,
   MessageEncoder,
+  type PeerHandler,
   type PeerLimits,
+  type PeerNetwork,
   type PeerTls,
   PeerTraffic,
   PeerTransport,
+  type Transport,
   unaryCall,
 } from '../../store/transport/index.js';
 import { PeerServer } from './peer-server.js';

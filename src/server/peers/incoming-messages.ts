@@ -5,8 +5,12 @@ import type { Clock, Log } from '../../lib/io/index.js';
 import { HandshakeResult, type Hello, MessageBatch, type Welcome } from '../../proto/generated/peer.js';
 import { type Message, MessageType } from '../../proto/generated/raft.js';
 import { MessageReader } from '../../proto/index.js';
-import type { PeerHandler, PeerLimits, PeerTraffic } from '../../store/transport/index.js';
-import { respondToPing } from '../../store/transport/index.js';
+import {
+  type PeerHandler,
+  type PeerLimits,
+  type PeerTraffic,
+  respondToPing,
+} from '../../store/transport/index.js';
 import type { StreamCall, StreamHandler } from '../grpc/call.js';
 import { type GrpcStatus, Status } from '../grpc/status.js';
 

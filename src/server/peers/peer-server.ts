@@ -10,8 +10,14 @@ import {
   type SnapshotResponse,
   type Welcome,
 } from '../../proto/generated/peer.js';
-import type { IncomingPeerListener, IncomingPeers, PeerHandler } from '../../store/transport/index.js';
-import { acceptUpgrade, rejectionName, requestedTicket } from '../../store/transport/index.js';
+import {
+  acceptUpgrade,
+  type IncomingPeerListener,
+  type IncomingPeers,
+  type PeerHandler,
+  rejectionName,
+  requestedTicket,
+} from '../../store/transport/index.js';
 import type { StreamCall } from '../grpc/call.js';
 import { grpcServer } from '../grpc/server.js';
 import { DEFAULT_HTTP2_LIMITS } from '../http2/limits.js';

@@ -1,7 +1,6 @@
 import type { ClientHttp2Session, ClientHttp2Stream, OutgoingHttpHeaders } from 'node:http2';
 import { ConfetdError, messageOf } from '../../lib/index.js';
-import type { Clock } from '../../lib/io/index.js';
-import { KeepAlive } from '../../lib/io/index.js';
+import { type Clock, KeepAlive } from '../../lib/io/index.js';
 import { connectError, connectHttp2, type PeerTls } from '../../store/transport/index.js';
 import type { Endpoints } from './endpoints.js';
 

@@ -11,8 +11,7 @@ import type { HttpHandler, IncomingRequest, OutgoingResponse } from '../http/mes
 import { PATH_FORMATTERS, pathRoutes } from '../http/path-routes.js';
 import { cleanPath, parseTarget } from '../http/request-target.js';
 import { json } from '../http/response.js';
-import type { Route } from '../http/router.js';
-import { httpRouter } from '../http/router.js';
+import { httpRouter, type Route } from '../http/router.js';
 import { type PageFiles, pageRoutes } from '../http/web-page.js';
 import { DEFAULT_HTTP2_LIMITS } from '../http2/limits.js';
 import { Http2Server } from '../http2/server.js';

@@ -1,5 +1,4 @@
-import type { Clock, Log, Random } from '../../lib/io/index.js';
-import { rateLimitedLog } from '../../lib/io/index.js';
+import { type Clock, type Log, type Random, rateLimitedLog } from '../../lib/io/index.js';
 import type { PeerTls } from '../../store/transport/index.js';
 import type { AdminGroup } from '../authorization/admin-group.js';
 import { localRenderAuthorizer } from '../authorization/render-authorizer.js';

@@ -1,7 +1,6 @@
 import * as v from 'valibot';
 import { ConfetdError, codeOf, parseUnixUrl } from '../../lib/index.js';
-import type { GoJson } from '../../lib/text/index.js';
-import { findJsonSyntaxError, isRecord, jsonKind, parseJson } from '../../lib/text/index.js';
+import { findJsonSyntaxError, type GoJson, isRecord, jsonKind, parseJson } from '../../lib/text/index.js';
 import type { Member } from '../../proto/generated/etcd_rpc.js';
 import { HttpCaller } from '../http/caller.js';
 import { addPresetHeaders, jsonLine, type Reply, text } from '../http/response.js';

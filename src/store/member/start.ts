@@ -1,4 +1,4 @@
-import { etcdError, messageOf, Prng } from '../../lib/index.js';
+import { etcdError, messageOf } from '../../lib/index.js';
 import { type Log, rateLimitedLog } from '../../lib/io/index.js';
 import type { Hello } from '../../proto/generated/peer.js';
 import { ConfState } from '../../proto/generated/raft.js';
@@ -6,7 +6,7 @@ import { AuthState, MemberAuthenticator } from '../auth/index.js';
 import { RaftCluster } from '../cluster/index.js';
 import { LeaseClock, Lessor } from '../lease/index.js';
 import { CONF_STATE_ROW, type Store } from '../mvcc/index.js';
-import { RawNode } from '../raft/index.js';
+import { Prng, RawNode } from '../raft/index.js';
 import { V2Stats } from '../v2/index.js';
 import { Alarms } from './apply/alarms.js';
 import { EntryApplier } from './apply/entry-applier.js';

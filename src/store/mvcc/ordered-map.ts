@@ -1,5 +1,4 @@
-import type { ByteString } from '../../lib/index.js';
-import { loadPackage } from '../../lib/index.js';
+import { type ByteString, loadPackage } from '../../lib/index.js';
 
 // Loaded with require: Node and bundlers resolve the default export of this CommonJS module differently when it is
 // imported.

@@ -19,6 +19,7 @@
 export { LogLostError } from './log.js';
 export { ENTRY_OVERHEAD_BYTES, limitSize, MemoryStorage } from './memory-storage.js';
 export { createMessage } from './message.js';
+export { Prng } from './prng.js';
 export { type RaftStatus, RawNode } from './rawnode.js';
 export {
   type ConfChange,

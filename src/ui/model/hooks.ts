@@ -1,5 +1,4 @@
-import type { Badge } from './badges.js';
-import { BADGES_BY_SEVERITY } from './badges.js';
+import { BADGES_BY_SEVERITY, type Badge } from './badges.js';
 import type { HostView } from './host.js';
 
 /** A hook, and the hosts on which it is in each state. */

@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Prng } from '../../../src/lib/prng.js';
+import { Prng } from '../../../src/store/raft/prng.js';
 import { SEED } from '../../support/nightly.js';
 import { confd } from '../../support/peers.js';
 import { Rpc } from '../etcd/rpc.js';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Prng } from '../../../src/lib/prng.js';
+import { Prng } from '../../../src/store/raft/prng.js';
 import { startEtcdProgram } from '../../support/etcd.js';
 import { etcdWithV2 } from '../../support/peers.js';
 import { startServer } from './servers.js';

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { status } from '@grpc/grpc-js';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { Prng } from '../../../src/lib/prng.js';
+import { Prng } from '../../../src/store/raft/prng.js';
 import type { RealEtcd } from '../../support/etcd.js';
 import { NIGHTLY, SEED } from '../../support/nightly.js';
 import { etcdVersion, peer } from '../../support/peers.js';

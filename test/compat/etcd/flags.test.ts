@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
+import { ETCD_IGNORED_REASONS } from '../../../src/config/etcd-ignored-flags.js';
+import { DAEMON_FLAGS } from '../../../src/config/flags.js';
 import { parseFlagValue } from '../../../src/lib/flags/parse.js';
 import type { FlagSet, FlagSpec } from '../../../src/lib/flags/spec.js';
-import { ETCD_IGNORED_REASONS } from '../../../src/main/flags/etcd-ignored-flags.js';
-import { DAEMON_FLAGS } from '../../../src/main/flags/flags.js';
 import { run } from '../../support/child.js';
 import { peer } from '../../support/peers.js';
 

@@ -1,4 +1,3 @@
-import type { Prng } from '../../../src/lib/prng.js';
 import {
   type AuthRoleGetRequest,
   type AuthRoleGrantPermissionRequest,
@@ -20,6 +19,7 @@ import {
   type WatchCancelRequest,
   WatchCreateRequest,
 } from '../../../src/proto/generated/etcd_rpc.js';
+import type { Prng } from '../../../src/store/raft/prng.js';
 import { bytes } from './rpc.js';
 
 /** One request of a random history; both servers get the same. Without authentication, all callers are the same. */

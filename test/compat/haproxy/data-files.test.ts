@@ -10,8 +10,8 @@ import {
   type DetailedPeerCertificate,
 } from 'node:tls';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { createCertificate, generatePrivateKey, privateKeyPem } from '../../../src/lib/node/x509.js';
-import { Prng } from '../../../src/lib/prng.js';
+import { createCertificate, generatePrivateKey, privateKeyPem } from '../../../src/lib/net/x509.js';
+import { Prng } from '../../../src/store/raft/prng.js';
 import { scratch } from '../../support/daemon.js';
 import { NIGHTLY, SEED } from '../../support/nightly.js';
 import { compareWithReload } from './differential.js';

@@ -1,8 +1,8 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { NodeClock } from '../../../src/lib/node/clock.js';
-import { Prng } from '../../../src/lib/prng.js';
 import { findListeners } from '../../../src/render/service/haproxy/listeners.js';
 import { linuxHost } from '../../../src/render/service/linux/host.js';
+import { Prng } from '../../../src/store/raft/prng.js';
 import { claimPort } from '../../support/daemon.js';
 import { NIGHTLY, SEED } from '../../support/nightly.js';
 import { source } from '../../unit/render/service/haproxy/sources.js';

@@ -1,4 +1,4 @@
-import type { Prng } from '../../../src/lib/prng.js';
+import type { Prng } from '../../../src/store/raft/prng.js';
 
 interface Server {
   readonly name: string;

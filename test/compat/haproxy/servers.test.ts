@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { Prng } from '../../../src/lib/prng.js';
 import { allowlistOf, SERVER_KEYWORDS } from '../../../src/render/service/haproxy/allowlist.js';
 import { parseVersion } from '../../../src/render/service/haproxy/version.js';
+import { Prng } from '../../../src/store/raft/prng.js';
 import { run } from '../../support/child.js';
 import { eventually } from '../../support/daemon.js';
 import { NIGHTLY, SEED } from '../../support/nightly.js';

@@ -9,7 +9,7 @@ import type { FleetAnswer } from '../../../src/fleet/requests/records.js';
 import { Responder } from '../../../src/fleet/requests/responder.js';
 import { silentLog } from '../../../src/lib/io/log.js';
 import { NodeClock } from '../../../src/lib/node/clock.js';
-import { Prng } from '../../../src/lib/prng.js';
+import { Prng } from '../../../src/store/raft/prng.js';
 import { Daemon } from '../../support/daemon.js';
 
 type Answer = FleetAnswer<'wait'>;

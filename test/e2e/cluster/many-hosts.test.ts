@@ -8,7 +8,7 @@ import { ProcessLeases } from '../../../src/fleet/registration/process-leases.js
 import { SlotCoordinator } from '../../../src/fleet/rollout/slot-coordinator.js';
 import { silentLog } from '../../../src/lib/io/log.js';
 import { NodeClock } from '../../../src/lib/node/clock.js';
-import { Prng } from '../../../src/lib/prng.js';
+import { Prng } from '../../../src/store/raft/prng.js';
 import { VirtualClock } from '../../sim/clock.js';
 import { Daemon, eventually } from '../../support/daemon.js';
 import { Rig, resource, sourceOf } from '../../unit/render/engine/rig.js';

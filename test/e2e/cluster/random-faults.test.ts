@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, test } from 'vitest';
-import { Prng } from '../../../src/lib/prng.js';
 import { MaintenanceService } from '../../../src/proto/generated/etcd_rpc.js';
+import { Prng } from '../../../src/store/raft/prng.js';
 import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
 import type { ClusterMember } from '../../support/cluster-member.js';
 import { SEED } from '../../support/nightly.js';

@@ -1,15 +1,20 @@
 import { type Client, status as grpcStatus } from '@grpc/grpc-js';
-import { Prng } from '../../../src/lib/prng.js';
 import {
   Compare_CompareResult,
   Compare_CompareTarget,
   KVService,
   TxnRequest,
 } from '../../../src/proto/generated/etcd_rpc.js';
+import { Prng } from '../../../src/store/raft/prng.js';
 import { bytes, put, range } from '../../compat/etcd/rpc.js';
 import type { Cluster } from '../../support/cluster.js';
-import type { Action, Output, Value } from '../../support/linearizability/history.js';
-import { History, type PendingCall } from '../../support/linearizability/history.js';
+import {
+  type Action,
+  History,
+  type Output,
+  type PendingCall,
+  type Value,
+} from '../../support/linearizability/history.js';
 import { NIGHTLY } from '../../support/nightly.js';
 import { channelTo, type UnaryResult, unary } from '../../support/unary.js';
 

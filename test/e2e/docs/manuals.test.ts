@@ -7,8 +7,8 @@ import { helpText, type Manual, section, terms } from '../../../docs/generator/m
 import { toMarkdown } from '../../../docs/generator/manuals/markdown.js';
 import { toRoff } from '../../../docs/generator/manuals/roff.js';
 import { COMMANDS } from '../../../src/cli/confetctl/registry.js';
-import { execSettings } from '../../../src/main/flags/config-file.js';
-import { DAEMON_FLAGS } from '../../../src/main/flags/flags.js';
+import { execSettings } from '../../../src/config/config-file.js';
+import { DAEMON_FLAGS } from '../../../src/config/flags.js';
 import { parseToml } from '../../../src/render/confdir/toml/parse.js';
 
 const confetd = readFileSync('docs/reference/confetd.md', 'utf8');

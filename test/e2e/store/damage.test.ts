@@ -2,7 +2,6 @@ import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { GRPC_STATUS } from '../../../src/lib/errors.js';
-import { Prng } from '../../../src/lib/prng.js';
 import {
   AlarmRequest,
   AlarmRequest_AlarmAction,
@@ -10,6 +9,7 @@ import {
   KVService,
   MaintenanceService,
 } from '../../../src/proto/generated/etcd_rpc.js';
+import { Prng } from '../../../src/store/raft/prng.js';
 import { put, Rpc, range } from '../../compat/etcd/rpc.js';
 import { Daemon, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
 import { NIGHTLY, SEED } from '../../support/nightly.js';

@@ -1,10 +1,10 @@
 import { type ClientHttp2Session, connect } from 'node:http2';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Prng } from '../../../src/lib/prng.js';
 import { ENUMS, type FieldDescriptor, MESSAGES, METHODS } from '../../../src/proto/generated/descriptors.js';
 import { framed } from '../../../src/proto/grpc-framing.js';
 import { BinaryWriter, WireType } from '../../../src/proto/wire.js';
+import { Prng } from '../../../src/store/raft/prng.js';
 import { Daemon, runConfetctl, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
 import { NIGHTLY, SEED } from '../../support/nightly.js';
 

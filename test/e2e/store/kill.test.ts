@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Prng } from '../../../src/lib/prng.js';
 import { KVService } from '../../../src/proto/generated/etcd_rpc.js';
+import { Prng } from '../../../src/store/raft/prng.js';
 import { bytes, put, Rpc } from '../../compat/etcd/rpc.js';
 import { Daemon } from '../../support/daemon.js';
 import { NIGHTLY, SEED } from '../../support/nightly.js';

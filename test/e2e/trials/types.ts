@@ -79,7 +79,7 @@ export interface TrialFile {
 }
 
 export interface Trials {
-  /** The name of the recipe in services/. */
+  /** The name of the recipe in src/assets/recipes/. */
   readonly recipe: string;
   /** Tells several files for one recipe apart, such as "from conda-forge". */
   readonly variant?: string;

@@ -1,9 +1,9 @@
 import type { ConfetdError } from '../../../src/lib/errors.js';
 import { sleep } from '../../../src/lib/io/clock.js';
-import type { Prng } from '../../../src/lib/prng.js';
 import type { Thenable } from '../../../src/lib/thenable.js';
 import type { RangeResponse } from '../../../src/proto/generated/etcd_rpc.js';
 import type { Member } from '../../../src/store/member/member.js';
+import type { Prng } from '../../../src/store/raft/prng.js';
 import {
   describeRequest,
   hasWritten,

@@ -1,5 +1,5 @@
 import { sleep } from '../../../src/lib/io/clock.js';
-import type { Prng } from '../../../src/lib/prng.js';
+import type { Prng } from '../../../src/store/raft/prng.js';
 import type { World } from '../world.js';
 import { putRequest } from './requests.js';
 import { RpcClient } from './rpc-client.js';

@@ -1,7 +1,7 @@
 import { ConfetdError, messageOf } from '../../../src/lib/errors.js';
-import type { Prng } from '../../../src/lib/prng.js';
 import type { Thenable } from '../../../src/lib/thenable.js';
 import type { Member } from '../../../src/store/member/member.js';
+import type { Prng } from '../../../src/store/raft/prng.js';
 import type { Machine } from '../machine.js';
 import type { World } from '../world.js';
 

@@ -1,7 +1,7 @@
 import { toByteString } from '../../../src/lib/bytes.js';
 import { sleep } from '../../../src/lib/io/clock.js';
-import type { Prng } from '../../../src/lib/prng.js';
 import { V2Request, V2Request_Kind } from '../../../src/proto/generated/member.js';
+import type { Prng } from '../../../src/store/raft/prng.js';
 import type { V2Event } from '../../../src/store/v2/types.js';
 import type { World } from '../world.js';
 import { RpcClient } from './rpc-client.js';

@@ -1,12 +1,12 @@
 import { toBytes } from '../../../src/lib/bytes.js';
 import { sleep } from '../../../src/lib/io/clock.js';
-import type { Prng } from '../../../src/lib/prng.js';
 import type { Event } from '../../../src/proto/generated/etcd_kv.js';
 import {
   WatchCreateRequest_FilterType as Filter,
   WatchCreateRequest,
   type WatchResponse,
 } from '../../../src/proto/generated/etcd_rpc.js';
+import type { Prng } from '../../../src/store/raft/prng.js';
 import { WatchCheck, type Watched } from '../check/watch-check.js';
 import type { World } from '../world.js';
 import { type Server, WatchConnection } from './watch-connection.js';

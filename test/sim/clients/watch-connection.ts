@@ -1,4 +1,3 @@
-import type { Prng } from '../../../src/lib/prng.js';
 import { type WatchRequest, WatchResponse } from '../../../src/proto/generated/etcd_rpc.js';
 import type { OpenStream, StreamCall, StreamHandler } from '../../../src/server/grpc/call.js';
 import { watchHandler } from '../../../src/server/grpc/services/watch/stream.js';
@@ -7,6 +6,7 @@ import { createMethodTable } from '../../../src/server/methods/table.js';
 import { apiVersions } from '../../../src/server/methods/versions.js';
 import { ANONYMOUS_CALLER, type Caller } from '../../../src/store/auth/types.js';
 import type { Member } from '../../../src/store/member/member.js';
+import type { Prng } from '../../../src/store/raft/prng.js';
 import { ELECTION_MS, type Machine } from '../machine.js';
 import type { ProcessClock } from '../process-clock.js';
 import type { World } from '../world.js';

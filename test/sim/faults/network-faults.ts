@@ -1,4 +1,4 @@
-import type { Prng } from '../../../src/lib/prng.js';
+import type { Prng } from '../../../src/store/raft/prng.js';
 import type { Machine } from '../machine.js';
 import type { World } from '../world.js';
 

@@ -1,6 +1,6 @@
 import { sleep } from '../../../src/lib/io/clock.js';
-import type { Prng } from '../../../src/lib/prng.js';
 import type { Member as MemberRow } from '../../../src/proto/generated/etcd_rpc.js';
+import type { Prng } from '../../../src/store/raft/prng.js';
 import { type Reply, RpcClient } from '../clients/rpc-client.js';
 import { joinCluster } from '../cluster.js';
 import type { Machine } from '../machine.js';

@@ -1,6 +1,6 @@
 import { sleep } from '../../../src/lib/io/clock.js';
-import type { Prng } from '../../../src/lib/prng.js';
 import type { RequestOp } from '../../../src/proto/generated/etcd_rpc.js';
+import type { Prng } from '../../../src/store/raft/prng.js';
 import type { MemoryFiles } from '../../unit/render/engine/memory-files.js';
 import { RolloutCheck } from '../check/rollout-check.js';
 import { WaitCheck } from '../check/wait-check.js';

@@ -6,12 +6,12 @@ import { type Handlers, Responder, type ResponderDeps } from '../../../src/fleet
 import { SlotCoordinator } from '../../../src/fleet/rollout/slot-coordinator.js';
 import { sleep } from '../../../src/lib/io/clock.js';
 import type { Log } from '../../../src/lib/io/log.js';
-import type { Prng } from '../../../src/lib/prng.js';
 import type { RolloutSlots } from '../../../src/render/engine/controller/rollout-slots.js';
 import type { RenderDeps } from '../../../src/render/engine/deps.js';
 import { Renderer } from '../../../src/render/engine/renderer.js';
 import type { ServiceChange } from '../../../src/render/service/types.js';
 import type { Resolver } from '../../../src/render/template/lookups.js';
+import type { Prng } from '../../../src/store/raft/prng.js';
 import { MemoryFiles, type Survivors } from '../../unit/render/engine/memory-files.js';
 import { resource } from '../../unit/render/engine/rig.js';
 import { SimulatedService, SPEC } from '../../unit/render/engine/simulated-service.js';

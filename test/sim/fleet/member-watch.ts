@@ -1,6 +1,6 @@
-import type { Prng } from '../../../src/lib/prng.js';
 import type { Member } from '../../../src/store/member/member.js';
 import type { KeyRange, WatchBatch, Watcher } from '../../../src/store/mvcc/types.js';
+import type { Prng } from '../../../src/store/raft/prng.js';
 import type { ProcessClock } from '../process-clock.js';
 import type { World } from '../world.js';
 

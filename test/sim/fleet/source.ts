@@ -1,14 +1,14 @@
 import { byteStringToUtf8 } from '../../../src/lib/bytes.js';
 import { type Clock, sleep } from '../../../src/lib/io/clock.js';
-import type {
-  Change,
-  History,
-  Snapshot,
-  Source,
-  SourceListener,
-  SourceSubscription,
+import {
+  type Change,
+  type History,
+  type Snapshot,
+  type Source,
+  type SourceListener,
+  type SourceSubscription,
+  Subscriptions,
 } from '../../../src/render/backends/source.js';
-import { Subscriptions } from '../../../src/render/backends/source.js';
 import { keyRanges, spanningRange } from '../../../src/render/backends/subtree.js';
 import type { StoreEvent } from '../../../src/store/mvcc/types.js';
 import { rangeRequest } from '../clients/requests.js';

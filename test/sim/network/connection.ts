@@ -3,8 +3,7 @@ import { HandshakeResult, Hello, MessageBatch } from '../../../src/proto/generat
 import type { Message } from '../../../src/proto/generated/raft.js';
 import type { Peer } from '../../../src/store/transport/types.js';
 import type { Endpoint } from './endpoint.js';
-import type { Stream } from './network.js';
-import { describeMessage } from './network.js';
+import { describeMessage, type Stream } from './network.js';
 
 const MAX_QUEUED_BATCHES = 64;
 const HANDSHAKE_MS = 1_000;

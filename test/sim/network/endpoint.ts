@@ -1,12 +1,10 @@
 import { ConfetdError } from '../../../src/lib/errors.js';
 import { HandshakeResult, Hello, PeerRequest, PeerResponse } from '../../../src/proto/generated/peer.js';
-import type { Message } from '../../../src/proto/generated/raft.js';
-import { MessageType } from '../../../src/proto/generated/raft.js';
+import { type Message, MessageType } from '../../../src/proto/generated/raft.js';
 import type { Peer, PeerHandler, PeerNetwork, Transport } from '../../../src/store/transport/types.js';
 import type { ProcessClock } from '../process-clock.js';
 import { Connection } from './connection.js';
-import type { SimNetwork } from './network.js';
-import { unavailable } from './network.js';
+import { type SimNetwork, unavailable } from './network.js';
 import { sendSnapshot } from './snapshot.js';
 
 /** One process's view of the network; it ends with the process. */

@@ -1,7 +1,7 @@
 import { ConfetdError } from '../../../src/lib/errors.js';
-import type { Prng } from '../../../src/lib/prng.js';
 import type { Hello } from '../../../src/proto/generated/peer.js';
 import { type Message, MessageType } from '../../../src/proto/generated/raft.js';
+import type { Prng } from '../../../src/store/raft/prng.js';
 import type { VirtualClock } from '../clock.js';
 import type { Trace } from '../trace.js';
 import { type NetworkConditions, RELIABLE, randomDelayMs, spikeDelayMs } from './conditions.js';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { nodeDns } from '../../../src/lib/node/dns.js';
+import { nodeDns } from '../../../src/lib/net/dns.js';
 import { confetctl, RunningCommand } from '../../support/confetctl.js';
 import { event, serveV2 } from './etcdctl-v2/fake-server.js';
 

@@ -1,8 +1,8 @@
 import type { FleetApi } from '../../../src/fleet/records/api.js';
 import { ConfetdError } from '../../../src/lib/errors.js';
-import { Prng } from '../../../src/lib/prng.js';
 import { memberKeys } from '../../../src/main/adapters/member-keys.js';
 import type { RangeRequest, RangeResponse } from '../../../src/proto/generated/etcd_rpc.js';
+import { Prng } from '../../../src/store/raft/prng.js';
 import { started } from '../store/member/single-member.js';
 
 /** etcd 3.7 answers `keysOnly` from its index, which has no leases. */

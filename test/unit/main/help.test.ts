@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
+import { readConfig } from '../../../src/config/config.js';
+import { DAEMON_FLAGS } from '../../../src/config/flags.js';
 import { findFlag, parseFlags } from '../../../src/lib/flags/parse.js';
 import { completeConfetd } from '../../../src/main/complete.js';
-import { readConfig } from '../../../src/main/flags/config.js';
-import { DAEMON_FLAGS } from '../../../src/main/flags/flags.js';
 import { daemonHelp, referToConfetctl, subcommandHelp } from '../../../src/main/help.js';
 import { SUBCOMMANDS } from '../../../src/main/subcommands.js';
 import { confetctl } from '../../support/confetctl.js';

@@ -1,7 +1,7 @@
 import net from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Prng } from '../../../src/lib/prng.js';
 import { KVService, PutRequest, TxnRequest } from '../../../src/proto/generated/etcd_rpc.js';
+import { Prng } from '../../../src/store/raft/prng.js';
 import { repeats } from '../../support/nightly.js';
 import { Harness } from './harness.js';
 

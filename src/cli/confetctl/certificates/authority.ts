@@ -7,7 +7,7 @@ import {
   createCertificate,
   generatePrivateKey,
   privateKeyPem,
-} from '../../../lib/node/index.js';
+} from '../../../lib/net/index.js';
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 const CA_DAYS = 3650;

@@ -7,7 +7,7 @@ import { readdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { join, resolve } from 'node:path';
 import { ConfetdError, messageOf, systemCode } from '../../../lib/index.js';
-import { generatePrivateKey, privateKeyPem } from '../../../lib/node/index.js';
+import { generatePrivateKey, privateKeyPem } from '../../../lib/net/index.js';
 import {
   CertificateAuthority,
   type CertificateProfile,

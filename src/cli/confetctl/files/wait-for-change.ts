@@ -1,8 +1,7 @@
 import { formatDuration } from '../../../lib/index.js';
 import type { GoJsonObject } from '../../../lib/text/index.js';
 import type { RenderWaitResponse } from '../../../proto/generated/render.js';
-import type { Strictness } from '../../../proto/index.js';
-import { outcomeOfChange } from '../../../proto/index.js';
+import { outcomeOfChange, type Strictness } from '../../../proto/index.js';
 import { failure } from '../../exit-error.js';
 import { formatMilliseconds } from '../../output/time.js';
 import { type Change, describeUnread, enforceContract } from '../change.js';

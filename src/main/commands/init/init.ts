@@ -1,4 +1,4 @@
-// `confetd init KIND` copies starters/KIND/ and starters/common/ of the package, and prints starters/KIND.txt.
+// `confetd init KIND` copies KIND/ and common/ of src/assets/starters/, and prints KIND.txt.
 
 import { existsSync, lstatSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
@@ -51,8 +51,10 @@ export const initSubcommand = simpleCommand({
 });
 
 function readStarter(kind: string): Files {
-  const names = listPackageFiles(`starters/${kind}`);
-  return new Map(names.map((name) => [name, readPackageFile(`starters/${kind}/${name}`).toString()]));
+  const names = listPackageFiles(`src/assets/starters/${kind}`);
+  return new Map(
+    names.map((name) => [name, readPackageFile(`src/assets/starters/${kind}/${name}`).toString()]),
+  );
 }
 
 /** Also true for a symbolic link that leads nowhere. */
@@ -94,7 +96,7 @@ function writeMissing(directory: string, files: Files): string {
 function nextSteps(kind: string, directory: string, path: string | undefined): string {
   const isHere = resolve(directory) === process.cwd();
   const missing = new Set<string>();
-  const steps = readPackageFile(`starters/${kind}.txt`)
+  const steps = readPackageFile(`src/assets/starters/${kind}.txt`)
     .toString()
     .replace(/^ *\{\{cd\}\}\n/gm, (line) => (isHere ? '' : line))
     .replace(/\{\{(\w+)\}\}/g, (_placeholder, name: string) => {

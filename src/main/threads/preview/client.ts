@@ -1,8 +1,7 @@
 import { ConfetdError, Mutex } from '../../../lib/index.js';
 import type { Clock, Timer } from '../../../lib/io/index.js';
 import type { RenderPreviewResponse } from '../../../proto/generated/render.js';
-import type { EmbeddedFeed, FeedMessage } from '../../../render/backends/index.js';
-import { FeedServer } from '../../../render/backends/index.js';
+import { type EmbeddedFeed, type FeedMessage, FeedServer } from '../../../render/backends/index.js';
 import type { OutdatedFile, ProposedKey } from '../../../render/preview/index.js';
 import { renderThreadOptions } from '../limits.js';
 import type { MainThreadMethods, RendererSettings } from '../renderer/protocol.js';

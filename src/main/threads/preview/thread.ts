@@ -3,8 +3,7 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { silentLog } from '../../../lib/io/index.js';
 import { NodeClock } from '../../../lib/node/index.js';
 import type { RenderPreviewResponse } from '../../../proto/generated/render.js';
-import type { Subtree } from '../../../render/backends/index.js';
-import { EmbeddedSource, openSource } from '../../../render/backends/index.js';
+import { EmbeddedSource, openSource, type Subtree } from '../../../render/backends/index.js';
 import { load, watchPaths } from '../../../render/confdir/index.js';
 import {
   checkProposedKeys,

@@ -1,7 +1,7 @@
 import { join, resolve } from 'node:path';
+import { confdirOptions, type DaemonFlags, renderOptions, sourceSpec } from '../../../config/index.js';
 import { fleetHostName, type Registrations } from '../../../fleet/index.js';
-import type { Backoff } from '../../../lib/index.js';
-import { backoffMs, ConfetdError, messageOf, systemCode } from '../../../lib/index.js';
+import { type Backoff, backoffMs, ConfetdError, messageOf, systemCode } from '../../../lib/index.js';
 import type { LogLevel, Timer } from '../../../lib/io/index.js';
 import { byteText } from '../../../lib/text/index.js';
 import type {
@@ -15,9 +15,6 @@ import type { RenderSummary } from '../../../render/index.js';
 import type { ExecSettings } from '../../../render/service/index.js';
 import { CurrentTemplate } from '../../../render/template/index.js';
 import type { CheckRequest, RenderControl } from '../../../server/index.js';
-import { confdirOptions, renderOptions } from '../../flags/config.js';
-import type { DaemonFlags } from '../../flags/flags.js';
-import { sourceSpec } from '../../flags/source-spec.js';
 import { renderThreadOptions } from '../limits.js';
 import { PreviewClient } from '../preview/client.js';
 import type { WorkerHandle } from '../rpc.js';

@@ -1,7 +1,11 @@
 import { ConfetdError } from '../../../lib/index.js';
 import type { Clock, Log } from '../../../lib/io/index.js';
-import type { ClusterClient, EmbeddedFeed } from '../../../render/backends/index.js';
-import { FeedServer, RelayServer } from '../../../render/backends/index.js';
+import {
+  type ClusterClient,
+  type EmbeddedFeed,
+  FeedServer,
+  RelayServer,
+} from '../../../render/backends/index.js';
 import type { RegistrationSpec } from '../../../render/confdir/index.js';
 import { type HookCoordinator, NO_COORDINATOR } from '../../../render/hooks/index.js';
 import type { RenderEvent, RolloutSlots } from '../../../render/index.js';

@@ -1,11 +1,15 @@
 import { join } from 'node:path';
-import type { Backoff } from '../../../lib/index.js';
-import { backoffMs, ConfetdError, Mutex, messageOf } from '../../../lib/index.js';
-import type { SendHttp, Timer } from '../../../lib/io/index.js';
-import { logTo, sleep, unlessAborted, withDeadline } from '../../../lib/io/index.js';
+import { type Backoff, backoffMs, ConfetdError, Mutex, messageOf } from '../../../lib/index.js';
+import {
+  logTo,
+  type SendHttp,
+  sleep,
+  type Timer,
+  unlessAborted,
+  withDeadline,
+} from '../../../lib/io/index.js';
 import { RenderWhyResponse } from '../../../proto/generated/render.js';
-import type { Source } from '../../../render/backends/index.js';
-import { EmbeddedSource, openSource, RelayedClient } from '../../../render/backends/index.js';
+import { EmbeddedSource, openSource, RelayedClient, type Source } from '../../../render/backends/index.js';
 import {
   configDigest,
   type Generation,
@@ -21,8 +25,15 @@ import {
   withSupervisedCommand,
 } from '../../../render/confdir/index.js';
 import { HookSet } from '../../../render/hooks/index.js';
-import type { RenderDeps, RolloutSlots } from '../../../render/index.js';
-import { hookEvent, Renderer, StateDirectory, withHookOutcomes, withHooks } from '../../../render/index.js';
+import {
+  hookEvent,
+  type RenderDeps,
+  Renderer,
+  type RolloutSlots,
+  StateDirectory,
+  withHookOutcomes,
+  withHooks,
+} from '../../../render/index.js';
 import type { SupervisedProgram } from '../../../render/service/index.js';
 import { CurrentTemplate, Quarantine } from '../../../render/template/index.js';
 import { hostServices } from '../../adapters/render-deps.js';

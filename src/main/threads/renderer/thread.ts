@@ -1,7 +1,8 @@
 // Entry point of the thread that runs the renderer and the hooks.
 import { parentPort } from 'node:worker_threads';
 import { silentLog } from '../../../lib/io/index.js';
-import { importHttp, NodeClock } from '../../../lib/node/index.js';
+import { importHttp } from '../../../lib/net/index.js';
+import { NodeClock } from '../../../lib/node/index.js';
 import { importVerify } from '../../../render/preview/index.js';
 import { renderDeps } from '../../adapters/render-deps.js';
 import { serveRenderer } from './server.js';

@@ -1,11 +1,10 @@
 // Entry point of a thread that writes one snapshot. A million keys take seconds, which would block the main thread.
 import { parentPort, workerData } from 'node:worker_threads';
+import { NodeDisk } from '../../../lib/fs/index.js';
 import { ConfetdError } from '../../../lib/index.js';
-import { NodeDisk } from '../../../lib/node/index.js';
 import { CLUSTER_VERSION } from '../../../store/index.js';
 import { LmdbBackend, readApplied } from '../../../store/mvcc/index.js';
-import type { ExportTask } from '../../../store/snapshot/index.js';
-import { exportState } from '../../../store/snapshot/index.js';
+import { type ExportTask, exportState } from '../../../store/snapshot/index.js';
 import { lowerPriority } from '../limits.js';
 
 export interface SnapshotThreadData extends ExportTask {

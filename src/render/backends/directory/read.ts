@@ -1,5 +1,5 @@
 import { closeSync, constants, opendirSync, readlinkSync, type Stats } from 'node:fs';
-import { mayBePlanted, openFile, readToEnd, withEntry } from '../../../lib/node/index.js';
+import { mayBePlanted, openFile, readToEnd, withEntry } from '../../../lib/fs/index.js';
 import { byteText } from '../../../lib/text/index.js';
 
 const MAX_ENTRIES = 10_000;

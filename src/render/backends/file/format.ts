@@ -1,12 +1,6 @@
 import { loadPackage } from '../../../lib/index.js';
-import {
-  bytesOf,
-  goQuote,
-  hasLoneBytes,
-  itemsOfList,
-  printable,
-  printableJson,
-} from '../../../lib/text/index.js';
+import { bytesOf, goQuote, hasLoneBytes, printable, printableJson } from '../../../lib/text/index.js';
+import { itemsOfList } from '../numbered-entries.js';
 import { ancestorIn } from './keys-file.js';
 import { plainScalar } from './parse.js';
 

@@ -1,6 +1,12 @@
 import { type CommandSpec, substitute } from '../../../lib/subprocess/index.js';
-import type { Loading, Probe, Proof, ProofQuery, ServiceSpec } from '../../service/index.js';
-import { UNIT_USER } from '../../service/index.js';
+import {
+  type Loading,
+  type Probe,
+  type Proof,
+  type ProofQuery,
+  type ServiceSpec,
+  UNIT_USER,
+} from '../../service/index.js';
 import { fillCommand, fillGlob, fillPattern, fillText, type SettingValues } from './placeholders.js';
 import { loadingOf, type Recipe, type RoleChecks } from './types.js';
 

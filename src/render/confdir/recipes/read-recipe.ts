@@ -6,8 +6,7 @@ import {
   hasPreviousPlaceholder,
 } from '../../../lib/subprocess/index.js';
 import { closestMatch } from '../../../lib/text/index.js';
-import type { Loading, Proof, ProofQuery } from '../../service/index.js';
-import { UNIT_USER } from '../../service/index.js';
+import { type Loading, type Proof, type ProofQuery, UNIT_USER } from '../../service/index.js';
 import { type Fields, openDocument } from '../toml/fields.js';
 import type { Problem } from '../types.js';
 import { readFunctions, type ShellFunctions, withFunctions } from './functions.js';

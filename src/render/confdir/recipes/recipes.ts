@@ -15,7 +15,8 @@ import { type ParsedRecipe, readRecipe } from './read-recipe.js';
 import type { Recipe, RecipeOrError } from './types.js';
 
 /** The directory of the recipes that ship with confetd. */
-const SHIPPED_DIRECTORY = join(PACKAGE_ROOT, 'services');
+/** Relative to the package. */
+const SHIPPED_DIRECTORY = 'src/assets/recipes';
 /** Custom recipes are listed with the files of conf.d, by their path relative to that directory. */
 const CUSTOM_PREFIX = '../services/';
 
@@ -95,8 +96,6 @@ export async function readCustomRecipes(
   previous: readonly ConfdFile[],
 ): Promise<CustomRecipes> {
   const directory = resolve(confdir, 'services');
-  // The sample configuration is in the package's root, where services/ has the shipped recipes.
-  if (directory === SHIPPED_DIRECTORY) return { recipes: new Recipes(), files: [], problems: [] };
   const problems: Problem[] = [];
   const before = new Map(
     previous.filter(isRecipe).map((file) => [file.name.slice(CUSTOM_PREFIX.length), file]),
@@ -172,7 +171,9 @@ let shippedNames: readonly string[] | undefined;
 /** The recipes that ship with confetd. Each file is read once, and none unless a resource uses it. */
 export const shippedRecipes = {
   get names(): readonly string[] {
-    shippedNames ??= listPackageFiles('services').flatMap((file) => /^(.+)\.toml$/.exec(file)?.[1] ?? []);
+    shippedNames ??= listPackageFiles(SHIPPED_DIRECTORY).flatMap(
+      (file) => /^(.+)\.toml$/.exec(file)?.[1] ?? [],
+    );
     return shippedNames;
   },
   read(name: string): RecipeOrError {
@@ -183,9 +184,10 @@ export const shippedRecipes = {
 };
 
 function readShipped(name: string): RecipeOrError {
-  const file = join(SHIPPED_DIRECTORY, `${name}.toml`);
+  const path = `${SHIPPED_DIRECTORY}/${name}.toml`;
+  const file = join(PACKAGE_ROOT, path);
   try {
-    const { recipe, problems } = readRecipe(readPackageFile(`services/${name}.toml`), file, name);
+    const { recipe, problems } = readRecipe(readPackageFile(path), file, name);
     return recipe ?? { error: problems.map(({ line, message }) => `${file}:${line}: ${message}`).join('; ') };
   } catch (error) {
     return { error: `its recipe can't be read: ${messageOf(error)}` };

@@ -2,7 +2,7 @@
 import { createPrivateKey, createPublicKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { Mutex } from '../../../lib/index.js';
 import type { Clock } from '../../../lib/io/index.js';
-import { alternativeNames } from '../../../lib/node/index.js';
+import { alternativeNames } from '../../../lib/net/index.js';
 
 /** A larger file, or one with more certificates, is a collection of authorities and not the chain of a server. */
 const MAX_BYTES = 1024 * 1024;

@@ -1,16 +1,16 @@
 import { type Clock, sleep } from '../../../lib/io/index.js';
 import { commandText, commandTitle, type RunCommand, substituteDest } from '../../../lib/subprocess/index.js';
 import type { Resource } from '../../confdir/index.js';
-import type {
-  FileChange,
-  Preparation,
-  Service,
-  ServiceChange,
-  ServiceResult,
-  ServiceSpec,
-  Services,
+import {
+  commandService,
+  type FileChange,
+  type Preparation,
+  type Service,
+  type ServiceChange,
+  type ServiceResult,
+  type ServiceSpec,
+  type Services,
 } from '../../service/index.js';
-import { commandService } from '../../service/index.js';
 import type { RecordUpdate } from '../core/record.js';
 import type { Reload } from '../core/reload.js';
 import type { ManagedFile } from '../file/managed-file.js';

@@ -1,12 +1,15 @@
 import { isDeepStrictEqual } from 'node:util';
 import { assert, ConfetdError, messageOf } from '../../../lib/index.js';
 import type { Clock, Log } from '../../../lib/io/index.js';
-import type { CommandResult, CommandSpec, Exit, RunCommand } from '../../../lib/subprocess/index.js';
 import {
+  type CommandResult,
+  type CommandSpec,
   commandText,
   commandTitle,
   describeExit,
+  type Exit,
   hasSrcPlaceholder,
+  type RunCommand,
   substituteDest,
 } from '../../../lib/subprocess/index.js';
 import { goQuote } from '../../../lib/text/index.js';

@@ -1,8 +1,6 @@
 import { type ErrorPosition, isWithin } from '../../../lib/index.js';
-import type { Subtree } from '../../backends/index.js';
-import { outermostSubtrees } from '../../backends/index.js';
-import type { Generation, Resource } from '../../confdir/index.js';
-import { formatProblem } from '../../confdir/index.js';
+import { outermostSubtrees, type Subtree } from '../../backends/index.js';
+import { formatProblem, type Generation, type Resource } from '../../confdir/index.js';
 
 /** An error in conf.d, a template or a `for_each` item. */
 export interface ConfigError {

@@ -1,8 +1,7 @@
 import { dirname, join } from 'node:path';
 import { messageOf } from '../../../lib/index.js';
 import type { Mirror, Subtree } from '../../backends/index.js';
-import type { Item, ReservedDirectory, Resource } from '../../confdir/index.js';
-import { instantiate } from '../../confdir/index.js';
+import { type Item, instantiate, type ReservedDirectory, type Resource } from '../../confdir/index.js';
 import type { RenderFiles } from '../disk/files.js';
 import { scopeOf } from '../file/definition.js';
 import { Claims } from './claims.js';

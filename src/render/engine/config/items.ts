@@ -1,8 +1,7 @@
 import { compileGlob, messageOf } from '../../../lib/index.js';
 import { goQuote, sortAsBytes, truncated } from '../../../lib/text/index.js';
 import type { Mirror } from '../../backends/index.js';
-import type { Resource } from '../../confdir/index.js';
-import { itemNameError } from '../../confdir/index.js';
+import { itemNameError, type Resource } from '../../confdir/index.js';
 import type { ConfigError } from './config-errors.js';
 
 /** Maximum number of skipped keys of one `for_each` that get a warning of their own. */

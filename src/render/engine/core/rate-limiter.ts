@@ -6,7 +6,7 @@ import {
   type Loop,
   loopEndsAtMs,
   nextLoopCount,
-} from '../../../lib/index.js';
+} from '../../guards/index.js';
 import type { PendingReason, ReloadLoop } from './reasons.js';
 import type { FileDiff, Policy } from './types.js';
 

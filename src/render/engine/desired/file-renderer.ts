@@ -2,14 +2,16 @@ import { ConfetdError } from '../../../lib/index.js';
 import { bytesOf, printableLine } from '../../../lib/text/index.js';
 import type { Mirror } from '../../backends/index.js';
 import type { Resource } from '../../confdir/index.js';
-import type {
-  Dependencies,
-  RenderContext,
-  RenderResult,
-  SkippedKey,
-  Template,
+import {
+  type Dependencies,
+  LookupCache,
+  MissingLookups,
+  type RenderContext,
+  type RenderResult,
+  renderWithLookups,
+  type SkippedKey,
+  type Template,
 } from '../../template/index.js';
-import { LookupCache, MissingLookups, renderWithLookups } from '../../template/index.js';
 import type { Warning } from '../core/reasons.js';
 import type { FileVersion } from '../core/record.js';
 import type { RenderDeps } from '../deps.js';

@@ -1,8 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import { ConfetdError, loadPackage } from '../../../lib/index.js';
 import { invalidUtf8Position, locateJsonSyntaxError, type TextPosition } from '../../../lib/text/index.js';
-import type { OutputFormat, Resource } from '../../confdir/index.js';
-import { parseToml } from '../../confdir/index.js';
+import { type OutputFormat, parseToml, type Resource } from '../../confdir/index.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
 
 /** What is wrong with a text, and where. Lines and columns start at 1; line 0 means unknown. */

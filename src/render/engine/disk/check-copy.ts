@@ -1,7 +1,6 @@
 import { accessSync, chmodSync, constants, mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { ConfetdError, messageOf, systemCode } from '../../../lib/index.js';
 import {
   type Directory,
   describeWriter,
@@ -9,7 +8,8 @@ import {
   isTrusted,
   withEntry,
   writersOf,
-} from '../../../lib/node/index.js';
+} from '../../../lib/fs/index.js';
+import { ConfetdError, messageOf, systemCode } from '../../../lib/index.js';
 import type { Attributes } from './files.js';
 
 // Where a check reads a new file if it can't be staged, or if the check runs as root and another account could edit or

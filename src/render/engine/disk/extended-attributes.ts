@@ -1,6 +1,6 @@
 import { fstatSync } from 'node:fs';
 import { messageOf, systemCode } from '../../../lib/index.js';
-import { ACL, attributeNames, getAttribute, setAttribute } from '../../../lib/node/index.js';
+import { ACL, attributeNames, getAttribute, setAttribute } from '../../../lib/linux/index.js';
 
 /** These describe the old content, or would give the new content privileges. */
 const NOT_COPIED: ReadonlySet<string> = new Set(['security.capability', 'security.ima', 'security.evm']);

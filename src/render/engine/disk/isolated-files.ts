@@ -1,6 +1,6 @@
 import { statSync } from 'node:fs';
+import { isolate, type PathOperation } from '../../../lib/fs/index.js';
 import type { Clock, Log } from '../../../lib/io/index.js';
-import { isolate, type PathOperation } from '../../../lib/node/index.js';
 import { removeTemporary } from './check-copy.js';
 import { type Attributes, MAX_FILE_BYTES, type RenderFiles } from './files.js';
 import { NodeRenderFiles } from './node-files.js';

@@ -24,9 +24,6 @@ import {
 import { basename, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import pLimit from 'p-limit';
-import { ConfetdError, isAddonError, messageOf, systemCode, systemError } from '../../../lib/index.js';
-import type { Clock, Log } from '../../../lib/io/index.js';
-import { BlockingWritePolicy, sleep } from '../../../lib/io/index.js';
 import {
   describeUser,
   type Entry,
@@ -34,7 +31,9 @@ import {
   openFile,
   renameFile,
   withEntry,
-} from '../../../lib/node/index.js';
+} from '../../../lib/fs/index.js';
+import { ConfetdError, isAddonError, messageOf, systemCode, systemError } from '../../../lib/index.js';
+import { BlockingWritePolicy, type Clock, type Log, sleep } from '../../../lib/io/index.js';
 import { planCopy, planOwnCopy, removeTemporary } from './check-copy.js';
 import { allowReading, copyAttributes } from './extended-attributes.js';
 import { type Attributes, type CheckCopy, type FileNow, MAX_FILE_BYTES, type RenderFiles } from './files.js';

@@ -1,9 +1,10 @@
 import { hash } from 'node:crypto';
 import { closeSync, constants, lstatSync, mkdirSync, openSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { isolate, type PathOperation, withEntry } from '../../../lib/fs/index.js';
 import { messageOf, systemCode } from '../../../lib/index.js';
 import type { Log } from '../../../lib/io/index.js';
-import { isolate, lockByte, type PathOperation, unlockByte, withEntry } from '../../../lib/node/index.js';
+import { lockByte, unlockByte } from '../../../lib/linux/index.js';
 import type { Holder, HostLocks } from './locks.js';
 
 const FLAGS = constants.O_RDWR | constants.O_CREAT | constants.O_NOFOLLOW | constants.O_NONBLOCK;

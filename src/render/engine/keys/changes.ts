@@ -1,6 +1,11 @@
 import type { ChangedKey } from '../../../proto/generated/render.js';
-import type { ChangeBatch, Mirror } from '../../backends/index.js';
-import { cleanKey, keyOfChange, revisionOfChange } from '../../backends/index.js';
+import {
+  type ChangeBatch,
+  cleanKey,
+  keyOfChange,
+  type Mirror,
+  revisionOfChange,
+} from '../../backends/index.js';
 
 /** A range of revisions, both ends inclusive. */
 export interface Range {

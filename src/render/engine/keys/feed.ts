@@ -1,15 +1,16 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../../lib/io/index.js';
 import type { ChangedKey } from '../../../proto/generated/render.js';
-import type {
-  ChangeBatch,
-  Mirror,
-  Snapshot,
-  Source,
-  SourceSubscription,
-  Subtree,
+import {
+  type ChangeBatch,
+  type Mirror,
+  outermostSubtrees,
+  type Snapshot,
+  type Source,
+  type SourceSubscription,
+  type Subtree,
+  SubtreeSet,
 } from '../../backends/index.js';
-import { outermostSubtrees, SubtreeSet } from '../../backends/index.js';
 import { changedKey, type KeysChanged, namesByRevision, UNKNOWN_ORIGIN } from './changes.js';
 import { SourceState } from './source-state.js';
 

@@ -1,17 +1,18 @@
 import { compileGlob, type Glob } from '../../../lib/index.js';
 import { sortAsBytes } from '../../../lib/text/index.js';
-import type { LayerKeys, Mirror, Pair } from '../../backends/index.js';
 import {
   ENVIRONMENT,
   inByteOrder,
   inSubtrees,
   keyOfVariable,
+  type LayerKeys,
+  type Mirror,
+  type Pair,
   textPrefix,
   variableFor,
   variableOfKey,
 } from '../../backends/index.js';
-import type { Dependencies, KeyEntry, KeyView } from '../../template/index.js';
-import { pathBase } from '../../template/index.js';
+import { type Dependencies, type KeyEntry, type KeyView, pathBase } from '../../template/index.js';
 
 /** The part of the mirror that a resource's template may see. */
 export interface Visible {

@@ -1,6 +1,5 @@
 import type { RenderCause } from '../../../proto/generated/render.js';
-import type { Mirror, Pair } from '../../backends/index.js';
-import { inSubtrees, textPrefix } from '../../backends/index.js';
+import { inSubtrees, type Mirror, type Pair, textPrefix } from '../../backends/index.js';
 import type { Resource } from '../../confdir/index.js';
 import type { Dependencies } from '../../template/index.js';
 import type { FileRecord } from '../core/record.js';

@@ -1,5 +1,4 @@
-import type { SkippedKey } from '../../template/index.js';
-import { describeSkipped } from '../../template/index.js';
+import { describeSkipped, type SkippedKey } from '../../template/index.js';
 import type { Warning } from '../core/reasons.js';
 
 /** The warning about those of the `skipped` keys that belong to a change; undefined if none does. */

@@ -1,6 +1,6 @@
 import { normalize } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { makeTemporaryDirectory } from '../../../lib/node/index.js';
+import { makeTemporaryDirectory } from '../../../lib/fs/index.js';
 import {
   type CommandContext,
   commandText,

@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { chmod, chown, mkdir, readdir, rmdir, symlink, unlink, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { realPaths } from '../../../lib/fs/index.js';
 import { isWithin } from '../../../lib/index.js';
-import { realPaths } from '../../../lib/node/index.js';
 import type { CommandSpec } from '../../../lib/subprocess/index.js';
 import { PID_OR_LOG } from './types.js';
 

@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto';
-import { certificateWithKey } from '../../../lib/node/index.js';
+import { certificateWithKey } from '../../../lib/net/index.js';
 import type { FileIdentity, Host } from '../host.js';
 import { batches, type CommandSocket, MAX_REQUEST_BYTES } from './command-socket.js';
 

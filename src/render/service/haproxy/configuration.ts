@@ -9,7 +9,7 @@ const MAX_FILES = 20_000;
 /** For all unchanged files together. The command line that names them may be another account's. */
 const MAX_BYTES = 64 << 20;
 
-/** The roles of services/haproxy.toml whose files are never a configuration. */
+/** The roles of the recipe haproxy.toml whose files are never a configuration. */
 const DATA_ROLES: ReadonlySet<string | undefined> = new Set(['map', 'acl', 'certificate']);
 
 export const hasDataRole = ({ role }: FileChange): boolean => DATA_ROLES.has(role);

@@ -20,7 +20,7 @@ import type { Variables } from './tokenizer.js';
 import { findUnusedFiles } from './unused.js';
 import { readHaproxyWarnings } from './warnings.js';
 
-/** That of services/haproxy.toml. Any other one was set on purpose. */
+/** That of the recipe haproxy.toml. Any other one was set on purpose. */
 const DEFAULT_PID_FILE = '/run/haproxy.pid';
 
 const INTERRUPTED = "an earlier change wasn't completed, so the state of the running process isn't known";

@@ -1,4 +1,4 @@
-import { findAccount, findGroup, findUser } from '../../../lib/node/index.js';
+import { findAccount, findGroup, findUser } from '../../../lib/linux/index.js';
 import type { HostAccounts } from '../host.js';
 
 /** Accounts as the host's name service knows them. */

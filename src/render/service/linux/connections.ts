@@ -1,7 +1,7 @@
 import { readlinkSync, statSync } from 'node:fs';
 import { open, opendir } from 'node:fs/promises';
 import { canonicalHost, formatServerAddress, type ServerAddress, systemCode } from '../../../lib/index.js';
-import { importTcpSockets } from '../../../lib/node/index.js';
+import { importTcpSockets } from '../../../lib/linux/index.js';
 import type { Connection } from '../host.js';
 import { formatAddress, parseAddress, readLines } from './socket-table.js';
 

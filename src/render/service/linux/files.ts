@@ -2,7 +2,6 @@ import { closeSync, constants, lstatSync, read, readlinkSync, statSync } from 'n
 import { access, chmod, chown, readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import { compileGlob, messageOf, systemCode } from '../../../lib/index.js';
 import {
   isOnRemoteMount,
   isTrusted,
@@ -10,7 +9,8 @@ import {
   type OpenFile,
   openFile,
   readToEnd,
-} from '../../../lib/node/index.js';
+} from '../../../lib/fs/index.js';
+import { compileGlob, messageOf, systemCode } from '../../../lib/index.js';
 import { searchPath } from '../../../lib/subprocess/index.js';
 import type { HostFiles } from '../host.js';
 import { isShortage } from '../host-errors.js';

@@ -1,6 +1,6 @@
 import { access } from 'node:fs/promises';
 import type { Clock, SendHttp } from '../../../lib/io/index.js';
-import { importHttp } from '../../../lib/node/index.js';
+import { importHttp } from '../../../lib/net/index.js';
 import { commandRunner } from '../../../lib/subprocess/index.js';
 import type { Host } from '../host.js';
 import { linuxAccounts } from './accounts.js';

@@ -1,7 +1,8 @@
 import type { FileHandle } from 'node:fs/promises';
+import { openMemoryFile } from '../../../lib/fs/index.js';
 import { messageOf } from '../../../lib/index.js';
 import { type Clock, withTimeout } from '../../../lib/io/index.js';
-import { openMemoryFile, withChildStartLock } from '../../../lib/node/index.js';
+import { withChildStartLock } from '../../../lib/linux/index.js';
 import { invocationOf, killProcessGroup, loadSpawn } from '../../../lib/subprocess/index.js';
 import type { Launch } from '../host.js';
 

@@ -1,8 +1,8 @@
 import { lstatSync, readdirSync, readFileSync, readlinkSync, realpathSync, statSync } from 'node:fs';
 import { constants, uptime } from 'node:os';
 import { setImmediate } from 'node:timers/promises';
+import { isTrusted } from '../../../lib/fs/index.js';
 import { systemCode } from '../../../lib/index.js';
-import { isTrusted } from '../../../lib/node/index.js';
 import type { Processes, ProcessInfo } from '../host.js';
 import { isShortage } from '../host-errors.js';
 import { memoryLimit } from './memory.js';

@@ -1,4 +1,4 @@
-import { formatFloat } from '../../../lib/text/index.js';
+import { formatFloat } from '../../backends/index.js';
 import { sortedEntries } from '../fmt/format.js';
 import { type FunctionContext, FunctionError, goErrorPrefix } from '../function.js';
 import {

@@ -1,4 +1,5 @@
-import { type FloatVerb, formatFloat, goQuoteRune, isPrintable } from '../../../lib/text/index.js';
+import { goQuoteRune, isPrintable } from '../../../lib/text/index.js';
+import { type FloatVerb, formatFloat } from '../../backends/index.js';
 import type { Complex128, Int } from '../values.js';
 import { type FormatSpec, pad } from './spec.js';
 

@@ -1,4 +1,5 @@
-import { compareBytes, itemsOfList } from '../../../lib/text/index.js';
+import { compareBytes } from '../../../lib/text/index.js';
+import { itemsOfList } from '../../backends/index.js';
 import { define, type FunctionContext, FunctionError } from '../function.js';
 import type { KeyView } from '../types.js';
 import { describeValue, isMap, KeyValue, newMap, type Value, type ValueMap } from '../values.js';

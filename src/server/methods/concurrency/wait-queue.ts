@@ -1,5 +1,4 @@
-import type { Thenable } from '../../../lib/index.js';
-import { type ByteString, ConfetdError, toByteString, toBytes } from '../../../lib/index.js';
+import { type ByteString, ConfetdError, type Thenable, toByteString, toBytes } from '../../../lib/index.js';
 import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
 import {
   type KVService,

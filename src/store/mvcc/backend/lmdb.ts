@@ -3,7 +3,7 @@ import { setImmediate, setTimeout } from 'node:timers/promises';
 import type { Database, RootDatabase, RootDatabaseOptionsWithPath } from 'lmdb';
 import { type ByteString, ConfetdError, messageOf } from '../../../lib/index.js';
 import { type Disk, writeFile } from '../../../lib/io/index.js';
-import { openCloseOnExec } from '../../../lib/node/index.js';
+import { openCloseOnExec } from '../../../lib/linux/index.js';
 import {
   type Backend,
   type BackendCopy,

@@ -3,7 +3,7 @@ import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { ConfetdError } from '../../../lib/index.js';
 import { type Clock, KeepAlive } from '../../../lib/io/index.js';
-import { type ClientTlsOptions, serverName } from '../../../lib/node/index.js';
+import { type ClientTlsOptions, serverName } from '../../../lib/net/index.js';
 import { keepAliveLimits, type PeerLimits } from '../limits.js';
 import { connectError } from './connect-error.js';
 import { type CalledMethod, OutgoingCall } from './outgoing-call.js';

@@ -5,7 +5,6 @@ import { type FleetApi, toEntry, withPrefix } from '../../../../src/fleet/record
 import { ProcessLeases } from '../../../../src/fleet/registration/process-leases.js';
 import { etcdError } from '../../../../src/lib/etcd-errors.js';
 import { silentLog } from '../../../../src/lib/io/log.js';
-import { Prng } from '../../../../src/lib/prng.js';
 import { RangeRequest } from '../../../../src/proto/generated/etcd_rpc.js';
 import {
   type DeepPartial,
@@ -13,6 +12,7 @@ import {
   RenderStatusResponse,
   type Status,
 } from '../../../../src/proto/generated/render.js';
+import { Prng } from '../../../../src/store/raft/prng.js';
 import { blocked, failed, pending, upToDate } from '../../../support/file-status.js';
 import { put } from '../../store/member/single-member.js';
 import { fleetStore } from '../support.js';

@@ -4,8 +4,8 @@ import { acquireSlot, type QueueRequest } from '../../../../src/fleet/queue/queu
 import { SESSION_TTL_SECONDS } from '../../../../src/fleet/queue/session.js';
 import { withPrefix } from '../../../../src/fleet/records/api.js';
 import { sleep } from '../../../../src/lib/io/index.js';
-import { Prng } from '../../../../src/lib/prng.js';
 import { CompactionRequest, RangeRequest } from '../../../../src/proto/generated/etcd_rpc.js';
+import { Prng } from '../../../../src/store/raft/prng.js';
 import { put } from '../../store/member/single-member.js';
 import { fleetStore } from '../support.js';
 import { readQueue } from './read-queue.js';

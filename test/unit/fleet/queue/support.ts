@@ -3,7 +3,7 @@ import { Session } from '../../../../src/fleet/queue/session.js';
 import type { FleetApi } from '../../../../src/fleet/records/api.js';
 import { ProcessLeases } from '../../../../src/fleet/registration/process-leases.js';
 import type { Clock } from '../../../../src/lib/io/index.js';
-import { Prng } from '../../../../src/lib/prng.js';
+import { Prng } from '../../../../src/store/raft/prng.js';
 
 /** What a process needs to wait in queues. Each process must have another `id`. */
 export function queueDeps(api: FleetApi, clock: Clock, id: number): QueueDeps {

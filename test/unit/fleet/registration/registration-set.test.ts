@@ -2,8 +2,8 @@ import { beforeEach, expect, test } from 'vitest';
 import { ProcessLeases } from '../../../../src/fleet/registration/process-leases.js';
 import { RegistrationSet } from '../../../../src/fleet/registration/registration-set.js';
 import { silentLog } from '../../../../src/lib/io/log.js';
-import { Prng } from '../../../../src/lib/prng.js';
 import type { Register } from '../../../../src/render/confdir/types.js';
+import { Prng } from '../../../../src/store/raft/prng.js';
 import { VirtualClock } from '../../../sim/clock.js';
 import { SimulatedStore } from './fake-store.js';
 

@@ -8,7 +8,7 @@ import {
 } from '../../../../src/fleet/registration/registration.js';
 import { describeFailedRemoval, describeRegistration } from '../../../../src/fleet/registration/state.js';
 import { ConfetdError } from '../../../../src/lib/errors.js';
-import { Prng } from '../../../../src/lib/prng.js';
+import { Prng } from '../../../../src/store/raft/prng.js';
 import { VirtualClock } from '../../../sim/clock.js';
 import { SimulatedStore } from './fake-store.js';
 

@@ -7,10 +7,10 @@ import { ROLLOUTS_PREFIX } from '../../../../src/fleet/rollout/record.js';
 import { SlotCoordinator } from '../../../../src/fleet/rollout/slot-coordinator.js';
 import { type Clock, sleep } from '../../../../src/lib/io/clock.js';
 import { type Log, silentLog } from '../../../../src/lib/io/log.js';
-import { Prng } from '../../../../src/lib/prng.js';
 import { RangeRequest } from '../../../../src/proto/generated/etcd_rpc.js';
 import { modifiedAt, putOp } from '../../../../src/proto/operations.js';
 import type { SlotRequest } from '../../../../src/render/engine/controller/rollout-slots.js';
+import { Prng } from '../../../../src/store/raft/prng.js';
 
 export interface Process {
   readonly name: string;

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { NodeDisk } from '../../../../src/lib/fs/disk.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
-import { NodeDisk } from '../../../../src/lib/node/disk.js';
 import { NodeRandom } from '../../../../src/lib/node/random.js';
 
 describe('NodeDisk', () => {

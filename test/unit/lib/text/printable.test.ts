@@ -26,10 +26,10 @@ test('only the files that filter messages write to the standard streams', () => 
     .filter((path) =>
       /process\.std(out|err)\.write|console\.(log|warn)\(/.test(readFileSync(`src/${path}`, 'utf8')),
     );
-  expect(writers.sort(), 'use writeStdout and writeStderr of lib/node/stdio.ts').toEqual([
+  expect(writers.sort(), 'use writeStdout and writeStderr of lib/log/stdio.ts').toEqual([
     // For the colored output of render/engine/status/terminal.ts, which filters its events.
-    'cli/progress.ts',
-    'lib/node/stdio.ts',
+    'cli/status-lines.ts',
+    'lib/log/stdio.ts',
     // For runConfetctl, which filters the messages of all commands.
     'main/confetctl.ts',
     // Writes JSON to a pipe that only confetd reads.

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { readConfig } from '../../../../src/config/config.js';
 import { demoHint } from '../../../../src/main/daemon/demo.js';
-import { readConfig } from '../../../../src/main/flags/config.js';
 import { defaultDirectory } from '../../../../src/render/confdir/default-directory.js';
 
 const argv = ['node', '/src/confetd/bin/confetd.cjs'];

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
+import { readConfig } from '../../../../src/config/config.js';
+import { memberConfig } from '../../../../src/config/member-config.js';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import {
   clusterFullError,
   type DiscoveryNetwork,
   discoverMember,
 } from '../../../../src/main/daemon/discovery.js';
-import { readConfig } from '../../../../src/main/flags/config.js';
-import { memberConfig } from '../../../../src/main/flags/member-config.js';
 import { ManualClock } from '../../../support/clocks.js';
 import { FakeService } from '../../store/cluster/discovery/fake-service.js';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { readConfig } from '../../../../src/config/config.js';
 import { settingsConflicts } from '../../../../src/main/daemon/existing-member.js';
-import { readConfig } from '../../../../src/main/flags/config.js';
 import { hashClusterToken, memberId } from '../../../../src/store/cluster/identity.js';
 import type { StoredCluster } from '../../../../src/store/member/member-service.js';
 

@@ -1,10 +1,10 @@
 import { join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
+import { type Config, readConfig } from '../../../../src/config/config.js';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import type { DiscoveryNetwork } from '../../../../src/main/daemon/discovery.js';
 import { findPeerUrls, flagsForRenderer, otherClusterWarning } from '../../../../src/main/daemon/proxy.js';
 import { proxyConfig } from '../../../../src/main/daemon/proxy-config.js';
-import { type Config, readConfig } from '../../../../src/main/flags/config.js';
 import { ManualClock } from '../../../support/clocks.js';
 import { FakeService } from '../../store/cluster/discovery/fake-service.js';
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
+import { readConfig } from '../../../../src/config/config.js';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { connectToSystemd, withStateDirectory } from '../../../../src/main/daemon/systemd.js';
-import { readConfig } from '../../../../src/main/flags/config.js';
 import { ManualClock } from '../../../support/clocks.js';
 
 test.each([

@@ -4,9 +4,9 @@ import type { IncomingMessage } from 'node:http';
 import { createServer, type Server } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { readConfig } from '../../../../src/config/config.js';
+import { sourceSpec } from '../../../../src/config/source-spec.js';
 import { openCommandSource } from '../../../../src/main/commands/source.js';
-import { readConfig } from '../../../../src/main/flags/config.js';
-import { sourceSpec } from '../../../../src/main/flags/source-spec.js';
 import { scratch, writeFiles } from '../../../support/daemon.js';
 import { Certificates, type Pair } from '../../server/certificates.js';
 

@@ -1,10 +1,10 @@
 import { parse as smolParse } from 'smol-toml';
 import { describe, expect, it } from 'vitest';
-import { Prng } from '../../../../src/lib/prng.js';
 import { parseFile } from '../../../../src/render/confdir/file.js';
 import { Recipes } from '../../../../src/render/confdir/recipes/recipes.js';
 import { BUILT_IN_DEFAULTS } from '../../../../src/render/confdir/reloading.js';
 import { parseToml } from '../../../../src/render/confdir/toml/parse.js';
+import { Prng } from '../../../../src/store/raft/prng.js';
 import { repeats } from '../../../support/nightly.js';
 
 const INPUTS = repeats(10_000);

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { NodeDisk } from '../../../../src/lib/node/disk.js';
+import { NodeDisk } from '../../../../src/lib/fs/disk.js';
 import { byteText } from '../../../../src/lib/text/byte-text.js';
 import type { OutputFormat } from '../../../../src/render/confdir/types.js';
 import { GoTemplateEngine } from '../../../../src/render/template/engines/gotemplate/engine.js';

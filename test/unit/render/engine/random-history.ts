@@ -1,5 +1,5 @@
-import { Prng } from '../../../../src/lib/prng.js';
 import type { Resource } from '../../../../src/render/confdir/types.js';
+import { Prng } from '../../../../src/store/raft/prng.js';
 import { MemoryFiles } from './memory-files.js';
 import { ManualSource, Rig, resource } from './rig.js';
 import { SimulatedService, SPEC } from './simulated-service.js';

@@ -1,5 +1,4 @@
 import type { Log } from '../../../../src/lib/io/log.js';
-import { Prng } from '../../../../src/lib/prng.js';
 import type { Exit } from '../../../../src/lib/subprocess/index.js';
 import type { CommandOptions, CommandResult, CommandSpec } from '../../../../src/lib/subprocess/types.js';
 import type {
@@ -18,6 +17,7 @@ import type { Accounts } from '../../../../src/render/engine/disk/accounts.js';
 import { Renderer, type RendererSettings } from '../../../../src/render/engine/renderer.js';
 import type { RenderEvent } from '../../../../src/render/engine/status/events.js';
 import type { Lookup, LookupResults, Resolver } from '../../../../src/render/template/lookups.js';
+import { Prng } from '../../../../src/store/raft/prng.js';
 import { ManualClock } from '../../../support/clocks.js';
 import { MemoryFiles } from './memory-files.js';
 import { SimulatedService } from './simulated-service.js';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { Prng } from '../../../../src/lib/prng.js';
 import { Reason_Code } from '../../../../src/proto/generated/render.js';
 import { defaultWait } from '../../../../src/render/confdir/reloading.js';
+import { Prng } from '../../../../src/store/raft/prng.js';
 import { Rig, resource, sourceOf } from './rig.js';
 
 const reload = { reloadCmd: 'reload' };

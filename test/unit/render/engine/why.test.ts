@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { RenderWhyResponse } from '../../../../src/proto/generated/render.js';
 import {
+  type RenderWhyResponse,
   Status_State as State,
   RenderReconcile_Trigger as Trigger,
 } from '../../../../src/proto/generated/render.js';

@@ -3,7 +3,7 @@ import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { HttpRequest } from '../../../../src/lib/io/http.js';
-import { httpClient } from '../../../../src/lib/node/http.js';
+import { httpClient } from '../../../../src/lib/net/http.js';
 import type { Hook, Webhook } from '../../../../src/render/confdir/types.js';
 import { HistorySource, Host, hook } from './rig.js';
 

@@ -5,8 +5,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { enforceBrowserPolicy } from '../../../../src/server/http/browser-policy.js';
 import { text } from '../../../../src/server/http/response.js';
-import type { HttpRequest, Route } from '../../../../src/server/http/router.js';
-import { httpRouter } from '../../../../src/server/http/router.js';
+import { type HttpRequest, httpRouter, type Route } from '../../../../src/server/http/router.js';
 
 const echo = async ({ verb, path, query, body }: HttpRequest) =>
   text(200, [verb, path, query, (await body()).toString('latin1')].join('|'));

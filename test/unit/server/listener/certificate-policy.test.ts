@@ -1,6 +1,6 @@
 import { createPublicKey, generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { createCertificate } from '../../../../src/lib/node/x509.js';
+import { createCertificate } from '../../../../src/lib/net/x509.js';
 import { certificateRejection } from '../../../../src/server/listener/certificate-policy.js';
 import { MISNAMED } from '../../../support/fixtures/misnamed-certificate.js';
 

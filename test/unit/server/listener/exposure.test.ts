@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { readConfig } from '../../../../src/config/config.js';
 import { createExposure } from '../../../../src/main/daemon/listeners.js';
-import { readConfig } from '../../../../src/main/flags/config.js';
 
 /** The warnings about a daemon with these flags that listens for clients on these URLs. */
 function warnings(urls: readonly string[], flags: readonly string[] = [], hasUsers = false): string[] {

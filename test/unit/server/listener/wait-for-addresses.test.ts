@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
+import { type Config, readConfig } from '../../../../src/config/config.js';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { listenAddresses } from '../../../../src/main/daemon/listeners.js';
-import { type Config, readConfig } from '../../../../src/main/flags/config.js';
 import { probeAddress, waitForAddresses } from '../../../../src/server/listener/wait-for-addresses.js';
 import { VirtualClock } from '../../../sim/clock.js';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { Prng } from '../../../../src/lib/prng.js';
 import { Endpoints } from '../../../../src/server/proxy/endpoints.js';
+import { Prng } from '../../../../src/store/raft/prng.js';
 import { ManualClock } from '../../../support/clocks.js';
 import { LogLines } from './harness.js';
 

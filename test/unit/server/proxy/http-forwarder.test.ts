@@ -9,7 +9,7 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { afterEach, expect, test } from 'vitest';
 import type { ConfetdError } from '../../../../src/lib/errors.js';
-import { httpClient } from '../../../../src/lib/node/http.js';
+import { httpClient } from '../../../../src/lib/net/http.js';
 import { responseHeaders } from '../../../../src/server/proxy/headers.js';
 import type { ProxyOptions } from '../../../../src/server/proxy/proxy.js';
 import { FakeHttpMember, ProxyHarness } from './harness.js';

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import type { HttpResponse, SendHttp } from '../../../../src/lib/io/http.js';
-import { Prng } from '../../../../src/lib/prng.js';
 import { Endpoints } from '../../../../src/server/proxy/endpoints.js';
 import { Membership } from '../../../../src/server/proxy/membership.js';
 import type { SavedCluster } from '../../../../src/server/proxy/saved-peers.js';
+import { Prng } from '../../../../src/store/raft/prng.js';
 import { ManualClock } from '../../../support/clocks.js';
 import { LogLines } from './harness.js';
 

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { NodeDisk } from '../../../../src/lib/node/disk.js';
+import { NodeDisk } from '../../../../src/lib/fs/disk.js';
 import { SavedPeers } from '../../../../src/server/proxy/saved-peers.js';
 
 const directory = mkdtempSync(join(tmpdir(), 'confetd-proxy-'));

@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
-import { NodeDisk } from '../../../../src/lib/node/disk.js';
+import { NodeDisk } from '../../../../src/lib/fs/disk.js';
 import type { Backend, BackendCopy } from '../../../../src/store/mvcc/backend/backend.js';
 import { LmdbBackend } from '../../../../src/store/mvcc/backend/lmdb.js';
 import { MemoryBackend } from '../../../support/memory-backend.js';

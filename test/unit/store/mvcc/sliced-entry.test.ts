@@ -2,8 +2,12 @@ import { setImmediate } from 'node:timers/promises';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { runToCompletion, type Sliced } from '../../../../src/lib/sliced.js';
-import type { Row, RowRange, TableName } from '../../../../src/store/mvcc/backend/backend.js';
-import { TABLES } from '../../../../src/store/mvcc/backend/backend.js';
+import {
+  type Row,
+  type RowRange,
+  TABLES,
+  type TableName,
+} from '../../../../src/store/mvcc/backend/backend.js';
 import type { Store } from '../../../../src/store/mvcc/store.js';
 import type { RangeResult, WatchSpec } from '../../../../src/store/mvcc/types.js';
 import type { WriteTxn } from '../../../../src/store/mvcc/write-txn.js';

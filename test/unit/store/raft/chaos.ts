@@ -1,10 +1,10 @@
-import { Prng } from '../../../../src/lib/prng.js';
 import {
   ConfChangeType,
   type ConfState,
   type Message,
   MessageType,
 } from '../../../../src/proto/generated/raft.js';
+import { Prng } from '../../../../src/store/raft/prng.js';
 import { bytes, confChange, confState } from './harness.js';
 import { Invariants } from './invariants.js';
 import { SimMember } from './sim-member.js';

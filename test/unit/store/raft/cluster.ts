@@ -1,5 +1,5 @@
-import { Prng } from '../../../../src/lib/prng.js';
 import { type ConfState, type Message, MessageType } from '../../../../src/proto/generated/raft.js';
+import { Prng } from '../../../../src/store/raft/prng.js';
 import type { RaftConfig } from '../../../../src/store/raft/types.js';
 import { bytes, confState } from './harness.js';
 import { Invariants } from './invariants.js';

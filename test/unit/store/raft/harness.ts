@@ -1,4 +1,3 @@
-import { Prng } from '../../../../src/lib/prng.js';
 import {
   type ConfChange,
   ConfChangeType,
@@ -10,6 +9,7 @@ import {
   MessageType,
 } from '../../../../src/proto/generated/raft.js';
 import { createMessage } from '../../../../src/store/raft/message.js';
+import { Prng } from '../../../../src/store/raft/prng.js';
 import { RawNode } from '../../../../src/store/raft/rawnode.js';
 import type { RaftConfig, Ready } from '../../../../src/store/raft/types.js';
 import { TestStorage } from './storage.js';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { Prng } from '../../../../src/lib/prng.js';
 import { MessageType } from '../../../../src/proto/generated/raft.js';
+import { Prng } from '../../../../src/store/raft/prng.js';
 import { Cluster } from './cluster.js';
 import { confState, entry, message, SingleNode } from './harness.js';
 

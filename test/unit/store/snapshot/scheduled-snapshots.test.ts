@@ -3,7 +3,7 @@ import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promis
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { NodeDisk } from '../../../../src/lib/node/disk.js';
+import { NodeDisk } from '../../../../src/lib/fs/disk.js';
 import { AlarmResponse, MemberListResponse } from '../../../../src/proto/generated/etcd_rpc.js';
 import { BoltWriter } from '../../../../src/store/snapshot/bbolt/writer.js';
 import {

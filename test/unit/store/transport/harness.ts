@@ -1,7 +1,6 @@
 import http from 'node:http';
 import net, { type AddressInfo, type Socket } from 'node:net';
-import type { Log } from '../../../../src/lib/io/log.js';
-import { silentLog } from '../../../../src/lib/io/log.js';
+import { type Log, silentLog } from '../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import {
   HandshakeResult,

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { Prng } from '../../../../src/lib/prng.js';
 import type { Entry, HardState, SnapshotMetadata } from '../../../../src/proto/generated/raft.js';
+import { Prng } from '../../../../src/store/raft/prng.js';
 import type { WalContents } from '../../../../src/store/wal/types.js';
 import type { Wal } from '../../../../src/store/wal/wal.js';
 import type { SimDisk } from '../../../sim/disk.js';

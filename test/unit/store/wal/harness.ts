@@ -1,7 +1,7 @@
 import type { Clock } from '../../../../src/lib/io/clock.js';
 import type { Disk } from '../../../../src/lib/io/disk.js';
-import { Prng } from '../../../../src/lib/prng.js';
 import type { Entry, HardState } from '../../../../src/proto/generated/raft.js';
+import { Prng } from '../../../../src/store/raft/prng.js';
 import { Wal } from '../../../../src/store/wal/wal.js';
 import { VirtualClock } from '../../../sim/clock.js';
 import { SimDisk } from '../../../sim/disk.js';

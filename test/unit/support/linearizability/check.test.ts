@@ -1,9 +1,13 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { Prng } from '../../../../src/lib/prng.js';
+import { Prng } from '../../../../src/store/raft/prng.js';
 import { checkLinearizable } from '../../../support/linearizability/check.js';
-import type { Action, Operation, Output } from '../../../support/linearizability/history.js';
-import { History } from '../../../support/linearizability/history.js';
+import {
+  type Action,
+  History,
+  type Operation,
+  type Output,
+} from '../../../support/linearizability/history.js';
 import { anyHistory, bruteForce, followedBy, KEY, registerHistory } from './histories.js';
 
 const DONE: Output = { kind: 'done' };

@@ -1,6 +1,13 @@
 import type { ServiceDefinition } from '@grpc/grpc-js';
-import type { SliceBudget, Sliced } from '../../../../lib/index.js';
-import { ConfetdError, etcdMessage, FROM_KEY_END, GRPC_STATUS, toByteString } from '../../../../lib/index.js';
+import {
+  ConfetdError,
+  etcdMessage,
+  FROM_KEY_END,
+  GRPC_STATUS,
+  type SliceBudget,
+  type Sliced,
+  toByteString,
+} from '../../../../lib/index.js';
 import {
   WatchCreateRequest_FilterType as Filter,
   type WatchCreateRequest,

@@ -12,7 +12,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { readConfig } from '../../../../../src/main/flags/config.js';
+import { readConfig } from '../../../../../src/config/config.js';
 import { confetctl } from '../../../../support/confetctl.js';
 
 let directory: string;

@@ -65,7 +65,7 @@ describe('service list and show', () => {
     await writeFile(join(confdir, 'services/nginx.toml'), '[settings]\nconfig = "/srv/nginx.conf"\n');
     const { stdout } = await service('show', 'nginx');
     expect(stdout).toMatch(
-      /^# \S+\/services\/nginx\.toml\n[\s\S]*\nproof = [\s\S]*\n\n# \S+\/services\/nginx\.toml\n\[settings\]\n/,
+      /^# \S+\/recipes\/nginx\.toml\n[\s\S]*\nproof = [\s\S]*\n\n# \S+\/services\/nginx\.toml\n\[settings\]\n/,
     );
     expect(await service('show', 'ngnix')).toMatchObject({
       exitCode: 128,

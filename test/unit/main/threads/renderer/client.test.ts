@@ -1,8 +1,8 @@
 import { EventEmitter } from 'node:events';
 import { resolve } from 'node:path';
 import { expect, test } from 'vitest';
+import { readConfig } from '../../../../../src/config/config.js';
 import { silentLog } from '../../../../../src/lib/io/log.js';
-import { readConfig } from '../../../../../src/main/flags/config.js';
 import { RendererClient } from '../../../../../src/main/threads/renderer/client.js';
 import type { RpcMessage, WorkerHandle } from '../../../../../src/main/threads/rpc.js';
 import { RenderStatusResponse } from '../../../../../src/proto/generated/render.js';

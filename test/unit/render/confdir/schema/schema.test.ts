@@ -68,7 +68,7 @@ test('every example and sample that confetd accepts is valid', () => {
     .flatMap(fencesOf)
     .filter(({ language }) => language === 'toml')
     .map(({ info, text }) => (info.startsWith('[template]') ? template(text) : text));
-  const samples = [...filesIn('conf.d', '.toml'), ...filesIn('starters', '.toml')];
+  const samples = [...filesIn('conf.d', '.toml'), ...filesIn('src/assets/starters', '.toml')];
   const accepted = [...examples.filter(readerAccepts), ...samples];
   expect(accepted.length).toBeGreaterThan(80);
   expect(accepted.filter((toml) => !schemaAccepts(toml))).toEqual([]);

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { listTcpSockets } from '../../../../../src/lib/node/tcp-sockets.js';
+import { listTcpSockets } from '../../../../../src/lib/linux/tcp-sockets.js';
 import {
   readConnections,
   readHeldSockets,

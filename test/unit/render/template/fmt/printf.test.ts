@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { formatFloat } from '../../../../../src/lib/text/go-float.js';
+import { formatFloat } from '../../../../../src/render/backends/go-float.js';
 import { sprintf } from '../../../../../src/render/template/fmt/printf.js';
 import { Float64, KeyValue, newMap, type Value } from '../../../../../src/render/template/values.js';
 import { callWith, contextFor, go } from '../functions/support.js';

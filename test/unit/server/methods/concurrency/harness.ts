@@ -1,8 +1,7 @@
 import type { Thenable } from '../../../../../src/lib/thenable.js';
 import { RangeRequest } from '../../../../../src/proto/generated/etcd_rpc.js';
 import { createMethodTable } from '../../../../../src/server/methods/table.js';
-import type { Caller } from '../../../../../src/store/auth/types.js';
-import { NO_CREDENTIALS } from '../../../../../src/store/auth/types.js';
+import { type Caller, NO_CREDENTIALS } from '../../../../../src/store/auth/types.js';
 import { VirtualClock } from '../../../../sim/clock.js';
 import { SimHost } from '../../../../sim/host.js';
 

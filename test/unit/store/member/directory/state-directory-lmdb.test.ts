@@ -2,8 +2,8 @@ import { mkdir, mkdtemp, readdir, readlink, readFile as readText, rm } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { NodeDisk } from '../../../../../src/lib/fs/disk.js';
 import { silentLog } from '../../../../../src/lib/io/log.js';
-import { NodeDisk } from '../../../../../src/lib/node/disk.js';
 import { ConfState } from '../../../../../src/proto/generated/raft.js';
 import {
   StateDirectory,

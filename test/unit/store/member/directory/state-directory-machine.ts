@@ -1,7 +1,6 @@
 import { expect } from 'vitest';
 import { type Disk, readFile } from '../../../../../src/lib/io/disk.js';
 import { silentLog } from '../../../../../src/lib/io/log.js';
-import { Prng } from '../../../../../src/lib/prng.js';
 import { ConfState } from '../../../../../src/proto/generated/raft.js';
 import {
   LOCAL_META_ROWS,
@@ -10,6 +9,7 @@ import {
 } from '../../../../../src/store/member/directory/state-directory.js';
 import type { Backend } from '../../../../../src/store/mvcc/backend/backend.js';
 import { encodeApplied } from '../../../../../src/store/mvcc/meta.js';
+import { Prng } from '../../../../../src/store/raft/prng.js';
 import { SimBackends } from '../../../../sim/backend.js';
 import { SimDisk } from '../../../../sim/disk.js';
 import { MemoryBackend } from '../../../../support/memory-backend.js';

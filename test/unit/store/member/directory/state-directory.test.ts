@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Prng } from '../../../../../src/lib/prng.js';
+import { Prng } from '../../../../../src/store/raft/prng.js';
 import { repeats } from '../../../../support/nightly.js';
 import { Machine, read, SNAP, snapshotAt } from './state-directory-machine.js';
 

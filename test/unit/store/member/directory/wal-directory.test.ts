@@ -10,9 +10,9 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { NodeDisk } from '../../../../../src/lib/fs/disk.js';
 import type { Disk } from '../../../../../src/lib/io/disk.js';
 import { silentLog } from '../../../../../src/lib/io/log.js';
-import { NodeDisk } from '../../../../../src/lib/node/disk.js';
 import { resolveWalDirectory } from '../../../../../src/store/member/directory/wal-directory.js';
 
 let root: string;

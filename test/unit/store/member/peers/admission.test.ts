@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import { silentLog } from '../../../../../src/lib/io/log.js';
-import { Prng } from '../../../../../src/lib/prng.js';
 import { HandshakeResult, Hello } from '../../../../../src/proto/generated/peer.js';
 import { LocalState } from '../../../../../src/store/member/directory/local-state.js';
 import { LOG_VERSION, PeerAdmission } from '../../../../../src/store/member/peers/admission.js';
+import { Prng } from '../../../../../src/store/raft/prng.js';
 import { VirtualClock } from '../../../../sim/clock.js';
 import { SimDisk } from '../../../../sim/disk.js';
 

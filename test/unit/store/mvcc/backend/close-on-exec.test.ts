@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { NodeDisk } from '../../../../../src/lib/node/disk.js';
+import { NodeDisk } from '../../../../../src/lib/fs/disk.js';
 import { LmdbBackend } from '../../../../../src/store/mvcc/backend/lmdb.js';
 
 test('child processes inherit no file of the state, also of one that was received', async () => {

@@ -2,7 +2,7 @@ import { mkdtemp, rm, stat, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { NodeDisk } from '../../../../../src/lib/node/disk.js';
+import { NodeDisk } from '../../../../../src/lib/fs/disk.js';
 import { LmdbBackend } from '../../../../../src/store/mvcc/backend/lmdb.js';
 
 let directory: string;

@@ -1,8 +1,7 @@
 import { closeSync, existsSync, openSync, readFileSync, writeFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { NodeDisk } from '../../../../../src/lib/node/disk.js';
-import { Prng } from '../../../../../src/lib/prng.js';
+import { NodeDisk } from '../../../../../src/lib/fs/disk.js';
 import {
   type Backend,
   DamagedStateError,
@@ -11,6 +10,7 @@ import {
 } from '../../../../../src/store/mvcc/backend/backend.js';
 import { LmdbBackend } from '../../../../../src/store/mvcc/backend/lmdb.js';
 import { verifyDatabase } from '../../../../../src/store/mvcc/backend/lmdb-verifier.js';
+import { Prng } from '../../../../../src/store/raft/prng.js';
 import { createTempDir, removeTempDir } from '../backends.js';
 
 const ALL: RowRange = { start: '', end: undefined, limit: 100_000 };

@@ -3,8 +3,8 @@ import { appendFileSync, mkdtempSync, readdirSync, rmSync, statSync, truncateSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
+import { NodeDisk } from '../../../../../src/lib/fs/disk.js';
 import { NodeClock } from '../../../../../src/lib/node/clock.js';
-import { NodeDisk } from '../../../../../src/lib/node/disk.js';
 import { runToCompletion } from '../../../../../src/lib/sliced.js';
 import { LmdbBackend } from '../../../../../src/store/mvcc/backend/lmdb.js';
 import { Store } from '../../../../../src/store/mvcc/store.js';

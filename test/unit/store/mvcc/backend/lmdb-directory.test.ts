@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { NodeDisk } from '../../../../../src/lib/fs/disk.js';
 import type { Disk, DiskFile } from '../../../../../src/lib/io/disk.js';
-import { NodeDisk } from '../../../../../src/lib/node/disk.js';
 import { removeDatabase } from '../../../../../src/store/mvcc/backend/lmdb-directory.js';
 import { createTempDir, removeTempDir, type TempDir } from '../backends.js';
 

@@ -2,11 +2,11 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { ConfetdError } from '../../../../../src/lib/errors.js';
-import { NodeDisk } from '../../../../../src/lib/node/disk.js';
-import { Prng } from '../../../../../src/lib/prng.js';
+import { NodeDisk } from '../../../../../src/lib/fs/disk.js';
 import { TABLES } from '../../../../../src/store/mvcc/backend/backend.js';
 import { LmdbBackend } from '../../../../../src/store/mvcc/backend/lmdb.js';
 import { CopyValidator } from '../../../../../src/store/mvcc/backend/lmdb-file.js';
+import { Prng } from '../../../../../src/store/raft/prng.js';
 import { repeats } from '../../../../support/nightly.js';
 import { createTempDir, removeTempDir, type TempDir } from '../backends.js';
 

@@ -3,7 +3,7 @@ import { setImmediate, setTimeout } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { NodeDisk } from '../../../../../src/lib/node/disk.js';
+import { NodeDisk } from '../../../../../src/lib/fs/disk.js';
 import type { Write } from '../../../../../src/store/mvcc/backend/backend.js';
 import { LmdbBackend } from '../../../../../src/store/mvcc/backend/lmdb.js';
 import { createTempDir, removeTempDir, type TempDir } from '../backends.js';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
-import { NodeDisk } from '../../../../../src/lib/node/disk.js';
+import { NodeDisk } from '../../../../../src/lib/fs/disk.js';
 import { LmdbBackend } from '../../../../../src/store/mvcc/backend/lmdb.js';
 import { PAGE_SIZE_AT } from '../../../../../src/store/mvcc/backend/lmdb-format.js';
 import { repeats } from '../../../../support/nightly.js';

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
-import { NodeDisk } from '../../../../../src/lib/node/disk.js';
-import { Prng } from '../../../../../src/lib/prng.js';
+import { NodeDisk } from '../../../../../src/lib/fs/disk.js';
 import { LmdbBackend } from '../../../../../src/store/mvcc/backend/lmdb.js';
 import { UNDECLARED_OPTIONS } from '../../../../../src/store/mvcc/backend/lmdb-internals.js';
+import { Prng } from '../../../../../src/store/raft/prng.js';
 import { repeats, SEED } from '../../../../support/nightly.js';
 import { createTempDir, removeTempDir } from '../backends.js';
 

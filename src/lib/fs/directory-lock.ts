@@ -1,0 +1,50 @@
+import { type FileHandle, open, readFile } from 'node:fs/promises';
+import { ConfetdError, isAddonError, messageOf } from '../errors.js';
+import { errnoName, libc } from '../linux/libc.js';
+
+// flock(2)
+const LOCK_EX = 2;
+const LOCK_NB = 4;
+
+/** A data directory that is locked by this process. */
+export interface DirectoryLock {
+  release(): Promise<void>;
+}
+
+/**
+ * Locks a directory, which must exist, for this process. Fails with `data_dir_in_use` if another process holds the lock,
+ * naming that process. The lock is released when the process exits, even if it is killed.
+ */
+export async function lockDirectory(directory: string): Promise<DirectoryLock> {
+  let file: FileHandle | undefined;
+  try {
+    // The directory itself, because a lock file could be removed while it is held.
+    file = await open(directory, 'r');
+    const locked = file;
+    if (libc.flock(file.fd, LOCK_EX | LOCK_NB) === 0) return { release: () => locked.close() };
+    const failure = errnoName();
+    // Linux has one number for both names.
+    if (failure !== 'EAGAIN' && failure !== 'EWOULDBLOCK') throw new Error(`flock: ${failure}`);
+    throw new ConfetdError(
+      'data_dir_in_use',
+      `data directory ${directory} is in use by another confetd (pid ${await holderOf(file)}): stop it, or set ` +
+        '--data-dir to another directory',
+    );
+  } catch (error) {
+    await file?.close();
+    if (error instanceof ConfetdError || isAddonError(error)) throw error;
+    throw new ConfetdError(
+      'data_dir',
+      `data directory ${directory} can't be locked (${messageOf(error)}): set --data-dir to a directory that this ` +
+        'user can write to',
+      { cause: error },
+    );
+  }
+}
+
+/** The kernel lists locks as `1: FLOCK  ADVISORY  WRITE PID MAJOR:MINOR:INODE 0 EOF`. */
+async function holderOf(file: FileHandle): Promise<string> {
+  const { ino } = await file.stat();
+  const locks = await readFile('/proc/locks', 'utf8').catch(() => '');
+  return new RegExp(`FLOCK .* (\\d+) \\w+:\\w+:${ino} `).exec(locks)?.[1] ?? 'unknown';
+}

@@ -1,0 +1,27 @@
+/**
+ * The file system: the real implementations of `Disk` (../io/disk.ts), and access to paths that can't be trusted.
+ *
+ * safe-path.ts keeps other accounts from redirecting a path, and mounts/ keeps a mount that hangs from blocking a thread.
+ */
+
+export { blockingDisk } from './blocking-disk.js';
+export { BurstCache } from './burst-cache.js';
+export { lockDirectory } from './directory-lock.js';
+export { NodeDisk } from './disk.js';
+export { readdir, realpath, stat } from './fs-promises.js';
+export { isOnRemoteMount, isolate } from './mounts/isolate.js';
+export type { PathOperation } from './mounts/protocol.js';
+export { serveOperations } from './mounts/serve.js';
+export { readToEnd } from './read-to-end.js';
+export { REAL_PATH, realPath, realPaths } from './real-path.js';
+export { type Entry, type OpenFile, openFile, renameFile, withEntry, withSocket } from './safe-path.js';
+export { makeTemporaryDirectory, openMemoryFile } from './temporary.js';
+export { untrustedDirectoryWarning, untrustedFileWarning } from './untrusted-directory.js';
+export {
+  type Directory,
+  describeUser,
+  describeWriter,
+  isTrusted,
+  mayBePlanted,
+  writersOf,
+} from './writers.js';

@@ -1,0 +1,9 @@
+/**
+ * The real implementations of `Log` (../io/log.ts), and writes to the standard streams, which let no
+ * control character of a key reach a terminal. Start with log.ts.
+ */
+
+export { createLog, logConsoleErrors } from './log.js';
+export { logDestination } from './log-destination.js';
+export { logToStderr, writeStderr, writeStdout } from './stdio.js';
+export { jsonLog, textLog } from './text-log.js';

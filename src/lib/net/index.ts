@@ -1,0 +1,9 @@
+/** Clients for HTTP and DNS, and certificates: reading them, reloading them when they change, and issuing them. */
+
+export { nodeDns } from './dns.js';
+export { type ClientTlsOptions, HttpTimeoutError, HttpTransport, httpClient } from './http.js';
+export { importHttp } from './lazy.js';
+export { alternativeNames, certificateIn, certificateWithKey, type PemFile } from './pem.js';
+export { loadReloadableTls } from './reloadable-tls.js';
+export { serverName } from './server-name.js';
+export { type CertificateOptions, createCertificate, generatePrivateKey, privateKeyPem } from './x509.js';

@@ -1,0 +1,3 @@
+/** Loaders for the files that most runs don't need. */
+
+export const importHttp = () => import('./http.js');
