@@ -157,8 +157,8 @@ export class Http2Stream implements WaitingStream {
     if (!this.#isWritable) return;
     const native = this.#native;
     this.#stopReceiving('ending');
-    native.on('wantTrailers', () => this.#finish(() => native.sendTrailers(trailers)));
-    native.end();
+    if (native.writableEnded) this.#stopRequest();
+    else native.on('wantTrailers', () => this.#finish(() => native.sendTrailers(trailers))).end();
   }
 
   /** Resets the stream with an error code of RFC 9113, section 7, and discards what is queued. */
@@ -171,11 +171,12 @@ export class Http2Stream implements WaitingStream {
     });
   }
 
-  /** Resets the stream, and tells its receiver. */
+  /** Resets the stream and tells its receiver, unless the response is complete. */
   fail(code: number): void {
-    // Deferred, because the receiver may be in the middle of a call to this stream.
-    if (!this.isClosed) queueMicrotask(() => this.#receiver?.onAbort());
+    if (this.isClosed) return;
     this.reset(code);
+    // Deferred, because the receiver may be in the middle of a call to this stream.
+    queueMicrotask(() => this.#receiver?.onAbort());
   }
 
   /** Resets the stream to free its memory. */
@@ -290,15 +291,23 @@ export class Http2Stream implements WaitingStream {
     if (this.#isWritable) this.#receiver?.onReady();
   }
 
-  /** Sends the last headers of the response. The client needn't send the rest of its request. */
+  /** Sends the last headers of the response. */
   #finish(send: () => void): void {
     if (this.#state !== 'ending' || this.#native.closed) return;
     try {
       send();
+      this.#stopRequest();
     } catch {
       this.reset(constants.NGHTTP2_INTERNAL_ERROR);
     }
-    if (!this.isRequestComplete) this.reset(constants.NGHTTP2_NO_ERROR);
+  }
+
+  /**
+   * Tells the client that it needn't send the rest of its request (RFC 9113, section 8.1). Unlike {@link reset}, this
+   * doesn't overtake the end of the response.
+   */
+  #stopRequest(): void {
+    if (!this.isRequestComplete) setImmediate(() => this.#native.close(constants.NGHTTP2_NO_ERROR));
   }
 
   #stopReceiving(state: Exclude<State, 'open'>): void {

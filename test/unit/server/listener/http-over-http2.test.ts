@@ -130,6 +130,13 @@ describe('the HTTP API over HTTP/2', () => {
     expect(await text(stream)).toContain("the request's body is longer than");
   });
 
+  it('ends a rejection without an error, although the request is incomplete', async () => {
+    const { session } = await startApi();
+    const requests = Array.from({ length: 50 }, () => session.request({ ...PUT, 'content-length': 2 ** 30 }));
+    const codes = requests.map((stream) => once(stream.resume(), 'aborted').then(() => stream.rstCode));
+    expect(new Set(await Promise.all(codes))).toEqual(new Set([http2.constants.NGHTTP2_NO_ERROR]));
+  });
+
   it('evicts the oldest unfinished request when the budget is exhausted', async () => {
     const { session } = await startApi({ requestBudgetBytes: 100_000 });
     const oldest = session.request(PUT);
