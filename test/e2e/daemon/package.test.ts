@@ -38,7 +38,8 @@ describe('the npm package built from a clean checkout', () => {
     );
     for (const name of ['main/confetd.cjs', 'sbom.cdx.json', 'THIRD-PARTY-NOTICES'])
       expect(names).toContain(`dist/${name}`);
-    expect(names.filter((name) => /(^|\/)(\.[^/]+|test|bench|sim|src)(\/|$)|\.map$/.test(name))).toEqual([]);
+    expect(names.filter((name) => /(^|\/)(\.[^/]+|test|bench|sim)(\/|$)|\.map$/.test(name))).toEqual([]);
+    expect(readdirSync(join(installed, 'src'))).toEqual(['assets']);
   });
 
   test('finds its service recipes', async () => {
