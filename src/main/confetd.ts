@@ -79,8 +79,9 @@ async function run(): Promise<number> {
     if (PREVIEW_ALIASES.some((name) => flags[name]))
       return await (await import('./commands/aliases.js')).runAlias(config, givenEnvironment());
     if (flags.onetime) {
-      // Nothing is left to do by then, but Node.js would still free its memory piece by piece.
-      process.once('beforeExit', () => process.exit());
+      // Nothing is left to do by then, but Node.js would still free its memory piece by piece. One more iteration of
+      // the event loop delivers a signal that has arrived during the last step.
+      process.once('beforeExit', () => setImmediate(() => process.exit()));
       return await (await import('./commands/onetime.js')).onetime(config);
     }
     const removeEarlyListeners = handleEarlySignals();
