@@ -23,7 +23,7 @@ To repeat the measurements, install Go, build consul-template with \`test/suppor
 `;
 
 const QUICK = `## Short runs, with the data in memory
-These are the ratios of \`npm run bench -- quick\`. Its runs are short, its stores are small, and no write waits for a disk. Several are worse for confetd than those above: Node.js needs some seconds to compile the code that it runs most, and a disk hides differences in processor time.`;
+These are the ratios of \`npm run bench -- quick\`. Rendering is compared with confd, the rows of the npm package with an empty Node.js, and all others with etcd. The runs are short, the stores are small, and no write waits for a disk. Several are worse for confetd than those above: Node.js needs some seconds to compile the code that it runs most, and a disk hides differences in processor time.`;
 
 /** A row of the part `reloads`: the change, both times, and confetd's as a share of confd's. */
 const UNTIL_CLIENTS = /^\| ([^|]+) \| ([\d,.]+) ms \| ([\d,.]+) ms \| ([\d.]+) \|/;

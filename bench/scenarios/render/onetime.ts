@@ -13,12 +13,12 @@ const SERVERS = 100;
 const TIMEOUT_MS = 60_000;
 const FILE = 'upstreams.conf';
 
-/** One upstream per service and one line per server. Both languages produce the same file. */
+/** One upstream per service and one line per server. Both languages produce the same lines; Handlebars reads the keys as data. */
 export const TEMPLATES = {
-  hbs: `{{#each (lsdir "/services") as |service|}}
+  hbs: `{{#each services as |servers service|}}
 upstream {{service}} {
-{{#each (gets (printf "/services/%s/*" service)) as |instance|}}
-  server {{instance.value}};
+{{#each servers}}
+  server {{this}};
 {{/each}}
 }
 {{/each}}
