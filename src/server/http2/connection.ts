@@ -59,7 +59,8 @@ export class Connection implements StreamOwner {
 
   constructor(socket: Duplex, deps: ConnectionDeps) {
     const { clock, limits, log } = deps;
-    this.socket = socket;
+    // TLS, the listener and Node's session all wait for its 'close' event. Above ten, Node.js would warn of a leak.
+    this.socket = socket.setMaxListeners(20);
     this.requestBudget = deps.requestBudget;
     this.#deps = deps;
     this.#cancellations = new TokenBucket(clock, CANCELLATIONS);
