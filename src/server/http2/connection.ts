@@ -5,7 +5,7 @@ import {
   type ServerHttp2Stream,
 } from 'node:http2';
 import type { Duplex } from 'node:stream';
-import { type Clock, KeepAlive, type Log } from '../../lib/io/index.js';
+import { type Clock, KeepAlive, type Log, type Timer } from '../../lib/io/index.js';
 import type { RequestBudget } from '../listener/request-budget.js';
 import { Backlog } from './backlog.js';
 import { type Http2Limits, type MemoryBudget, type Rate, TokenBucket } from './limits.js';
@@ -56,6 +56,7 @@ export class Connection implements StreamOwner {
   /** The number of open streams, and of closed ones whose work continues. */
   #usedSlots = 0;
   #memoryBytes = 0;
+  #lingerTimer: Timer | undefined;
 
   constructor(socket: Duplex, deps: ConnectionDeps) {
     const { clock, limits, log } = deps;
@@ -80,13 +81,16 @@ export class Connection implements StreamOwner {
     session.on('remoteSettings', () => {
       if (windowChanges.take(this.#usedSlots)) return;
       session.destroy(new Error('too many SETTINGS frames'), constants.NGHTTP2_ENHANCE_YOUR_CALM);
-      this.#linger();
+      this.#lingerIfDone();
     });
     session.on('error', (error) => log.debug({ err: error }, 'an HTTP/2 connection failed'));
-    // Node.js would wait without a limit for a client that has closed only its side, or that never closes it.
+    session.on('goaway', () => this.drain());
+    // Node.js would keep serving a client that has closed only its side.
     socket.on('end', () => socket.destroy());
-    socket.on('finish', () => this.#linger());
-    socket.on('close', () => this.#keepAlive.stop());
+    socket.on('close', () => {
+      this.#keepAlive.stop();
+      this.#lingerTimer?.cancel();
+    });
   }
 
   /**
@@ -95,6 +99,7 @@ export class Connection implements StreamOwner {
    */
   drain(): void {
     this.#session.close();
+    this.#lingerIfDone();
   }
 
   ping(onAck: () => void): void {
@@ -103,7 +108,7 @@ export class Connection implements StreamOwner {
 
   keepSlotUntil(work: Promise<void>): void {
     this.#usedSlots++;
-    void work.finally(() => this.#usedSlots--);
+    void work.finally(() => this.#releaseSlot());
   }
 
   backlog(kind: string): Backlog {
@@ -125,7 +130,7 @@ export class Connection implements StreamOwner {
   }
 
   onStreamClosed(isCancelled: boolean): void {
-    this.#usedSlots--;
+    this.#releaseSlot();
     if (isCancelled && !this.#cancellations.take(1)) this.drain();
   }
 
@@ -149,10 +154,19 @@ export class Connection implements StreamOwner {
     }
   }
 
-  #linger(): void {
-    if (this.socket.destroyed) return;
-    const timer = this.#deps.clock.schedule(LINGER_MS, () => this.socket.destroy());
-    this.socket.once('close', () => timer.cancel());
+  #releaseSlot(): void {
+    this.#usedSlots--;
+    this.#lingerIfDone();
+  }
+
+  /**
+   * Closes the socket shortly after the session's last stream. Node.js would wait without a limit for the client to close
+   * its side, and never closes a socket whose last write has failed, as when a client abandons a rejected upload.
+   */
+  #lingerIfDone(): void {
+    const { closed, destroyed } = this.#session;
+    if (this.#usedSlots > 0 || !(closed || destroyed) || this.socket.destroyed) return;
+    this.#lingerTimer ??= this.#deps.clock.schedule(LINGER_MS, () => this.socket.destroy());
   }
 }
 

@@ -20,11 +20,9 @@ import { HeaderDecoder } from './header-decoder.js';
 export const END_STREAM = 1;
 export const END_HEADERS = 4;
 export const PADDED = 8;
-export const WITH_PRIORITY = 0x20;
 
 export const HEADER_TABLE_SIZE = 1;
 export const ENABLE_PUSH = 2;
-export const MAX_CONCURRENT_STREAMS = 3;
 export const INITIAL_WINDOW_SIZE = 4;
 export const MAX_FRAME_SIZE = 5;
 

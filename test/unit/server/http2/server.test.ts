@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { type ClientHttp2Session, constants } from 'node:http2';
 import { connect } from 'node:net';
+import { Duplex } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { MAX_UNSENT_BYTES } from '../../../../src/server/http2/backlog.js';
@@ -188,6 +189,16 @@ describe('a connection', () => {
     const drained = server.drain();
     await expect.poll(() => isClosedAfter(1_000)).toBe(true);
     await drained;
+  });
+
+  it('is drained even if its last write never completes', async () => {
+    const { server, clock } = await startServer(serve);
+    const socket = new Duplex({ read() {}, write() {} });
+    server.accept(socket);
+    await expect.poll(() => socket.writableLength).toBeGreaterThan(0);
+    void server.drain();
+    clock.advance(1_000);
+    expect(socket.destroyed).toBe(true);
   });
 
   it('is closed if its client doesn’t acknowledge a ping', async () => {
