@@ -2,6 +2,7 @@ import { ConfetdError } from '../../../lib/index.js';
 import type { Clock } from '../../../lib/io/index.js';
 import type { RenderWaitResponse } from '../../../proto/generated/render.js';
 import { cleanKey, inSubtrees, textPrefix } from '../../backends/index.js';
+import type { Resource } from '../../confdir/index.js';
 import { unitOf } from '../controller/members.js';
 import type { Reason } from '../core/reasons.js';
 import { reasonOfFile, stateOf } from '../core/status.js';
@@ -238,12 +239,15 @@ export class Waits {
       (unindexed.has(file) && file.resource.subtrees.some(hasKeyIn) && names) || [],
     ];
 
+    const hasItemOf = ({ item, prefix }: Resource): boolean =>
+      item !== undefined && hasKeyIn(prefix + item.key);
     const isAffected = (file: ManagedFile): boolean => {
-      const { item, prefix, subtrees, absent } = file.resource;
+      const { subtrees, absent } = file.resource;
       // The revision may have added or deleted its item.
-      if (item !== undefined && (absent || file.firstRevision >= since) && hasKeyIn(prefix + item.key))
-        return true;
-      if (this.#controller.nextDefinitionOf(file)?.resource.subtrees.some(hasKeyIn) === true) return true;
+      if ((absent || file.firstRevision >= since) && hasItemOf(file.resource)) return true;
+      // A new definition may read other keys, but that of a deleted item reads none.
+      const next = this.#controller.nextDefinitionOf(file)?.resource;
+      if (next !== undefined && (next.absent ? hasItemOf(next) : next.subtrees.some(hasKeyIn))) return true;
       if (absent) return false;
       const lookups = file.relevantLookups;
       const mayReadOthers =

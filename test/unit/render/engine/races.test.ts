@@ -304,6 +304,24 @@ it('a wait ignores an item that was deleted before its revision, even if its gro
   expect((await waited).problems).toMatchObject([{ dest: '/out/b.conf' }]);
 });
 
+it('a wait ignores the failure of another item that is deleted later, while its group is busy', async () => {
+  const rig = new Rig({ source: sourceOf({ '/sites/a/host': '1', '/sites/b/host': '1' }) });
+  await rig.template('site', '~host').start(sites({ checkCmd: 'check' }));
+  rig.onRun = () => 1;
+  const failed = await rig.put({ '/sites/b/host': '2' });
+  const { opened, open } = gate();
+  rig.onRun = (_, { env }) => (JSON.stringify(env).includes('b.conf') ? 1 : 0);
+  const applied = await rig.put({ '/sites/a/host': '2' });
+  rig.onRun = () => opened.then(() => 0);
+  rig.source.put({ '/sites/a/host': '3' });
+  await runTasks(rig);
+  rig.source.put({ '/sites/b/host': null });
+  await runTasks(rig);
+  expect(await rig.wait(applied, 1)).toMatchObject({ problems: [], timedOut: false });
+  expect((await rig.wait(failed, 1)).problems).toMatchObject([{ dest: '/out/b.conf' }]);
+  open();
+});
+
 it('a service is reloaded if a failed verification replaces an edit that it has loaded', async () => {
   const declared = ['a', 'b'].map((name) => resource(name, { service: SPEC, verifyCmd: 'verify' }));
   const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1' }) })
