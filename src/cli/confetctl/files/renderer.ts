@@ -5,6 +5,7 @@ import type { RenderWaitResponse } from '../../../proto/generated/render.js';
 import { stateName } from '../../../proto/index.js';
 import { formatMilliseconds } from '../../output/time.js';
 import { abbreviateList, formatElapsed } from '../../progress.js';
+import { maxDisplayWidth, padToWidth } from '../../width.js';
 import { type Change, waitRequestOf } from '../change.js';
 import type { Invocation } from '../command.js';
 import { ifImplemented } from '../request.js';
@@ -77,10 +78,10 @@ export async function awaitRender(
 /** Formats the files, such as `out/nginx.conf  rev 7  1.7 ms`. */
 export function fileLines(files: readonly ChangedFile[]): string {
   const names = files.map(({ dest }) => shortenPath(dest));
-  const width = Math.max(...names.map(({ length }) => length));
+  const width = maxDisplayWidth(names);
   const line = ({ revision, latencyMs }: ChangedFile, index: number): string => {
     const latency = latencyMs === undefined ? '' : `  ${formatMilliseconds(latencyMs)}`;
-    return `${(names[index] ?? '').padEnd(width)}  rev ${revision}${latency}\n`;
+    return `${padToWidth(names[index] ?? '', width)}  rev ${revision}${latency}\n`;
   };
   return files.map(line).join('');
 }

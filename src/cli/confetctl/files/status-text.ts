@@ -12,6 +12,7 @@ import {
 import { caveatOf, reasonName, type State, stateName } from '../../../proto/index.js';
 import { INDENT, type Indicators, labeled, wrap } from '../../output/layout.js';
 import { formatAge, formatTimestamp } from '../../output/time.js';
+import { maxDisplayWidth, padToWidth } from '../../width.js';
 import { hookLines } from './hooks.js';
 import { shortenPath, shortenPathsIn } from './paths.js';
 
@@ -21,7 +22,7 @@ const MAX_KEYS = 3;
 /** Formats the state of each file in 80 columns: one line per file, followed by the reason if the file isn't up to date. */
 export function statusText(response: RenderStatusResponse, nowMs: number, indicators: Indicators): string {
   const { resources, configErrors, warnings, registrations, source, sourceState } = response;
-  const width = Math.max(0, ...resources.map(({ dest }) => shortenPath(dest).length));
+  const width = maxDisplayWidth(resources.map(({ dest }) => shortenPath(dest)));
   const isHealthyLocalStore = source === 'embedded' && (sourceState === '' || sourceState === 'connected');
   const lines = [
     // The source (where the keys come from) is omitted if it is the member's own store, except when the member is cut
@@ -46,7 +47,7 @@ function fileStatusLines(
   const { dest, status, cause, lines } = resource;
   return [
     ...labeled(
-      `${indicators[stateName(status)]} ${shortenPath(dest).padEnd(width)}`,
+      `${indicators[stateName(status)]} ${padToWidth(shortenPath(dest), width)}`,
       describeProgress(resource, nowMs),
     ),
     ...wrap(shortenPathsIn(status?.reason?.message ?? ''), INDENT),

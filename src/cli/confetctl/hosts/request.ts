@@ -18,6 +18,7 @@ import { AlarmType } from '../../../proto/generated/etcd_rpc.js';
 import { failure } from '../../exit-error.js';
 import { labeled } from '../../output/layout.js';
 import { abbreviateList, formatElapsed } from '../../progress.js';
+import { maxDisplayWidth, padToWidth } from '../../width.js';
 import { badArguments, type Invocation } from '../command.js';
 import { NO_HOSTS, printIgnored, readHosts } from './reports.js';
 
@@ -116,9 +117,9 @@ export function hostLines(results: readonly { readonly name: string; readonly me
       : groupByMessage(results)
           .sort((a, b) => b.names.length - a.names.length)
           .map(({ names, message }) => ({ name: abbreviateList(names), message }));
-  const width = rows.reduce((widest, { name }) => Math.max(widest, name.length), 0);
+  const width = maxDisplayWidth(rows.map(({ name }) => name));
   return rows
-    .flatMap(({ name, message }) => labeled(name.padEnd(width), message))
+    .flatMap(({ name, message }) => labeled(padToWidth(name, width), message))
     .map((line) => `${printableLine(line)}\n`)
     .join('');
 }

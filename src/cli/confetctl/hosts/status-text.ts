@@ -10,6 +10,7 @@ import {
 import { goQuote, plural, printableLine } from '../../../lib/text/index.js';
 import { INDENT, type Indicators, labeled, wrap } from '../../output/layout.js';
 import { abbreviateList } from '../../progress.js';
+import { maxDisplayWidth, padToWidth } from '../../width.js';
 import { STORE_FULL_TEXT, type StoreSpace } from './store-space.js';
 
 export interface HostStatus {
@@ -42,7 +43,7 @@ export function formatStatus(
   const sorted = HOST_STATES.flatMap((state) => hosts.filter((host) => host.state === state));
   const isGrouped = !listsAll && hosts.length > MAX_HOST_LINES;
   const groups = isGrouped ? groupHosts(sorted) : sorted.map((host): Group => [host]);
-  const width = isGrouped ? 0 : hosts.reduce((widest, { host }) => Math.max(widest, host.name.length), 0);
+  const width = isGrouped ? 0 : maxDisplayWidth(hosts.map(({ host }) => host.name));
   const unread = hosts.filter(({ host, details }) => host.summary !== undefined && details === undefined);
   const lines = [
     ...wrap(describeTotals(hosts.map(({ state }) => state)), ''),
@@ -50,7 +51,7 @@ export function formatStatus(
     '',
     ...groups.flatMap((group) => {
       const names = abbreviateList(group.map(({ host }) => host.name));
-      const label = `${indicators[group[0].state]} ${names.padEnd(width)}`;
+      const label = `${indicators[group[0].state]} ${padToWidth(names, width)}`;
       return [
         ...labeled(label, describeGroup(group)).map((line) => line.trimEnd()),
         ...detailLines(group[0]),

@@ -22,6 +22,7 @@ import { jsonLine } from '../../output/json-line.js';
 import { table } from '../../output/table.js';
 import { asLines, goQuote, hexBytes } from '../../output/text.js';
 import { excerpts, quotedIfNeeded } from '../../output/value-change.js';
+import { maxDisplayWidth, padToWidth } from '../../width.js';
 import { keyRange, onlyArgument, utf8 } from '../arguments.js';
 import { command } from '../command.js';
 
@@ -130,8 +131,8 @@ const KEY_COLUMN = TITLES.indexOf('key');
 /** Formats one line for each change, with aligned columns. */
 function changeLines(changes: readonly KeyChange[], options: ChangeOptions): string {
   const rows = changes.map((change) => changeRow(change, options));
-  const widths = TITLES.map((_, column) => Math.max(...rows.map((row) => row[column]?.length ?? 0)));
-  const padded = (cell: string, column: number) => cell.padEnd(widths[column] ?? 0);
+  const widths = TITLES.map((_, column) => maxDisplayWidth(rows.map((row) => row[column] ?? '')));
+  const padded = (cell: string, column: number) => padToWidth(cell, widths[column] ?? 0);
   return asLines(rows.map((row) => row.map(padded).join('  ').trimEnd()));
 }
 

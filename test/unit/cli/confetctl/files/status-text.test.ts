@@ -49,6 +49,12 @@ test('prints one line per file, followed by its error', () => {
   );
 });
 
+test('aligns the files by the columns that their names take', () => {
+  expect(text([good, { ...good, dest: `${cwd}/out/网站.conf` }])).toBe(
+    '✓ up to date out/haproxy.cfg  rev 4\n✓ up to date out/网站.conf    rev 4\n',
+  );
+});
+
 test('uses ASCII marks unless the locale is UTF-8', () => {
   expect(text([good, failing('bad')], ASCII_INDICATORS)).toMatch(
     /^up to date out\/haproxy\.cfg {2}rev 4\nFAILED {5}out\/nginx\.conf /,

@@ -59,6 +59,14 @@ test('shows the author, time and content of each change', async () => {
   expect(requests).toMatchObject([{ key: bytes('/a'), rangeEnd: bytes(''), revision: 9, limit: 100 }]);
 });
 
+test('aligns the changes by the columns that their authors take', async () => {
+  const changes = ['alice', '李明'].map((user) => ({ ...put, origin: { ...origin, user } }));
+  expect((await history([{ changes }], '/a')).stdout.split('\n').slice(0, 2)).toEqual([
+    '7  2026-12-23 03:12:07  alice through m1  created: "new"',
+    '7  2026-12-23 03:12:07  李明 through m1   created: "new"',
+  ]);
+});
+
 test('reads page after page, up to the limit', async () => {
   const pages = [8, 7, 6].map((revision) => ({
     changes: [{ ...put, revision }],
