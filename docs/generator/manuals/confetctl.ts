@@ -1,11 +1,11 @@
 // The manual of confetctl. Commands and flags are described by the definitions that --help uses.
 import { isDeepStrictEqual } from 'node:util';
 import { GLOBAL_FLAGS } from '../../../src/cli/confetctl/globals.js';
-import { COMMAND_HEADINGS, EXAMPLES } from '../../../src/cli/confetctl/help.js';
-import { COMMANDS } from '../../../src/cli/confetctl/registry.js';
+import { EXAMPLES } from '../../../src/cli/confetctl/help.js';
+import { COMMANDS, COMMANDS_BY_HEADING } from '../../../src/cli/confetctl/registry.js';
 import { API_2 } from '../../../src/cli/etcdctl-v2/registry.js';
 import { ExitError } from '../../../src/cli/exit-error.js';
-import { flagRows, type Row, underHeadings } from '../../../src/lib/flags/usage.js';
+import { flagRows, type Row } from '../../../src/lib/flags/usage.js';
 import { type Block, code, flagList, helpText, type Manual, paragraph, section, terms } from './manual.js';
 
 interface CommandHelp {
@@ -67,17 +67,10 @@ function commandSections(commands: readonly CommandHelp[]): readonly Block[] {
     );
   };
 
-  const byName = Object.fromEntries(commands.map((help) => [help.name, help]));
-  const groups = underHeadings(byName, COMMAND_HEADINGS, (members) =>
-    Object.keys(members).map((name) => [name, '']),
-  );
   return [
     section('What commands have in common', terms(commonFlags), ...commonLines.map(paragraph)),
-    ...Object.entries(groups).map(([heading, rows]) =>
-      section(
-        heading,
-        ...commands.filter(({ name }) => rows.some(([member]) => member === name)).map(describe),
-      ),
+    ...Object.entries(COMMANDS_BY_HEADING).map(([heading, group]) =>
+      section(heading, ...commands.filter(({ name }) => Object.hasOwn(group, name)).map(describe)),
     ),
   ];
 }

@@ -4,10 +4,8 @@ import {
   flag,
   flagRows,
   formatSections,
-  type Headings,
   parseFlags,
   type Sections,
-  underHeadings,
 } from '../../lib/flags/index.js';
 import { ConfetdError } from '../../lib/index.js';
 import { closestMatch } from '../../lib/text/index.js';
@@ -16,7 +14,7 @@ import { API_2 } from '../etcdctl-v2/registry.js';
 import { EXIT, ExitError, onlyInEtcdctl } from '../exit-error.js';
 import { API_VERSION, versionText } from '../version.js';
 import { GLOBAL_FLAGS } from './globals.js';
-import { API_3, COMMANDS } from './registry.js';
+import { API_3, COMMANDS, COMMANDS_BY_HEADING } from './registry.js';
 
 const INTRODUCTION = `confetctl reads and changes the keys of confetd or etcd, and shows what was rendered from them.
 
@@ -59,16 +57,6 @@ const FURTHER_HELP = `
 confetctl <command> --help describes a command, and confetctl --help-all lists all of them.
 See also confetctl --version and confetctl completion --help.
 `;
-
-export const COMMAND_HEADINGS: Headings = {
-  Keys: /^(get|put|del|watch|exec-watch|txn|history|rollback|export|apply)$/,
-  'Rendered files and services on one host': /^(render|service) /,
-  'All hosts': /^(fleet|rollout) /,
-  'Leases, locks and registration': /^(lease |lock|elect|register)/,
-  'Members and backups': /^(member |endpoint |move-leader|snapshot )/,
-  Maintenance: /^(alarm |compact|defrag)/,
-  Access: /^(auth|user|role|certs) /,
-};
 
 /** The commands of etcdctl that confetctl doesn't have, by their first word. */
 const ETCDCTL_ONLY = new Map([
@@ -118,8 +106,9 @@ function shortHelp(): string {
 }
 
 function fullHelp(): string {
+  const groups = Object.entries(COMMANDS_BY_HEADING).map(([heading, group]) => [heading, summaryRows(group)]);
   const sections = formatSections({
-    ...underHeadings(COMMANDS, COMMAND_HEADINGS, summaryRows),
+    ...Object.fromEntries(groups),
     'Commands of etcd’s API 2, all of which ETCDCTL_API=2 selects': summaryRows(API_2.commands),
     'Global flags, which CONFETCTL_NAME or ETCDCTL_NAME in the environment also set': flagRows(GLOBAL_FLAGS),
   });

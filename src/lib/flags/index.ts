@@ -30,9 +30,7 @@ export {
   flagRows,
   formatRows,
   formatSections,
-  type Headings,
   type Row,
   type Sections,
-  underHeadings,
   wrapLines,
 } from './usage.js';

@@ -13,9 +13,6 @@ export type Row = readonly [term: string, description: string];
 /** Rows by their heading. */
 export type Sections = Readonly<Record<string, readonly Row[]>>;
 
-/** Headings, each with a pattern for the names that belong under it. */
-export type Headings = Readonly<Record<string, RegExp>>;
-
 /** Each flag with its default, as on a command line, and its description. */
 export function flagRows(flags: FlagSet): readonly Row[] {
   const shown = Object.entries(flags).filter(([, { hidden }]) => hidden !== true);
@@ -29,21 +26,6 @@ export function flagRows(flags: FlagSet): readonly Row[] {
 /** The flags with their defaults, aligned. */
 export function flagLines(flags: FlagSet): string {
   return formatRows(flagRows(flags));
-}
-
-/** Puts each entry under the first heading that matches its name, or else under "Other". Omits headings without rows. */
-export function underHeadings<Entry>(
-  entries: Readonly<Record<string, Entry>>,
-  headings: Headings,
-  toRows: (entries: Readonly<Record<string, Entry>>) => readonly Row[],
-): Sections {
-  const headingOf = (name: string) =>
-    Object.entries(headings).find(([, pattern]) => pattern.test(name))?.[0] ?? 'Other';
-  const sections = [...Object.keys(headings), 'Other'].map((heading) => {
-    const members = Object.entries(entries).filter(([name]) => headingOf(name) === heading);
-    return [heading, toRows(Object.fromEntries(members))] as const;
-  });
-  return Object.fromEntries(sections.filter(([, rows]) => rows.length > 0));
 }
 
 /** Formats each section that has rows: an empty line, its heading, and its rows in two columns. */
