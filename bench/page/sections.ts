@@ -48,7 +48,7 @@ The first two rows [drain each server](how-to/deploy.md). The others stop it 2 s
     title: 'Hooks',
     about: `A \`[[hook]]\` on confetd’s own store, compared with \`etcdctl watch -- sh -c …\` on an etcd. First the time from the start of a put until a shell has written the value to a file, with 20 ms between the puts. Then 20 clients put 500 values, until the last one is in a file. etcdctl starts a shell for each event. The hook gets all that are waiting in one run, and saves its position after each run.
 
-Commit 9c554610, from before hooks had guards, was measured twice directly after its successor, and isn’t measured again. Its command began after 2.7 and 2.8 times the time of etcdctl, and it delivered 2.5 times as many events a second. That rate includes the time of the puts.`,
+The rate includes the time of the puts, which is nearly all of it: the hook ends less than 50 ms after the last one.`,
   },
   fleet: {
     title: 'A thousand hosts',

@@ -287,6 +287,11 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     bug: 'after_files delivered the key of an item that was deleted before it had a file',
   },
   {
+    seed: 1180,
+    profile: 'hooks',
+    bug: 'a wait reported the failure of another item, which had been deleted while its group was busy',
+  },
+  {
     seed: 1552,
     profile: 'hooks',
     bug: 'after_files waited for good for a file that had been forgotten with its item',
