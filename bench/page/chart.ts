@@ -1,5 +1,5 @@
-const WIDTH = 720;
-const NAMES_WIDTH = 350;
+const WIDTH = 770;
+const NAMES_WIDTH = 400;
 const VALUES_WIDTH = 45;
 const STEP = 20;
 const TOP = 30;
