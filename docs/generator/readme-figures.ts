@@ -36,17 +36,26 @@ function rows(section: string, name = ''): readonly [Row, ...Row[]] {
 
 function measured(section: string, name: string, confdColumn: string): readonly string[] {
   const [row] = rows(section, name);
-  const figures = [row('confetd'), row(confdColumn).replace(/^confd: /, '')];
-  return [...figures.map((figure) => `${figure} ${row('unit')}`), ratio(1 / Number(row('times better')))];
+  return withRatio(
+    `${row('confetd')} ${row('unit')}`,
+    `${row(confdColumn).replace(/^confd: /, '')} ${row('unit')}`,
+  );
 }
 
-function ratio(value: number): string {
-  return value.toPrecision(2);
+/** Two figures in the same unit, such as `1,912 ms`, and the first divided by the second. */
+function withRatio(confetd: string, confd: string): readonly string[] {
+  const valueIn = (figure: string) => Number.parseFloat(figure.replaceAll(',', ''));
+  return [confetd, confd, (valueIn(confetd) / valueIn(confd)).toPrecision(2)];
 }
 
 function untilClients(name: string): readonly string[] {
   const [row] = rows('From a put to the clients', name);
-  return [row('confetd'), row('confd 0.16'), ratio(Number(row('ratio')))];
+  return withRatio(row('confetd'), row('confd 0.16'));
+}
+
+function longRequests(column: string): readonly string[] {
+  const figure = (program: string) => rows('Changes of servers during long requests', program)[0](column);
+  return withRatio(figure('confetd'), figure('confd 0.16'));
 }
 
 function badChanges(): readonly string[] {
@@ -86,7 +95,14 @@ function figures(): readonly (readonly string[])[] {
     'nginx, 300 sites: one upstream',
     'nginx, 300 sites: ten certificates, and one with confd',
   ];
-  return [badChanges(), deployment(), ...changes.map(untilClients), ...manyKeys(), ...footprint()];
+  return [
+    badChanges(),
+    deployment(),
+    ...changes.map(untilClients),
+    ...['new server in use', 'their memory'].map(longRequests),
+    ...manyKeys(),
+    ...footprint(),
+  ];
 }
 
 /** Replaces the figures in the rows of a README's table, and keeps the names of the rows. */
