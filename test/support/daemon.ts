@@ -31,6 +31,13 @@ export function writeFiles(directory: string, files: Readonly<Record<string, str
   }
 }
 
+/** Creates a scratch directory with these files. */
+export function directoryWith(files: Readonly<Record<string, string>>): string {
+  const directory = scratch();
+  writeFiles(directory, files);
+  return directory;
+}
+
 // Each worker has its own range of ports, below the kernel's ephemeral range.
 const PORTS_PER_WORKER = 2_500;
 const BASE_PORT = 12_000 + Number(process.env.VITEST_POOL_ID ?? '1') * PORTS_PER_WORKER;

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, test } from 'vitest';
 import { MaintenanceService } from '../../../src/proto/generated/etcd_rpc.js';
 import { Prng } from '../../../src/store/raft/prng.js';
@@ -20,6 +21,7 @@ const KINDS: Readonly<Record<string, Fault>> = {
   'kill twice': async (_, victim, random) => {
     await victim.kill();
     victim.start('existing');
+    // The delay randomizes the moment of the fault.
     await sleep(random.below(600));
     await victim.kill();
     return () => victim.restart();
@@ -102,8 +104,3 @@ describe.skipIf(process.platform !== 'linux')('a sequence of random faults under
     expect(cluster.members.every(({ running }) => running)).toBe(true);
   });
 });
-
-/** A plain delay is intended here: it randomizes the moment of the kill. */
-function sleep(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
-}

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { type Client, status as grpcStatus } from '@grpc/grpc-js';
 import {
   Compare_CompareResult,
@@ -291,8 +292,4 @@ function swap(key: string, expected: Value, value: string): TxnRequest {
 
 function map<A, B>(result: UnaryResult<A>, to: (response: A) => B): UnaryResult<B> {
   return 'response' in result ? { response: to(result.response) } : result;
-}
-
-function sleep(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
 }

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { KVService } from '../../../src/proto/generated/etcd_rpc.js';
 import { Prng } from '../../../src/store/raft/prng.js';
@@ -43,6 +44,7 @@ describe('kill -9 under load', () => {
         }
       };
       const writers = Array.from({ length: WRITERS }, () => writer());
+      // The delay randomizes the moment of the kill.
       await sleep(10 + random.below(200));
       killed = true;
       await daemon.kill();
@@ -100,8 +102,3 @@ describe('kill -9 under load', () => {
     );
   });
 });
-
-/** A plain delay is intended here: it randomizes the moment of the kill. */
-function sleep(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
-}

@@ -2,22 +2,16 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { readConfig } from '../../../src/config/config.js';
 import { onetimeSourceSpec, sourceSpec } from '../../../src/config/source-spec.js';
 import { withSrvNodes } from '../../../src/config/srv.js';
 import { rfc3339, textLog } from '../../../src/lib/log/text-log.js';
+import { read } from './read.js';
 
 let directory: string;
 beforeAll(() => {
   directory = mkdtempSync(join(tmpdir(), 'confd-config-'));
 });
 afterAll(() => rmSync(directory, { recursive: true }));
-
-function read(argv: readonly string[], env: Record<string, string> = {}) {
-  const config = readConfig(argv, env);
-  if (config === undefined) throw new Error('help was not asked for');
-  return config;
-}
 
 function file(text: string, name = 'confd.toml'): string {
   const path = join(directory, name);

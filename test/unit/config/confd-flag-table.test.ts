@@ -3,12 +3,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CONFD_IGNORED_REASONS } from '../../../src/config/confd-fork-flags.js';
-import { confdirOptions, readConfig } from '../../../src/config/config.js';
+import { confdirOptions } from '../../../src/config/config.js';
 import { DAEMON_FLAGS, type DaemonFlags } from '../../../src/config/flags.js';
 import { sourceSpec } from '../../../src/config/source-spec.js';
 import { flagLines } from '../../../src/lib/flags/usage.js';
 import { layersOf } from '../../../src/render/backends/registry.js';
 import { defaultDirectory } from '../../../src/render/confdir/default-directory.js';
+import { read } from './read.js';
 
 /**
  * Every flag of confd and of its active fork, except those of unsupported backends: its name, its key in confd.toml ('': none there), what it is without being
@@ -92,12 +93,6 @@ beforeAll(() => {
   directory = mkdtempSync(join(tmpdir(), 'confd-table-'));
 });
 afterAll(() => rmSync(directory, { recursive: true }));
-
-function read(argv: readonly string[], env: Record<string, string> = {}) {
-  const config = readConfig(argv, env);
-  if (config === undefined) throw new Error('help was not asked for');
-  return config;
-}
 
 /** As the environment has it: `client-ca-keys` is CONFD_CLIENT_CAKEYS there, `node` also CONFD_NODES. */
 const variable = (key: string): string => `CONFD_${key.replaceAll('-', '_').toUpperCase()}`;

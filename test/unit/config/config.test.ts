@@ -1,14 +1,8 @@
 import { expect, test } from 'vitest';
-import { readConfig } from '../../../src/config/config.js';
 import { memberConfig } from '../../../src/config/member-config.js';
 import { onetimeSourceSpec, sourceSpec } from '../../../src/config/source-spec.js';
 import { defaultDirectory } from '../../../src/render/confdir/default-directory.js';
-
-function read(argv: string[], env: Record<string, string> = {}) {
-  const config = readConfig(argv, env);
-  if (config === undefined) throw new Error('help was not asked for');
-  return config;
-}
+import { read } from './read.js';
 
 test('the defaults are etcd’s and confd’s', () => {
   const config = read([]);

@@ -2,9 +2,9 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { readConfig } from '../../../src/config/config.js';
 import { ETCD_IGNORED_REASONS, FEATURE_GATES } from '../../../src/config/etcd-ignored-flags.js';
 import type { DaemonFlags } from '../../../src/config/flags.js';
+import { read } from './read.js';
 
 /**
  * How a flag is handled: it has an effect, a warning says that it has none, or that it has none on http:// URLs, or it
@@ -134,12 +134,6 @@ beforeAll(() => {
   directory = mkdtempSync(join(tmpdir(), 'etcd-table-'));
 });
 afterAll(() => rmSync(directory, { recursive: true }));
-
-function read(argv: readonly string[], env: Record<string, string> = {}) {
-  const config = readConfig(argv, env);
-  if (config === undefined) throw new Error('help was not requested');
-  return config;
-}
 
 for (const [flag, given, value, handling = 'works', more = {}] of TABLE) {
   describe(`--${flag} ${given}`, () => check(flag, given, value, handling, more));

@@ -1,13 +1,7 @@
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { render, validate } from '../../../../src/main/library/library.js';
-import { scratch, writeFiles } from '../../../support/daemon.js';
-
-function directoryWith(files: Readonly<Record<string, string>>): string {
-  const directory = scratch();
-  writeFiles(directory, files);
-  return directory;
-}
+import { directoryWith, scratch } from '../../../support/daemon.js';
 
 describe('render', () => {
   test.each(['handlebars', 'go'] as const)(

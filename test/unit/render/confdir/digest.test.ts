@@ -3,16 +3,10 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { configDigest, requireConfigDigest } from '../../../../src/render/confdir/digest.js';
-import { scratch, writeFiles } from '../../../support/daemon.js';
+import { directoryWith, scratch } from '../../../support/daemon.js';
 
 const clock = new NodeClock();
 const FILES = { 'conf.d/a.toml': 'a', 'templates/parts/b.hbs': 'b' };
-
-function directoryWith(files: Readonly<Record<string, string>>): string {
-  const directory = scratch();
-  writeFiles(directory, files);
-  return directory;
-}
 
 const digestWith = (more: Readonly<Record<string, string>>) =>
   configDigest(directoryWith({ ...FILES, ...more }), clock);

@@ -4,6 +4,7 @@ import { createInterface } from 'node:readline';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { PutRequest } from '../../../../src/proto/generated/etcd_rpc.js';
 import { Registry } from '../../../../src/server/metrics/registry.js';
+import { until } from '../../../support/until.js';
 import { Harness } from '../harness.js';
 
 const base64 = (text: string) => Buffer.from(text).toString('base64');
@@ -33,9 +34,6 @@ describe('the JSON gateway', () => {
     const [response] = (await once(call, 'response')) as [IncomingMessage];
     response.on('error', () => {});
     return response;
-  };
-  const until = async (condition: () => boolean): Promise<void> => {
-    while (!condition()) await new Promise((resolve) => setImmediate(resolve));
   };
   const put = (value: string) =>
     harness.member.put(PutRequest.fromPartial({ key: Buffer.from('a'), value: Buffer.from(value) }));

@@ -3,6 +3,7 @@ import { type ClientRequest, get, type IncomingMessage } from 'node:http';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { Watcher } from '../../../../src/store/mvcc/types.js';
 import type { V2Event, V2WatchSink, V2WatchSpec } from '../../../../src/store/v2/types.js';
+import { until } from '../../../support/until.js';
 import { Harness } from '../harness.js';
 
 /** A watcher on the member's side. */
@@ -65,9 +66,6 @@ describe('a v2 watch', () => {
     let text = '';
     for await (const chunk of response.setEncoding('utf8')) text += chunk;
     return text;
-  };
-  const until = async (condition: () => boolean): Promise<void> => {
-    while (!condition()) await new Promise((resolve) => setImmediate(resolve));
   };
 
   it('sends the headers at once, and one event', async () => {

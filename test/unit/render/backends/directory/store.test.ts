@@ -15,7 +15,7 @@ import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import { bytesOf } from '../../../../../src/lib/text/byte-text.js';
 import { readDirectory } from '../../../../../src/render/backends/directory/read.js';
 import { openSource } from '../../../../../src/render/backends/registry.js';
-import { removeScratch, scratch, writeFiles } from '../../../../support/daemon.js';
+import { directoryWith, removeScratch, scratch, writeFiles } from '../../../../support/daemon.js';
 import { deps } from '../deps.js';
 import { Recorder } from '../recorder.js';
 
@@ -40,12 +40,6 @@ async function follow(path: string): Promise<Recorder> {
   (await open(path)).subscribe([''], recorder);
   await recorder.until(() => recorder.snapshots.length > 0);
   return recorder;
-}
-
-function directoryWith(files: Readonly<Record<string, string>>): string {
-  const directory = scratch();
-  writeFiles(directory, files);
-  return directory;
 }
 
 /** Updates a volume as the kubelet does. */

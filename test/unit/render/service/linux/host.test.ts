@@ -18,6 +18,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { NodeClock } from '../../../../../src/lib/node/clock.js';
 import { linuxHost } from '../../../../../src/render/service/linux/host.js';
+import { eventually, waitForFile } from '../../../../support/daemon.js';
 
 const host = linuxHost(new NodeClock());
 const forever = new AbortController().signal;
@@ -27,23 +28,16 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
-async function until<T>(read: () => Promise<T | undefined>): Promise<T> {
-  for (;;) {
-    const value = await read();
-    if (value !== undefined) return value;
-    await new Promise((wake) => setTimeout(wake, 5));
-  }
-}
-
 test('a process is found with its name, parent and command line until it has exited', async () => {
   const program = join(directory, 'a ) b');
   copyFileSync('/bin/sleep', program);
   const child = spawn(program, ['1000']);
   await once(child, 'spawn');
   const pid = child.pid ?? 0;
-  const found = await until(async () => {
+  const found = await eventually(async () => {
     const entry = await host.processes.find(pid);
-    return entry?.program === 'a ) b' ? entry : undefined;
+    if (entry?.program !== 'a ) b') throw new Error('the program hasn’t started');
+    return entry;
   });
   expect(found).toMatchObject({ pid, parent: process.pid });
   expect(await host.processes.all()).toContainEqual(found);
@@ -187,9 +181,10 @@ test('a program is found in PATH, and a missing one isn’t', async () => {
 
 describe('a launched command', () => {
   const exited = (launched: Awaited<ReturnType<typeof host.launch>>) =>
-    until(async () => {
+    eventually(async () => {
       const status = await launched.poll();
-      return status.exitCode === undefined ? undefined : status;
+      expect(status.exitCode).toBeDefined();
+      return status;
     });
 
   test('reports its exit code and output', async () => {
@@ -212,9 +207,7 @@ describe('a launched command', () => {
       join(directory, 'pid'),
     ];
     const launched = await host.launch(words);
-    const pid = Number(
-      await until(() => host.files.read(join(directory, 'pid')).then((file) => file?.text || undefined)),
-    );
+    const pid = Number(await waitForFile(join(directory, 'pid'), (text) => text !== ''));
     const status = await launched.poll();
     expect(status.exitCode).toBeUndefined();
     expect(status.output.length).toBeLessThanOrEqual(65_536);

@@ -7,6 +7,7 @@ import { NodeClock } from '../../../../../src/lib/node/clock.js';
 import { loadChildStarter, shellExitCode } from '../../../../../src/lib/subprocess/child.js';
 import { EXEC_DEFAULTS, type ExecSettings } from '../../../../../src/render/service/supervisor/settings.js';
 import { Supervisor } from '../../../../../src/render/service/supervisor/supervisor.js';
+import { eventually } from '../../../../support/daemon.js';
 
 let directory: string;
 let supervisor: Supervisor | undefined;
@@ -20,14 +21,6 @@ afterEach(async () => {
 
 const log = (): string =>
   existsSync(join(directory, 'log')) ? readFileSync(join(directory, 'log'), 'utf8') : '';
-
-async function until(condition: () => boolean): Promise<void> {
-  const end = Date.now() + 10_000;
-  while (!condition()) {
-    if (Date.now() > end) throw new Error(`not in 10 s: ${log()}`);
-    await new Promise((wake) => setTimeout(wake, 5));
-  }
-}
 
 /** A script that writes what it gets to a file. */
 function script(...lines: readonly string[]): readonly string[] {
@@ -55,9 +48,9 @@ describe('a supervised child', () => {
     expect(await subject.state()).toEqual({ is: 'stopped' });
     subject.start();
     subject.start();
-    await until(() => log() === 'up\n');
+    await eventually(() => expect(log()).toBe('up\n'));
     await subject.signal('SIGHUP');
-    await until(() => log() === 'up\nhup\n');
+    await eventually(() => expect(log()).toBe('up\nhup\n'));
     expect(await subject.stop()).toEqual({ signal: 'SIGTERM' });
     expect(log()).toBe('up\nhup\n');
   });
@@ -68,7 +61,7 @@ describe('a supervised child', () => {
       const command = script(`(trap 'sleep 1.5; say down; exit' TERM; ${WAIT})`, 'say unreached');
       const subject = await supervise({ command }, { sharesTerminal });
       subject.start();
-      await until(() => log() === 'up\n');
+      await eventually(() => expect(log()).toBe('up\n'));
       expect(await subject.stop()).toEqual({ signal: 'SIGTERM' });
       expect(log()).toBe('up\ndown\n');
     },
@@ -79,7 +72,7 @@ describe('a supervised child', () => {
     const endOfReloads = (): Promise<void> => subject.restart();
     const subject = await supervise({ command }, { endOfReloads });
     subject.start();
-    await until(() => log() === 'bad\nup\n');
+    await eventually(() => expect(log()).toBe('bad\nup\n'));
     expect(await Promise.race([subject.exited, subject.stop()])).toEqual({ signal: 'SIGTERM' });
   });
 
@@ -92,11 +85,11 @@ describe('a supervised child', () => {
     );
     const subject = await supervise({ command });
     subject.start();
-    await until(() => log() === 'up\n');
+    await eventually(() => expect(log()).toBe('up\n'));
     await Promise.all([subject.restart(), subject.restart()]);
-    await until(() => log() === 'up\ndown\nup\n');
+    await eventually(() => expect(log()).toBe('up\ndown\nup\n'));
     await subject.restart();
-    await until(() => log() === 'up\ndown\nup\ndown\nup\n');
+    await eventually(() => expect(log()).toBe('up\ndown\nup\ndown\nup\n'));
     expect(await subject.stop()).toEqual({ exitCode: 0 });
     expect(log()).not.toContain('two');
   });
@@ -109,7 +102,7 @@ describe('a supervised child', () => {
     );
     const subject = await supervise({ command, killSignal: 'SIGQUIT', killTimeoutMs: 1_000 });
     subject.start();
-    await until(() => log().includes('alive'));
+    await eventually(() => expect(log()).toContain('alive'));
     expect(await subject.stop()).toEqual({ signal: 'SIGKILL' });
     expect(log()).toContain('quit\n');
     const length = log().length;
