@@ -164,7 +164,9 @@ function relay(client: ClientCall, connection: MemberConnection, options: RelayO
     else client.reset(call.rstCode);
   });
   client.onCancel = () => {
-    if (call.destroyed || call.closed) return;
+    // Node.js would keep a complete response until it has been read.
+    if (call.closed) call.destroy();
+    if (call.destroyed) return;
     if (!client.headersSent) options.onTimeout();
     call.close(constants.NGHTTP2_CANCEL);
   };

@@ -87,7 +87,7 @@ export class ConnectionPool {
  * Pings are sent only during calls: etcd closes connections that are pinged while idle, or more often than every 5 s.
  */
 const KEEP_ALIVE = { intervalMs: 6_000, timeoutMs: 3_000 };
-/** Flow-control window for all calls together. Each call has 64 KiB, so a client that reads slowly blocks no other. */
+/** Flow-control window for all calls together. Each call has 64 KiB, so one that is read slowly leaves room for others. */
 const WINDOW_BYTES = 4 * 1024 * 1024;
 
 /** An HTTP/2 connection to a member, for the calls of all clients. */
@@ -180,13 +180,14 @@ export class MemberConnection {
   #startKeepAlive(): KeepAlive {
     const session = this.#session;
     const ping = (): void => {
-      // A member that is shutting down completes its calls or closes the connection.
-      if (session.closed) keepAlive.onActivity();
-      else if (!session.destroyed) session.ping((error) => void (error ?? keepAlive.onActivity()));
+      if (!session.destroyed) session.ping((error) => void (error ?? keepAlive.onActivity()));
     };
     const onTimeout = (): void => {
-      this.#failure = `${this.url}: the member has stopped responding`;
-      this.#onFailure(this.#failure);
+      // Node.js sends no ping after a GOAWAY, so the member may be well. Its clients repeat the calls on a new connection.
+      if (!session.closed) {
+        this.#failure = `${this.url}: the member has stopped responding`;
+        this.#onFailure(this.#failure);
+      }
       session.destroy();
     };
     const keepAlive = new KeepAlive(this.#clock, KEEP_ALIVE, ping, onTimeout);

@@ -46,8 +46,8 @@ export function post(session: ClientHttp2Session, headers: OutgoingHttpHeaders =
   return session.request({ ':method': 'POST', ...headers }).on('error', () => {});
 }
 
-/** Resolves when the server has read what was sent, and the client what the server has sent in return. */
-export async function roundTrips(session: ClientHttp2Session): Promise<void> {
+/** Resolves when the other side has read what was sent, and this side what the other has sent in return. */
+export async function roundTrips(session: http2.Http2Session): Promise<void> {
   if (session.connecting) await once(session, 'connect');
   for (let count = 0; count < 10; count++) await new Promise((resolve) => session.ping(resolve));
 }

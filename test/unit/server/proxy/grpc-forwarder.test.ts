@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import http2 from 'node:http2';
+import http2, { type ServerHttp2Stream } from 'node:http2';
 import { type AddressInfo, createServer } from 'node:net';
 import { status as Status } from '@grpc/grpc-js';
 import { afterEach, expect, test } from 'vitest';
@@ -18,6 +18,7 @@ import {
 } from '../../../../src/proto/generated/etcd_rpc.js';
 import type { ProxyOptions } from '../../../../src/server/proxy/proxy.js';
 import { Harness } from '../harness.js';
+import { post, roundTrips } from '../http2/rig.js';
 import { ProxyHarness, TcpRelay } from './harness.js';
 
 const running: { stop(): Promise<void> }[] = [];
@@ -258,6 +259,54 @@ test('a client that doesn’t read its watch blocks only its own stream', async 
   expect((await other.range({ key })).count).toBe(1);
   other.close();
   call.cancel();
+});
+
+/** Starts a call through a proxy, to a member that the test plays. The client has no window for the response. */
+async function callOfFakeMember() {
+  const server = http2.createServer();
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  running.push({ stop: async () => void server.close() });
+  const harness = await proxy([`http://127.0.0.1:${(server.address() as AddressInfo).port}`]);
+  const client = http2.connect(harness.url, { settings: { initialWindowSize: 0 } }).on('error', () => {});
+  running.push({ stop: async () => client.destroy() });
+  const request = post(client, { ':path': WATCH.path, 'content-type': 'application/grpc' }).end();
+  const [stream] = (await once(server, 'stream')) as [ServerHttp2Stream];
+  const session = stream.on('error', () => {}).resume().session as http2.Http2Session;
+  /** Lets the proxy's keep-alive interval and timeout pass twice. */
+  const idle = async () => {
+    for (const ms of [6_000, 3_000, 6_000, 3_000]) {
+      harness.clock.advance(ms);
+      await harness.clock.yield();
+      if (!session.closed) await roundTrips(session);
+    }
+  };
+  return { harness, client, request, stream, session, idle };
+}
+
+test('a call is released if its client leaves after the member has finished the response', async () => {
+  const { client, request, stream, session, idle } = await callOfFakeMember();
+  stream.respond({ ':status': 200 }, { waitForTrailers: true });
+  await new Promise((resolve) => stream.write(Buffer.alloc(70_000), resolve));
+  stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': '0' })).end(Buffer.alloc(20_000));
+  await once(stream, 'close');
+  await roundTrips(session);
+  request.close(http2.constants.NGHTTP2_CANCEL);
+  await roundTrips(client);
+  // Only a connection with calls is pinged.
+  let pings = 0;
+  session.on('ping', () => pings++);
+  await idle();
+  expect(pings).toBe(0);
+});
+
+test('a silent call ends with UNAVAILABLE once its member has sent GOAWAY, but the member is still used', async () => {
+  const { harness, request, session, idle } = await callOfFakeMember();
+  const response = new Promise((resolve) => request.on('response', resolve));
+  session.goaway();
+  await once(session, 'goaway');
+  await idle();
+  expect(await response).toMatchObject({ 'grpc-status': String(Status.UNAVAILABLE) });
+  expect(harness.log.lines.join()).not.toContain('has stopped responding');
 });
 
 test('stopping the proxy ends open streams', async () => {
