@@ -28,6 +28,12 @@ const STREAM_BYTES = 4 * 1024;
 const CANCELLATIONS: Rate = { burst: 500, perSecond: 30 };
 
 /**
+ * nghttp2's own limit, which Node.js 20 ignores. It also counts cancellations that arrive after their response, and for
+ * which Node.js has no event. So a client must be able to cancel all its streams at once.
+ */
+const RESET_LIMITS = { streamResetBurst: 100_000, streamResetRate: 10_000 };
+
+/**
  * The streams that SETTINGS frames may affect. nghttp2 visits every open stream for a change of the initial window, and
  * sets no limit. Go's client makes at most 20 changes, as its estimate of the bandwidth grows.
  */
@@ -69,7 +75,8 @@ export class Connection implements StreamOwner {
     this.#keepAlive = new KeepAlive(
       clock,
       { intervalMs: limits.keepaliveIntervalMs, timeoutMs: limits.keepaliveTimeoutMs },
-      () => this.ping(() => this.onActivity()),
+      // Node.js can't ping while it drains a session. Then only TCP's keep-alive notices a client that is gone.
+      () => (session.closed && !session.destroyed ? this.onActivity() : this.ping(() => this.onActivity())),
       () => socket.destroy(),
     );
     const session = openSession(socket, limits);
@@ -131,7 +138,11 @@ export class Connection implements StreamOwner {
 
   onStreamClosed(isCancelled: boolean): void {
     this.#releaseSlot();
-    if (isCancelled && !this.#cancellations.take(1)) this.drain();
+    if (isCancelled) this.#onCancelled();
+  }
+
+  #onCancelled(): void {
+    if (!this.#cancellations.take(1)) this.drain();
   }
 
   #onStream(native: ServerHttp2Stream, fields: readonly string[]): void {
@@ -140,6 +151,7 @@ export class Connection implements StreamOwner {
     native.on('error', ignore);
     if (native.closed) {
       native.destroy();
+      this.#onCancelled();
       return;
     }
     this.onActivity();
@@ -183,6 +195,7 @@ function openSession(socket: Duplex, limits: Http2Limits): ServerHttp2Session {
     maxHeaderListPairs: MAX_HEADER_BYTES / 32,
     // In megabytes. MemoryBudget replaces this limit, which would reset a put because large reads are being sent.
     maxSessionMemory: 1_000_000,
+    ...RESET_LIMITS,
   });
   session.setLocalWindowSize(CONNECTION_WINDOW);
   return session;

@@ -7,7 +7,7 @@ import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { MAX_UNSENT_BYTES } from '../../../../src/server/http2/backlog.js';
 import { DEFAULT_HTTP2_LIMITS } from '../../../../src/server/http2/limits.js';
 import type { Http2Stream } from '../../../../src/server/http2/stream.js';
-import { PREFACE, settings } from '../http2-wire.js';
+import { frame, frames, GOAWAY, HEADERS, PING, PREFACE, RST_STREAM, settings } from '../http2-wire.js';
 import { post, resetCode, roundTrips, startServer } from './rig.js';
 
 const { NGHTTP2_CANCEL, NGHTTP2_ENHANCE_YOUR_CALM, NGHTTP2_INTERNAL_ERROR, NGHTTP2_NO_ERROR } = constants;
@@ -153,6 +153,41 @@ describe('a connection', () => {
     kept.stream.end();
     expect(await text(kept.request.end())).toBe('event');
   });
+
+  it('keeps a silent stream while it is drained, although it can’t be pinged', async () => {
+    const limits = { keepaliveIntervalMs: 1_000, keepaliveTimeoutMs: 1_000 };
+    const { connect, clock, sockets } = await startServer(serve, limits);
+    const session = await connect();
+    (await open(session)).stream.drainConnection();
+    await once(session, 'goaway');
+    for (let count = 0; count < 5; count++) {
+      clock.advance(1_000);
+      await clock.yield();
+    }
+    expect(sockets[0]?.destroyed).toBe(false);
+  });
+
+  // Node.js 20 has no option for this limit of nghttp2.
+  it.skipIf(process.versions.node.startsWith('20.'))(
+    'stays open after thousands of cancellations that arrive after their response',
+    async () => {
+      const { port } = await startServer((stream) => stream.respond(OK, true));
+      const socket = connect(port, '127.0.0.1').on('error', () => {});
+      onTestFinished(() => void socket.destroy());
+      const chunks: Buffer[] = [];
+      socket.on('data', (chunk: Buffer) => chunks.push(chunk));
+      const types = () => frames(Buffer.concat(chunks)).map(({ type }) => type);
+      // GET http://a/, with the flags END_STREAM and END_HEADERS.
+      socket.write(
+        Buffer.concat([PREFACE, settings(), frame(HEADERS, 5, 1, Buffer.from('828684010161', 'hex'))]),
+      );
+      await expect.poll(types).toContain(HEADERS);
+      const cancel = frame(RST_STREAM, 0, 1, Buffer.from([0, 0, 0, NGHTTP2_CANCEL]));
+      socket.write(Buffer.concat([...Array(3_000).fill(cancel), frame(PING, 0, 0, Buffer.alloc(8))]));
+      await expect.poll(types).toContain(PING);
+      expect(types()).not.toContain(GOAWAY);
+    },
+  );
 
   it('is drained after its last response', async () => {
     const { server, connect } = await startServer(serve);
