@@ -5,6 +5,8 @@ import { describeRecipe } from '../recipe-suite.js';
 describeRecipe({
   recipe: 'varnish',
   program: 'varnishd',
+  // Each reload runs a C compiler.
+  reloadTimeout: '10s',
   // The port is set by a flag, not in the file.
   except: ['port in use'],
   prepare: ({ directory, file, program, port }) => {
