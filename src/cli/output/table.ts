@@ -1,4 +1,4 @@
-import { displayWidth } from '../width.js';
+import { displayWidth, maxDisplayWidth } from '../width.js';
 import {
   type Columns,
   HASH_COLUMNS,
@@ -51,7 +51,7 @@ export function table(
   align: 'left' | 'right' = 'right',
 ): string {
   const widths = titles.map((title, column) =>
-    Math.max(displayWidth(title), ...rows.map((row) => displayWidth(row[column] ?? ''))),
+    maxDisplayWidth([title, ...rows.map((row) => row[column] ?? '')]),
   );
   const rule = `+${widths.map((columns) => '-'.repeat(columns + 2)).join('+')}+\n`;
   const line = (cells: readonly string[]): string => `|${cells.map((cell) => ` ${cell} `).join('|')}|\n`;
