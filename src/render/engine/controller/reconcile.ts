@@ -131,6 +131,9 @@ export class Reconcile {
   }
 
   async run(state: Effect): Promise<Event> {
+    // A service that loads hidden files must not find a staged file that has been left out of the change.
+    const toSwap = state.is === 'Journaling' || state.is === 'Swapping' ? state.work.changes : [];
+    await this.#transaction.discard(new Set(destsOf(toSwap)));
     switch (state.is) {
       case 'Recovering':
         return this.#recover();

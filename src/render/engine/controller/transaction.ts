@@ -143,10 +143,16 @@ export class Transaction {
     });
   }
 
-  /** Locks the files of the journal that an earlier process has left. If that is damaged, restores those `members` that have a copy. */
+  /**
+   * Locks the files of the journal that an earlier process has left, and removes what it has staged for them. If the
+   * journal is damaged, restores those `members` that have a copy.
+   */
   async takeOver(members: Iterable<ManagedFile>): Promise<void> {
     const { locks, writer } = this.#deps;
-    for (const dest of this.#entries.keys()) await locks.lock(dest);
+    for (const entry of this.#entries.values()) {
+      await locks.lock(entry.dest);
+      await writer.removeStale(entry);
+    }
     if (this.#entries.size > 0) return;
     for (const { dest, resource, record, destination } of members) {
       await locks.lock(dest);
@@ -179,15 +185,13 @@ export class Transaction {
     await allEnded(dests.flatMap((dest) => this.#entries.get(dest) ?? []).map(restore));
   }
 
-  /** Removes the temporary files that weren't swapped in, and their copies. */
-  async discard(): Promise<void> {
+  /** Removes the temporary files that weren't swapped in, and their copies, except for the destinations in `kept`. */
+  async discard(kept: ReadonlySet<string> = new Set()): Promise<void> {
     const { writer } = this.#deps;
     await Promise.all([
-      ...[...this.#staged.values()].map((staged) => writer.discard(staged)),
-      ...[...this.#copies.values()].map((copy) => writer.release(copy)),
+      ...takeExcept(this.#staged, kept).map((staged) => writer.discard(staged)),
+      ...takeExcept(this.#copies, kept).map((copy) => writer.release(copy)),
     ]);
-    this.#copies.clear();
-    this.#staged.clear();
   }
 
   /** Deletes the journal, unless a record of its files is among the `unsaved` ones. Fails then, and can be repeated. */
@@ -236,6 +240,13 @@ export class Transaction {
     await copy?.remove().catch(() => undefined);
     return staged;
   }
+}
+
+/** Deletes and returns the values of all other keys than the `kept` ones. */
+function takeExcept<T>(map: Map<string, T>, kept: ReadonlySet<string>): T[] {
+  const taken = [...map].filter(([key]) => !kept.has(key));
+  for (const [key] of taken) map.delete(key);
+  return taken.map(([, value]) => value);
 }
 
 /** Like `Promise.all`, but fails only when all have ended, so that no write outlasts its step. */

@@ -5,6 +5,7 @@ import type { Log, Random } from '../../../lib/io/index.js';
 import type { Resource } from '../../confdir/index.js';
 import { isPem } from '../certificates/pem.js';
 import type { Backups } from './backups.js';
+import { decodeCopy, encodeCopy } from './commented-copy.js';
 import { type Attributes, type CheckCopy, type FileNow, type RenderFiles, withoutSetId } from './files.js';
 import { fingerprintOf, type Observed, sha256 } from './observe.js';
 import { type StagingPlace, StaleFiles } from './stale-files.js';
@@ -30,17 +31,20 @@ interface StagedFile extends Staged {
 
 type Previous = Pick<FileNow, 'content' | 'mode' | 'uid' | 'gid'>;
 
-/** A copy that has no previous version to hold. It only shows that a change is unfinished. */
-const EMPTY_COPY = { content: Buffer.alloc(0), mode: 0o600, uid: undefined, gid: undefined };
+/** A copy that has no previous version to hold. It only shows that a change is unfinished, and a service may have to read it. */
+const EMPTY_COPY = { content: Buffer.alloc(0), mode: 0o644, uid: undefined, gid: undefined };
+
+interface SecuredTarget extends WriteTarget {
+  /** The path that {@link FileWriter.secure} has returned. */
+  readonly copy: string | undefined;
+}
 
 /** All that is needed to undo a swap, whether or not it has happened. */
-export interface Restorable extends WriteTarget, Pick<Resource, 'dest'> {
+export interface Restorable extends SecuredTarget, Pick<Resource, 'dest'> {
   /** The fingerprint of the file before the swap. */
   readonly found: string;
   /** The file to restore; undefined if there was none. */
   readonly previous: Previous | undefined;
-  /** The path that {@link FileWriter.secure} has returned. */
-  readonly copy: string | undefined;
   readonly after: { readonly sha256: string };
 }
 
@@ -83,7 +87,7 @@ export class FileWriter {
     if (stageDir !== undefined) await this.#checkStageDir(resource, stageDir, path);
     return this.#stage(
       { path, stageDir, inPlace },
-      file !== undefined,
+      file && path,
       wanted,
       content,
       (uid ?? gid ?? owner ?? group) !== undefined,
@@ -103,10 +107,10 @@ export class FileWriter {
   }
 
   /**
-   * Copies the previous version before a swap that may be undone, so that a restore is a rename and needs no free space.
+   * Copies the previous version before a swap that may be undone, so that a restore needs no free space.
    * Without a journal, the copy also tells the next process that the change is unfinished: see {@link recover}. Returns its
    * path. It isn't a hard link, which `RenderFiles` refuses in other accounts' directories and `in_place` would overwrite.
-   * There is none if it would be in a read-only directory.
+   * There is none if it would be in a read-only directory. Next to the destination, it is encoded: see `commented-copy.ts`.
    */
   async secure(
     destination: WriteTarget,
@@ -116,19 +120,19 @@ export class FileWriter {
     const { files, random, stateDirectory } = this.#deps;
     if (previous === undefined && stateDirectory !== undefined) return undefined;
     const stageDir = destination.stageDir ?? (await this.#copyDirectoryFor(destination.path));
+    const { directory, beginning } = placeOf(destination.path, stageDir);
+    const copy = join(directory, `${beginning}${hex(random.uint32()).slice(1)}${endingOf(previous, next)}`);
     const { content, ...attributes } = previous ?? EMPTY_COPY;
     const staged = await this.#stage(
       { ...destination, stageDir },
-      previous !== undefined,
+      previous && destination.path,
       attributes,
-      content,
+      isEncoded(copy, destination) ? encodeCopy(content) : content,
       false,
     ).catch((error: unknown) => {
       if (!isReadOnlyDirectory(error, { stageDir })) throw error;
     });
     if (staged === undefined) return undefined;
-    const { directory, beginning } = placeOf(destination.path, stageDir);
-    const copy = join(directory, `${beginning}${hex(random.uint32()).slice(1)}${endingOf(previous, next)}`);
     try {
       // It gets its name only when it is complete.
       await files.rename(staged.temporary, copy);
@@ -206,11 +210,10 @@ export class FileWriter {
           log.warn({ dest, path: copy }, `${dest} was edited meanwhile: the edit is kept as ${copy}`);
       }
       if (previous === undefined) await this.remove(path);
-      else if (!(await this.#restoreCopy(entry, previous)))
-        await this.#replace(entry, file !== undefined, previous);
+      else await this.#restorePrevious(entry, file !== undefined, previous);
       // The service may have loaded the rejected file, so the change is unfinished until it has been reloaded.
       if (entry.copy !== undefined && stateDirectory === undefined)
-        await files.create(entry.copy, EMPTY_COPY, EMPTY_COPY.content).catch(() => undefined);
+        await files.create(entry.copy, EMPTY_COPY, encodeCopy(EMPTY_COPY.content)).catch(() => undefined);
       log.warn({ dest }, `Target config ${dest} has been restored`);
     }
     await this.sync(path).catch(unlessMissing);
@@ -229,30 +232,34 @@ export class FileWriter {
    * in place now. The destination must be locked. Never fails.
    */
   async recover(resource: Resource, applied: string | undefined): Promise<boolean> {
-    const { files, log } = this.#deps;
+    const { files, stateDirectory, log } = this.#deps;
     const { dest, stageDir, inPlace } = resource;
     // Observing the file reports a missing or inaccessible directory.
     const path = await files.resolve(dest).catch(() => undefined);
     if (path === undefined) return false;
     let wasInterrupted = false;
     for (const directory of new Set([stageDir, this.#copyDirectory ?? stageDir])) {
-      const { removed = [], copies = [] } =
-        (await this.#stale.remove(placeOf(path, directory)).catch(() => undefined)) ?? {};
-      for (const stale of removed) log.info({ dest, path: stale }, 'removed a stale staged file');
-      for (const copy of copies) {
+      await this.removeStale({ dest, path, stageDir: directory });
+      for (const copy of await this.#stale.takeCopies(placeOf(path, directory)).catch(() => [])) {
         const isUnfinished = await this.#undo({ dest, path, stageDir, inPlace, copy }, applied).catch(
           (error: unknown) => {
             log.warn(
               { dest, path: copy },
               `an interrupted change of ${dest} can't be undone: ${messageOf(error)}`,
             );
-            return false;
+            return stateDirectory === undefined;
           },
         );
         wasInterrupted ||= isUnfinished;
       }
     }
     return wasInterrupted;
+  }
+
+  /** Removes the files that interrupted processes have staged for a destination, which must be locked. Never fails. */
+  async removeStale({ dest, path, stageDir }: Pick<Restorable, 'dest' | 'path' | 'stageDir'>): Promise<void> {
+    for (const stale of await this.#stale.remove(placeOf(path, stageDir)).catch(() => []))
+      this.#deps.log.info({ dest, path: stale }, 'removed a stale staged file');
   }
 
   /** Restores a copy if the file that was to replace it is still in place, and removes it otherwise. */
@@ -262,8 +269,9 @@ export class FileWriter {
   ): Promise<boolean> {
     const { stateDirectory, log } = this.#deps;
     const { dest, path, copy } = entry;
-    const [saved, file] = await Promise.all([this.#read(copy), this.#read(path)]);
-    if (saved === undefined) return false;
+    const [found, file] = await Promise.all([this.#read(copy), this.#read(path)]);
+    if (found === undefined) return false;
+    const saved = isEncoded(copy, entry) ? { ...found, content: decodeCopy(found.content) } : found;
     // In a directory like /tmp, any account can create a file of that name.
     const isGenuine = saved.uid === 0 || saved.uid === file?.uid;
     const isUnfinished = isGenuine && applied !== sha256(file?.content);
@@ -271,7 +279,7 @@ export class FileWriter {
     const isSwapped = isUnfinished && (hadFile || copy.endsWith(endingOf(undefined, file)));
     if (isSwapped) {
       const { content, mode, uid, gid } = saved;
-      if (hadFile) await this.swap({ ...entry, temporary: copy, attributes: { mode, uid, gid }, content });
+      if (hadFile) await this.#restorePrevious(entry, file !== undefined, { content, mode, uid, gid });
       else await this.remove(path);
       await this.sync(path);
       log.warn({ dest }, `a change of ${dest} was interrupted: the file has been restored`);
@@ -280,15 +288,35 @@ export class FileWriter {
     return isSwapped || (isUnfinished && stateDirectory === undefined);
   }
 
+  async #restorePrevious(entry: SecuredTarget, exists: boolean, previous: Previous): Promise<void> {
+    const { files, stateDirectory } = this.#deps;
+    const { copy } = entry;
+    if (copy !== undefined && isEncoded(copy, entry)) {
+      try {
+        return await this.#replace(entry, exists, previous);
+      } catch (error) {
+        if (!isDiskFull(error)) throw error;
+      }
+      // The content fits into the blocks of its copy.
+      const { content, ...attributes } = previous;
+      await files.overwrite(copy, attributes, content).catch((error: unknown) => {
+        // A file system that copies on write needs them back. But without a journal, nothing else has the content.
+        if (stateDirectory === undefined) throw error;
+        return this.discard({ temporary: copy });
+      });
+    }
+    if (!(await this.#swapCopy(entry, previous))) await this.#replace(entry, exists, previous);
+  }
+
   /** Returns false if the copy is missing, damaged or can't be moved. */
-  async #restoreCopy(entry: Restorable, { content, ...attributes }: Previous): Promise<boolean> {
+  async #swapCopy(entry: SecuredTarget, { content, ...attributes }: Previous): Promise<boolean> {
     const { copy: temporary, path } = entry;
     if (temporary === undefined) return false;
     try {
       if ((await this.#read(temporary))?.content.equals(content) !== true) return false;
       await this.swap({ ...entry, temporary, attributes, content });
     } catch (error) {
-      if (!['ENOSPC', 'EDQUOT'].includes(systemCode(error) ?? '')) return false;
+      if (!isDiskFull(error)) return false;
       // A file that is overwritten in place needs the space that the copy has reserved.
       await this.discard({ temporary });
       await this.#deps.files.overwrite(path, attributes, content, isPem(content));
@@ -301,7 +329,7 @@ export class FileWriter {
     return stateDirectory && join(stateDirectory, 'previous');
   }
 
-  /** Some services read even the hidden files of a directory, so a copy is in the state directory if a rename allows it. */
+  /** No service loads a copy in the state directory, so it needs no encoding there. But it must be renamed from there. */
   async #copyDirectoryFor(path: string): Promise<string | undefined> {
     const { files, stateDirectory } = this.#deps;
     const directory = this.#copyDirectory;
@@ -321,9 +349,11 @@ export class FileWriter {
     return this.#deps.files.read(path).catch(unlessMissing);
   }
 
-  async #replace(destination: WriteTarget, exists: boolean, previous: Previous): Promise<void> {
+  async #replace(destination: SecuredTarget, exists: boolean, previous: Previous): Promise<void> {
     const { content, ...attributes } = previous;
-    const staged = await this.#stage(destination, exists, attributes, content, false).catch(
+    const { path, copy } = destination;
+    const original = copy !== undefined && (await this.#deps.files.version(copy)) !== 'missing' ? copy : path;
+    const staged = await this.#stage(destination, original, attributes, content, false).catch(
       (error: unknown): Staged => {
         if (!exists || !isReadOnlyDirectory(error, destination)) throw error;
         return { ...destination, temporary: undefined, attributes, content };
@@ -335,17 +365,18 @@ export class FileWriter {
     });
   }
 
+  /** The file inherits the ACL and extended attributes of `original`. */
   async #stage(
     { path, stageDir, inPlace }: WriteTarget,
-    exists: boolean,
+    original: string | undefined,
     attributes: Attributes,
     content: Buffer,
     needsOwner: boolean,
   ): Promise<StagedFile> {
     const { files } = this.#deps;
     const temporary = this.#temporaryPath(path, stageDir);
-    // It inherits the ACL and extended attributes, which a file that is overwritten in place keeps anyway.
-    const like = exists && !inPlace ? path : undefined;
+    // A file that is overwritten in place keeps them anyway.
+    const like = inPlace ? undefined : original;
     await files.create(temporary, attributes, content, like).catch((error: unknown) => {
       // The file belongs to another user, and only root can preserve that.
       if (systemCode(error) !== 'EPERM' || needsOwner) throw error;
@@ -407,6 +438,14 @@ function endingOf(...versions: readonly (Pick<Previous, 'content' | 'mode'> | un
 /** Whether staging has failed because the directory of the destination takes no new file. */
 function isReadOnlyDirectory(error: unknown, { stageDir }: Pick<Resource, 'stageDir'>): boolean {
   return stageDir === undefined && ['EROFS', 'EACCES'].includes(systemCode(error) ?? '');
+}
+
+function isEncoded(copy: string, { path }: WriteTarget): boolean {
+  return dirname(copy) === dirname(path);
+}
+
+function isDiskFull(error: unknown): boolean {
+  return ['ENOSPC', 'EDQUOT'].includes(systemCode(error) ?? '');
 }
 
 function unlessMissing(error: unknown): undefined {

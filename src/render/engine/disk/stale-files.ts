@@ -14,10 +14,10 @@ export interface StagingPlace {
   readonly beginning: string;
 }
 
-interface StagedFile {
-  readonly path: string;
-  /** Undefined for the copy of a previous version. */
-  readonly process: number | undefined;
+/** What a directory has of each destination, by the beginning of the names. */
+interface Listing {
+  readonly staged: Map<string, { readonly path: string; readonly process: number }[]>;
+  readonly copies: Map<string, string[]>;
 }
 
 type Files = Pick<RenderFiles, 'list' | 'remove' | 'process' | 'isRunning'>;
@@ -28,8 +28,8 @@ type Files = Pick<RenderFiles, 'list' | 'remove' | 'process' | 'isRunning'>;
  */
 export class StaleFiles {
   readonly #files: Files;
-  /** The staged files of each directory, by the beginning of their names. */
-  readonly #listings = new Map<string, Promise<Map<string, StagedFile[]>>>();
+  /** By directory. */
+  readonly #listings = new Map<string, Promise<Listing>>();
 
   constructor(files: Files) {
     this.#files = files;
@@ -37,31 +37,32 @@ export class StaleFiles {
 
   /**
    * Removes the stale files of a destination that this process isn't working on yet, and returns their paths. Those of
-   * running processes stay. So do the `copies` of previous versions, which are returned only once.
+   * running processes stay, and so do the copies of previous versions.
    */
-  async remove({
-    directory,
-    beginning,
-  }: StagingPlace): Promise<{ readonly removed: readonly string[]; readonly copies: readonly string[] }> {
-    const listing = await this.#listingOf(directory);
-    const removed: string[] = [];
-    const copies: string[] = [];
-    for (const { path, process } of listing.get(beginning) ?? []) {
-      if (process === undefined) copies.push(path);
-      else if (process === this.#files.process || !this.#files.isRunning(process)) removed.push(path);
-    }
-    listing.delete(beginning);
-    for (const path of removed) await this.#files.remove(path);
-    return { removed, copies };
+  async remove({ directory, beginning }: StagingPlace): Promise<readonly string[]> {
+    const { staged } = await this.#listingOf(directory);
+    const stale = (staged.get(beginning) ?? [])
+      .filter(({ process }) => process === this.#files.process || !this.#files.isRunning(process))
+      .map(({ path }) => path);
+    staged.delete(beginning);
+    for (const path of stale) await this.#files.remove(path);
+    return stale;
   }
 
-  /** Whether `remove` would return a copy. */
+  /** Returns the paths of a destination's copies of previous versions, only once. */
+  async takeCopies({ directory, beginning }: StagingPlace): Promise<readonly string[]> {
+    const { copies } = await this.#listingOf(directory);
+    const paths = copies.get(beginning) ?? [];
+    copies.delete(beginning);
+    return paths;
+  }
+
+  /** Whether `takeCopies` would return one. */
   async hasCopy({ directory, beginning }: StagingPlace): Promise<boolean> {
-    const staged = (await this.#listingOf(directory)).get(beginning) ?? [];
-    return staged.some(({ process }) => process === undefined);
+    return (await this.#listingOf(directory)).copies.has(beginning);
   }
 
-  #listingOf(directory: string): Promise<Map<string, StagedFile[]>> {
+  #listingOf(directory: string): Promise<Listing> {
     let listing = this.#listings.get(directory);
     if (listing === undefined) {
       if (this.#listings.size >= MAX_DIRECTORIES) this.#listings.clear();
@@ -72,18 +73,21 @@ export class StaleFiles {
     return listing;
   }
 
-  async #list(directory: string): Promise<Map<string, StagedFile[]>> {
-    const listing = new Map<string, StagedFile[]>();
+  async #list(directory: string): Promise<Listing> {
+    const { staged, copies }: Listing = { staged: new Map(), copies: new Map() };
     for (const name of await this.#files.list(directory)) {
       const [, beginning, process] = STAGED_NAME.exec(name) ?? COPY_NAME.exec(name) ?? [];
       if (beginning === undefined) continue;
-      const staged = listing.get(beginning) ?? [];
-      staged.push({
-        path: join(directory, name),
-        process: process === undefined ? undefined : Number.parseInt(process, 16),
-      });
-      listing.set(beginning, staged);
+      const path = join(directory, name);
+      if (process === undefined) append(copies, beginning, path);
+      else append(staged, beginning, { path, process: Number.parseInt(process, 16) });
     }
-    return listing;
+    return { staged, copies };
   }
+}
+
+function append<T>(lists: Map<string, T[]>, key: string, item: T): void {
+  const list = lists.get(key) ?? [];
+  list.push(item);
+  lists.set(key, list);
 }

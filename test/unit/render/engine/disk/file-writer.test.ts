@@ -10,8 +10,6 @@ describe('the copy of the previous file', () => {
   it.each<[string, string | undefined, Partial<Resource>, string]>([
     ['the state directory', '/state', {}, '/state/previous'],
     ['stage_dir', '/state', { stageDir: '/stage' }, '/stage'],
-    ['the directory of dest if the state is on another mount', '/mount', {}, '/out'],
-    ['the directory of dest without a state directory', undefined, {}, '/out'],
     ['the same place with in_place', '/state', { inPlace: true }, '/state/previous'],
   ])('is in %s, and restores the file on a full disk', async (_where, stateDirectory, more, directory) => {
     const files = new MemoryFiles(['/c/templates', '/out', '/stage']);
@@ -38,6 +36,74 @@ describe('the copy of the previous file', () => {
     expect([rig.out('x'), files.mode('/out/x'), hidden()]).toEqual(['old', 0o640, []]);
   });
 
+  describe.each<[string, string | undefined, Partial<Resource>]>([
+    ['if the state is on another mount', '/mount', {}],
+    ['without a state directory', undefined, {}],
+    ['with in_place', undefined, { inPlace: true }],
+    ['with a stage_dir that is the same directory', '/state', { stageDir: '/out' }],
+  ])('is next to dest %s, and', (_when, stateDirectory, more) => {
+    async function start(keys: Record<string, string>) {
+      const files = new MemoryFiles(['/c/templates', '/out']);
+      files.mounts.add('/mount');
+      const rig = new Rig({ files, stateDirectory, source: sourceOf(keys) }).template('x', '$/a');
+      const hidden = (): string[] => files.paths('/out').filter((path) => path !== '/out/x');
+      const seen: string[] = [];
+      rig.onRun = () => {
+        seen.push(...hidden().map((path) => files.text(path) ?? ''));
+        return rig.out('x') === 'bad' ? 1 : 0;
+      };
+      await rig.start(resource('x', { ...SETTINGS, ...more, mode: 0o640 }));
+      return { rig, files, hidden, seen };
+    }
+
+    it('is nothing but comments for a service that loads hidden files', async () => {
+      const { rig, hidden, seen } = await start({ '/a': 'first\rline\n'.repeat(100) });
+      await rig.put({ '/a': 'new' });
+      await rig.put({ '/a': 'bad' });
+      expect([rig.out('x'), hidden(), seen.length > 2]).toEqual(['new', [], true]);
+      for (const text of seen) expect(text).toMatch(/^(#[ -~]{1,200}\n)+$/);
+    });
+
+    // Without a journal, the copy can't give up its blocks: see below.
+    it.each([
+      ['overwrites its blocks', false] as const,
+      ...(stateDirectory === undefined ? [] : [['copies on write', true] as const]),
+    ])('restores the file on a full disk that %s', async (_how, isCopyOnWrite) => {
+      const { rig, files, hidden } = await start({ '/a': 'old' });
+      rig.onRun = () => {
+        if (rig.out('x') !== 'bad') return 0;
+        const [copy = ''] = hidden();
+        const needsSpace = (step: string, path: string): boolean =>
+          step === 'create' || (step === 'overwrite' && (isCopyOnWrite || path !== copy));
+        // Another process takes the free space, unless that is the only way.
+        const hasSpace = (): boolean => (isCopyOnWrite || more.inPlace === true) && !hidden().includes(copy);
+        files.fail = (step, path) =>
+          path.startsWith('/out/') && needsSpace(step, path) && !hasSpace()
+            ? systemError('ENOSPC', path)
+            : undefined;
+        return 1;
+      };
+      await rig.put({ '/a': 'bad' });
+      expect([rig.out('x'), files.mode('/out/x'), hidden()]).toEqual(['old', 0o640, []]);
+    });
+  });
+
+  it('gives its ACL to the restored file, if the rejected one has lost it', async () => {
+    const rig = new Rig({ stateDirectory: undefined, source: sourceOf({ '/a': 'old' }) }).template(
+      'x',
+      '$/a',
+    );
+    await rig.start(resource('x', SETTINGS));
+    rig.files.setAcl('/out/x', 'user:nginx:r');
+    rig.onRun = () => {
+      if (rig.out('x') !== 'bad') return 0;
+      rig.files.put('/out/x', 'bad');
+      return 1;
+    };
+    await rig.put({ '/a': 'bad' });
+    expect([rig.out('x'), rig.files.acl('/out/x')]).toEqual(['old', 'user:nginx:r']);
+  });
+
   it('must be written before the swap', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': 'old' }) }).template('x', '$/a');
     await rig.start(resource('x', SETTINGS));
@@ -46,6 +112,55 @@ describe('the copy of the previous file', () => {
     await rig.put({ '/a': 'new' });
     expect([rig.status('x').state, [...(rig.files.seen.get('/out/x') ?? [])]]).toEqual(['failed', ['old']]);
     expect(rig.files.paths('/out')).toEqual(['/out/x']);
+  });
+});
+
+describe('a service that loads hidden files', () => {
+  /** Adds the hidden files that aren't comments to `found` whenever the service reads the directory. */
+  function rigOf(files: MemoryFiles, value: string, found: string[]): Rig {
+    const rig = new Rig({ files, source: sourceOf({ '/a': value }) })
+      .template('x', '$/a')
+      .template('y', '$/a');
+    rig.onRun = (command) => {
+      const hidden = files.paths('/out').filter((path) => path.startsWith('/out/.'));
+      if (command === 'check')
+        files.fail = (step, path) =>
+          step === 'rename' && path.includes('/.y-') ? systemError('EIO', path) : undefined;
+      else found.push(...hidden.filter((path) => !files.text(path)?.startsWith('#')));
+      return 0;
+    };
+    return rig;
+  }
+
+  it('finds no staged file that has been left out of the change', async () => {
+    const files = new MemoryFiles(['/c/templates', '/out']);
+    for (const name of ['x', 'y']) files.put(`/out/${name}`, 'old');
+    const found: string[] = [];
+    const rig = rigOf(files, 'new', found);
+    await rig.start(resource('x', SETTINGS), resource('y', { ...SETTINGS, checkCmd: 'check' }));
+    expect([rig.out('x'), rig.out('y'), rig.commands.includes('reload'), found]).toEqual([
+      'new',
+      'old',
+      true,
+      [],
+    ]);
+  });
+
+  it('finds no staged file of a process that was killed at any step', async () => {
+    for (let step = 0, isFinished = false; !isFinished; step++) {
+      const files = new MemoryFiles(['/c/templates', '/out']);
+      files.put('/out/x', 'old');
+      files.crashAt = step;
+      isFinished = await Promise.race([
+        files.crashed.then(() => false),
+        rigOf(files, 'new', [])
+          .start(resource('x', SETTINGS))
+          .then(() => true),
+      ]);
+      const found: string[] = [];
+      const rig = await rigOf(files.reboot('all'), 'new', found).start(resource('x', SETTINGS));
+      expect([rig.out('x'), found], `step ${step}`).toEqual(['new', []]);
+    }
   });
 });
 
@@ -112,6 +227,25 @@ describe('a one-shot run without a state directory', () => {
     expect(files.text('/out/x')).toBe('bad');
     return files.reboot('all');
   }
+
+  it('keeps the copy for the next run if the disk has no space for a restore', async () => {
+    const files = host('old');
+    files.fail = (step, path) =>
+      files.text('/out/x') === 'bad' && ['create', 'overwrite'].includes(step)
+        ? systemError('ENOSPC', path)
+        : undefined;
+    expect([await run(files, 'bad'), await run(files, 'bad'), files.text('/out/x')]).toEqual([
+      false,
+      false,
+      'bad',
+    ]);
+    files.fail = () => undefined;
+    expect([await run(files, 'bad'), files.text('/out/x'), files.paths('/out')]).toEqual([
+      false,
+      'old',
+      ['/out/x'],
+    ]);
+  });
 
   it('takes a file that was repaired by hand after the interruption for the previous one', async () => {
     const files = await killedAfterSwap();

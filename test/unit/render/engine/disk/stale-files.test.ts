@@ -12,7 +12,9 @@ it('removes only the staged files of the destination whose process has ended, or
   const others = ['/out/.a.00000003cafe0000', '/out/.a.b.00000002cafe0000', '/out/.a.swp', '/out/a'];
   const copies = ['/out/.a.00000002cafe000~'];
   for (const path of [...stale, ...copies, ...others]) files.put(path, '');
-  expect(await new StaleFiles(files).remove(A)).toEqual({ removed: stale, copies });
+  const found = new StaleFiles(files);
+  expect(await found.remove(A)).toEqual(stale);
+  expect([await found.takeCopies(A), await found.takeCopies(A)]).toEqual([copies, []]);
   expect(files.paths('/out')).toEqual([...copies, ...others]);
 });
 
@@ -22,7 +24,7 @@ it('lists a directory again after that has failed', async () => {
   vi.spyOn(files, 'list').mockRejectedValueOnce(new Error('EIO'));
   const stale = new StaleFiles(files);
   await expect(stale.remove(A)).rejects.toThrow('EIO');
-  expect((await stale.remove(A)).removed).toHaveLength(1);
+  expect(await stale.remove(A)).toHaveLength(1);
 });
 
 it('a start lists a directory once for all of its files', async () => {
