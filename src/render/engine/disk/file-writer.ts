@@ -232,7 +232,7 @@ export class FileWriter {
    * in place now. The destination must be locked. Never fails.
    */
   async recover(resource: Resource, applied: string | undefined): Promise<boolean> {
-    const { files, stateDirectory, log } = this.#deps;
+    const { files } = this.#deps;
     const { dest, stageDir, inPlace } = resource;
     // Observing the file reports a missing or inaccessible directory.
     const path = await files.resolve(dest).catch(() => undefined);
@@ -240,18 +240,8 @@ export class FileWriter {
     let wasInterrupted = false;
     for (const directory of new Set([stageDir, this.#copyDirectory ?? stageDir])) {
       await this.removeStale({ dest, path, stageDir: directory });
-      for (const copy of await this.#stale.takeCopies(placeOf(path, directory)).catch(() => [])) {
-        const isUnfinished = await this.#undo({ dest, path, stageDir, inPlace, copy }, applied).catch(
-          (error: unknown) => {
-            log.warn(
-              { dest, path: copy },
-              `an interrupted change of ${dest} can't be undone: ${messageOf(error)}`,
-            );
-            return stateDirectory === undefined;
-          },
-        );
-        wasInterrupted ||= isUnfinished;
-      }
+      for (const copy of await this.#stale.takeCopies(placeOf(path, directory)).catch(() => []))
+        if (await this.#undo({ dest, path, stageDir, inPlace, copy }, applied)) wasInterrupted = true;
     }
     return wasInterrupted;
   }
@@ -262,14 +252,16 @@ export class FileWriter {
       this.#deps.log.info({ dest, path: stale }, 'removed a stale staged file');
   }
 
-  /** Restores a copy if the file that was to replace it is still in place, and removes it otherwise. */
+  /** Restores a copy if the file that was to replace it is still in place, and removes it otherwise. It stays after a failure. */
   async #undo(
     entry: WriteTarget & { readonly dest: string; readonly copy: string },
     applied: string | undefined,
   ): Promise<boolean> {
     const { stateDirectory, log } = this.#deps;
     const { dest, path, copy } = entry;
-    const [found, file] = await Promise.all([this.#read(copy), this.#read(path)]);
+    const warn = (error: unknown): void =>
+      log.warn({ dest, path: copy }, `an interrupted change of ${dest} can't be undone: ${messageOf(error)}`);
+    const [found, file] = (await Promise.all([this.#read(copy), this.#read(path)]).catch(warn)) ?? [];
     if (found === undefined) return false;
     const saved = isEncoded(copy, entry) ? { ...found, content: decodeCopy(found.content) } : found;
     // In a directory like /tmp, any account can create a file of that name.
@@ -279,9 +271,14 @@ export class FileWriter {
     const isSwapped = isUnfinished && (hadFile || copy.endsWith(endingOf(undefined, file)));
     if (isSwapped) {
       const { content, mode, uid, gid } = saved;
-      if (hadFile) await this.#restorePrevious(entry, file !== undefined, { content, mode, uid, gid });
-      else await this.remove(path);
-      await this.sync(path);
+      try {
+        if (hadFile) await this.#restorePrevious(entry, file !== undefined, { content, mode, uid, gid });
+        else await this.remove(path);
+        await this.sync(path);
+      } catch (error) {
+        warn(error);
+        return true;
+      }
       log.warn({ dest }, `a change of ${dest} was interrupted: the file has been restored`);
     }
     await this.release(copy);

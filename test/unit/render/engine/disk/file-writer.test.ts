@@ -257,6 +257,15 @@ describe('a one-shot run without a state directory', () => {
     ]);
   });
 
+  it('reloads nothing for a copy that it may not read', async () => {
+    const files = host('old');
+    files.put('/out/.x.00000002cafe000~', '');
+    files.fail = (step, path) =>
+      step === 'read' && path.endsWith('~') ? systemError('EACCES', path) : undefined;
+    const loaded: unknown[] = [];
+    expect([await run(files, 'old', loaded), loaded]).toEqual([true, []]);
+  });
+
   it('restores no copy that another account has planted, and fails', async () => {
     const files = await killedAfterSwap();
     Object.assign(files.inode(files.paths('/out')[0] ?? '') ?? {}, { uid: 1000 });
