@@ -18,6 +18,10 @@ import { compareWithReload } from './differential.js';
 import { type Files, Instance } from './instance.js';
 import { haproxyPrograms } from './programs.js';
 
+const ROUNDS = NIGHTLY ? 5 : 1;
+/** Only a bound for a hang. */
+const ROUND_TIMEOUT_MS = 300_000;
+
 const DEFAULTS = 'defaults\n mode http\n timeout client 30s\n timeout connect 5s\n timeout server 30s\n';
 const frontend = (...lines: readonly string[]): string =>
   `${DEFAULTS}frontend f\n bind unix@http.sock\n${lines.map((line) => ` ${line}\n`).join('')}`;
@@ -183,95 +187,103 @@ describe.each(await haproxyPrograms())('data files of HAProxy $version', (progra
   const updateStep = async (haproxy: Instance, files: Files): Promise<string | undefined> =>
     (await haproxy.apply(files)).steps.find(({ type }) => type === 'update')?.text;
 
-  test('random maps and ACL files of all match types equal a reload, and need none', async () => {
-    const prng = new Prng(SEED);
-    const matches = Object.keys(KEYS) as Match[];
-    const config = frontend(
-      ...matches.flatMap((match) => {
-        const fetch = match === 'ip' ? 'req.hdr_ip(x)' : match === 'int' ? 'req.hdr_val(x)' : 'req.fhdr(x)';
-        return [
-          `http-request set-var(txn.${match}) ${fetch},map_${match}(${match}.map)`,
-          `http-request set-var(txn.${match}_acl) int(1) if { ${fetch} -m ${match} -f ${match}.acl }`,
-          `http-request set-var(txn.${match}_i) int(1) if { ${fetch} -i -m ${match} -f ./${match}.acl }`,
-        ];
-      }),
-      respond(
-        matches
-          .map((match) => `%[var(txn.${match})]|%[var(txn.${match}_acl)]|%[var(txn.${match}_i)]`)
-          .join(','),
-      ),
-    );
-    const random = (): (readonly [string, string])[] =>
-      matches.flatMap((match) => [
-        [`${match}.map`, randomPatterns(prng, match, true)] as const,
-        [`${match}.acl`, randomPatterns(prng, match, false)] as const,
-      ]);
-    const changes = Array.from({ length: NIGHTLY ? 5 : 1 }, (_, round) =>
-      random().map(([name, text]) => ({ [name]: `# ${round}\n${text}` })),
-    ).flat();
-    const methods = await compareWithReload(program, {
-      versions: versions({ 'haproxy.cfg': config, ...Object.fromEntries(random()) }, ...changes),
-      // These requests also fill the cache of lookups for the next change.
-      async observe(haproxy, files) {
-        const seen = [
-          ...(await lookUp(haproxy, [...TEXTS, 'x.a.b', '/a/b/c', ...QUERIES.int, ...QUERIES.ip])),
-        ];
-        for (const name of Object.keys(files).slice(1))
-          seen.push(await entriesOf(haproxy, name.slice(-3), name));
-        return seen;
-      },
-    });
-    expect(methods).not.toContain('reload');
-  }, 300_000);
-
-  test('single entries of all match types equal a reload, and are sent by themselves', async () => {
-    const prng = new Prng(SEED);
-    const pick = (items: readonly string[]): string => items[prng.below(items.length)] ?? '';
-    const matches = Object.keys(KEYS) as Match[];
-    const config = frontend(
-      ...matches.flatMap((match) => {
-        const fetch = match === 'ip' ? 'req.hdr_ip(x)' : match === 'int' ? 'req.hdr_val(x)' : 'req.fhdr(x)';
-        return [
-          `http-request set-var(txn.${match}) ${fetch},map_${match}(${match}.map)`,
-          `http-request set-var(txn.${match}_acl) int(1) if { ${fetch} -i -m ${match} -f ${match}.acl }`,
-        ];
-      }),
-      respond(matches.map((match) => `%[var(txn.${match})]|%[var(txn.${match}_acl)]`).join(',')),
-    );
-    const entry = (name: string): string =>
-      `${pick(KEYS[name.slice(0, -4) as Match])}${name.endsWith('.map') ? ` ${prng.below(1e6)} ${pick(TEXTS)}` : ''}\n`;
-    const lines = new Map(
-      matches
-        .flatMap((match) => [`${match}.map`, `${match}.acl`])
-        .map((name) => [name, [entry(name), entry(name), entry(name)]]),
-    );
-    const first = {
-      'haproxy.cfg': config,
-      ...Object.fromEntries([...lines].map(([name, all]) => [name, all.join('')])),
-    };
-    const changes = Array.from({ length: NIGHTLY ? 5 : 1 }, () => [...lines])
-      .flat()
-      .flatMap(([name, all]) =>
-        [
-          () => all.splice(prng.below(all.length + 1), 0, entry(name)),
-          () => all.splice(prng.below(all.length), 1),
-          ...(name.endsWith('.map') ? [() => all.splice(1, 1, all[1]?.replace(/ \d+/, '$&0') ?? '')] : []),
-        ].map((edit) => {
-          edit();
-          return { [name]: all.join('') };
+  test(
+    'random maps and ACL files of all match types equal a reload, and need none',
+    async () => {
+      const prng = new Prng(SEED);
+      const matches = Object.keys(KEYS) as Match[];
+      const config = frontend(
+        ...matches.flatMap((match) => {
+          const fetch = match === 'ip' ? 'req.hdr_ip(x)' : match === 'int' ? 'req.hdr_val(x)' : 'req.fhdr(x)';
+          return [
+            `http-request set-var(txn.${match}) ${fetch},map_${match}(${match}.map)`,
+            `http-request set-var(txn.${match}_acl) int(1) if { ${fetch} -m ${match} -f ${match}.acl }`,
+            `http-request set-var(txn.${match}_i) int(1) if { ${fetch} -i -m ${match} -f ./${match}.acl }`,
+          ];
         }),
+        respond(
+          matches
+            .map((match) => `%[var(txn.${match})]|%[var(txn.${match}_acl)]|%[var(txn.${match}_i)]`)
+            .join(','),
+        ),
       );
-    const reasons: string[] = [];
-    const methods = await compareWithReload(program, {
-      versions: versions(first, ...changes),
-      onResult: ({ reason }) => reasons.push(reason),
-      // These requests also fill the cache of lookups for the next change.
-      observe: (haproxy) => lookUp(haproxy, [...TEXTS, 'x.a.b', '/a/b/c', ...QUERIES.int, ...QUERIES.ip]),
-    });
-    expect(methods).not.toContain('reload');
-    for (const verb of ['added', 'changed', 'removed'])
-      expect(reasons.join('\n')).toContain(`1 line ${verb}`);
-  }, 300_000);
+      const random = (): (readonly [string, string])[] =>
+        matches.flatMap((match) => [
+          [`${match}.map`, randomPatterns(prng, match, true)] as const,
+          [`${match}.acl`, randomPatterns(prng, match, false)] as const,
+        ]);
+      const changes = Array.from({ length: ROUNDS }, (_, round) =>
+        random().map(([name, text]) => ({ [name]: `# ${round}\n${text}` })),
+      ).flat();
+      const methods = await compareWithReload(program, {
+        versions: versions({ 'haproxy.cfg': config, ...Object.fromEntries(random()) }, ...changes),
+        // These requests also fill the cache of lookups for the next change.
+        async observe(haproxy, files) {
+          const seen = [
+            ...(await lookUp(haproxy, [...TEXTS, 'x.a.b', '/a/b/c', ...QUERIES.int, ...QUERIES.ip])),
+          ];
+          for (const name of Object.keys(files).slice(1))
+            seen.push(await entriesOf(haproxy, name.slice(-3), name));
+          return seen;
+        },
+      });
+      expect(methods).not.toContain('reload');
+    },
+    ROUNDS * ROUND_TIMEOUT_MS,
+  );
+
+  test(
+    'single entries of all match types equal a reload, and are sent by themselves',
+    async () => {
+      const prng = new Prng(SEED);
+      const pick = (items: readonly string[]): string => items[prng.below(items.length)] ?? '';
+      const matches = Object.keys(KEYS) as Match[];
+      const config = frontend(
+        ...matches.flatMap((match) => {
+          const fetch = match === 'ip' ? 'req.hdr_ip(x)' : match === 'int' ? 'req.hdr_val(x)' : 'req.fhdr(x)';
+          return [
+            `http-request set-var(txn.${match}) ${fetch},map_${match}(${match}.map)`,
+            `http-request set-var(txn.${match}_acl) int(1) if { ${fetch} -i -m ${match} -f ${match}.acl }`,
+          ];
+        }),
+        respond(matches.map((match) => `%[var(txn.${match})]|%[var(txn.${match}_acl)]`).join(',')),
+      );
+      const entry = (name: string): string =>
+        `${pick(KEYS[name.slice(0, -4) as Match])}${name.endsWith('.map') ? ` ${prng.below(1e6)} ${pick(TEXTS)}` : ''}\n`;
+      const lines = new Map(
+        matches
+          .flatMap((match) => [`${match}.map`, `${match}.acl`])
+          .map((name) => [name, [entry(name), entry(name), entry(name)]]),
+      );
+      const first = {
+        'haproxy.cfg': config,
+        ...Object.fromEntries([...lines].map(([name, all]) => [name, all.join('')])),
+      };
+      const changes = Array.from({ length: ROUNDS }, () => [...lines])
+        .flat()
+        .flatMap(([name, all]) =>
+          [
+            () => all.splice(prng.below(all.length + 1), 0, entry(name)),
+            () => all.splice(prng.below(all.length), 1),
+            ...(name.endsWith('.map') ? [() => all.splice(1, 1, all[1]?.replace(/ \d+/, '$&0') ?? '')] : []),
+          ].map((edit) => {
+            edit();
+            return { [name]: all.join('') };
+          }),
+        );
+      const reasons: string[] = [];
+      const methods = await compareWithReload(program, {
+        versions: versions(first, ...changes),
+        onResult: ({ reason }) => reasons.push(reason),
+        // These requests also fill the cache of lookups for the next change.
+        observe: (haproxy) => lookUp(haproxy, [...TEXTS, 'x.a.b', '/a/b/c', ...QUERIES.int, ...QUERIES.ip]),
+      });
+      expect(methods).not.toContain('reload');
+      for (const verb of ['added', 'changed', 'removed'])
+        expect(reasons.join('\n')).toContain(`1 line ${verb}`);
+    },
+    ROUNDS * ROUND_TIMEOUT_MS,
+  );
 
   test('maps and ACL files take a reload where the socket can’t do the same', async () => {
     const lines = (count: number, text: string): string =>
