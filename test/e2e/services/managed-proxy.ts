@@ -2,6 +2,7 @@ import { readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
+import { CONFETD, type CommandLine } from '../../support/programs.js';
 import { type ProxyKind, resourceFiles } from './proxies.js';
 
 interface Setup {
@@ -13,10 +14,14 @@ interface Setup {
   readonly lacksSandbox?: boolean;
   /** More variables for the daemon. */
   readonly env?: Record<string, string>;
+  readonly program?: CommandLine;
 }
 
 /** Starts a proxy, and a daemon that renders its main file from the keys below /main. Both end with the test. */
-export async function startManagedProxy(kind: ProxyKind, { sites, files, lacksSandbox, env: more }: Setup) {
+export async function startManagedProxy(
+  kind: ProxyKind,
+  { sites, files, lacksSandbox, env: more, program = CONFETD }: Setup,
+) {
   const directory = scratch();
   const port = await claimPort();
   const service = kind.service(directory);
@@ -33,7 +38,7 @@ export async function startManagedProxy(kind: ProxyKind, { sites, files, lacksSa
   onTestFinished(async () => void (await master.end('SIGTERM')));
   await eventually(() => page(), { what: () => master.output });
   const env = { ...more, PATH: `${directory}:${process.env.PATH}` };
-  const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory], env });
+  const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory], env, program });
   onTestFinished(async () => void (await daemon.stop()));
   await daemon.confetctl('render', 'wait');
 

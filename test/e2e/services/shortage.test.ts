@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { scratch, writeFiles } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
+import { NPM_CONFETD } from '../../support/programs.js';
 import { startManagedProxy } from './managed-proxy.js';
 import { NGINX } from './proxies.js';
 
@@ -28,6 +29,7 @@ test.skipIf(peer('nginx') === undefined)(
     const nginx = await startManagedProxy(NGINX, {
       sites: (port) => `server { listen 127.0.0.1:${port}; return 200 "{{getv "/main/text" "0"}}"; }`,
       env: { NODE_OPTIONS: `--require ${directory}/preload.cjs` },
+      program: NPM_CONFETD,
     });
     const master = `/proc/${nginx.master.pid}`;
     for (const [index, path] of ['nginx.pid', `${master}/stat`, `${master}/status`].entries()) {

@@ -8,6 +8,8 @@ import { NIGHTLY, SEED } from '../../support/nightly.js';
 
 const KILLS = Number(process.env.TEST_KILLS ?? (NIGHTLY ? 50 : 10));
 const WRITERS = 24;
+/** Before each kill, so that the test can't pass vacuously. */
+const MIN_WRITES = 10;
 
 interface Acknowledged {
   readonly value: string;
@@ -22,7 +24,7 @@ describe('kill -9 under load', () => {
   afterAll(() => daemon?.kill());
 
   test(`${KILLS} times: no acknowledged write and no revision is lost (TEST_SEED=${SEED})`, {
-    timeout: 30_000 + KILLS * 3_000,
+    timeout: 30_000 + KILLS * 10_000,
   }, async () => {
     const random = new Prng(SEED);
     const all = new Map<string, Acknowledged>();
@@ -44,6 +46,8 @@ describe('kill -9 under load', () => {
         }
       };
       const writers = Array.from({ length: WRITERS }, () => writer());
+      // A busy machine may take longer than the delay to answer at all.
+      await expect.poll(() => written.size, { interval: 5 }).toBeGreaterThan(MIN_WRITES);
       // The delay randomizes the moment of the kill.
       await sleep(10 + random.below(200));
       killed = true;
@@ -95,8 +99,7 @@ describe('kill -9 under load', () => {
       expect(byRevision.get(revision)?.value.toString()).toBe(value);
     }
     rpc.close();
-    // Guard against a vacuous pass.
-    expect(all.size).toBeGreaterThan(KILLS * 10);
+    expect(all.size).toBeGreaterThan(KILLS * MIN_WRITES);
     process.stderr.write(
       `${KILLS} kills, ${recoveries} during recovery: ${all.size} acknowledged writes kept\n`,
     );
