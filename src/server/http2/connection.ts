@@ -75,8 +75,7 @@ export class Connection implements StreamOwner {
     this.#keepAlive = new KeepAlive(
       clock,
       { intervalMs: limits.keepaliveIntervalMs, timeoutMs: limits.keepaliveTimeoutMs },
-      // Node.js can't ping while it drains a session. Then only TCP's keep-alive notices a client that is gone.
-      () => (session.closed && !session.destroyed ? this.onActivity() : this.ping(() => this.onActivity())),
+      () => this.ping(() => this.onActivity()),
       () => socket.destroy(),
     );
     const session = openSession(socket, limits);
@@ -110,7 +109,12 @@ export class Connection implements StreamOwner {
   }
 
   ping(onAck: () => void): void {
-    if (!this.#session.destroyed) this.#session.ping((error) => error ?? onAck());
+    const session = this.#session;
+    if (session.destroyed) return;
+    const onAnswer = (error: Error | null) => error ?? onAck();
+    // Node.js sends no PING while it drains a session. An empty SETTINGS frame must be acknowledged too.
+    if (session.closed) session.settings({}, onAnswer);
+    else session.ping(onAnswer);
   }
 
   keepSlotUntil(work: Promise<void>): void {

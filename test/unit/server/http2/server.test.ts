@@ -154,7 +154,7 @@ describe('a connection', () => {
     expect(await text(kept.request.end())).toBe('event');
   });
 
-  it('keeps a silent stream while it is drained, although it can’t be pinged', async () => {
+  it('keeps a silent stream while it is drained, if its client still answers', async () => {
     const limits = { keepaliveIntervalMs: 1_000, keepaliveTimeoutMs: 1_000 };
     const { connect, clock, sockets } = await startServer(serve, limits);
     const session = await connect();
@@ -162,7 +162,8 @@ describe('a connection', () => {
     await once(session, 'goaway');
     for (let count = 0; count < 5; count++) {
       clock.advance(1_000);
-      await clock.yield();
+      // After the first round trip, the client has answered. After the second, the server has read that.
+      for (let trip = 0; trip < 2; trip++) await new Promise((resolve) => session.settings({}, resolve));
     }
     expect(sockets[0]?.destroyed).toBe(false);
   });
@@ -238,6 +239,16 @@ describe('a connection', () => {
 
   it('is closed if its client doesn’t acknowledge a ping', async () => {
     const { isClosedAfter } = await silentClient({ keepaliveIntervalMs: 1_000, keepaliveTimeoutMs: 1_000 });
+    await expect.poll(() => isClosedAfter(1_000)).toBe(true);
+  });
+
+  it('is closed if its client stops answering while an open stream is drained', async () => {
+    const limits = { keepaliveIntervalMs: 1_000, keepaliveTimeoutMs: 1_000 };
+    const { socket, server, isClosedAfter } = await silentClient(limits);
+    // GET http://a/, with the flags END_STREAM and END_HEADERS.
+    socket.write(frame(HEADERS, 5, 1, Buffer.from('828684010161', 'hex')));
+    await expect.poll(() => streams).toHaveLength(1);
+    void server.drain();
     await expect.poll(() => isClosedAfter(1_000)).toBe(true);
   });
 
