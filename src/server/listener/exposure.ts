@@ -16,6 +16,9 @@ type Service = keyof typeof RISKS;
 const LOOPBACK_HINT = ', or listen on this machine only: --listen-client-urls http://127.0.0.1:2379';
 const FIREWALL_HINT = 'if a firewall protects this port, --insecure-listen ends this warning';
 
+/** Earlier versions of Node's HTTP/2 library abort the process after certain malformed input (CVE-2026-27135). */
+const FIXED_NGHTTP2 = '1.68.1';
+
 interface ExposedPort {
   readonly service: Service;
   readonly address: string;
@@ -68,6 +71,16 @@ export class Exposure {
       ];
     });
   };
+
+  /** Returns a warning if a client of these ports can crash a Node.js that has this version of nghttp2. */
+  runtimeWarnings(nghttp2: string): string[] {
+    const isFixed = nghttp2.localeCompare(FIXED_NGHTTP2, 'en', { numeric: true }) >= 0;
+    if (isFixed || this.#options.insecureListen) return [];
+    return formatWarning(
+      this.#ports,
+      `whoever connects can crash this daemon, because its Node.js has nghttp2 ${nghttp2} (CVE-2026-27135): use the executable, the Debian package, or a Node.js with nghttp2 ${FIXED_NGHTTP2} or newer, such as 22.24`,
+    );
+  }
 
   #authenticates({ service, encrypted }: ExposedPort): boolean {
     if (service === 'peers') return encrypted && this.#options.requiresPeerCertificate;
