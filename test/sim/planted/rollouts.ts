@@ -32,7 +32,8 @@ export const releaseSlotEarly: PlantedBug = {
 export const renderStaleKeys: PlantedBug = {
   name: 'render stale keys in a rollout',
   profile: 'rollouts',
-  seeds: 10,
+  from: 11,
+  seeds: 30,
   plant: () =>
     wrap(
       SlotCoordinator.prototype,
