@@ -280,6 +280,8 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     bug: "a mount that hung for one service kept another's health from being checked",
   },
   { seed: 8395, profile: 'renderer', bug: 'the check of a removed file held up the reload after a rollback' },
+  { seed: 7071542699, profile: 'renderer', bug: 'an edited file was up to date while its mount hung' },
+  { seed: 7071547803, profile: 'renderer', bug: 'an edited file was up to date while its mount hung' },
   { seed: 66, profile: 'hooks', bug: 'a wait succeeded while the gap that stood for its change was held' },
   {
     seed: 687,

@@ -42,10 +42,16 @@ export function editBeforeLoad({ resource }: ManagedFile, { edit }: FileFacts): 
 function editOf({
   resource: { dest, absent, onDrift },
   record,
-  destination: { last },
+  destination: { last, isOverdue },
 }: ManagedFile): Reason | undefined {
-  if (last === undefined || absent || record.value.applied === undefined) return undefined;
-  if (last.is === 'Unreadable') return last.reason;
+  if (absent || record.value.applied === undefined) return undefined;
+  if (last?.is === 'Unreadable') return last.reason;
+  // It may have been edited since it was last seen.
+  if (isOverdue) {
+    const detail = `${dest} can't be read: its file system is slow or doesn't respond`;
+    return { code: 'WriteFailed', errno: 'ETIMEDOUT', detail };
+  }
+  if (last === undefined) return undefined;
   const content =
     last.disk.sha256 === '' ? `${dest} doesn't exist` : `${dest} has other content than it should`;
   const differences = [

@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import type { Resource } from '../../../../src/render/confdir/types.js';
 import { systemError } from './memory-files.js';
 import { Rig, resource, sourceOf } from './rig.js';
+import { started } from './service-pair.js';
 import { SPEC } from './simulated-service.js';
 
 function sites(more: Partial<Resource> = {}): Resource {
@@ -176,6 +177,38 @@ it('an edited file is not up to date while it is being paused', async () => {
   expect(rig.status('a').state).not.toBe('up_to_date');
   await rig.renderer.idle();
   expect(rig.status('a').state).toBe('paused');
+});
+
+describe('a mount that has just begun to hang', () => {
+  /** Makes `version` hang for a path until the returned function is called. */
+  function hang(rig: Rig, hanging: string): () => void {
+    const { opened, open } = gate();
+    const version = rig.files.version.bind(rig.files);
+    rig.files.version = (path) => (path === hanging ? opened.then(() => version(path)) : version(path));
+    return open;
+  }
+
+  async function checkDriftUntilTimeout(rig: Rig): Promise<void> {
+    const checked = rig.renderer.checkDrift();
+    await runTasks(rig);
+    rig.clock.advance(1_000);
+    await checked;
+  }
+
+  it('has no file that is up to date, until it responds', async () => {
+    const rig = await started();
+    const revision = await rig.put({ '/a': '2' });
+    const { reloads } = rig.service;
+    const respond = hang(rig, '/out/x');
+    await checkDriftUntilTimeout(rig);
+    expect(rig.statuses().map(({ state }) => state)).toEqual(['failed', 'up_to_date']);
+    expect((await rig.wait(revision, 1)).errors).toEqual([expect.stringContaining("doesn't respond")]);
+    respond();
+    await runTasks(rig);
+    expect(rig.status('x').state).toBe('up_to_date');
+    await rig.advance(5_000);
+    expect(rig.service.reloads).toBe(reloads);
+  });
 });
 
 it('a wait fails for a key that only the new definition of a stalled file reads', async () => {
