@@ -282,21 +282,26 @@ export class ReloadGroup {
   async poll(): Promise<void> {
     const { generation, members } = this;
     const files = generation === this.#scannedGeneration ? [...members.unknown] : [...members];
+    let isComplete = true;
     for (let start = 0; start < files.length; start += SLICE) {
       if (start > 0) await this.#deps.clock.yield();
       const slice = files.slice(start, start + SLICE);
       await scan(slice, this.#deps);
       // A reconcile may have replaced the files meanwhile.
       if (!this.isIdle || generation !== this.generation) return;
+      // What was seen before a scan that has timed out says nothing about this generation.
+      const seen = slice.filter(
+        ({ destination }) => destination.disk !== undefined && !destination.isOverdue,
+      );
+      isComplete &&= seen.length === slice.length;
       this.#write(
         observationsOf(
-          slice.filter((file) => members.get(file.dest) === file),
+          seen.filter((file) => members.get(file.dest) === file),
           generation,
         ),
       );
     }
-    if (files.every(({ destination }) => destination.disk !== undefined))
-      this.#scannedGeneration = generation;
+    if (isComplete) this.#scannedGeneration = generation;
     const { isReloadDue: isDue, nowMs } = this.#now();
     // During a backoff, a timer is set already.
     if (isDue && this.#group.reload.retryAtMs <= nowMs) this.wake();

@@ -209,6 +209,22 @@ describe('a mount that has just begun to hang', () => {
     await rig.advance(5_000);
     expect(rig.service.reloads).toBe(reloads);
   });
+
+  it('hides no edit that somebody has loaded and undone meanwhile', async () => {
+    const rig = await started();
+    const respond = hang(rig, '/out/x');
+    rig.files.put('/out/x', 'by hand');
+    rig.service.restart();
+    // A poll finds the new generation, and its scan times out.
+    rig.clock.advance(5_000);
+    await runTasks(rig);
+    await rig.advance(1_000);
+    rig.files.put('/out/x', '1');
+    respond();
+    await runTasks(rig);
+    await rig.advance(5_000);
+    expect([rig.service.running?.x, rig.status('x').state]).toEqual(['1', 'up_to_date']);
+  });
 });
 
 it('a wait fails for a key that only the new definition of a stalled file reads', async () => {
