@@ -303,4 +303,9 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     profile: 'hooks',
     bug: 'a gap was delivered while min_entries held deletions, and a key that returned was then left out',
   },
+  {
+    seed: 7071546569,
+    profile: 'renderer',
+    bug: 'a watch that another change had cut short left a timer behind at shutdown',
+  },
 ];

@@ -185,12 +185,12 @@ class LivenessMonitor {
 
   /** Keeps checking until `endMs`, and beyond that while it is unclear whether the service has exited. */
   async checkUntil(endMs: number, signal: AbortSignal, superseded: AbortSignal | undefined): Promise<void> {
+    const either = superseded === undefined ? signal : AbortSignal.any([signal, superseded]);
     let running = await this.check();
     while ((!running || this.#clock.monotonicMs() < endMs) && !this.hasExited && !signal.aborted) {
-      const early = running && this.main.pid === this.#firstPid ? superseded : undefined;
-      if (early?.aborted) return;
-      const slept = sleep(this.#clock, LIVENESS_INTERVAL_MS, signal);
-      await (early === undefined ? slept : unlessAborted(slept, early));
+      const mayEndEarly = running && this.main.pid === this.#firstPid;
+      if (mayEndEarly && superseded?.aborted) return;
+      await sleep(this.#clock, LIVENESS_INTERVAL_MS, mayEndEarly ? either : signal);
       running = await this.check();
     }
   }

@@ -166,6 +166,16 @@ describe('the watch after a reload', () => {
     expect(watch && [await host.finish(watch)]).toEqual([reason]);
   });
 
+  test('leaves no timer behind if another change comes just before its end', async () => {
+    const waiting = new AbortController();
+    // The proof takes 50 ms, so the watch ends at 570 ms, between two checks of the process.
+    setSpec({ ...spec, healthyForMs: 520 });
+    host.clock.schedule(560, () => waiting.abort());
+    const { watch } = await apply('second', { superseded: waiting.signal });
+    expect(watch && [await host.finish(watch)]).toEqual([undefined]);
+    expect(host.clock.idleMs).toBe(Number.POSITIVE_INFINITY);
+  });
+
   test('stays in the foreground for a rollout', async () => {
     expect(await apply('late', { superseded, healthyForMs: 1000 })).toMatchObject({ status: 'rejected' });
   });
