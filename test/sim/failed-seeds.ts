@@ -308,4 +308,9 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     profile: 'renderer',
     bug: 'a watch that another change had cut short left a timer behind at shutdown',
   },
+  {
+    seed: 7071548524,
+    profile: 'renderer',
+    bug: 'a wait reported the failure of an unrelated file while the retry of that file was evaluated',
+  },
 ];

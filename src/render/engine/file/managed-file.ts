@@ -74,6 +74,8 @@ export class ManagedFile {
   #changedRevision = 0;
   /** Which keys may change the result of the last evaluation. Until one ends, all that the resource can see may. */
   #dependsOn: 'lookups' | 'subtrees' | 'revision' = 'subtrees';
+  /** What {@link relevantLookups} was before the running evaluation; undefined if none runs. */
+  #lookupsBefore: Dependencies | undefined;
   /** Its keys or its template have changed since the last render, so the next one may look up other keys. */
   #hasStaleLookups = false;
   readonly #warnings = new Map<WarningTopic, Warning>();
@@ -180,12 +182,17 @@ export class ManagedFile {
     return this.#dependsOn === 'subtrees' ? undefined : this.renderer.dependencies;
   }
 
+  /** Like {@link relevantLookups}, but those of the last evaluation stay until the next one has ended. */
+  get lastLookups(): Dependencies | undefined {
+    return this.#lookupsBefore ?? this.relevantLookups;
+  }
+
   /** The lookups that the file on disk was made with, if a later render has left it behind; undefined if none has. */
   get appliedLookups(): Dependencies | undefined {
     return this.reason === undefined ? undefined : this.#appliedLookups;
   }
 
-  /** Whether the next render may look up other keys than {@link relevantLookups}. */
+  /** Whether the next render may look up other keys than {@link lastLookups}. */
   get hasStaleLookups(): boolean {
     return this.#hasStaleLookups;
   }
@@ -290,6 +297,7 @@ export class ManagedFile {
     this.#changedRevision = dirty.cause?.keys[0]?.revision ?? this.#changedRevision;
     this.#taken = { dirty: { ...dirty, trigger }, differs: false };
     this.#dirty = undefined;
+    this.#lookupsBefore = this.relevantLookups;
     this.#dependsOn = 'subtrees';
     this.sharedUnit = undefined;
     return this.#taken.dirty;
@@ -298,6 +306,7 @@ export class ManagedFile {
   /** `reason` is what has ended the evaluation, if anything has. */
   onEvaluated(reason: Reason | undefined, differs: boolean): void {
     const code = reason?.code;
+    this.#lookupsBefore = undefined;
     if (this.#taken !== undefined) this.#taken = { ...this.#taken, differs };
     if (code === 'Paused') {
       this.onSkipped();
@@ -327,6 +336,7 @@ export class ManagedFile {
     if (result.type === 'deferred' && this.#taken !== undefined)
       this.#dirty = merge(this.#taken.dirty, this.#dirty ?? {});
     this.#taken = undefined;
+    this.#lookupsBefore = undefined;
     // A file that has only been recovered has yet to be compared with its keys.
     if (dirty === undefined && (result.type === 'deferred' || !('reason' in result))) return;
     this.#latest = outcome;

@@ -249,7 +249,8 @@ export class Waits {
       const next = this.#controller.nextDefinitionOf(file)?.resource;
       if (next !== undefined && (next.absent ? hasItemOf(next) : next.subtrees.some(hasKeyIn))) return true;
       if (absent) return false;
-      const lookups = file.relevantLookups;
+      // A retry alone doesn't make a file that has failed a reader of other keys.
+      const lookups = file.lastLookups;
       const mayReadOthers =
         file.hasStaleLookups && (file.pendingRevision ?? Number.POSITIVE_INFINITY) <= revision;
       if (names === undefined || lookups === undefined || mayReadOthers) return subtrees.some(hasKeyIn);

@@ -151,3 +151,21 @@ it("a good change that has failed together with somebody else's bad one is waite
     { timedOut: false, problems: [{ dest: '/out/y' }] },
   ]);
 });
+
+it('a file that has failed on an earlier change fails no wait while its retry is evaluated', async () => {
+  const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1' }) })
+    .template('x', '$/a')
+    .template('y', '$/b');
+  await rig.start(resource('x', { checkCmd: 'check' }), resource('y'));
+  rig.onRun = () => 1;
+  await rig.put({ '/a': 'bad' });
+  const revision = await rig.put({ '/b': '2' });
+  let answer: ReturnType<Rig['wait']> | undefined;
+  rig.files.fail = (step, path) => {
+    if (step === 'read' && path === '/out/x') answer ??= rig.wait(revision, 1_000);
+    return undefined;
+  };
+  await rig.advance(60_000);
+  expect(rig.status('x').state).toBe('failed');
+  expect(await answer).toMatchObject({ timedOut: false, problems: [], files: [{ dest: '/out/y' }] });
+});
