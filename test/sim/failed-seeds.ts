@@ -313,4 +313,9 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     profile: 'renderer',
     bug: 'a wait reported the failure of an unrelated file while the retry of that file was evaluated',
   },
+  {
+    seed: 1414308172,
+    profile: 'hooks',
+    bug: 'a wait succeeded because a guard released its change just after the wait had ended',
+  },
 ];

@@ -105,28 +105,22 @@ export class HookSet {
     // Each worker listens to the signal.
     setMaxListeners(0, signal);
     const workers = await this.#mutex.run(async () => this.#workers ?? []);
+    const from = keys.length > 0 || includesEarlier ? undefined : since;
     const outcomesOf = async (worker: HookWorker): Promise<readonly HookOutcome[]> => {
-      if (keys.length > 0) {
-        if (!keys.some((key) => isHookKey(worker.hook, key))) {
-          const report = worker.report();
-          return isStuck(report.state) ? [{ outcome: 'failedEarlier', report }] : [];
-        }
-        const outcome = await worker.wait(revision, signal);
-        if (outcome === 'delivered' && !worker.hasEventsIn(since, revision))
-          return [{ outcome: 'deliveredEarlier', report: worker.report() }];
-        // A key that already had its value may be what the hook is stuck on.
-        return [{ outcome: outcome === 'failedEarlier' ? 'failed' : outcome, report: worker.report() }];
-      }
-      const outcome = await worker.wait(revision, signal, includesEarlier ? undefined : since);
-      const isUnrelated = outcome === 'delivered' && !worker.hasEventsIn(since, revision);
-      return isUnrelated ? [] : [{ outcome, report: worker.report() }];
+      const reads = keys.length === 0 || keys.some((key) => isHookKey(worker.hook, key));
+      const outcome = reads ? await worker.wait(revision, signal, from) : undefined;
+      const report = worker.report();
+      if (worker.guard?.holds(keys, includesEarlier ? 0 : since)) return [{ outcome: 'failed', report }];
+      if (outcome === undefined) return isStuck(report.state) ? [{ outcome: 'failedEarlier', report }] : [];
+      // The guard may have released the change since the wait ended, so that the hook has yet to run.
+      const mayPass = outcome === 'delivered' || outcome === 'failedEarlier';
+      if (mayPass && worker.outcome(revision, from) !== outcome) return await outcomesOf(worker);
+      if (outcome === 'delivered' && !worker.hasEventsIn(since, revision))
+        return keys.length > 0 ? [{ outcome: 'deliveredEarlier', report }] : [];
+      // A key that already had its value may be what the hook is stuck on.
+      return [{ outcome: keys.length > 0 && outcome === 'failedEarlier' ? 'failed' : outcome, report }];
     };
-    const outcomes = workers.map(async (worker): Promise<readonly HookOutcome[]> => {
-      const found = await outcomesOf(worker);
-      const isHeld = worker.guard?.holds(keys, includesEarlier ? 0 : since) === true;
-      return isHeld ? [{ outcome: 'failed', report: worker.report() }] : found;
-    });
-    return (await Promise.all(outcomes)).flat();
+    return (await Promise.all(workers.map(outcomesOf))).flat();
   }
 
   /** Starts no new runs, and terminates the others after `graceMs`. Their events are delivered after the next start. */

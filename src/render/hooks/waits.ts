@@ -43,7 +43,7 @@ export class HookWaits {
     this.#deps.gate.recheck();
     return new Promise((resolve) => {
       const check = (): void => {
-        const outcome = this.#outcome(revision, since) ?? (signal.aborted ? 'aborted' : undefined);
+        const outcome = this.outcome(revision, since) ?? (signal.aborted ? 'aborted' : undefined);
         if (outcome === undefined) return;
         this.#waiters.delete(check);
         signal.removeEventListener('abort', check);
@@ -60,7 +60,8 @@ export class HookWaits {
     for (const check of this.#waiters) check();
   }
 
-  #outcome(revision: number, since: number | undefined): WaitOutcome | undefined {
+  /** How a wait would end now; undefined if it would continue. */
+  outcome(revision: number, since: number | undefined): WaitOutcome | undefined {
     const hook = this.#deps.hook();
     const outcome = this.#outcomeOfChanges(hook, revision, since);
     if (outcome !== undefined) return outcome;

@@ -180,6 +180,11 @@ export class HookWorker {
     return this.#waits.wait(revision, signal, since);
   }
 
+  /** See {@link HookWaits.outcome}. */
+  outcome(revision: number, since: number | undefined): WaitOutcome | undefined {
+    return this.#waits.outcome(revision, since);
+  }
+
   /** Starts no new run, and terminates the current one after `graceMs`. */
   async close(graceMs = 0): Promise<void> {
     this.#closing.abort();

@@ -227,3 +227,21 @@ describe('an operator', () => {
     expect(await waited).toMatchObject([{ outcome }]);
   });
 });
+
+describe('a wait for what a guard has held', () => {
+  test.each([{ keys: ['/a/old'] }, {}, { includesEarlier: true }])(
+    'continues if the change is released just as the source returns: %j',
+    async (change) => {
+      const { source, clock, host } = await setup(hook('a', ['/a'], { minEntries: 1 }));
+      const revision = await source.put('/a/old', null);
+      source.notify((listener) => listener.disconnected('lost'));
+      const waited = host.hooks
+        .wait(revision, change, new AbortController().signal)
+        .then((outcomes) => [outcomes.map(({ outcome }) => outcome), [...host.succeeded]]);
+      await clock.advance(0);
+      source.notify((listener) => listener.connected('history'));
+      await source.put('/a/new');
+      expect(await clock.until(waited)).toEqual([['delivered'], ['a: -/a/old /a/new']]);
+    },
+  );
+});

@@ -79,6 +79,11 @@ export class HistorySource implements Source {
     await this.clock.advance(0);
   }
 
+  /** Calls each listener directly, to say what the other methods can't. */
+  notify(call: (listener: SourceListener) => void): void {
+    for (const listener of this.#listeners) call(listener);
+  }
+
   compact(): void {
     this.#compacted = this.revision;
   }
