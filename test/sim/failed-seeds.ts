@@ -318,4 +318,9 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     profile: 'hooks',
     bug: 'a wait succeeded because a guard released its change just after the wait had ended',
   },
+  {
+    seed: 1414308918,
+    profile: 'hooks',
+    bug: 'a wait succeeded before the run for a gap that a guard had held and released',
+  },
 ];

@@ -50,6 +50,12 @@ export class Backlog {
     return this.#mayHaveLateEvents;
   }
 
+  get hasGap(): boolean {
+    // Only the last part can have one.
+    const inputs = [this.#oldest?.input, this.#parts[0]?.input, this.#included, this.#queue];
+    return inputs.some((input) => input?.gap !== undefined);
+  }
+
   /** Whether there are events that a run has begun with, or that were split off from those. */
   get hasBegun(): boolean {
     return this.wasAttempted || this.#parts.length > 0;

@@ -43,6 +43,10 @@ export class EventQueue {
     return this.#count === 0 && this.#gap === undefined;
   }
 
+  get gap(): Gap | undefined {
+    return this.#gap;
+  }
+
   get events(): readonly HookEvent[] {
     return this.#events;
   }

@@ -89,6 +89,10 @@ export class FileGate {
     return [this.#examined, this.#later].some((part) => part?.events.some(({ isLate }) => isLate));
   }
 
+  get hasGap(): boolean {
+    return (this.#examined?.gap ?? this.#later.gap) !== undefined;
+  }
+
   add(batch: HookBatch): void {
     const { hook, intake, onRelease } = this.#deps;
     const isOpen = this.#state.is === 'Open';

@@ -12,6 +12,8 @@ export interface WaitedHook {
   readonly activity: HookActivity;
   /** Whether events are waiting that the checkpoint has passed already. */
   readonly hasLateEvents: () => boolean;
+  /** Whether a gap is waiting. If a guard has held it, it stands for changes that the checkpoint has passed already. */
+  readonly hasGap: boolean;
   /** Set after a failed run: no change up to this revision is a reason to try again early. */
   readonly failedThrough: number | undefined;
   readonly isClosed: boolean;
@@ -80,7 +82,7 @@ export class HookWaits {
     if (hasHistory && hasArrived && since !== undefined && !intake.hasEventsIn(since, revision))
       return failedThrough === undefined && gate.state.is !== 'Held' ? 'delivered' : 'failedEarlier';
     const hasPassed = own?.origin === received.origin && own.revision >= wanted;
-    if (hasPassed && activity.is !== 'Starting' && !hook.hasLateEvents()) return 'delivered';
+    if (hasPassed && activity.is !== 'Starting' && !hook.hasGap && !hook.hasLateEvents()) return 'delivered';
     if (!hasArrived) return undefined;
     const failed = hasHistory && newestEventRevision < revision ? 'failedEarlier' : 'failed';
     const needed = Math.min(wanted, newestEventRevision);

@@ -90,6 +90,7 @@ export class HookWorker {
         checkpoint: this.#checkpoint,
         activity: this.#activity,
         hasLateEvents: () => this.#backlog.hasLateEvents || this.#gate.hasLateEvents,
+        hasGap: this.#backlog.hasGap || this.#gate.hasGap,
         failedThrough: this.#failure?.through,
         isClosed: this.#closing.signal.aborted && this.#cancelRun === undefined,
       }),

@@ -244,4 +244,23 @@ describe('a wait for what a guard has held', () => {
       expect(await clock.until(waited)).toEqual([['delivered'], ['a: -/a/old /a/new']]);
     },
   );
+
+  test.each([false, true])(
+    'includes the run for a released gap, with after_files = %s',
+    async (afterFiles) => {
+      const { source, clock, host } = await setup(hook('a', ['/a'], { afterFiles }));
+      host.verdict = async () => ({ is: 'pending' });
+      // The key vanishes in a revision that has been compacted.
+      const revision = source.revision + 1;
+      source.notify((listener) => listener.snapshot({ origin: source.origin, revision, pairs: [] }));
+      await source.put('/b/old');
+      await source.put('/a/old');
+      const waited = host.hooks
+        .wait(revision, {}, new AbortController().signal)
+        .then((outcomes) => [outcomes.map(({ outcome }) => outcome), [...host.succeeded]]);
+      await clock.advance(0);
+      host.verdict = async () => ({ is: 'applied', revision: 0 });
+      expect(await clock.until(waited)).toEqual([['delivered'], ['a: (compacted)']]);
+    },
+  );
 });
