@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { claimPort, Daemon, eventually, runConfetctl, scratch, spawnConfetd } from '../../support/daemon.js';
 import { startEtcd } from '../../support/etcd.js';
 import { peer } from '../../support/peers.js';
+import { EXECUTABLE } from '../../support/programs.js';
 import { Certificates } from '../../unit/server/certificates.js';
 
 /** A common way to start etcd. DIR, CLIENT, PEER and METRICS are placeholders for a directory and free ports. */
@@ -13,6 +14,12 @@ interface Deployment {
   /** The warnings that confetd must log. */
   readonly warnings?: readonly RegExp[];
 }
+
+/** Only a daemon whose Node.js has an old nghttp2 warns of it. The executable has a current one. */
+const OLD_NGHTTP2 =
+  !EXECUTABLE && (process.versions.nghttp2 ?? '').localeCompare('1.68.1', 'en', { numeric: true }) < 0
+    ? [/whoever connects can crash this daemon/]
+    : [];
 
 /** Debian's unit, which adds the lines of /etc/default/etcd. */
 const DEBIAN = 'DAEMON_ARGS=\nETCD_NAME=HOST\nETCD_DATA_DIR=DIR/default';
@@ -51,7 +58,11 @@ ETCD_INITIAL_CLUSTER_STATE=new
 ETCD_INITIAL_CLUSTER_TOKEN=tutorial
 ETCD_UNSUPPORTED_ARCH=arm64`,
     args: `--name etcd1 --initial-advertise-peer-urls http://127.0.0.1:PEER --advertise-client-urls http://127.0.0.1:CLIENT`,
-    warnings: [/^0\.0\.0\.0:\d+: open to the network/, /^0\.0\.0\.0:\d+: open to the network/],
+    warnings: [
+      /^0\.0\.0\.0:\d+: open to the network/,
+      /^0\.0\.0\.0:\d+: open to the network/,
+      ...OLD_NGHTTP2,
+    ],
   },
   'the unit in etcd’s repository': {
     args: `--name my-etcd-1 --data-dir DIR --listen-client-urls http://127.0.0.1:CLIENT
