@@ -13,11 +13,12 @@ FROM debian:bookworm-slim
 COPY --from=build /portable/ /portable/
 COPY packaging/confetd.yaml /etc/confetd/confetd.yaml
 # This image runs the same files through links. Its user ID is fixed, so that volumes keep their owner.
+# Group 0 may write to the data directory too, because OpenShift runs images under an arbitrary user ID with that group.
 RUN ln -s /portable/usr/local/bin/* /usr/local/bin/ && ln -s /portable/usr/local/lib/confetd /usr/local/lib/ \
   && mkdir /etc/confetd/conf.d /etc/confetd/templates \
   && groupadd --system --gid 900 confetd && groupadd --system confetd-admin \
   && useradd --system --uid 900 --gid 900 --no-create-home --home-dir /var/lib/confetd confetd \
-  && install -d -o confetd -g confetd -m 700 /var/lib/confetd
+  && install -d -o confetd -g 0 -m 770 /var/lib/confetd
 USER 900:900
 # Only defaults: a flag, any other variable and the configuration file override them.
 ENV CONFETD_DEFAULT_DATA_DIR=/var/lib/confetd CONFETD_DEFAULT_CONFIG_FILE=/etc/confetd/confetd.yaml CONFETD_DEFAULT_ADMIN_GROUP=confetd-admin

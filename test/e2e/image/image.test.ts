@@ -1,3 +1,4 @@
+import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { BUILD_TIMEOUT_MS } from '../../support/builds.js';
@@ -18,7 +19,10 @@ function mountConfiguration(): string {
     'conf.d/a.toml': '[template]\nsrc = "a.hbs"\ndest = "/shared/a"\ncheck_cmd = "test -s {{.src}}"\n',
   });
   const mounts = ['conf.d', 'templates'].map((name) => `-v ${directory}/${name}:/etc/confetd/${name}:ro`);
-  return `${mounts.join(' ')} --tmpfs /shared:mode=1777`;
+  // Not a tmpfs, which loses its mode when the container is restarted.
+  const shared = scratch();
+  chmodSync(shared, 0o1777);
+  return `${mounts.join(' ')} -v ${shared}:/shared`;
 }
 
 describe.skipIf(!TESTS_IMAGE)('the image', { timeout: BUILD_TIMEOUT_MS }, () => {
@@ -62,6 +66,24 @@ describe.skipIf(!TESTS_IMAGE)('the image', { timeout: BUILD_TIMEOUT_MS }, () => 
       expect(stderr).toContain('confetd-admin');
     }
     expect(await host.sh('podman stop a >/dev/null; podman wait a')).toBe('0\n');
+    expect(await host.logs('a')).not.toMatch(/"level":"(warn|error)"/);
+  });
+
+  test('runs under a user ID that has no account, with group 0', async () => {
+    const host = await ContainerHost.start();
+    // Unlike Docker, podman would give the volume to that user, and add an account.
+    const user = '--user 1000660000:0 --image-volume=ignore --passwd=false --cap-drop=all';
+    await host.sh(`podman run -d --name a ${user} ${mountConfiguration()} confetd`);
+    await host.healthy('a');
+    await host.sh('podman exec a confetctl put --wait /a 1');
+    await host.sh('podman restart a');
+    await host.healthy('a');
+    await host.sh('podman exec a confetctl put --wait /a 2');
+    expect(await host.sh('podman exec a sh -c "cd /shared; cat a; stat --format=%U:%u a"')).toBe(
+      'a is 2\nUNKNOWN:1000660000\n',
+    );
+    // Others in group 0 can't read the keys.
+    expect(await host.sh('podman exec a find /var/lib/confetd -mindepth 1 -maxdepth 1 -perm /077')).toBe('');
     expect(await host.logs('a')).not.toMatch(/"level":"(warn|error)"/);
   });
 
