@@ -1,4 +1,6 @@
+import { isAbsolute } from 'node:path';
 import { flag } from '../../../lib/flags/index.js';
+import { readPackageFile } from '../../../lib/index.js';
 import {
   defaultDirectory,
   formatProblem,
@@ -45,8 +47,9 @@ export const serviceShow = command({
     const recipes = await loadRecipes(confdir, invocation);
     const recipe = recipes.find(name);
     if ('error' in recipe) throw badArguments(recipe.error);
-    const { deps } = invocation;
-    const texts = recipe.files.map(async (file) => `# ${file}\n${String(await deps.readFile(file))}`);
+    const read = (file: string) =>
+      isAbsolute(file) ? invocation.deps.readFile(file) : readPackageFile(file);
+    const texts = recipe.files.map(async (file) => `# ${file}\n${String(await read(file))}`);
     await invocation.print((await Promise.all(texts)).join('\n'));
   },
 });

@@ -1,12 +1,6 @@
 import { stat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import {
-  listPackageFiles,
-  messageOf,
-  PACKAGE_ROOT,
-  readPackageFile,
-  systemCode,
-} from '../../../lib/index.js';
+import { listPackageFiles, messageOf, readPackageFile, systemCode } from '../../../lib/index.js';
 import { closestMatch } from '../../../lib/text/index.js';
 import { findTomlFiles, readConfigFile } from '../directory.js';
 import { type ConfdFile, fileProblem, NO_DEFINITIONS, type Problem } from '../types.js';
@@ -14,8 +8,7 @@ import { type FindVersions, findVersionsOnDisk, withInstalledVersions } from './
 import { type ParsedRecipe, readRecipe } from './read-recipe.js';
 import type { Recipe, RecipeOrError } from './types.js';
 
-/** The directory of the recipes that ship with confetd. */
-/** Relative to the package. */
+/** The directory of the recipes that ship with confetd, relative to the package. */
 const SHIPPED_DIRECTORY = 'src/assets/recipes';
 /** Custom recipes are listed with the files of conf.d, by their path relative to that directory. */
 const CUSTOM_PREFIX = '../services/';
@@ -184,10 +177,9 @@ export const shippedRecipes = {
 };
 
 function readShipped(name: string): RecipeOrError {
-  const path = `${SHIPPED_DIRECTORY}/${name}.toml`;
-  const file = join(PACKAGE_ROOT, path);
+  const file = `${SHIPPED_DIRECTORY}/${name}.toml`;
   try {
-    const { recipe, problems } = readRecipe(readPackageFile(path), file, name);
+    const { recipe, problems } = readRecipe(readPackageFile(file), file, name);
     return recipe ?? { error: problems.map(({ line, message }) => `${file}:${line}: ${message}`).join('; ') };
   } catch (error) {
     return { error: `its recipe can't be read: ${messageOf(error)}` };

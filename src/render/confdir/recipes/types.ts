@@ -22,7 +22,10 @@ export interface Recipe
     | 'reloadTimeoutMs'
     | 'roles'
   > {
-  /** The files that define the recipe: the one that it extends, if any, and then its own. */
+  /**
+   * The files that define the recipe: the one that it extends, if any, and then its own. The path of a custom file is
+   * absolute. That of a shipped one is relative, for `readPackageFile`, because the executable has no directory.
+   */
   readonly files: readonly string[];
   readonly title: string;
   /** The versions with which the recipe was tested, such as `nginx 1.22.1`. */
