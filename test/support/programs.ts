@@ -19,3 +19,7 @@ export const inShell = (command: CommandLine): string => command.map((word) => `
 
 /** The file that a link to the program points to. */
 export const fileOf = (command: CommandLine): string => command.at(-1) ?? '';
+
+/** Whether {@link CONFETD} warns that its HTTP/2 library can be crashed. The executable has a current one. */
+export const HAS_OLD_NGHTTP2 =
+  !EXECUTABLE && (process.versions.nghttp2 ?? '').localeCompare('1.68.1', 'en', { numeric: true }) < 0;

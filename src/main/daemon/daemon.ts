@@ -78,9 +78,7 @@ async function serveClients(
   { log, progress }: DaemonContext,
 ): Promise<void> {
   await server.serve(renderer);
-  const { exposure } = server;
-  const runtime = exposure.runtimeWarnings(process.versions.nghttp2 ?? '');
-  for (const warning of [...exposure.warnings(), ...runtime, ...server.conflicts()]) log.warn({}, warning);
+  for (const warning of [...server.exposure.warnings(), ...server.conflicts()]) log.warn({}, warning);
   progress.serving(server.member, renderer && sourceSpec(server.rendererFlags));
 }
 

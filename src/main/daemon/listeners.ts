@@ -105,5 +105,6 @@ export function createExposure(flags: DaemonFlags, isAuthEnabled = () => false):
     requiresClientCertificate: flags['trusted-ca-file'] !== '',
     requiresPeerCertificate: requiresPeerCertificate(flags),
     isAuthEnabled,
+    nghttp2: process.versions.nghttp2 ?? '',
   });
 }

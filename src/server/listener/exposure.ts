@@ -33,6 +33,8 @@ export interface ExposureOptions {
   /** Whether https:// peer ports require a client certificate. */
   readonly requiresPeerCertificate: boolean;
   readonly isAuthEnabled: () => boolean;
+  /** The version of Node's HTTP/2 library. */
+  readonly nghttp2: string;
 }
 
 /** The ports of this daemon that other machines can reach, and whether they are protected. */
@@ -53,6 +55,10 @@ export class Exposure {
   /** Returns a warning, with a remedy, for each group of unprotected ports; none with --insecure-listen. */
   readonly warnings = (): string[] => {
     if (this.#options.insecureListen) return [];
+    return [...this.#accessWarnings(), ...this.#crashWarnings()];
+  };
+
+  #accessWarnings(): string[] {
     const services = Object.keys(RISKS) as Service[];
     return services.flatMap((service) => {
       const ports = this.#ports.filter((port) => port.service === service);
@@ -70,12 +76,12 @@ export class Exposure {
         ),
       ];
     });
-  };
+  }
 
-  /** Returns a warning if a client of these ports can crash a Node.js that has this version of nghttp2. */
-  runtimeWarnings(nghttp2: string): string[] {
-    const isFixed = nghttp2.localeCompare(FIXED_NGHTTP2, 'en', { numeric: true }) >= 0;
-    if (isFixed || this.#options.insecureListen) return [];
+  /** All recorded ports speak HTTP/2, so their clients can crash a Node.js with an old nghttp2. */
+  #crashWarnings(): string[] {
+    const { nghttp2 } = this.#options;
+    if (nghttp2.localeCompare(FIXED_NGHTTP2, 'en', { numeric: true }) >= 0) return [];
     return formatWarning(
       this.#ports,
       `whoever connects can crash this daemon, because its Node.js has nghttp2 ${nghttp2} (CVE-2026-27135): use the executable, the Debian package, or a Node.js with nghttp2 ${FIXED_NGHTTP2} or newer, such as 22.24`,

@@ -63,7 +63,8 @@ export interface Http2Service {
 export type Upgrade = (request: IncomingMessage, socket: Duplex, head: Buffer) => boolean;
 
 export interface ListenerDeps {
-  readonly grpc: Http2Service;
+  /** Without it, only HTTP/1 is spoken, and no input reaches the parser of HTTP/2. */
+  readonly grpc?: Http2Service;
   readonly http: HttpHandler;
   /** Without it, requests to upgrade a connection are served like others. */
   readonly upgrade?: Upgrade;
@@ -152,9 +153,9 @@ export class Listener {
     const latest = tls ? this.#deps.tls : undefined;
     assert(latest !== undefined || !tls, 'an address with TLS has certificates');
     const serve = (socket: Socket): void => this.#serve(socket, port);
+    const handshake = { timeoutMs: this.#limits.firstBytesMs, offersHttp2: this.#deps.grpc !== undefined };
     // Before the port is opened, so that it never accepts a connection that it can't serve.
-    const handshaker =
-      latest && (await createHandshaker(latest, this.#limits.firstBytesMs, this.#handshakeErrors, serve));
+    const handshaker = latest && (await createHandshaker(latest, handshake, this.#handshakeErrors, serve));
     // URLs may share an address: http:// and https://, or localhost and ::1.
     const port =
       this.#ports.find(({ requested }) => isDeepStrictEqual(requested, wanted)) ??
@@ -217,7 +218,7 @@ export class Listener {
       log.warn({ connections: this.#sockets.size }, 'closing connections that did not end in time');
       for (const socket of this.#sockets) socket.destroy();
     });
-    await Promise.all([...closed, this.#deps.grpc.drain()]);
+    await Promise.all([...closed, this.#deps.grpc?.drain()]);
     timer.cancel();
     // Connections whose protocol is still unknown, and idle ones that neither server tracks.
     for (const socket of this.#sockets) socket.destroy();
@@ -288,7 +289,7 @@ export class Listener {
         this.#sniffing.delete(socket);
         if (this.#closing !== undefined) {
           socket.destroy();
-        } else if (protocol === 'http2') {
+        } else if (protocol === 'http2' && grpc !== undefined) {
           this.grpcBytes.add(socket);
           grpc.accept(socket, socket instanceof TLSSocket ? this.#httpOverHttp2 : undefined);
         } else {

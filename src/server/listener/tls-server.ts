@@ -15,29 +15,34 @@ import type { ListenerTls } from './tls-files.js';
 
 type SocketListener = (socket: Socket) => void;
 
+interface HandshakeOptions {
+  readonly timeoutMs: number;
+  readonly offersHttp2: boolean;
+}
+
 /**
  * Returns a server that doesn't listen: it takes connections by the event `connection`, and passes those
  * whose handshake and certificate are accepted to `onAccepted`.
  */
 export async function createHandshaker(
   latest: () => Promise<ListenerTls>,
-  handshakeMs: number,
+  options: HandshakeOptions,
   handshakeErrors: HandshakeErrorLog,
   onAccepted: SocketListener,
 ): Promise<Server> {
   const tls = await latest();
-  const server = createServer(tlsServerOptions(tls, handshakeMs), onAccepted);
+  const server = createServer(tlsServerOptions(tls, options), onAccepted);
   manageCertificates(server, tls, latest, handshakeErrors);
   return server;
 }
 
 /** Options for a TLS server whose certificates {@link manageCertificates} keeps up to date. */
-function tlsServerOptions(tls: ListenerTls, handshakeMs: number): TlsOptions {
+function tlsServerOptions(tls: ListenerTls, { timeoutMs, offersHttp2 }: HandshakeOptions): TlsOptions {
   return {
     ...secureContextOptions(tls),
     // Reverse proxies offer both, and can forward gRPC only if h2 is chosen.
-    ALPNProtocols: ['h2', 'http/1.1'],
-    handshakeTimeout: handshakeMs,
+    ALPNProtocols: offersHttp2 ? ['h2', 'http/1.1'] : ['http/1.1'],
+    handshakeTimeout: timeoutMs,
     requestCert: tls.clientCertAuth,
     rejectUnauthorized: tls.clientCertAuth,
   };

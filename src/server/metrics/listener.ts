@@ -2,12 +2,9 @@ import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
 import { type Clock, type Log, withTimeout } from '../../lib/io/index.js';
 import type { RenderStatusResponse } from '../../proto/generated/render.js';
 import type { MemberService } from '../../store/index.js';
-import { grpcServer } from '../grpc/server.js';
 import { PATH_FORMATTERS, type PathFormatters, pathRoutes } from '../http/path-routes.js';
 import { json, text } from '../http/response.js';
 import { httpRouter, type Route } from '../http/router.js';
-import { DEFAULT_HTTP2_LIMITS } from '../http2/limits.js';
-import { Http2Server } from '../http2/server.js';
 import { hostPort, type ListenAddress, unavailableAddressReason } from '../listener/listen-url.js';
 import { Listener } from '../listener/listener.js';
 import type { ListenerTls } from '../listener/tls-files.js';
@@ -45,7 +42,6 @@ export interface MetricsListenerOptions {
 const STATUS_TIMEOUT_MS = 5_000;
 const MAX_BODY_BYTES = 64 * 1024;
 const LIMITS = { requestMs: 30_000, idleMs: 5_000, maxConnections: 256 } as const;
-const HTTP2_LIMITS = { ...DEFAULT_HTTP2_LIMITS, maxConcurrentStreams: 16 } as const;
 
 /**
  * `--metrics-addr`, as in the active fork of confd: `/metrics`, `/health` (this process responds), `/ready` (the
@@ -92,9 +88,8 @@ export async function openMetricsListener(
     flag === '--metrics-addr'
       ? { ...parseMetricsAddress(configured), tls: false }
       : parseMetricsUrl(configured);
-  const serve = grpcServer([], { clock, log, maxReceiveBytes: MAX_BODY_BYTES });
+  // No HTTP/2: a metrics port is often open to all, and a client can crash an old Node.js through that parser.
   const listener = new Listener({
-    grpc: new Http2Server({ serve, limits: HTTP2_LIMITS, clock, log }),
     http: httpRouter(createRoutes(options, flag), { maxBodyBytes: MAX_BODY_BYTES, log }),
     limits: LIMITS,
     clock,

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { claimPort, Daemon, eventually, runConfetctl, scratch, spawnConfetd } from '../../support/daemon.js';
 import { startEtcd } from '../../support/etcd.js';
 import { peer } from '../../support/peers.js';
-import { EXECUTABLE } from '../../support/programs.js';
+import { HAS_OLD_NGHTTP2 } from '../../support/programs.js';
 import { Certificates } from '../../unit/server/certificates.js';
 
 /** A common way to start etcd. DIR, CLIENT, PEER and METRICS are placeholders for a directory and free ports. */
@@ -15,11 +15,7 @@ interface Deployment {
   readonly warnings?: readonly RegExp[];
 }
 
-/** Only a daemon whose Node.js has an old nghttp2 warns of it. The executable has a current one. */
-const OLD_NGHTTP2 =
-  !EXECUTABLE && (process.versions.nghttp2 ?? '').localeCompare('1.68.1', 'en', { numeric: true }) < 0
-    ? [/whoever connects can crash this daemon/]
-    : [];
+const OLD_NGHTTP2 = HAS_OLD_NGHTTP2 ? [/whoever connects can crash this daemon/] : [];
 
 /** Debian's unit, which adds the lines of /etc/default/etcd. */
 const DEBIAN = 'DAEMON_ARGS=\nETCD_NAME=HOST\nETCD_DATA_DIR=DIR/default';

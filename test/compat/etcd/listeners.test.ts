@@ -197,7 +197,9 @@ describe.skipIf(!peers('etcdctl')).each(KINDS)('the listen URLs of %s', (kind) =
     for (const version of ['1.1', '2'])
       expect(await curl(`--http${version}`, `https://${address}/version`)).toContain(` 200 HTTP/${version}`);
     await healthy(server, '--unix-socket', join(cwd, 'localhost:2381'), 'http://localhost/health');
-    expect(await curl('--http2', `${metrics}/metrics`)).toMatch(/ 200 HTTP\/2$/);
+    expect(await curl('--http2', `${metrics}/metrics`)).toContain(
+      kind === 'etcd' ? ' 200 HTTP/2' : ' 200 HTTP/1.1',
+    );
     expect(server.output).not.toContain('open to the network');
     await server.end('SIGTERM');
   });

@@ -1,7 +1,13 @@
-import { expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { readConfig } from '../../../../src/config/config.js';
 import { createExposure } from '../../../../src/main/daemon/listeners.js';
 import { Exposure } from '../../../../src/server/listener/exposure.js';
+
+// The tests of access would otherwise also get the warning about an old Node.js.
+beforeEach(() => {
+  vi.spyOn(process, 'versions', 'get').mockReturnValue({ ...process.versions, nghttp2: '1.68.1' });
+});
+afterEach(() => void vi.restoreAllMocks());
 
 /** The warnings about a daemon with these flags that listens for clients on these URLs. */
 function warnings(urls: readonly string[], flags: readonly string[] = [], hasUsers = false): string[] {
@@ -71,9 +77,16 @@ test.each([
     requiresClientCertificate: false,
     requiresPeerCertificate: false,
     isAuthEnabled: () => true,
+    nghttp2: version,
   });
   exposure.add('clients', `https://${host}:2379`, { host, port: 2379 });
-  expect(exposure.runtimeWarnings(version)).toEqual(
+  expect(exposure.warnings()).toEqual(
     isWarned ? [expect.stringMatching(/^10\.0\.0\.5:2379: .*CVE-2026-27135/)] : [],
   );
+});
+
+test('--insecure-listen also hides the warning about an old Node.js', () => {
+  vi.spyOn(process, 'versions', 'get').mockReturnValue({ ...process.versions, nghttp2: '1.61.0' });
+  expect(warnings([SECURE], CA)).toEqual([expect.stringContaining('CVE-2026-27135')]);
+  expect(warnings([SECURE], [...CA, '--insecure-listen'])).toEqual([]);
 });
