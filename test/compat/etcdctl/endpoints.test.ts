@@ -1,8 +1,9 @@
+import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { run } from '../../support/child.js';
 import { Daemon } from '../../support/daemon.js';
 import { startEtcd } from '../../support/etcd.js';
-import { peer } from '../../support/peers.js';
+import { etcdctlWithApi2, peer } from '../../support/peers.js';
 import { etcdctl, KINDS, output, type Server, spawnEtcdctl } from '../etcd/servers.js';
 
 /** Starts a server that advertises the URL it listens on, which `--cluster` needs. */
@@ -80,4 +81,45 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)('etcdctl on %s: endpo
       await ctl('del', 'idle');
     });
   });
+});
+
+// Without TLS, etcdctl 3.4 sends the whole URL as :authority, and node:http2 resets such a stream: see docs/reference/compatibility/etcd.md.
+const OLD_ETCDCTL = etcdctlWithApi2();
+
+describe.skipIf(OLD_ETCDCTL === undefined)('etcdctl 3.4 on confetd', () => {
+  const REJECTION = 'RST_STREAM with error code: PROTOCOL_ERROR';
+  let daemon: Daemon;
+  beforeAll(async () => {
+    daemon = await Daemon.start({ args: ['--no-render'] });
+  });
+  afterAll(() => daemon?.stop());
+
+  const ctl = (endpoint: string, line: string) =>
+    run(OLD_ETCDCTL ?? '', ['--endpoints', endpoint, ...line.split(' ')], { env: { ETCDCTL_API: '3' } });
+
+  test.each(['endpoint status', 'endpoint hashkv', 'defrag'])(
+    '%s is rejected with a URL and with --cluster, and works with HOST:PORT',
+    async (line) => {
+      const rejected = { code: 1, stderr: expect.stringContaining(REJECTION) };
+      expect(await ctl(daemon.url, line)).toMatchObject(rejected);
+      expect(await ctl(daemon.endpoint, `${line} --cluster`)).toMatchObject(rejected);
+      expect(await ctl(daemon.endpoint, line)).toMatchObject({ code: 0 });
+    },
+  );
+
+  test('move-leader is rejected with a URL, and reaches the leader with HOST:PORT', async () => {
+    expect((await ctl(daemon.url, 'move-leader 123')).stderr).toContain(REJECTION);
+    expect((await ctl(daemon.endpoint, 'move-leader 123')).stderr).toContain('bad leader transferee');
+  });
+
+  test.each(['put a 1', 'get a', 'member list', 'endpoint health'])('%s works with a URL', async (line) => {
+    expect(await ctl(daemon.url, line)).toMatchObject({ code: 0 });
+  });
+
+  test.each(['reference/compatibility/etcd.md', 'how-to/troubleshoot.md'])(
+    'docs/%s has the error',
+    (page) => {
+      expect(readFileSync(`docs/${page}`, 'utf8')).toContain(REJECTION);
+    },
+  );
 });
