@@ -5,7 +5,12 @@ import { NodeClock } from '../../src/lib/node/clock.js';
 import { flatten } from '../../src/render/backends/flatten.js';
 import { GoTemplateEngine } from '../../src/render/template/engines/gotemplate/engine.js';
 import { HandlebarsEngine } from '../../src/render/template/engines/handlebars/engine.js';
-import type { Lookup, LookupResults, Resolver } from '../../src/render/template/lookups.js';
+import {
+  type Lookup,
+  type LookupResults,
+  type Resolver,
+  serviceName,
+} from '../../src/render/template/lookups.js';
 import { renderWithLookups } from '../../src/render/template/render-with-lookups.js';
 import { type RenderSetup, readOnlyDisk, renderContext } from '../../test/unit/render/template/support.js';
 
@@ -43,7 +48,7 @@ class ExampleHost implements Resolver {
       case 'address':
         return this.#found(host.addresses[lookup.host] ?? []);
       case 'service':
-        return host.services[`_${lookup.service}._${lookup.proto}.${lookup.domain}`] ?? [];
+        return host.services[serviceName(lookup)] ?? [];
       case 'interface':
         return host.interfaces[lookup.name] ?? [];
       case 'hostname':

@@ -30,6 +30,17 @@ export class IsolatedHost {
     return new IsolatedHost(holder);
   }
 
+  /** Replaces files of /etc, by name. Later calls may replace them again. */
+  async setEtc(files: Readonly<Record<string, string>>): Promise<void> {
+    const etc = scratch();
+    writeFiles(etc, files);
+    await this.sh(
+      Object.keys(files)
+        .map((name) => `mount --bind ${join(etc, name)} /etc/${name}`)
+        .join('\n'),
+    );
+  }
+
   /** A PID that identifies the network namespace, as in `ip link set DEVICE netns PID`. */
   get pid(): number {
     return this.#holder.pid;

@@ -2,6 +2,7 @@ import pLimit from 'p-limit';
 import type { RunCommand } from '../../lib/subprocess/index.js';
 import type { History, Mirror } from '../backends/index.js';
 import type { ReservedDirectory } from '../confdir/index.js';
+import { LastAnswers } from '../template/index.js';
 import { PemParser } from './certificates/pem.js';
 import { Activator } from './commands/activator.js';
 import { Checker } from './commands/checker.js';
@@ -124,6 +125,7 @@ export function assemble(deps: RenderDeps, settings: AssemblySettings) {
     ...deps,
     sensitivity,
     pemParser,
+    lastAnswers: new LastAnswers(),
     history,
     stopping,
     distrustsEmptyStore: mode === 'daemon' || (mode === 'preview' && hasStateDirectory),

@@ -18,7 +18,16 @@ export { bracesInKey, keyArgument } from './functions/key-arguments.js';
 export { pathBase } from './functions/paths.js';
 export type { Helpers, HelperTexts } from './helpers/helpers.js';
 export { importGoTemplateEngine, importHandlebarsEngine, importHelpers } from './lazy.js';
-export { type Lookup, LookupCache, MissingLookups, type Resolver } from './lookups.js';
+export {
+  describeUnanswered,
+  LastAnswers,
+  type Lookup,
+  LookupCache,
+  MissingLookups,
+  type Resolver,
+  serviceName,
+  type Unanswered,
+} from './lookups.js';
 export { CurrentTemplate, Quarantine, type QuarantineData } from './quarantine.js';
 export { renderWithLookups } from './render-with-lookups.js';
 export { nodeResolver } from './resolver.js';

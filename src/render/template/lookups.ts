@@ -1,3 +1,4 @@
+import { printableLine } from '../../lib/text/index.js';
 import type { SrvRecord } from './values.js';
 
 /**
@@ -5,12 +6,31 @@ import type { SrvRecord } from './values.js';
  * is repeated when the results have been fetched (render-with-lookups.ts).
  */
 export type Lookup =
-  | { readonly type: 'address'; readonly host: string }
-  | { readonly type: 'service'; readonly service: string; readonly proto: string; readonly domain: string }
+  | AddressLookup
+  | ServiceLookup
   | { readonly type: 'interface'; readonly name: string }
   | { readonly type: 'hostname' }
   | { readonly type: 'file-exists'; readonly path: string }
   | { readonly type: 'file'; readonly path: string };
+
+export interface AddressLookup {
+  readonly type: 'address';
+  readonly host: string;
+  /** Set if only these addresses matter, so that the other family needs no answer. */
+  readonly family?: 4 | 6;
+}
+
+interface ServiceLookup {
+  readonly type: 'service';
+  readonly service: string;
+  readonly proto: string;
+  readonly domain: string;
+}
+
+/** As in Go, the domain is the whole name if both the service and the protocol are empty. */
+export function serviceName({ service, proto, domain }: ServiceLookup): string {
+  return service === '' && proto === '' ? domain : `_${service}._${proto}.${domain}`;
+}
 
 /** Result types of the lookups. For a name that doesn't exist the result is an empty list, not an error. */
 export interface LookupResults {
@@ -26,11 +46,42 @@ export type LookupResult = LookupResults[Lookup['type']];
 
 /** Performs lookups on this host's network and disk. Its error messages are shown to users. */
 export interface Resolver {
-  /** Resolves with the result for the lookup's type. Stops when the signal aborts. */
-  resolve(lookup: Lookup, signal: AbortSignal): Promise<LookupResult>;
+  /** Resolves with the result for the lookup's type. Stops when the signal aborts. `last` is a name's last answer. */
+  resolve(lookup: Lookup, signal: AbortSignal, last?: LookupResult): Promise<LookupResult>;
 }
 
+/** Has both fields if DNS hasn't answered, and the name's last answer is used instead. */
 type LookupOutcome = { readonly value: LookupResult } | { readonly failure: string };
+
+/** A lookup of a name to which DNS has given no answer, not even that the name doesn't exist. */
+export interface Unanswered {
+  readonly id: string;
+  readonly failure: string;
+  /** Whether the template has got the name's last answer instead. */
+  readonly hasLastAnswer: boolean;
+}
+
+/** Maximum number of last answers, and of the names in one message. */
+const MAX_LAST_ANSWERS = 50_000;
+const MAX_DESCRIBED = 3;
+
+/** The last answer of DNS for each name. The answers that were given longest ago are forgotten first. */
+export class LastAnswers {
+  readonly #answers = new Map<string, LookupResult>();
+
+  get(lookup: Lookup): LookupResult | undefined {
+    return this.#answers.get(JSON.stringify(lookup));
+  }
+
+  /** Ignores other lookups than those of names: a file that can't be read any longer has no substitute. */
+  remember(lookup: Lookup, answer: LookupResult): void {
+    if (!asksDns(lookup)) return;
+    const id = JSON.stringify(lookup);
+    this.#answers.delete(id);
+    this.#answers.set(id, answer);
+    if (this.#answers.size > MAX_LAST_ANSWERS) this.#answers.delete(this.#answers.keys().next().value ?? '');
+  }
+}
 
 /** Results that are kept between renders, so that the same keys produce the same text until the cache is cleared. */
 export class LookupCache {
@@ -47,6 +98,26 @@ export class LookupCache {
   clear(): void {
     this.#outcomes.clear();
   }
+
+  /** Returns those of the lookups that DNS hasn't answered. */
+  unanswered(lookups: readonly Lookup[]): readonly Unanswered[] {
+    return lookups.filter(asksDns).flatMap((lookup) => {
+      const outcome = this.get(lookup);
+      if (outcome === undefined || !('failure' in outcome)) return [];
+      return { id: JSON.stringify(lookup), failure: outcome.failure, hasLastAnswer: 'value' in outcome };
+    });
+  }
+}
+
+function asksDns({ type }: Lookup): boolean {
+  return type === 'address' || type === 'service';
+}
+
+/** Names the first few lookups, each with its error. */
+export function describeUnanswered(unanswered: readonly Unanswered[]): string {
+  const failures = [...new Set(unanswered.map(({ failure }) => printableLine(failure)))];
+  const more = failures.length > MAX_DESCRIBED ? [`and ${failures.length - MAX_DESCRIBED} more`] : [];
+  return `no answer from DNS for ${[...failures.slice(0, MAX_DESCRIBED), ...more].join('; ')}`;
 }
 
 /** Thrown by a render that used placeholder results, because its output isn't valid without these lookups. */
@@ -104,7 +175,7 @@ export function describeLookup(lookup: Lookup): string {
     case 'address':
       return `the addresses of ${lookup.host}`;
     case 'service':
-      return `the services _${lookup.service}._${lookup.proto}.${lookup.domain}`;
+      return `the services ${serviceName(lookup)}`;
     case 'interface':
       return `the addresses of interface ${lookup.name}`;
     case 'hostname':

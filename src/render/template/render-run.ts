@@ -1,7 +1,7 @@
 import { byteLength } from '../../lib/text/index.js';
 import { isStoredPair, withKeys } from './error-keys.js';
 import { type FunctionContext, FunctionError } from './function.js';
-import { LookupTracker } from './lookups.js';
+import { describeUnanswered, LookupTracker } from './lookups.js';
 import { MemoryBudget } from './memory-budget.js';
 import { describeSkipped, SkippedKeys } from './skipped-keys.js';
 import type { KeyView, RenderContext, RenderResult } from './types.js';
@@ -53,7 +53,7 @@ export abstract class RenderRun implements FunctionContext {
    * @throws {MissingLookups} Instead of any output or other error, if the result of a lookup was missing.
    */
   complete(produce: () => string, translateError: (error: unknown) => unknown): RenderResult {
-    const { onLookup } = this.#context;
+    const { lookupCache, onLookup } = this.#context;
     try {
       const text = produce();
       // Earlier checks counted UTF-16 code units, each of which can take up to three bytes.
@@ -64,8 +64,10 @@ export abstract class RenderRun implements FunctionContext {
       const missing = this.lookups.missing();
       if (missing !== undefined) throw missing;
       const { all: skipped } = this.skipped;
-      if (skipped.size === 0) return { text, warnings: [] };
-      return { text, warnings: describeSkipped([...skipped.values()]).lines, skipped };
+      const unanswered = lookupCache?.unanswered(this.lookups.used) ?? [];
+      const warnings = unanswered.length === 0 ? [] : [describeUnanswered(unanswered)];
+      if (skipped.size === 0) return { text, warnings };
+      return { text, warnings: [...warnings, ...describeSkipped([...skipped.values()]).lines], skipped };
     } catch (error) {
       this.#memory?.release();
       // An error caused by placeholder results isn't an error of the template.

@@ -1,6 +1,13 @@
 import { ConfetdError, messageOf } from '../../lib/index.js';
 import { type Clock, unlessAborted, withDeadline } from '../../lib/io/index.js';
-import { describeLookup, type Lookup, LookupCache, MissingLookups, type Resolver } from './lookups.js';
+import {
+  describeLookup,
+  type LastAnswers,
+  type Lookup,
+  LookupCache,
+  MissingLookups,
+  type Resolver,
+} from './lookups.js';
 import type { RenderContext, RenderResult, Template } from './types.js';
 
 export interface LookupOptions {
@@ -9,6 +16,8 @@ export interface LookupOptions {
   readonly clock: Clock;
   /** Cache that the caller keeps between renders. */
   readonly lookupCache?: LookupCache;
+  /** Gets each answer of DNS, and replaces the answers that DNS fails to give. */
+  readonly lastAnswers?: LastAnswers;
   /** Aborts the lookups. */
   readonly signal?: AbortSignal;
 }
@@ -51,17 +60,20 @@ async function fetchLookup(
   lookup: Lookup,
   lookupCache: LookupCache,
   resolver: Resolver,
-  { clock, timeoutMs, signal }: LookupOptions,
+  { clock, timeoutMs, signal, lastAnswers }: LookupOptions,
 ): Promise<void> {
   try {
     // A resolver that ignores its signal must not block the render.
     const value = await withDeadline(clock, timeoutMs, signal, (deadline) =>
-      unlessAborted(resolver.resolve(lookup, deadline), deadline),
+      unlessAborted(resolver.resolve(lookup, deadline, lastAnswers?.get(lookup)), deadline),
     );
     if (value === undefined) throw new Error(`no response within ${timeoutMs} ms`);
     lookupCache.set(lookup, { value });
+    lastAnswers?.remember(lookup, value);
   } catch (error) {
     if (signal?.aborted) throw new ConfetdError('cancelled', 'the render was cancelled', { cause: error });
-    lookupCache.set(lookup, { failure: `${describeLookup(lookup)}: ${messageOf(error)}` });
+    const failure = `${describeLookup(lookup)}: ${messageOf(error)}`;
+    const value = lastAnswers?.get(lookup);
+    lookupCache.set(lookup, value === undefined ? { failure } : { failure, value });
   }
 }

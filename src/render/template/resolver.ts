@@ -1,29 +1,42 @@
-import { lookup, resolveSrv } from 'node:dns/promises';
-import { closeSync, constants } from 'node:fs';
+import { Resolver as DnsClient } from 'node:dns/promises';
+import { closeSync, constants, readFileSync } from 'node:fs';
 import { hostname, networkInterfaces } from 'node:os';
+import pLimit from 'p-limit';
 import { openFile, readToEnd, withEntry } from '../../lib/fs/index.js';
-import { ConfetdError, systemCode } from '../../lib/index.js';
+import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
 import { byteText } from '../../lib/text/index.js';
-import type { Lookup, LookupResult, Resolver } from './lookups.js';
+import { findAddresses, findServices, type NameSources } from './host-names.js';
+import { type Lookup, type LookupResult, type Resolver, serviceName } from './lookups.js';
+import type { SrvRecord } from './values.js';
 
 /** Maximum size of a file that a template reads. */
 const MAX_FILE_BYTES = 4 * 1024 * 1024;
+/** Each lookup of a name has a socket of its own. */
+const MAX_CONCURRENT_NAMES = 64;
+/** The next name server is asked after a second, so that one that is down doesn't use up the time of a lookup. */
+const DNS_OPTIONS = { timeout: 1_000, tries: 3 };
+/** See {@link NameSources.briefly}. */
+const BRIEF_QUERY_MS = 2_000;
+const DNS_ERRORS: Readonly<Record<string, string>> = {
+  ESERVFAIL: 'the name server has failed (SERVFAIL)',
+  EREFUSED: 'the name server refuses the query (REFUSED)',
+  ECONNREFUSED: 'no name server can be reached',
+  ETIMEOUT: 'no name server responds',
+};
+
+const limit = pLimit(MAX_CONCURRENT_NAMES);
 
 /** Performs lookups on this host's network and disk. */
 export const nodeResolver: Resolver = { resolve };
 
-async function resolve(request: Lookup, signal: AbortSignal): Promise<LookupResult> {
+async function resolve(request: Lookup, signal: AbortSignal, last?: LookupResult): Promise<LookupResult> {
   switch (request.type) {
     case 'address':
-      return emptyIfNotFound(async () =>
-        (await lookup(request.host, { all: true })).map(({ address }) => address),
+      return withSources(signal, (sources) =>
+        findAddresses(request, last as readonly string[] | undefined, sources),
       );
     case 'service':
-      return emptyIfNotFound(async () =>
-        (await resolveSrv(`_${request.service}._${request.proto}.${request.domain}`)).map(
-          ({ name, port, priority, weight }) => ({ target: name, port, priority, weight }),
-        ),
-      );
+      return withSources(signal, (sources) => findServices(serviceName(request), sources));
     case 'interface':
       return (networkInterfaces()[request.name] ?? []).map(({ address }) => address);
     case 'hostname':
@@ -35,13 +48,58 @@ async function resolve(request: Lookup, signal: AbortSignal): Promise<LookupResu
   }
 }
 
-/** Returns an empty list for a name that doesn't exist. */
-async function emptyIfNotFound<T>(query: () => Promise<readonly T[]>): Promise<readonly T[]> {
+/** Runs one lookup with a new client, which has the current name servers and no cache. No query outlives the lookup. */
+function withSources<T>(signal: AbortSignal, find: (sources: NameSources) => Promise<T>): Promise<T> {
+  return limit(async () => {
+    signal.throwIfAborted();
+    const client = new DnsClient(DNS_OPTIONS);
+    const cancel = (): void => client.cancel();
+    signal.addEventListener('abort', cancel);
+    try {
+      return await find({
+        hostname: hostname(),
+        read: readIfPresent,
+        addresses: (name, family) =>
+          ask(signal, () => (family === 4 ? client.resolve4(name) : client.resolve6(name))),
+        services: (name) =>
+          ask<SrvRecord>(signal, async () =>
+            (await client.resolveSrv(name)).map(({ name: target, port, priority, weight }) => ({
+              target,
+              port,
+              priority,
+              weight,
+            })),
+          ),
+        briefly: (query) => {
+          const timer = setTimeout(cancel, BRIEF_QUERY_MS);
+          return query.finally(() => clearTimeout(timer));
+        },
+      });
+    } finally {
+      signal.removeEventListener('abort', cancel);
+    }
+  });
+}
+
+/** Returns an empty list if the name server says that the name, or a record of this type, doesn't exist. */
+async function ask<T>(signal: AbortSignal, query: () => Promise<readonly T[]>): Promise<readonly T[]> {
+  signal.throwIfAborted();
   try {
     return await query();
   } catch (error) {
-    const code = systemCode(error);
+    const code = systemCode(error) ?? '';
     if (code === 'ENOTFOUND' || code === 'ENODATA') return [];
+    throw new Error(DNS_ERRORS[code] ?? messageOf(error), { cause: error });
+  }
+}
+
+/** Synchronous, because the files are small and local, and the thread pool would make each lookup much slower. */
+function readIfPresent(path: string): string {
+  try {
+    return readFileSync(path, 'latin1');
+  } catch (error) {
+    // Go also does without a file that it may not read.
+    if (systemCode(error) === 'ENOENT' || systemCode(error) === 'EACCES') return '';
     throw error;
   }
 }

@@ -97,7 +97,7 @@ export interface RenderContext {
 
 export interface RenderResult {
   readonly text: string;
-  /** A few lines about the keys that the template has skipped. They name keys, but never contain values. */
+  /** A few lines about the names that DNS hasn't answered, and about the keys that the template has skipped. */
   readonly warnings: readonly string[];
   /** All of those keys, by `SkippedKey.key`; absent if there are none. */
   readonly skipped?: ReadonlyMap<string, SkippedKey>;

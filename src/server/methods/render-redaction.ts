@@ -61,6 +61,7 @@ const OWN_FILE_CODES: ReadonlySet<Code> = new Set([
   Code.KEYS_SKIPPED,
   Code.NONDETERMINISTIC,
   Code.TEMPLATE_MISTAKE,
+  Code.LOOKUP_UNANSWERED,
 ]);
 
 /** What remains of the messages that most often need redaction. */
@@ -79,6 +80,7 @@ const SUMMARIES: Readonly<Partial<Record<Code, string>>> = {
   [Code.SERVICE_CRASHED]: 'its service has crashed',
   [Code.RESTART_REQUIRED]: 'not in effect until its service is restarted',
   [Code.KEYS_SKIPPED]: 'its template skips keys',
+  [Code.LOOKUP_UNANSWERED]: "DNS doesn't answer its template",
   [Code.CHECK_SKIPPED]: 'check skipped',
   [Code.UNVERIFIED]: 'unverified',
   [Code.NOT_INCLUDED]: "its service doesn't include it",

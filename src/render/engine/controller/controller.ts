@@ -2,6 +2,7 @@ import { backoffMs } from '../../../lib/index.js';
 import { sleep } from '../../../lib/io/index.js';
 import type { DefinitionUpdate } from '../config/definitions.js';
 import { RETRY_BACKOFF } from '../core/batch.js';
+import { LOOKUP_RETRY_MS } from '../desired/file-renderer.js';
 import { hasSameKeys } from '../desired/visible-keys.js';
 import { type Definition, isRedefined } from '../file/definition.js';
 import type { Dirty, Trigger } from '../file/dirty.js';
@@ -419,15 +420,20 @@ export class Controller {
   }
 
   #retryDelayMs({ file, result }: FileReport, jitter: number): number | undefined {
+    // Nothing reports that DNS answers again.
+    const lookupMs = file.renderer.unanswered.length > 0 ? LOOKUP_RETRY_MS : undefined;
     if (result.type !== 'failed') {
       this.#failures.delete(file);
-      return result.type === 'skipped' ? result.retryInMs : undefined;
+      return lookupMs ?? (result.type === 'skipped' ? result.retryInMs : undefined);
     }
     const failures = this.#failures.get(file) ?? 0;
     this.#failures.set(file, failures + 1);
     return file.renderer.hasTimedOut
       ? undefined
-      : Math.max(result.retryInMs ?? 0, backoffMs(failures, RETRY_BACKOFF, { float: () => jitter }));
+      : Math.max(
+          result.retryInMs ?? 0,
+          lookupMs ?? backoffMs(failures, RETRY_BACKOFF, { float: () => jitter }),
+        );
   }
 }
 

@@ -239,6 +239,8 @@ export type Warning =
   | { readonly code: 'KeysRetained'; readonly keys: readonly string[]; readonly count: number }
   /** A Go template renders as in confd, but that can't be what was meant. `detail` names each position. */
   | { readonly code: 'TemplateMistake'; readonly detail: string }
+  /** DNS hasn't answered, and the template has got a name's last answer, or else an empty list. */
+  | { readonly code: 'LookupUnanswered'; readonly detail: string }
   /** The same keys give different texts, because the template calls `clock`, or because `lookups` keep changing. */
   | {
       readonly code: 'Nondeterministic';

@@ -102,7 +102,7 @@ export class Evaluator {
       if (mode !== 'preview') enforce(pauses.reason(dest));
       await request.acquire?.();
       const record = recordFor(file, keys, found);
-      const desired = await this.#render(file, record, keys, request.hasKeyChange, found);
+      const desired = await this.#render(file, record, keys, request, found);
       if (request.isRenderOnly === true) {
         if (isPem(desired.content)) await checkCertificate(file, record, desired.content, found);
         return found;
@@ -115,7 +115,7 @@ export class Evaluator {
       const reason = reasonOf(error);
       const isKept = stateOf(reason) !== 'Failed' || file.guard.mayBeWrongStore(file.record.value, lookups());
       found.reason = reason;
-      found.isUsable = isKept && (await readDestination(dest, files)) !== undefined;
+      found.isUsable ||= isKept && (await readDestination(dest, files)) !== undefined;
       found.updates.push({ dest, type: 'Evaluated', reason });
     }
     return found;
@@ -126,7 +126,7 @@ export class Evaluator {
     file: ManagedFile,
     record: FileRecord,
     keys: Mirror,
-    hasKeyChange: boolean,
+    { hasKeyChange, isRenderOnly = false }: EvaluationRequest,
     found: Evaluation,
   ): Promise<Desired> {
     const { clock, sensitivity, reporter, options } = this.#deps;
@@ -138,7 +138,8 @@ export class Evaluator {
       .set('skipped keys', undefined)
       .set('certificate', undefined)
       .set('lost names', undefined)
-      .set('mistakes', undefined);
+      .set('mistakes', undefined)
+      .set('lookups', undefined);
     reporter.activity({ type: 'rendering', dest, revision });
     await sensitivity.assess(resource);
     if (absent) {
@@ -155,11 +156,14 @@ export class Evaluator {
     );
 
     const state = { hasKeyChange, isEdited: isRedefined(definition, record.applied) };
-    const { content, stamp, mistakes } = await renderer.render(
-      { resource, template, keys },
-      record.applied,
-      state,
-    );
+    const { content, stamp, mistakes } = await renderer
+      .render({ resource, template, keys }, record.applied, state)
+      .catch(async (error: unknown) => {
+        // A missing answer takes precedence, because it may have caused the error.
+        await this.#checkLookups(file, record, { isRenderOnly, hasFailed: true }, found);
+        throw error;
+      });
+    await this.#checkLookups(file, record, { isRenderOnly, hasFailed: false }, found);
     if (mistakes !== undefined) {
       const detail = mistakes.join('; ');
       if (options.strict) throw new ConfetdError('template', `--strict: ${detail}`);
@@ -173,6 +177,27 @@ export class Evaluator {
     enforce(emptyOutput({ refuseEmpty, content }));
     await validate(resource, content, sensitivity);
     return found.desired;
+  }
+
+  /** Warns of lookups that DNS hasn't answered, and fails if the file can't do without the answers. */
+  async #checkLookups(
+    { resource, renderer: { unanswered }, lookupGuard, dest }: ManagedFile,
+    { applied }: FileRecord,
+    { isRenderOnly, hasFailed }: { readonly isRenderOnly: boolean; readonly hasFailed: boolean },
+    found: Evaluation,
+  ): Promise<void> {
+    const { files, options } = this.#deps;
+    const existing = unanswered.length === 0 || isRenderOnly ? undefined : await readDestination(dest, files);
+    const { reason, warning } = lookupGuard.check(resource, unanswered, {
+      existing,
+      applied,
+      hasFailed,
+      strict: options.strict,
+    });
+    found.warnings.set('lookups', warning);
+    // An outage of DNS doesn't make the file invalid.
+    found.isUsable = reason !== undefined && existing !== undefined;
+    enforce(reason);
   }
 
   /**

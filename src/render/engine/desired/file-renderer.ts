@@ -4,6 +4,8 @@ import type { Mirror } from '../../backends/index.js';
 import type { Resource } from '../../confdir/index.js';
 import {
   type Dependencies,
+  type LastAnswers,
+  type Lookup,
   LookupCache,
   MissingLookups,
   type RenderContext,
@@ -11,6 +13,7 @@ import {
   renderWithLookups,
   type SkippedKey,
   type Template,
+  type Unanswered,
 } from '../../template/index.js';
 import type { Warning } from '../core/reasons.js';
 import type { FileVersion } from '../core/record.js';
@@ -21,6 +24,8 @@ import type { Sensitivity } from '../sensitive/sensitivity.js';
 import { Inputs } from './inputs.js';
 
 export const LOOKUP_TIMEOUT_MS = 5_000;
+/** The longest pause before a lookup that DNS hasn't answered is repeated. */
+export const LOOKUP_RETRY_MS = 3_000;
 const NONE_SKIPPED: ReadonlyMap<string, SkippedKey> = new Map();
 
 /** The revision and the time that a template has seen, and the digest of its text. */
@@ -41,6 +46,8 @@ export interface RenderInput {
 
 export interface FileRendererDeps extends Pick<RenderDeps, 'clock' | 'memory' | 'resolver' | 'env'> {
   readonly sensitivity: Pick<Sensitivity, 'redactError'>;
+  /** Shared by all files. */
+  readonly lastAnswers: LastAnswers;
   /** Ends lookups. */
   readonly stopping: AbortSignal;
   /** Called with the duration of each run of a template, including its lookups. */
@@ -56,6 +63,7 @@ export class FileRenderer {
   #stamp: Stamp | undefined;
   #lacksKey = false;
   #skipped = NONE_SKIPPED;
+  #unanswered: readonly Unanswered[] = [];
   /** Renders in a row whose text was new only because of what they looked up. */
   #unstable = 0;
   /** The error of a render that ran into its timeout. With the same inputs, it would only do so again. */
@@ -73,6 +81,11 @@ export class FileRenderer {
   /** The keys that the last render has left out; none if it failed. */
   get skipped(): ReadonlyMap<string, SkippedKey> {
     return this.#skipped;
+  }
+
+  /** The lookups of the last render that DNS hasn't answered, even if the render failed. */
+  get unanswered(): readonly Unanswered[] {
+    return this.#unanswered;
   }
 
   /** What the last render read apart from keys. */
@@ -123,18 +136,23 @@ export class FileRenderer {
 
   /** Renders with the given revision and time. */
   async #renderAt(input: RenderInput, { revision, nowMs }: Omit<Stamp, 'sha256'>): Promise<Rendered> {
-    const { clock, resolver, sensitivity, stopping: signal, onRendered } = this.#deps;
+    const { clock, resolver, lastAnswers, sensitivity, stopping: signal, onRendered } = this.#deps;
     const { resource, template, keys } = input;
     const view = new MirrorView(keys, resource, revision);
     this.#dependencies = view.dependencies;
     this.#inputs = new Inputs(keys.layers.length > 1);
+    const inputs = this.#inputs;
     let hasTimedOut = false;
+    // Only the last run counts: an earlier one had placeholders for results, and may have taken other branches.
+    let lookupsOfRun: Lookup[] = [];
     const timed: Template = {
       files: template.files,
       render(context) {
+        lookupsOfRun = [];
         try {
-          return template.render(context);
+          return template.render({ ...context, onLookup: (lookup) => lookupsOfRun.push(lookup) });
         } finally {
+          for (const lookup of lookupsOfRun) inputs.onLookup(lookup);
           hasTimedOut = context.monotonicMs() > context.deadlineMs;
         }
       },
@@ -146,7 +164,13 @@ export class FileRenderer {
         result = timed.render(this.#contextOf(resource, view, nowMs));
       } catch (error) {
         if (!(error instanceof MissingLookups)) throw error;
-        const limits = { timeoutMs: LOOKUP_TIMEOUT_MS, clock, lookupCache: this.lookups, signal };
+        const limits = {
+          timeoutMs: LOOKUP_TIMEOUT_MS,
+          clock,
+          lookupCache: this.lookups,
+          lastAnswers,
+          signal,
+        };
         result = await renderWithLookups(timed, this.#contextOf(resource, view, nowMs), resolver, limits);
       }
       const content = bytesOf(result.text);
@@ -159,6 +183,7 @@ export class FileRenderer {
       if (hasTimedOut) this.#timeout = { error };
       throw error;
     } finally {
+      this.#unanswered = this.lookups.unanswered(lookupsOfRun);
       this.#lacksKey = view.missing !== undefined;
       onRendered(clock.monotonicMs() - beganAtMs);
     }
@@ -188,7 +213,6 @@ export class FileRenderer {
       monotonicMs: () => clock.monotonicMs(),
       memory,
       lookupCache: this.lookups,
-      onLookup: inputs.onLookup,
       onTimeRead: (name) => (inputs.time = name),
     };
   }

@@ -11,6 +11,7 @@ import type { Result } from '../core/types.js';
 import { DriftTracker } from '../desired/drift.js';
 import { FileRenderer, type FileRendererDeps } from '../desired/file-renderer.js';
 import { KeyGuard, type KeyGuardDeps } from '../desired/key-guard.js';
+import { LookupGuard, type LookupGuardDeps } from '../desired/lookup-guard.js';
 import type { ReadonlyRecord } from '../disk/records.js';
 import type { KeysChanged } from '../keys/changes.js';
 import type { Definition } from './definition.js';
@@ -29,6 +30,7 @@ export type WarningTopic =
   | 'inclusion'
   | 'nondeterminism'
   | 'mistakes'
+  | 'lookups'
   | `${'deleted' | 'skipped' | 'unused' | 'absent' | 'retained'} keys`;
 
 /** How a reconcile has ended for a file. */
@@ -55,6 +57,7 @@ export class ManagedFile {
   readonly renderer: FileRenderer;
   readonly guard: KeyGuard;
   readonly certificates: CertificateGuard;
+  readonly lookupGuard: LookupGuard;
   readonly drift = new DriftTracker();
   readonly history = new FileHistory();
   /** The unit of another file, if that is the other half of its key pair, and they last changed together. */
@@ -83,12 +86,13 @@ export class ManagedFile {
   constructor(
     definition: Definition,
     record: ReadonlyRecord,
-    deps: FileRendererDeps & KeyGuardDeps & CertificateGuardDeps,
+    deps: FileRendererDeps & KeyGuardDeps & CertificateGuardDeps & LookupGuardDeps,
   ) {
     this.#definition = definition;
     this.record = record;
     this.guard = new KeyGuard(deps);
     this.certificates = new CertificateGuard(deps);
+    this.lookupGuard = new LookupGuard(deps);
     this.renderer = new FileRenderer({
       ...deps,
       onRendered: (durationMs) => {

@@ -126,6 +126,7 @@ const CODES: Readonly<Record<(Reason | Warning)['code'], api.Reason_Code>> = {
   KeysUnused: api.Reason_Code.KEYS_UNUSED,
   KeysAbsent: api.Reason_Code.KEYS_ABSENT,
   KeysRetained: api.Reason_Code.KEYS_RETAINED,
+  LookupUnanswered: api.Reason_Code.LOOKUP_UNANSWERED,
   TemplateMistake: api.Reason_Code.TEMPLATE_MISTAKE,
   Nondeterministic: api.Reason_Code.NONDETERMINISTIC,
 };

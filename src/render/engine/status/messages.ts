@@ -143,6 +143,7 @@ export function describeReason(reason: Reason | Warning, dest: string): string {
       return `check skipped: ${reason.program === undefined ? '--sync-only runs no commands' : `${reason.program} is not installed`}`;
     case 'ConfigIgnored':
     case 'KeysSkipped':
+    case 'LookupUnanswered':
     case 'TemplateMistake':
       return reason.detail;
     case 'KeysUnused':

@@ -266,6 +266,7 @@ export class Progress {
         code === 'EditOverwritten' ||
         code === 'CertificateProblem' ||
         code === 'CertificateNamesLost' ||
+        code === 'LookupUnanswered' ||
         code === 'NotIncluded'
           ? isAffected
           : isRead && (code === 'KeysSkipped' || code === 'KeysRetained'),

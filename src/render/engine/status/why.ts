@@ -8,7 +8,7 @@ import type {
   ResourceStatus,
 } from '../../../proto/generated/render.js';
 import type { Mirror } from '../../backends/index.js';
-import type { Lookup, RenderContext } from '../../template/index.js';
+import { type Lookup, type RenderContext, serviceName } from '../../template/index.js';
 import type { RenderDeps } from '../deps.js';
 import { environmentOf } from '../desired/file-renderer.js';
 import type { ManagedFile } from '../file/managed-file.js';
@@ -200,7 +200,7 @@ function nameOf(lookup: Lookup): string {
     case 'address':
       return lookup.host;
     case 'service':
-      return `_${lookup.service}._${lookup.proto}.${lookup.domain}`;
+      return serviceName(lookup);
     case 'interface':
       return lookup.name;
     case 'hostname':

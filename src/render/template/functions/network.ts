@@ -1,12 +1,12 @@
 import { compareBytes } from '../../../lib/text/index.js';
 import { define, type FunctionContext, FunctionError } from '../function.js';
-import type { Lookup, LookupResults } from '../lookups.js';
+import type { AddressLookup, Lookup, LookupResults } from '../lookups.js';
 import { SrvRecord, type Value } from '../values.js';
 
 /**
  * Functions for names and addresses. Results are sorted, because name servers shuffle their responses and that must not
- * change a file. A name that doesn't exist has no addresses. A failed lookup is an error in Handlebars; in Go templates
- * the result is empty, as in confd.
+ * change a file. A name that doesn't exist has no addresses. For the rules for names, and for an outage of DNS, see
+ * [lookups in DNS](templates.md#lookups-in-dns).
  * @section Network
  */
 export const networkFunctions = [
@@ -14,22 +14,24 @@ export const networkFunctions = [
    * `lookupIP HOST`: All addresses.
    * @example lookupIP "db.internal"
    */
-  define('lookupIP', ['string'], 'strings', lookUpAddresses),
+  define('lookupIP', ['string'], 'strings', (context, host) => lookUpAddresses(context, { host })),
   /**
    * `lookupIPV4 HOST`: The IPv4 addresses.
    * @example lookupIPV4 "db.internal"
    */
-  define('lookupIPV4', ['string'], 'strings', (context, host) => lookUpAddresses(context, host).filter(isV4)),
+  define('lookupIPV4', ['string'], 'strings', (context, host) =>
+    lookUpAddresses(context, { host, family: 4 }).filter(isV4),
+  ),
   /**
    * `lookupIPV6 HOST`: The IPv6 addresses.
    * @example lookupIPV6 "db.internal"
    */
   define('lookupIPV6', ['string'], 'strings', (context, host) =>
-    lookUpAddresses(context, host).filter((address) => !isV4(address)),
+    lookUpAddresses(context, { host, family: 6 }).filter((address) => !isV4(address)),
   ),
   /**
-   * `lookupSRV SERVICE PROTOCOL DOMAIN`: The records of `_SERVICE._PROTOCOL.DOMAIN`, with `target`, `port`,
-   * `priority` and `weight`. Go capitalizes these, and ends targets with a dot.
+   * `lookupSRV SERVICE PROTOCOL DOMAIN`: The records of `_SERVICE._PROTOCOL.DOMAIN`, or of `DOMAIN` if the other two
+   * are empty, with `target`, `port`, `priority` and `weight`. Go capitalizes these, and ends targets with a dot.
    * @example len (lookupSRV "http" "tcp" "internal")
    */
   define(
@@ -74,13 +76,13 @@ export const networkFunctions = [
   define('hostname', [], 'string', (context) => requestLookup<'hostname'>(context, { type: 'hostname' }, '')),
 ];
 
-function lookUpAddresses(context: FunctionContext, host: string): readonly string[] {
-  return [...requestLookup<'address'>(context, { type: 'address', host }, [])].sort();
+function lookUpAddresses(context: FunctionContext, query: Omit<AddressLookup, 'type'>): readonly string[] {
+  return [...requestLookup<'address'>(context, { type: 'address', ...query }, [])].sort();
 }
 
 /**
- * Returns the result of a lookup, or `placeholder` while the result is missing. If the lookup has failed, Handlebars
- * throws a FunctionError; Go templates get `placeholder`, as in confd, unless `isRequired` is set.
+ * Returns the result of a lookup, or `placeholder` while the result is missing. If the lookup has failed and has no last
+ * answer, Handlebars throws a FunctionError; Go templates get `placeholder`, as in confd, unless `isRequired` is set.
  */
 export function requestLookup<T extends Lookup['type']>(
   context: FunctionContext,

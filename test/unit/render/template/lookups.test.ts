@@ -55,8 +55,12 @@ describe('renderWithLookups', () => {
     expect((await renderWithLookups(template, context, resolver, options(clock))).text).toBe(
       '10.0.0.1 10.0.0.2 ::1 h 1',
     );
-    expect([...lookups]).toEqual(['{"type":"address","host":"db"}', '{"type":"hostname"}']);
-    expect(resolver.requests).toHaveLength(2);
+    expect([...lookups]).toEqual([
+      '{"type":"address","host":"db"}',
+      '{"type":"hostname"}',
+      '{"type":"address","host":"db","family":6}',
+    ]);
+    expect(resolver.requests).toHaveLength(3);
     expect(clock.timers).toBe(0);
   });
 
