@@ -45,6 +45,8 @@ export class Quarantine {
    * was edited, and releases it.
    */
   readonly #templates: Map<string, boolean>;
+  /** The template of each destination that has failed because of the quarantine. */
+  readonly #refused = new Map<string, string>();
   readonly #onRelease: (path: string) => void;
 
   constructor({ current, templates }: QuarantineData, onRelease: (path: string) => void) {
@@ -66,8 +68,13 @@ export class Quarantine {
     };
   }
 
-  releaseAll(): void {
-    for (const path of this.#templates.keys()) this.#release(path);
+  /** Releases the templates of these destinations. */
+  release(dests: readonly string[]): void {
+    for (const dest of dests) {
+      const path = this.#refused.get(dest);
+      this.#refused.delete(dest);
+      if (path !== undefined && this.#templates.has(path)) this.#release(path);
+    }
   }
 
   #release(path: string): void {
@@ -80,6 +87,7 @@ export class Quarantine {
       ...template,
       render: (context) => {
         if (this.#templates.has(path)) {
+          this.#refused.set(context.dest, path);
           throw new ConfetdError(
             'template',
             `${path} exceeded the renderer's memory limit, and isn't run again: edit it, or correct its keys and run confetctl render retry ${context.dest}`,

@@ -59,6 +59,11 @@ describe('a template that needs more memory than the renderer has', () => {
     });
     expect([read('yaml'), crashes()]).toEqual(['old', 1]);
 
+    // A retry of another file doesn't release the template.
+    await daemon.confetctl('render', 'retry', join(cwd, 'other.out'));
+    const { code, stderr } = await daemon.confetctl('put', '--wait', '/yaml', 'again');
+    expect([code, stderr, crashes()]).toEqual([1, expect.stringContaining("isn't run again"), 1]);
+
     await daemon.confetctl('del', '/yaml');
     await daemon.confetctl('render', 'retry', join(cwd, 'yaml.out'));
     await eventually(async () => expect((await daemon.confetctl('render', 'wait')).code).toBe(0));

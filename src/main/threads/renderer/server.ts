@@ -122,8 +122,10 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
     retry: async (dest) => {
       const { renderer, hooks } = await refreshedSession();
       if (hooks.has(dest)) return hooks.retry(dest);
-      quarantine?.releaseAll();
-      return [...renderer.retry(dest), ...hooks.retry(dest)];
+      const retried = renderer.retry(dest);
+      // The files are rendered only after this call has returned.
+      quarantine?.release(retried);
+      return [...retried, ...hooks.retry(dest)];
     },
     pause: async (...args) => (await session()).renderer.pause(...args),
     resume: async (dest) => (await session()).renderer.resume(dest),
@@ -262,7 +264,7 @@ class RendererSession {
       // After a restore, the keys may be at a lower revision than they were.
       if (onDisk === undefined || onDisk === this.digest)
         return Math.min(this.#loaded.revision, this.renderer.revision);
-      // As with the watcher, files count as completely written when they have stopped changing.
+      // As with the watcher, a deployment has ended when its files have stopped changing.
       if (onDisk === previous) void this.reload();
       previous = onDisk;
       await sleep(clock, QUIET_PERIOD_MS, signal);
