@@ -76,7 +76,7 @@ export {
   PACKAGE_ROOT,
   readPackageFile,
 } from './package.js';
-export { compileGlob, type Glob } from './path-match.js';
+export { compileGlob, doubleStarMistake, type Glob } from './path-match.js';
 export {
   canonicalHost,
   formatServerAddress,

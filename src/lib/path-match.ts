@@ -29,6 +29,16 @@ export function compileGlob(pattern: string): Glob {
 }
 
 /**
+ * Returns a message if a pattern has `**`, which other tools take for any number of levels. The caller adds what to
+ * write instead. Stars that are escaped or in a character class don't count.
+ */
+export function doubleStarMistake(pattern: string): string | undefined {
+  if (!pattern.includes('**')) return undefined;
+  const wildcards = pattern.replace(/\\./gs, '_').replace(/\[[^\]]*\]?/g, '_');
+  return wildcards.includes('**') ? '** matches only one level, like *' : undefined;
+}
+
+/**
  * Patterns often contain a service name (`/services/web/*`), so the cache can hold one for every service of a large
  * store.
  */

@@ -1,4 +1,5 @@
 import { posix } from 'node:path';
+import { doubleStarMistake } from '../../lib/index.js';
 import { type Environment, expandVariables } from './environment.js';
 import { joinKey } from './keys.js';
 import type { Fields } from './toml/fields.js';
@@ -43,6 +44,12 @@ export function readForEach(
       `for_each = ${JSON.stringify(written)} matches one key at most: write a glob such as "/sites/*"`,
     );
   }
+  const mistake = doubleStarMistake(glob);
+  if (mistake !== undefined)
+    return fields.error(
+      'for_each',
+      `for_each = ${JSON.stringify(written)}: ${mistake}: write one * for each level`,
+    );
   if (dest !== undefined && dest.search(PLACEHOLDER) < 0) {
     return fields.error(
       'dest',

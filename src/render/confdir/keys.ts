@@ -1,5 +1,5 @@
 import { posix } from 'node:path';
-import { compileGlob, messageOf } from '../../lib/index.js';
+import { compileGlob, doubleStarMistake, messageOf } from '../../lib/index.js';
 import { type Environment, expandVariables } from './environment.js';
 import type { Fields } from './toml/fields.js';
 import type { Hook } from './types.js';
@@ -62,6 +62,12 @@ export function readHookKeys(fields: Fields, context: KeysContext): Selection & 
     } catch (error) {
       fields.error('keys', `keys: ${messageOf(error)}: write a backslash before a [ that is part of a name`);
     }
+    const mistake = doubleStarMistake(key);
+    if (mistake !== undefined)
+      fields.error(
+        'keys',
+        `keys: ${mistake}: name a directory to select all keys below it, or write one * for each level`,
+      );
     const isText = context.selection !== 'paths' && !WILDCARD.test(key) && joinKey(prefix, key) !== prefix;
     return isText ? `${pattern}*` : pattern || '/*';
   });

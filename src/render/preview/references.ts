@@ -1,7 +1,7 @@
 import { compileGlob, messageOf } from '../../lib/index.js';
 import { inSubtrees } from '../backends/index.js';
 import type { Problem, Resource } from '../confdir/index.js';
-import { bracesInKey, type KeyPath, keyArgument } from '../template/index.js';
+import { bracesInKey, type KeyPath, keyArgument, recursivePattern } from '../template/index.js';
 
 /** A call that looks up a literal key, glob or directory in the store. Lines and columns start at 1. */
 export interface KeyReference {
@@ -31,6 +31,8 @@ export function checkReference(
   } catch (error) {
     return { severity: 'error', message: `${call}: ${messageOf(error)}` };
   }
+  const recursive = kind === 'glob' ? recursivePattern(key) : undefined;
+  if (recursive !== undefined) return { severity: 'warning', message: `${call}: ${recursive}` };
   // The reference is a listing of the root, or a glob that begins with a wildcard.
   if (literal === '') return undefined;
   if (!literal.startsWith('/')) {

@@ -14,7 +14,7 @@
 export { allNodes, type CommandNode, type Statements } from './engines/gotemplate/parse/nodes.js';
 export { parseGoTemplate } from './engines/gotemplate/parse/parser.js';
 export { Handlebars, parseHandlebars } from './engines/handlebars/parse.js';
-export { bracesInKey, keyArgument } from './functions/key-arguments.js';
+export { bracesInKey, keyArgument, recursivePattern } from './functions/key-arguments.js';
 export { pathBase } from './functions/paths.js';
 export type { Helpers, HelperTexts } from './helpers/helpers.js';
 export { importGoTemplateEngine, importHandlebarsEngine, importHelpers } from './lazy.js';

@@ -166,6 +166,8 @@ function reportOutage(subscriber: FileSubscriber, reason: string): void {
 
 function compileFilter(pattern: string): Glob {
   try {
+    if (pattern.includes('**/'))
+      throw new Error('the filter applies to the names of files in all subdirectories: leave out **/');
     return compileGlob(pattern);
   } catch (error) {
     throw new ConfetdError('usage', `--filter ${JSON.stringify(pattern)}: ${messageOf(error)}`);

@@ -1,4 +1,4 @@
-import { compileGlob, messageOf } from '../../../lib/index.js';
+import { compileGlob, doubleStarMistake, messageOf } from '../../../lib/index.js';
 import {
   type CommandSpec,
   commandText,
@@ -318,7 +318,12 @@ class RecipeValueReader {
     const globs = this.strings(fields, key);
     try {
       for (const glob of globs ?? []) compileGlob(glob);
-      return globs;
+      const mistake = globs?.map(doubleStarMistake).find((message) => message !== undefined);
+      if (mistake === undefined) return globs;
+      return fields.error(
+        key,
+        `${key}: ${mistake}: write one * for each level, or only a pattern for the file's name`,
+      );
     } catch (error) {
       return fields.error(key, `${key}: ${messageOf(error)}`);
     }

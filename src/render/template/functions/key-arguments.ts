@@ -1,3 +1,4 @@
+import { doubleStarMistake } from '../../../lib/index.js';
 import type { FunctionContext } from '../function.js';
 
 type KeyArgument = 'key' | 'glob' | 'directory';
@@ -37,12 +38,20 @@ export function bracesInKey(key: string): string | undefined {
   return `{{…}} is not replaced inside quotes: write (printf ${JSON.stringify(format)} ${expressions.join(' ')})`;
 }
 
-/** Reports a path that no key can match, so that a default or an empty list doesn't hide it. */
+/** Returns the error for a pattern that is meant to match keys at any depth; undefined for any other. */
+export function recursivePattern(pattern: string): string | undefined {
+  const mistake = doubleStarMistake(pattern);
+  return mistake && `${mistake}: use tree for all keys below a directory, or write one * for each level`;
+}
+
+/** Reports a path that can't match the keys that are meant, so that a default or a short list doesn't hide it. */
 export function checkKeyPath(context: FunctionContext, path: string, kind: KeyArgument): void {
   // A directory may end with slashes, and a pattern may begin with what matches a slash or nothing.
   const isRoot = kind === 'directory' ? /^\/*$/.test(path) : path === '/';
   if (isRoot) return;
-  if (!(kind === 'glob' ? /^[/*[\\]/ : /^\//).test(path))
+  const recursive = kind === 'glob' ? recursivePattern(path) : undefined;
+  if (recursive !== undefined) context.reportMistake(recursive);
+  else if (!(kind === 'glob' ? /^[/*[\\]/ : /^\//).test(path))
     context.reportMistake("the path can't match any key: begin it with a slash");
   else if (kind === 'directory' ? /\/\/[^/]/.test(path) : path.endsWith('/') || path.includes('//'))
     context.reportMistake(

@@ -74,6 +74,8 @@ describe('a problem', () => {
     ['prefix_mode = "join"', /^4:1 error unknown key prefix_mode: /],
     ['prune = true', '4:9 error prune requires a for_each: add one, or remove prune'],
     ['for_each = "/sites/*"', /^3:8 error dest is the same for every item of for_each: write \{\{name\}\}/],
+    ['for_each = "/sites/**"', /^4:12 error for_each = "\/sites\/\*\*": \*\* matches only one level/],
+    ['[[hook]]\ncommand = "x"\nkeys = ["/a/**/b"]', /^6:8 error keys: \*\* matches only one level/],
     ['for_each = "/sites"', /^4:12 error for_each = "\/sites" matches one key at most: write a glob/],
   ])('names line, column and key: %s', async (line, expected) => {
     const found = await problems(template(line));

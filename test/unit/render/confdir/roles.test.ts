@@ -123,6 +123,7 @@ roles.keys = { reload_cmd = "dnsctl load {{dest}}", reload_as_service = false }`
   });
 
   it.each([
+    ['[roles.a]\nfiles = ["/etc/**/*.map"]', '** matches only one level'],
     ['[roles.a]\nfiles = ["["]', 'syntax error in pattern'],
     ['[roles.a]\ncontent = "("', 'not a valid regular expression'],
     ['[roles.a]\nstart_cmd = "x"', 'unknown key start_cmd'],

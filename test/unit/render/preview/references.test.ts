@@ -94,6 +94,13 @@ describe('a literal key', () => {
     });
   });
 
+  it('with ** in a pattern is a warning that names tree', () => {
+    expect(check('gets', '/app/**')).toEqual({
+      severity: 'warning',
+      message: expect.stringContaining('use tree'),
+    });
+  });
+
   it('is always accepted for a resource that sees all keys', () => {
     const everything = { name: 'r', prefix: '', subtrees: [''] };
     expect(check('getv', '/x', everything)).toBeUndefined();

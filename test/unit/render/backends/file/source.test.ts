@@ -346,7 +346,7 @@ describe('--filter', () => {
     expect(pairs.map(({ key }) => key)).toEqual(['/a', '/b']);
   });
 
-  it.each(['[a', 'a\\', '[]'])('%s is rejected', (pattern) => {
+  it.each(['[a', 'a\\', '[]', '**/*.yaml'])('%s is rejected', (pattern) => {
     expect(() => new FileSource(['keys.yaml'], never, pattern)).toThrow(
       `--filter ${JSON.stringify(pattern)}`,
     );

@@ -21,6 +21,9 @@ describe('what can’t have been meant is an error in Handlebars, and a warning 
     ['len (validLsdir "app")', '0', 'begin it with a slash'],
     ['getv "/app//name" "d"', 'd', 'a part of it is empty'],
     ['len (getvs "/app/*/")', '0', 'a part of it is empty'],
+    ['len (gets "/app/**")', '5', 'use tree'],
+    ['len (getvs "/**/name")', '1', 'use tree'],
+    ['len (validGets "/app/n**" "name")', '1', 'use tree'],
     ['lt (getv "/app/low") (getv "/app/high")', 'false', 'atoi'],
     ['not (getv "/app/tls")', 'false', 'parseBool'],
     ['and (getv "/app/tls") 1', '1', 'parseBool'],
@@ -38,6 +41,7 @@ describe('what can’t have been meant is an error in Handlebars, and a warning 
   test.each([
     ['len (ls "/app/")', '5'],
     ['len (gets "*/app/*")', '5'],
+    ['len (gets "/app/[**n]*")', '1'],
     ['keyOrDefault "app/name" "d"', 'shop'],
     ['default "on" (getv "/app/tls")', 'Off'],
     ['or "" (getv "/app/tls")', 'Off'],
