@@ -36,7 +36,7 @@ const LARGE = [
 /** Unit tests that wait for real timers or processes, so that a busy machine can disturb them. */
 const REAL_TIME = [
   'client/{client,connection,keepalive,watch}',
-  'lib/{net/http,subprocess/run}',
+  'lib/{fs/{complete-files,watch-entry},net/http,subprocess/run}',
   'main/threads/renderer/server',
   'render/backends/{http-nodes,retry,tls}',
   'render/confdir/watch',

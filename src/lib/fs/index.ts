@@ -2,10 +2,12 @@
  * The file system: the real implementations of `Disk` (../io/disk.ts), and access to paths that can't be trusted.
  *
  * safe-path.ts keeps other accounts from redirecting a path, and mounts/ keeps a mount that hangs from blocking a thread.
+ * complete-files.ts keeps a file from being loaded while it is being written.
  */
 
 export { blockingDisk } from './blocking-disk.js';
 export { BurstCache } from './burst-cache.js';
+export { type CompleteFiles, completeFiles, isUnfinishedFileError } from './complete-files.js';
 export { lockDirectory } from './directory-lock.js';
 export { NodeDisk } from './disk.js';
 export { readdir, realpath, stat } from './fs-promises.js';
@@ -17,6 +19,7 @@ export { REAL_PATH, realPath, realPaths } from './real-path.js';
 export { type Entry, type OpenFile, openFile, renameFile, withEntry, withSocket } from './safe-path.js';
 export { makeTemporaryDirectory, openMemoryFile } from './temporary.js';
 export { untrustedDirectoryWarning, untrustedFileWarning } from './untrusted-directory.js';
+export { watchEntry } from './watch-entry.js';
 export {
   type Directory,
   describeUser,

@@ -26,6 +26,10 @@ export const libc = {
     'int fcntl(int fd, int command, ...)',
   ),
   flock: declare<[number, number]>('int flock(int fd, int operation)'),
+  inotify_add_watch: declare<[number, string, number]>(
+    'int inotify_add_watch(int fd, const char *path, uint32_t mask)',
+  ),
+  inotify_init1: declare<[number]>('int inotify_init1(int flags)'),
   memfd_create: declare<[string, number]>('int memfd_create(const char *name, unsigned int flags)'),
   pipe: declare<[Int32Array]>('int pipe(int *ends)'),
   pipe2: declare<[Int32Array, number]>('int pipe2(int *ends, int flags)'),

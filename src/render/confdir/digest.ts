@@ -3,7 +3,7 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ConfetdError } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
-import { findFiles, readConfigFile } from './directory.js';
+import { findFiles, readCurrentBytes } from './directory.js';
 
 /** The directories of a configuration, and which of their files count. Editors leave backups that end with `~`. */
 const PARTS: Readonly<Record<string, (path: string) => boolean>> = {
@@ -28,7 +28,7 @@ export async function configDigest(confdir: string, clock: Clock): Promise<strin
   for (const [part, counts] of Object.entries(PARTS)) {
     const { files } = await findFiles(join(confdir, part), counts).catch(() => ({ files: [] }));
     for (const path of files) {
-      const content = readConfigFile(join(confdir, part, path), MAX_FILE_BYTES);
+      const content = readCurrentBytes(join(confdir, part, path), MAX_FILE_BYTES);
       hash.update(`${part}/${path}\0${typeof content === 'string' ? '' : content.length}\0`);
       if (typeof content !== 'string') hash.update(content);
       if (clock.monotonicMs() - sliceStartMs < SLICE_MS) continue;

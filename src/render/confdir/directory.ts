@@ -1,6 +1,6 @@
 import { closeSync, constants, fstatSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { readdir, realpath, stat } from '../../lib/fs/index.js';
+import { completeFiles, readdir, realpath, stat } from '../../lib/fs/index.js';
 import { messageOf, systemCode } from '../../lib/index.js';
 import { fileProblem, type Problem } from './types.js';
 
@@ -77,11 +77,16 @@ async function listEntries(directory: string, hiddenFiles: RegExp) {
   );
 }
 
+/** Returns the bytes of a configuration file once it is complete, or the reason why it can't be read. */
+export function readConfigFile(path: string): Promise<Buffer | string> {
+  return completeFiles.read(path, async () => readCurrentBytes(path, MAX_FILE_BYTES)).catch(messageOf);
+}
+
 /**
- * Returns the bytes of a configuration file, or the reason why it can't be read. Synchronous, because four trips through
- * the thread pool would take longer than parsing the file.
+ * Like {@link readConfigFile}, even if the file is being written. Synchronous, because four trips through the thread
+ * pool would take longer than parsing the file.
  */
-export function readConfigFile(path: string, maxBytes = MAX_FILE_BYTES): Buffer | string {
+export function readCurrentBytes(path: string, maxBytes: number): Buffer | string {
   try {
     // Without O_NONBLOCK, opening a named pipe would block until it has a writer.
     const file = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);

@@ -87,7 +87,7 @@ export async function readFiles(
   const problems: Problem[] = [...custom.problems, ...listing.problems];
   for (const [index, name] of listing.files.entries()) {
     if (index % SLICE === SLICE - 1) await setImmediate();
-    const bytes = readConfigFile(join(directory, name));
+    const bytes = await readConfigFile(join(directory, name));
     if (typeof bytes === 'string') {
       problems.push(fileProblem(join(directory, name), bytes));
       continue;

@@ -1,8 +1,9 @@
-import { type FSWatcher, watch } from 'node:fs';
+import { watch } from 'node:fs';
 import { readlink } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import { isOnRemoteMount } from '../../lib/fs/index.js';
+import { isOnRemoteMount, watchEntry } from '../../lib/fs/index.js';
 import { systemCode } from '../../lib/index.js';
+import type { Clock } from '../../lib/io/index.js';
 
 /** As on Linux. */
 const MAX_LINKS = 40;
@@ -13,11 +14,13 @@ const MAX_LINKS = 40;
  * route may be another one, so it takes a new instance.
  */
 export class PathEvents {
+  readonly #clock: Clock;
   readonly #onEvent: () => void;
-  readonly #watchers: FSWatcher[] = [];
+  readonly #watchers: { close(): void }[] = [];
   #isComplete = true;
 
-  constructor(onEvent: () => void) {
+  constructor(clock: Clock, onEvent: () => void) {
+    this.#clock = clock;
     this.#onEvent = onEvent;
   }
 
@@ -60,10 +63,11 @@ export class PathEvents {
   /** Watches one entry of a directory, or all of them. Returns false if the directory doesn't exist. */
   #watch(directory: string, name: string | undefined): boolean {
     try {
-      const watcher = watch(directory, (_type, changed) => {
-        if (name === undefined || changed === null || changed === name) this.#onEvent();
-      });
-      this.#watchers.push(watcher.on('error', this.#onEvent));
+      this.#watchers.push(
+        name === undefined
+          ? watch(directory, this.#onEvent).on('error', this.#onEvent)
+          : watchEntry(directory, name, this.#clock, this.#onEvent),
+      );
     } catch (error) {
       if (['ENOENT', 'ENOTDIR'].includes(systemCode(error) ?? '')) return false;
       this.#isComplete = false;

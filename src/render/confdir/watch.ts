@@ -1,6 +1,7 @@
 import { stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { FSWatcher } from 'chokidar';
+import { completeFiles } from '../../lib/fs/index.js';
 import { Mutex, mapConcurrently, messageOf } from '../../lib/index.js';
 import type { Clock, Timer } from '../../lib/io/index.js';
 import { PathEvents } from './path-events.js';
@@ -24,7 +25,7 @@ export interface PathWatcher {
   close(): Promise<void>;
 }
 
-/** Files count as completely written once they haven't changed for this long. */
+/** A burst of changes has ended once there has been none for this long. */
 export const QUIET_PERIOD_MS = 200;
 /** Caps the debounce, so that continuous writes can't delay the callback forever. */
 const MAX_DEBOUNCE_MS = 5_000;
@@ -69,6 +70,8 @@ class DebouncedWatcher implements PathWatcher {
   #isWatchLost = false;
   #closed = false;
   readonly #checkMutex = new Mutex();
+  /** Closing a file causes no event, although one that was refused because of its writer can be loaded then. */
+  readonly #removeListener = completeFiles.onComplete(() => this.#changed());
 
   constructor(paths: readonly string[], options: WatchOptions) {
     this.#paths = paths;
@@ -85,6 +88,7 @@ class DebouncedWatcher implements PathWatcher {
 
   async close(): Promise<void> {
     this.#closed = true;
+    this.#removeListener();
     this.#checkTimer?.cancel();
     this.#debounceTimer?.cancel();
     await this.#checkMutex.idle();
@@ -94,7 +98,7 @@ class DebouncedWatcher implements PathWatcher {
 
   /** Returns the states of the paths, and causes a check when one of them may have changed. */
   async #observePaths(): Promise<readonly PathState[]> {
-    const events = new PathEvents(() => this.#check());
+    const events = new PathEvents(this.#options.clock, () => this.#check());
     await Promise.all(this.#paths.map((path) => events.add(path)));
     this.#pathEvents?.close();
     this.#pathEvents = events;

@@ -1,3 +1,4 @@
+import type { CompleteFiles } from '../../lib/fs/index.js';
 import type { Clock, Log, Memory, Random } from '../../lib/io/index.js';
 import type { CommandResult, RunCommand } from '../../lib/subprocess/index.js';
 import type { Resource } from '../confdir/index.js';
@@ -46,6 +47,8 @@ export interface RenderDeps {
   engine(extension: string, disk?: TemplateDisk): Promise<TemplateEngine | undefined>;
   /** Runs files of helpers, each for at most `timeoutMs`. Without it, templates have only the built-in functions. */
   readonly loadHelpers?: (texts: HelperTexts, timeoutMs: number) => Promise<Helpers>;
+  /** Keeps helpers from being loaded while they are being written. Undefined if `files` has no other writers. */
+  readonly completeFiles?: Pick<CompleteFiles, 'read' | 'isBeingWritten'>;
 }
 
 /** A file that has failed before. Undefined content means that there is no file. */

@@ -1,5 +1,13 @@
 import { closeSync, constants, opendirSync, readlinkSync, type Stats } from 'node:fs';
-import { mayBePlanted, openFile, readToEnd, withEntry } from '../../../lib/fs/index.js';
+import {
+  completeFiles,
+  isUnfinishedFileError,
+  mayBePlanted,
+  openFile,
+  readToEnd,
+  withEntry,
+} from '../../../lib/fs/index.js';
+import { messageOf } from '../../../lib/index.js';
 import { byteText } from '../../../lib/text/index.js';
 
 const MAX_ENTRIES = 10_000;
@@ -15,8 +23,8 @@ const VOLUME_LINK = '..data';
 export interface ReadOptions {
   /** Whether a key is needed, or a key below it may be. Other files aren't opened. */
   readonly isWanted: (key: string) => boolean;
-  /** Called before a directory is listed, with a path that refers to it during the call. */
-  readonly onDirectory: (handle: string) => void;
+  /** Called before a directory is listed, with a path that refers to it during the call, and a test for the names that are read. */
+  readonly onDirectory: (handle: string, isRead: (name: string) => boolean) => void;
   readonly signal: AbortSignal;
 }
 
@@ -45,13 +53,15 @@ class DirectoryReader {
   /** Names that editors use are skipped, except in a volume, where a key may be `.dockerconfigjson`. */
   async read(path: string, key: string, depth: number, isInVolume: boolean): Promise<Pairs> {
     if (depth > MAX_DEPTH) throw pathError(path, `nested deeper than ${MAX_DEPTH} directories`);
-    const names = this.#list(path);
+    const isRead = (name: string): boolean =>
+      (isInVolume || !(name.startsWith('.') || name.endsWith('~'))) &&
+      this.#options.isWanted(`${key}/${name}`);
+    const names = this.#list(path, isRead);
     if (names.includes(VOLUME_LINK)) return await this.#readVolume(path, key, depth);
     const pairs: Pairs[] = [];
     for (const name of names) {
-      const isSkipped = !isInVolume && (name.startsWith('.') || name.endsWith('~'));
+      if (!isRead(name)) continue;
       const [entry, entryKey] = [`${path}/${name}`, `${key}/${name}`];
-      if (isSkipped || !this.#options.isWanted(entryKey)) continue;
       this.#options.signal.throwIfAborted();
       const stats = inspect(entry);
       if (stats?.isDirectory()) pairs.push(await this.read(entry, entryKey, depth + 1, isInVolume));
@@ -80,9 +90,9 @@ class DirectoryReader {
     throw pathError(link, `switched ${MAX_ATTEMPTS} times while its files were being read`);
   }
 
-  #list(path: string): readonly string[] {
+  #list(path: string, isRead: (name: string) => boolean): readonly string[] {
     return withEntry(`${path}/.`, { follow: true }, ({ handle }) => {
-      this.#options.onDirectory(handle);
+      this.#options.onDirectory(handle, isRead);
       const directory = opendirSync(handle);
       try {
         const names: string[] = [];
@@ -99,15 +109,24 @@ class DirectoryReader {
   }
 
   async #readFile(path: string): Promise<string> {
+    const open = (): number => openFile(path, constants.O_RDONLY).file;
+    const content = await completeFiles
+      .read(path, () => this.#readBytes(path), open)
+      .catch((error: unknown) => {
+        throw isUnfinishedFileError(error) ? pathError(path, messageOf(error)) : error;
+      });
+    this.#bytes += content.length;
+    if (this.#bytes > MAX_TOTAL_BYTES)
+      throw new Error(`the files have more than ${MAX_TOTAL_BYTES >> 20} MiB`);
+    return byteText(content);
+  }
+
+  async #readBytes(path: string): Promise<Buffer> {
     const { file, stats, mayBePlanted: isPlanted } = openFile(path, constants.O_RDONLY);
     try {
       if (isPlanted) throw plantedError(path);
       if (stats.size > MAX_FILE_BYTES) throw pathError(path, `larger than ${MAX_FILE_BYTES >> 20} MiB`);
-      const content = await readToEnd(file, MAX_FILE_BYTES, this.#options.signal);
-      this.#bytes += content.length;
-      if (this.#bytes > MAX_TOTAL_BYTES)
-        throw new Error(`the files have more than ${MAX_TOTAL_BYTES >> 20} MiB`);
-      return byteText(content);
+      return await readToEnd(file, MAX_FILE_BYTES, this.#options.signal);
     } finally {
       closeSync(file);
     }

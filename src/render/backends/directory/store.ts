@@ -1,5 +1,6 @@
-import { type FSWatcher, statSync, watch } from 'node:fs';
+import { statSync, watch } from 'node:fs';
 import { basename, dirname } from 'node:path';
+import { watchEntry } from '../../../lib/fs/index.js';
 import { messageOf, systemCode } from '../../../lib/index.js';
 import { type Clock, sleep } from '../../../lib/io/index.js';
 import { printableLine } from '../../../lib/text/index.js';
@@ -14,7 +15,7 @@ export interface DirectorySpec extends RelistOptions {
   readonly path: string;
 }
 
-/** Files count as completely written once they haven't changed for this long. */
+/** A burst of changes has ended once there has been none for this long. */
 const QUIET_PERIOD_MS = 200;
 /** Keeps continuous writes from delaying a listing forever. */
 const MAX_QUIET_PERIODS = 25;
@@ -34,14 +35,14 @@ export class DirectoryStore implements KeyStore {
 
   async list(subtrees: readonly Subtree[], watches: boolean, signal: AbortSignal): Promise<Listing> {
     const root = this.nodes;
-    const watch = watches ? new Watch(root) : undefined;
+    const watch = watches ? new Watch(root, this.#clock) : undefined;
     if (watch !== undefined) this.#watches.add(watch);
     try {
       // Another directory at this path, such as an empty mount point, doesn't show that keys were deleted.
       const { dev, ino } = statSync(root);
       const keys = await readDirectory(root, {
         isWanted: (key) => inSubtrees(subtrees, key) || subtrees.some((one) => one.startsWith(`${key}/`)),
-        onDirectory: (handle) => watch?.add(handle),
+        onDirectory: (handle, isRead) => watch?.add(handle, isRead),
         signal,
       });
       return {
@@ -80,20 +81,20 @@ export class DirectoryStore implements KeyStore {
 /** Watches the directories of one listing. A recursive watcher would follow links that the listing has refused. */
 class Watch {
   readonly changes = new ChangeSignal();
-  readonly #watchers: FSWatcher[] = [];
+  readonly #watchers: { close(): void }[] = [];
 
-  constructor(root: string) {
+  constructor(root: string, clock: Clock) {
     try {
-      this.add(dirname(root), basename(root));
+      this.#watchers.push(watchEntry(dirname(root), basename(root), clock, () => this.changes.notify()));
     } catch {
       // The parent needn't be readable. A root that is replaced is then noticed at the next interval.
     }
   }
 
-  /** Watches all entries of a directory, or only one. */
-  add(directory: string, only?: string): void {
-    const watcher = watch(directory, (_event, name) => {
-      if (only === undefined || name === only) this.changes.notify();
+  /** Watches which entries a directory has, and the contents of those that are read. */
+  add(directory: string, isRead: (name: string) => boolean): void {
+    const watcher = watch(directory, (event, name) => {
+      if (event === 'rename' || name === null || isRead(name)) this.changes.notify();
     });
     this.#watchers.push(watcher.on('error', (error) => this.changes.fail(error)));
   }

@@ -1,5 +1,6 @@
 import { constants, open, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { completeFiles } from '../../../lib/fs/index.js';
 import { compileGlob, type Glob, messageOf, systemCode } from '../../../lib/index.js';
 import { MAX_STRICT_BYTES, parseKeysFile, TOO_LARGE } from './keys-file.js';
 
@@ -39,7 +40,8 @@ export async function readKeys(
       for (const file of await listKeyFiles(path, names)) {
         current = file;
         const options = { name: file, isJson: file.endsWith('.json'), strict };
-        const parsed = await parseKeysFile(await readText(file, strict), options);
+        const text = await completeFiles.read(file, () => readText(file, strict));
+        const parsed = await parseKeysFile(text, options);
         if (parsed.error !== undefined) return { error: `${parsed.error}${formatHint(file, root)}` };
         for (const [key, value] of parsed.keys) keys.set(key, value);
         if (parsed.hasDocument) documents.add(file);

@@ -114,7 +114,7 @@ export async function readCustomRecipes(
   const custom = new Map<string, Recipe | undefined>();
   for (const name of names) {
     const file = join(directory, name);
-    const bytes = readConfigFile(file);
+    const bytes = await readConfigFile(file);
     const result =
       typeof bytes === 'string'
         ? { problems: [fileProblem(file, bytes)], recipe: undefined }

@@ -5,7 +5,7 @@ import { isHelperFile } from '../../confdir/index.js';
 import type { Helpers, HelperTexts } from '../../template/index.js';
 import type { RenderDeps } from '../deps.js';
 
-export type HelperDeps = Pick<RenderDeps, 'files' | 'loadHelpers'>;
+export type HelperDeps = Pick<RenderDeps, 'files' | 'loadHelpers' | 'completeFiles'>;
 
 /** The helpers in a directory. Their files run again only when one of them has changed, come or gone. */
 export class HelperDirectory {
@@ -29,7 +29,7 @@ export class HelperDirectory {
   }
 
   async #load(timeoutMs: number): Promise<Helpers | undefined> {
-    const { files, loadHelpers } = this.#deps;
+    const { files, loadHelpers, completeFiles } = this.#deps;
     if (loadHelpers === undefined || (await files.version(this.path)) === 'missing') return undefined;
     const paths = await files.list(this.path).then(
       (names) => names.filter(isHelperFile).map((name) => join(this.path, name)),
@@ -38,7 +38,12 @@ export class HelperDirectory {
     );
     paths.sort();
     // The versions are read before the files, so a file that changes meanwhile is loaded again the next time.
-    const versions = await Promise.all(paths.map(async (path) => `${path} ${await files.version(path)}`));
+    // Closing a file doesn't change its version on disk, but ends the error of one that was being written.
+    const versions = await Promise.all(
+      paths.map(
+        async (path) => `${path} ${await files.version(path)} ${completeFiles?.isBeingWritten(path)}`,
+      ),
+    );
     if (!isDeepStrictEqual(versions, this.#loaded?.versions)) {
       const helpers = paths.length === 0 ? undefined : await loadHelpers(await this.#read(paths), timeoutMs);
       this.#loaded = { versions, helpers };
@@ -47,8 +52,9 @@ export class HelperDirectory {
   }
 
   async #read(paths: readonly string[]): Promise<HelperTexts> {
+    const { files, completeFiles } = this.#deps;
     const read = (path: string) =>
-      this.#deps.files.read(path).then(
+      (completeFiles?.read(path, () => files.read(path)) ?? files.read(path)).then(
         (file) => file?.content.toString('utf8') ?? { error: 'there is no such file' },
         (error: unknown) => ({ error: messageOf(error) }),
       );

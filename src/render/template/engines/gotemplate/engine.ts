@@ -1,4 +1,5 @@
 import { basename } from 'node:path';
+import { isUnfinishedFileError } from '../../../../lib/fs/index.js';
 import { ConfetdError, isWithin, messageOf, systemCode } from '../../../../lib/index.js';
 import type { CompileOptions, TemplateEngine } from '../../template-engine.js';
 import type { Template, TemplateDisk } from '../../types.js';
@@ -78,6 +79,8 @@ export class GoTemplateEngine implements TemplateEngine {
       try {
         return { text: await this.#read(path, undefined) };
       } catch (error) {
+        // The compiled template would keep this error after the file has been closed.
+        if (error instanceof Error && isUnfinishedFileError(error.cause)) throw error;
         return { error: messageOf(error) };
       }
     };
