@@ -319,7 +319,7 @@ export interface RenderWhyResponse {
    * the renderer's start, or if it is too large.
    */
   diff: string;
-  /** The file may contain more than keys, such as variables of its host. Without users, the diff is left out then. */
+  /** The diff is left out for this caller, or the file may contain more than keys, such as variables of its host. */
   diffIsPrivate: boolean;
   /**
    * The file is sensitive, or was at its last change. Without `reveal`, the diff is left out, and so are names that may

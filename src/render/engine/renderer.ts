@@ -1,10 +1,6 @@
 import { ConfetdError, coalesced, mapConcurrently, messageOf } from '../../lib/index.js';
 import { withTimeout } from '../../lib/io/index.js';
-import type {
-  RenderStatusResponse,
-  RenderWaitResponse,
-  RenderWhyResponse,
-} from '../../proto/generated/render.js';
+import type { RenderStatusResponse, RenderWaitResponse } from '../../proto/generated/render.js';
 import { cleanKey, Mirror, type Source } from '../backends/index.js';
 import {
   type Generation,
@@ -308,7 +304,7 @@ export class Renderer {
     limit: number,
     reveal = false,
     texts = false,
-  ): Promise<RenderWhyResponse> {
+  ): ReturnType<typeof why> {
     const file = this.#controller.files.find(dest, resource);
     const explained = await why(
       file,

@@ -33,8 +33,7 @@ export type Part =
   | 'quote'
   /** The keys, variables and lookups that it depends on. */
   | 'dependencies'
-  | 'diff'
-  /** The whole file and its templates, which may have a password in their text. */
+  /** The file and its templates, whole or in part, as in a diff. Any line may have a password of the template's text. */
   | 'text'
   /** What is redacted because the file is sensitive. */
   | 'secrets';
@@ -50,10 +49,8 @@ export function maySee(viewer: Viewer, part: Part, { subtrees, isPrivate = false
       return maySee(viewer, 'status', { subtrees }) && (!isPrivate || isUser || isOperator);
     case 'dependencies':
       return viewer.mayRead(subtrees);
-    case 'diff':
-      return viewer.mayRead(subtrees) && (!isPrivate || isUser);
     case 'text':
-      return maySee(viewer, 'diff', { subtrees, isPrivate }) && (isUser || hasPageToken);
+      return viewer.mayRead(subtrees) && (isUser || (hasPageToken && !isPrivate));
     case 'secrets':
       return false;
   }

@@ -8,6 +8,11 @@ import type {
 } from '../../proto/generated/render.js';
 import type { Origin } from '../authorization/visibility.js';
 
+export interface Explanation extends RenderWhyResponse {
+  /** The diff has lines that weren't rendered from the file's keys, such as those of a manual edit. */
+  readonly diffIsForeign?: boolean;
+}
+
 /** The interface of the daemon's renderer for the API; the renderer itself runs in a worker thread. */
 export interface RenderControl {
   status(): Promise<RenderStatusResponse>;
@@ -15,13 +20,7 @@ export interface RenderControl {
    * Explains what a file is rendered from, selected by its path or else by its resource. Each list has at most `limit`
    * entries. With `reveal`, sensitive values aren't redacted. With `texts`, the file and its templates are included.
    */
-  why(
-    dest: string,
-    resource: string,
-    limit: number,
-    reveal?: boolean,
-    texts?: boolean,
-  ): Promise<RenderWhyResponse>;
+  why(dest: string, resource: string, limit: number, reveal?: boolean, texts?: boolean): Promise<Explanation>;
   origins(): Promise<FileOrigins>;
   /** Pauses a file, or all files for '', for `forMs` milliseconds; 0 pauses until it is resumed. */
   pause(dest: string, forMs: number): Promise<void>;

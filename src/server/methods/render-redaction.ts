@@ -18,7 +18,7 @@ import {
 } from '../../proto/generated/render.js';
 import { caveatOf, reasonName } from '../../proto/index.js';
 import { maySee, type Origin, type Viewer, WHOLE_HOST } from '../authorization/visibility.js';
-import type { FileOrigins } from './render-control.js';
+import type { Explanation, FileOrigins } from './render-control.js';
 
 // A reason may quote keys, files and the output of commands in any of its fields. So for a caller who may not see those,
 // it is replaced as a whole, and a field or a code that is added later is hidden too.
@@ -171,21 +171,24 @@ export class Redactor {
     };
   }
 
-  why(explanation: RenderWhyResponse): RenderWhyResponse {
-    const { status, subtrees, diff, diffIsPrivate, content, caused, reconciles, verify } = explanation;
+  why({ diffIsForeign = false, ...explanation }: Explanation): RenderWhyResponse {
+    const { status, subtrees, diffIsPrivate, content, caused, reconciles, verify } = explanation;
     const dest = status?.dest ?? '';
     const redact = (reconcile: RenderReconcile): RenderReconcile => ({
       ...reconcile,
       problem: reconcile.problem && this.#reason(reconcile.problem, dest),
     });
     const showsText = maySee(this.#viewer, 'text', { subtrees, isPrivate: content?.isPrivate === true });
+    // Permission for the file's keys covers only what was made from them.
+    const diffOrigin = diffIsForeign
+      ? { ...WHOLE_HOST, isPrivate: true }
+      : { subtrees, isPrivate: diffIsPrivate };
     return {
-      ...explanation,
+      ...redactDiff(this.#viewer, explanation, diffOrigin),
       status: status && this.#file(status),
       caused: caused && redact(caused),
       reconciles: reconciles.map(redact),
       verify: redactCommand(verify, this.#outputNote(dest)),
-      diff: maySee(this.#viewer, 'diff', { subtrees, isPrivate: diffIsPrivate }) ? diff : '',
       content:
         content && !showsText
           ? FileText.fromPartial({ path: dest, omitted: FileText_Omission.PRIVATE })
@@ -246,6 +249,16 @@ export class Redactor {
   }
 }
 
+function redactDiff<File extends { readonly diff?: string | undefined; readonly diffIsPrivate: boolean }>(
+  viewer: Viewer,
+  file: File,
+  origin: Origin,
+): File {
+  return file.diff === '' || maySee(viewer, 'text', origin)
+    ? file
+    : { ...file, diff: '', diffIsPrivate: true };
+}
+
 function hideProblem(problem: RenderProblem): RenderProblem {
   return {
     ...problem,
@@ -293,7 +306,7 @@ export function redactPreview(viewer: Viewer, preview: RenderPreviewResponse): R
     .filter((file) => maySee(viewer, 'status', file))
     .map((file) => {
       const origin = { subtrees: file.subtrees, isPrivate: file.diffIsPrivate };
-      const shown = maySee(viewer, 'diff', origin) ? file : { ...file, diff: '' };
+      const shown = redactDiff(viewer, file, origin);
       if (maySee(viewer, 'quote', origin)) return shown;
       return {
         ...shown,

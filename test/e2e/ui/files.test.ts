@@ -184,7 +184,10 @@ describe.skipIf(CHROMIUM === undefined)('without authentication', () => {
     const { page } = opened;
     await put(daemon, '/web', 'odd');
     await page.getByRole('link', { name: `${directory}/web.conf` }).click();
-    await page.getByLabel('Unapplied change').waitFor();
+    await page.getByRole('heading', { name: 'Unapplied change' }).waitFor();
+    // The diff has lines of the file.
+    await page.getByText('Not shown: the file may contain secrets').first().waitFor();
+    expect(await page.getByLabel('Unapplied change').count()).toBe(0);
     await expect.poll(() => page.getByRole('button', { name: 'Try again' }).count(), POLL_OPTIONS).toBe(0);
     expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(380);
   });

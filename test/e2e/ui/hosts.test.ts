@@ -27,7 +27,7 @@ describe.skipIf(CHROMIUM === undefined)('the page of a single member', () => {
   beforeAll(async () => {
     directory = scratch();
     writeFiles(directory, WEB(directory));
-    daemon = await Daemon.start({ args: ['--confdir', directory] });
+    daemon = await Daemon.start({ args: ['--confdir', directory, '--demo'] });
   });
   afterAll(() => daemon.stop());
 
@@ -56,7 +56,8 @@ describe.skipIf(CHROMIUM === undefined)('the page of a single member', () => {
   test('shows the diff of each change, and loads older changes', async () => {
     for (let index = 0; index < 50; index++) await put(daemon, `/old/${index}`, 'x');
     await put(daemon, '/web', 'new');
-    await using opened = await openPage(`${daemon.url}/ui`);
+    // Without users, only the link of --demo shows diffs.
+    await using opened = await openPage((await daemon.process.printed(/http:\S+#token=\w+\n/)).trim());
     const { page } = opened;
     const row = page.getByRole('row').filter({ hasText: '/web even → newanonymousweb.conf' });
     await row.getByRole('button', { name: 'Diff' }).click();

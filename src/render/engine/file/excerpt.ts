@@ -9,6 +9,8 @@ export interface Excerpt {
   readonly after: Buffer | undefined;
   /** Whether the file was sensitive at the time. */
   readonly isSensitive: boolean;
+  /** Whether `before` is anything but what confetd has rendered from the file's present `keys`. */
+  readonly isForeign: boolean;
 }
 
 /** Larger files aren't compared, and larger excerpts aren't kept: there may be ten thousand files. */
@@ -24,6 +26,7 @@ export function excerptOf(
   before: Buffer | undefined,
   after: Buffer | undefined,
   isSensitive = false,
+  isForeign = false,
 ): Excerpt | undefined {
   const [was, is] = [before ?? NOTHING, after ?? NOTHING];
   if (Math.max(was.length, is.length) > MAX_FILE_BYTES) return undefined;
@@ -44,5 +47,5 @@ export function excerptOf(
   for (let at = was.indexOf(NEWLINE); at !== -1 && at < start; at = was.indexOf(NEWLINE, at + 1)) skipped++;
   // Copies, since a part of a buffer keeps all of it in memory.
   const part = (text: Buffer | undefined) => text && Buffer.from(text.subarray(start, text.length - rest));
-  return { skipped, before: part(before), after: part(after), isSensitive };
+  return { skipped, before: part(before), after: part(after), isSensitive, isForeign };
 }

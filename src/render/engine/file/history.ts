@@ -46,6 +46,8 @@ export class FileHistory {
   running: { readonly kind: CommandKind; readonly sinceMs: number } | undefined;
   /** Whether any version of the file may have contained more than keys, such as variables of the host. */
   isPrivate = false;
+  /** `Excerpt.isForeign` for the next excerpt. Only the evaluation can tell, because a swap changes the record. */
+  replacesForeign = false;
   #entries: readonly HistoryEntry[] = [];
   #cause: RenderCause | undefined;
   #caused: HistoryEntry | undefined;
@@ -133,7 +135,7 @@ export class FileHistory {
   }
 
   recordExcerpt(before: Buffer | undefined, after: Buffer | undefined, isSensitive: boolean): void {
-    this.#excerpt = excerptOf(before, after, isSensitive);
+    this.#excerpt = excerptOf(before, after, isSensitive, this.replacesForeign);
   }
 }
 

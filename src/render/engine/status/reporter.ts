@@ -20,6 +20,7 @@ import { Meters } from './meters.js';
 import { missedChange } from './missed-change.js';
 import type { FileReport, GroupReport, ReportedGroup } from './reports.js';
 import { activationWarning, crashOf } from './service-reasons.js';
+import { isForeign } from './texts.js';
 
 export interface ReporterDeps {
   readonly clock: Clock;
@@ -83,6 +84,8 @@ export class Reporter {
     for (const [topic, warning] of warnings) this.warn(file, topic, warning);
     if (desired !== undefined) history.isPrivate ||= renderer.inputs.isPrivate;
     if (isDrift) file.drift.onEdit(observed?.file);
+    if (differences.length > 0 || reason?.code === 'Modified')
+      history.replacesForeign = observed?.file !== undefined && isForeign(file, observed.file.content);
     if (reason?.code === 'Modified')
       history.recordExcerpt(observed?.file?.content, desired?.content, sensitivity.isSensitive(resource));
     if (reason !== undefined) return;

@@ -37,15 +37,19 @@ export async function readFileTexts(
   return { content, templates };
 }
 
-async function readContent({ dest, resource, record, history }: ManagedFile, disk: Disk): Promise<FileText> {
+/** Permission for the keys covers only what was made from them, not whatever else is found at the file's path. */
+export function isForeign({ resource, record }: ManagedFile, content: Buffer): boolean {
+  const { applied } = record.value;
+  return applied?.sha256 !== sha256(content) || applied.scope !== scopeOf(resource);
+}
+
+async function readContent(file: ManagedFile, disk: Disk): Promise<FileText> {
+  const { dest, resource, history } = file;
   const found = await read(dest, disk);
   if (found === undefined) return omit(dest, Omission.UNREADABLE);
   // The mode may have changed since the file was last assessed.
   if (resource.sensitive !== false && (found.mode & OTHERS_READ) === 0) return omit(dest, Omission.SENSITIVE);
-  // Permission for the keys covers only what was made from them, not whatever else is found at this path.
-  const { applied } = record.value;
-  if (applied?.sha256 !== sha256(found.content) || applied.scope !== scopeOf(resource))
-    return omit(dest, Omission.FOREIGN);
+  if (isForeign(file, found.content)) return omit(dest, Omission.FOREIGN);
   // Nothing records what a version from before the last restart has read.
   const isPrivate = history.isPrivate || history.totals.succeededAt === 0;
   return { ...truncate(dest, found.content, MAX_BYTES), isPrivate };

@@ -34,7 +34,7 @@ export async function why(
   { limit, reveal }: { readonly limit: number; readonly reveal: boolean },
   keys: Mirror,
   { clock, env }: Pick<RenderDeps, 'clock' | 'env'>,
-): Promise<RenderWhyResponse> {
+): Promise<RenderWhyResponse & { readonly diffIsForeign: boolean }> {
   const {
     resource,
     definition: { template },
@@ -66,7 +66,8 @@ export async function why(
     templates: [],
     hookOutput: '',
   };
-  return explained.sensitive && !reveal ? withoutContent(explained) : explained;
+  const diffIsForeign = history.excerpt?.isForeign === true;
+  return { ...(explained.sensitive && !reveal ? withoutContent(explained) : explained), diffIsForeign };
 }
 
 /** A template can make a name from a value. So only names that the store or the environment has are listed. */

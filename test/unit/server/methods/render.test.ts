@@ -290,14 +290,14 @@ describe('in a cluster with users', () => {
     await expect(methods.preview(changed('/db'), as('web'))).rejects.toThrow(DENIED);
   });
 
-  test('without users, nobody sees what a template reads on the host', async () => {
+  test('without users, nobody sees the diff of an earlier change', async () => {
     const open = new FakeMember();
     const authorizer = memberRenderAuthorizer(new MemberGate(open, new NodeClock(), 1_000), open);
     const { preview } = renderMethods(render, authorizer);
     const request = { keys: [{ key: Buffer.from('/web'), value: undefined }], revision: 0 };
     await expect(preview(request, ANONYMOUS_CALLER)).rejects.toThrow('it requires users');
     const { files } = await preview({ ...request, revision: 7 }, ANONYMOUS_CALLER);
-    expect(files.map(({ diff }) => diff)).toEqual(['+1', '', '+1', '+1']);
+    expect(files).toMatchObject(Array(4).fill({ diff: '', diffIsPrivate: true }));
   });
 
   test('the token of --demo allows a preview without users, and nothing else', async () => {
@@ -420,7 +420,7 @@ test('the status has no registrations or errors of the source for those who may 
   );
 });
 
-test('an unauthenticated caller sees no diff that may contain secrets of the host', async () => {
+test('an unauthenticated caller sees no diff', async () => {
   const diff = '@@ -1 +1 @@\n-a\n+b\n';
   const explain = async (diffIsPrivate: boolean, address: string) => {
     const control = { ...render, why: async () => RenderWhyResponse.fromPartial({ diff, diffIsPrivate }) };
@@ -432,7 +432,7 @@ test('an unauthenticated caller sees no diff that may contain secrets of the hos
       })
     ).diff;
   };
-  expect(await explain(false, '10.0.0.1')).toBe(diff);
+  expect(await explain(false, '10.0.0.1')).toBe('');
   expect(await explain(true, '10.0.0.1')).toBe('');
   // Any account on the host can connect from there, also one that may not read the file.
   expect(await explain(true, '127.0.0.1')).toBe('');

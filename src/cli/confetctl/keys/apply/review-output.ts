@@ -64,13 +64,24 @@ const RESULTS: Readonly<Record<number, string>> = {
   [Result.FAILED]: 'check FAILED',
 };
 
-function fileLines({ dest, effect, problem, skipped, check, diff, sensitive }: PreviewedFile): string[] {
+function fileLines({
+  dest,
+  effect,
+  problem,
+  skipped,
+  check,
+  diff,
+  diffIsPrivate,
+  sensitive,
+}: PreviewedFile): string[] {
   const result = RESULTS[check?.result ?? Result.UNCHECKED] ?? 'not checked';
   const verdict = check?.detail ? `${result}: ${check.detail}` : result;
   const details = [
     sensitive
       ? '(no diff is shown: the file is sensitive, by its setting, its mode, its directory or its backend)'
-      : (diff ?? '(too large for a diff, or not text)').replace(DIFF_HEADER, ''),
+      : diff === '' && diffIsPrivate && effect !== Effect.FAILED && effect !== Effect.UNCHANGED
+        ? '(no diff is shown: that requires a user, or root on the host of the file)'
+        : (diff ?? '(too large for a diff, or not text)').replace(DIFF_HEADER, ''),
     problem?.message ?? '',
     effect === Effect.FAILED || effect === Effect.UNCHANGED ? '' : verdict,
     skipped?.message ?? '',

@@ -18,6 +18,7 @@ test('has no previous text for a new file', () => {
   expect(excerptOf(undefined, Buffer.from('a\n'))).toEqual({
     skipped: 0,
     isSensitive: false,
+    isForeign: false,
     before: undefined,
     after: Buffer.from('a\n'),
   });
