@@ -50,7 +50,9 @@ export class StoreHookCoordinator implements HookCoordinator {
 
   async position(id: string): Promise<SharedPosition | undefined> {
     const { record, isForeign } = await this.#read(id);
-    return record && { origin: record.origin, revision: record.revision, isForeign };
+    return (
+      record && { origin: record.origin, revision: record.revision, startedAt: record.startedAt, isForeign }
+    );
   }
 
   async advance(id: string, position: SourcePosition): Promise<void> {
@@ -60,7 +62,8 @@ export class StoreHookCoordinator implements HookCoordinator {
       const { record, modRevision } = await this.#read(id);
       if (record?.origin === origin && record.revision >= revision) return;
       const host = this.#claims.get(id)?.slot === undefined ? (record?.host ?? '') : this.#hostName();
-      const value = JSON.stringify({ origin, revision, host } satisfies PositionRecord);
+      const startedAt = record === undefined ? revision : record.origin === origin ? record.startedAt : 0;
+      const value = JSON.stringify({ origin, revision, startedAt, host } satisfies PositionRecord);
       const { succeeded } = await this.#deps.api.txn({
         compare: [modifiedAt(key, modRevision)],
         success: [putOp({ key, value: Buffer.from(value) })],

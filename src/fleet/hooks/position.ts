@@ -6,6 +6,8 @@ import { IgnoredRecord, parseRecord, RevisionSchema } from '../records/parse.js'
 const PositionSchema = v.object({
   origin: v.string(),
   revision: v.pipe(RevisionSchema, v.minValue(1)),
+  /** The revision with which the record was created; 0 if that was in another store. */
+  startedAt: v.optional(RevisionSchema, 0),
   /** The host that has last run the hook with success; '' if none has. */
   host: v.optional(v.string(), ''),
 });

@@ -44,6 +44,7 @@ async function runUntilStopped(mode: DaemonMode, context: DaemonContext): Promis
     if (context.flags['metrics-addr'] !== '' || metricsUrls(context.flags).length > 0)
       await (await import('./metrics.js')).serveMetrics(server, renderer, context);
     await waitUntilCaughtUp(server, context);
+    await renderer?.markStart();
     // The ports are bound before the first file is written.
     await serveClients(server, renderer, context);
     await startRenderer(renderer, context);

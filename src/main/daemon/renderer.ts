@@ -12,6 +12,7 @@ import {
 import { ConfetdError, messageOf } from '../../lib/index.js';
 import { storeOf } from '../../render/backends/index.js';
 import { type RenderEvent, terminal } from '../../render/index.js';
+import { clusterPosition, memberPosition } from '../adapters/store-position.js';
 import { RendererClient } from '../threads/renderer/client.js';
 import type { DaemonContext } from './context.js';
 import { demoHint, pageHint } from './demo.js';
@@ -47,11 +48,16 @@ export async function createRenderer(server: DaemonServer, context: DaemonContex
   // A proxy can read from a cluster with authentication only if it logs in.
   const isAuthEnabled = () => member?.authRules.isEnabled ?? flags.username !== '';
   const warnIfOpen = localAccessWarningListener(flags, { uid: process.geteuid?.(), isAuthEnabled, log });
+  const storeType = storeOf(sourceSpec(server.rendererFlags)).type;
   const renderer: RendererClient = new RendererClient({
     flags: server.rendererFlags,
     dataDirectory: server.dataDirectory,
     feed: server.feed,
     clusterClient: () => store.client(),
+    storePosition: async () => {
+      if (storeType === 'etcdv3') return await clusterPosition(store.client(), clock);
+      return storeType === 'embedded' && member !== undefined ? memberPosition(member) : undefined;
+    },
     servesClients: servesKeys(flags),
     clock,
     log,

@@ -13,6 +13,8 @@ export interface WatchOptions {
    * changed.
    */
   readonly onChange: () => void;
+  /** Called at the earliest sign of each change, before anything has been read. `onChange` always follows. */
+  readonly onNotice?: () => void;
   /**
    * Called once when watching fails, for example because of too many watches or missing permission. Until it works
    * again, `onChange` is called periodically, whether or not anything has changed.
@@ -120,6 +122,8 @@ class DebouncedWatcher implements PathWatcher {
       if (event.startsWith('unlink') && this.#paths.includes(path)) this.#isWatchLost = true;
       this.#changed();
     });
+    // The events above come only after the changed directory has been read.
+    if (this.#options.onNotice !== undefined) watcher.on('raw', () => this.#changed());
     watcher.on('error', (error) => this.#fail(messageOf(error)));
     await new Promise<void>((ready) => {
       watcher.once('ready', () => ready());
@@ -157,13 +161,17 @@ class DebouncedWatcher implements PathWatcher {
       this.#isWatchLost || states.some(({ identity }, index) => identity !== before[index]?.identity);
     if (!this.#isWatchLost) this.#failing = false;
     this.#isWatchLost = false;
-    if (replaced) await this.#restartWatcher();
+    if (replaced) {
+      this.#changed();
+      await this.#restartWatcher();
+    }
     if (replaced || states.some(({ version }, index) => version !== before[index]?.version)) this.#changed();
   }
 
   #changed(): void {
     if (this.#closed) return;
-    const { clock } = this.#options;
+    const { clock, onNotice } = this.#options;
+    onNotice?.();
     const now = clock.monotonicMs();
     if (this.#debounceTimer === undefined) this.#burstStartMs = now;
     this.#debounceTimer?.cancel();

@@ -4,6 +4,8 @@ import type { SourcePosition } from '../backends/index.js';
 export interface SharedPosition extends SourcePosition {
   /** It is of another cluster, or from before a restore, so it says nothing about this store's events. */
   readonly isForeign: boolean;
+  /** The revision at which the first host has started the hook. No host runs it for changes up to there. */
+  readonly startedAt: number;
 }
 
 export interface LockRequest {

@@ -5,6 +5,7 @@ import {
   keyOfChange,
   type Pair,
   type Snapshot,
+  type SourcePosition,
 } from '../backends/index.js';
 import { hasHistory } from '../guards/index.js';
 import type { Checkpoint } from './checkpoints.js';
@@ -14,8 +15,10 @@ import { type HookKeys, isHookKey } from './keys.js';
 
 export interface HookFeedOptions {
   readonly keys: HookKeys;
-  /** Undefined for a new hook, which starts at the present. */
+  /** Undefined for a new hook that starts at the first snapshot. */
   readonly start: Checkpoint | undefined;
+  /** Where the store was when the hook got its present `keys`, if that is known. */
+  readonly declaredAt?: SourcePosition | undefined;
   /** See `Source.canResume`. */
   readonly canResume: boolean;
 }
@@ -33,7 +36,7 @@ export class HookFeed {
   #sourceRevision = 0;
   /** The checkpoint's revision, if the last snapshot was older: either the member lags, or the store was restored. */
   #unconfirmed = 0;
-  /** The store's revision at the first snapshot. Keys that an edit has added to the hook count only after it. */
+  /** The revision of `declaredAt`, or else of the store at the first snapshot. Keys that are new to the hook count only after it. */
   #startedAt = 0;
   /** The checkpoint's revision at the last snapshot. If that was older, the source repeats the changes up to it. */
   #seenUntil = 0;
@@ -46,6 +49,11 @@ export class HookFeed {
   /** Covers all batches so far; undefined before the first snapshot. */
   get checkpoint(): Checkpoint | undefined {
     return this.#known && this.#checkpoint;
+  }
+
+  /** The revision after which keys count that are new to the hook; undefined before the first snapshot. */
+  get startedAt(): number | undefined {
+    return this.#known && this.#startedAt;
   }
 
   resumeFrom(): Checkpoint | undefined {
@@ -66,7 +74,11 @@ export class HookFeed {
     this.#known = new Map(pairs.map((pair) => [pair.key, pair]));
     this.#sourceRevision = revision;
     this.#unconfirmed = 0;
-    if (known === undefined) this.#startedAt = snapshot.currentRevision ?? revision;
+    if (known === undefined) {
+      const { declaredAt } = this.#options;
+      const current = snapshot.currentRevision ?? revision;
+      this.#startedAt = declaredAt?.origin === origin ? Math.min(declaredAt.revision, current) : current;
+    }
 
     if (previous === undefined) return this.#restart(origin);
     const { canResume } = this.#options;

@@ -10,6 +10,7 @@ import {
   type Snapshot,
   type Source,
   type SourceListener,
+  type SourcePosition,
 } from '../backends/index.js';
 import type { Hook } from '../confdir/index.js';
 import { hasHistory, LeaseGuard, populatedIn } from '../guards/index.js';
@@ -46,6 +47,8 @@ export interface GuardedFeedOptions {
   /** The current settings. Its keys never change. */
   readonly hook: () => Hook;
   readonly start: Checkpoint | undefined;
+  /** See `HookFeedOptions.declaredAt`. */
+  readonly declaredAt?: SourcePosition | undefined;
   readonly source: Pick<Source, 'canResume' | 'history'>;
   readonly clock: Clock;
   readonly log: Log;
@@ -76,10 +79,10 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
   #block: HookBlock | undefined;
 
   constructor(options: GuardedFeedOptions) {
-    const { start, source } = options;
+    const { start, declaredAt, source } = options;
     const hook = options.hook();
     this.#options = options;
-    this.#feed = new HookFeed({ keys: hook, start, canResume: source.canResume === true });
+    this.#feed = new HookFeed({ keys: hook, start, declaredAt, canResume: source.canResume === true });
     this.#held = new HeldChanges(start?.guard?.held.filter(({ event }) => isHookKey(hook, event.key)));
     this.#gap = start?.guard?.gap && { cause: start.guard.gap, revision: start.revision };
     // A hook counts as a template that lists each directory of its keys.
@@ -103,6 +106,10 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
   /** Covers all batches so far; undefined before the first snapshot. */
   get checkpoint(): Checkpoint | undefined {
     return this.#checkpoint;
+  }
+
+  get startedAt(): number | undefined {
+    return this.#feed.startedAt;
   }
 
   get block(): HookBlock | undefined {

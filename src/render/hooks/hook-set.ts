@@ -1,5 +1,6 @@
 import { setMaxListeners } from 'node:events';
 import { Mutex } from '../../lib/index.js';
+import type { SourcePosition } from '../backends/index.js';
 import type { Hook } from '../confdir/index.js';
 import {
   type Checkpoint,
@@ -33,8 +34,11 @@ const LOST_CHECKPOINT: Checkpoint = { origin: '', revision: 0, subtrees: [] };
 
 /** What a caller that waits for a revision learns about a hook that it concerns. */
 export interface HookOutcome {
-  /** `deliveredEarlier`: it reads the keys, but they already had their values. */
-  readonly outcome: WaitOutcome | 'deliveredEarlier';
+  /**
+   * `deliveredEarlier`: it reads the keys, but they already had their values. `missed`: it has started after the change,
+   * and never gets it.
+   */
+  readonly outcome: WaitOutcome | 'deliveredEarlier' | 'missed';
   readonly report: HookReport;
 }
 
@@ -51,12 +55,16 @@ export class HookSet {
     this.#file = new CheckpointFile(deps.stateFiles, deps.log);
   }
 
-  /** Replaces the hooks. One that was renamed or edited continues where it was; a new one starts at the present. */
-  setHooks(hooks: readonly Hook[]): Promise<void> {
+  /**
+   * Replaces the hooks. One that was renamed or edited continues where it was. New hooks, and keys that were added to a
+   * hook, start at `declaredAt`, or if that is undefined, at the present.
+   */
+  setHooks(hooks: readonly Hook[], declaredAt?: Promise<SourcePosition | undefined>): Promise<void> {
     return this.#mutex.run(async () => {
+      const position = hooks.length === 0 ? undefined : await declaredAt;
       this.#workers = await (this.#workers === undefined
-        ? this.#restore(hooks)
-        : this.#replace(this.#workers, hooks));
+        ? this.#restore(hooks, position)
+        : this.#replace(this.#workers, hooks, position));
       await this.#save();
     });
   }
@@ -115,6 +123,8 @@ export class HookSet {
       // The guard may have released the change since the wait ended, so that the hook has yet to run.
       const mayPass = outcome === 'delivered' || outcome === 'failedEarlier';
       if (mayPass && worker.outcome(revision, from) !== outcome) return await outcomesOf(worker);
+      if (mayPass && !includesEarlier && (await worker.hasMissed({ since, revision, keys }, signal)))
+        return [{ outcome: signal.aborted ? 'aborted' : 'missed', report }];
       if (outcome === 'delivered' && !worker.hasEventsIn(since, revision))
         return keys.length > 0 ? [{ outcome: 'deliveredEarlier', report }] : [];
       // A key that already had its value may be what the hook is stuck on.
@@ -135,14 +145,23 @@ export class HookSet {
     return this.#workers?.find(({ hook }) => hook.name === name);
   }
 
-  async #restore(hooks: readonly Hook[]): Promise<readonly HookWorker[]> {
+  async #restore(
+    hooks: readonly Hook[],
+    declaredAt: SourcePosition | undefined,
+  ): Promise<readonly HookWorker[]> {
     const records = await this.#file.load(this.#deps.acceptsSource);
-    if (records === 'damaged') return hooks.map((hook) => this.#start(hook, LOST_CHECKPOINT));
+    if (records === 'damaged') return hooks.map((hook) => this.#start(hook, LOST_CHECKPOINT, declaredAt));
     const matched = matchHooks(hooks, records);
-    return hooks.map((hook) => this.#start(hook, matched.get(hook)?.checkpoint));
+    return hooks.map((hook) =>
+      this.#start(hook, resumePoint(hook, matched.get(hook), declaredAt), declaredAt),
+    );
   }
 
-  async #replace(workers: readonly HookWorker[], hooks: readonly Hook[]): Promise<readonly HookWorker[]> {
+  async #replace(
+    workers: readonly HookWorker[],
+    hooks: readonly Hook[],
+    declaredAt: SourcePosition | undefined,
+  ): Promise<readonly HookWorker[]> {
     const matched = matchHooks(
       hooks,
       workers.map((worker) => ({ ...identityOf(worker.hook), worker })),
@@ -153,14 +172,17 @@ export class HookSet {
     await Promise.all(workers.filter((worker) => !kept.has(worker)).map((worker) => worker.close()));
     return hooks.map((hook) => {
       const worker = matched.get(hook)?.worker;
-      if (worker === undefined || !kept.has(worker)) return this.#start(hook, worker?.checkpoint);
+      if (worker === undefined || !kept.has(worker)) {
+        const previous = worker && { ...identityOf(worker.hook), checkpoint: worker.checkpoint };
+        return this.#start(hook, resumePoint(hook, previous, declaredAt), declaredAt);
+      }
       worker.update(hook);
       return worker;
     });
   }
 
-  #start(hook: Hook, checkpoint: Checkpoint | undefined): HookWorker {
-    return new HookWorker(hook, checkpoint, { ...this.#deps, save: () => this.#save() });
+  #start(hook: Hook, checkpoint: Checkpoint | undefined, declaredAt: SourcePosition | undefined): HookWorker {
+    return new HookWorker(hook, checkpoint, declaredAt, { ...this.#deps, save: () => this.#save() });
   }
 
   async #save(): Promise<void> {
@@ -172,4 +194,19 @@ export class HookSet {
       ),
     );
   }
+}
+
+/**
+ * Where a hook continues. If its `keys` were edited, it has got past `declaredAt` only with the old ones, so it goes back
+ * there, and may get a few changes twice.
+ */
+function resumePoint(
+  hook: Hook,
+  previous: { readonly keys: string; readonly checkpoint: Checkpoint | undefined } | undefined,
+  declaredAt: SourcePosition | undefined,
+): Checkpoint | undefined {
+  const checkpoint = previous?.checkpoint;
+  if (checkpoint === undefined || previous?.keys === identityOf(hook).keys) return checkpoint;
+  const isPast = declaredAt?.origin === checkpoint.origin && declaredAt.revision < checkpoint.revision;
+  return isPast ? { ...checkpoint, revision: declaredAt.revision, partial: undefined } : checkpoint;
 }

@@ -1,5 +1,5 @@
 import type { Clock, Log } from '../../lib/io/index.js';
-import type { Source, SourceSubscription } from '../backends/index.js';
+import type { Source, SourcePosition, SourceSubscription } from '../backends/index.js';
 import type { Hook } from '../confdir/index.js';
 import type { Checkpoint } from './checkpoints.js';
 import { GuardedFeed } from './guarded-feed.js';
@@ -46,6 +46,11 @@ export class Intake {
     return this.#feed?.checkpoint;
   }
 
+  /** See `HookFeed.startedAt`. */
+  get startedAt(): number | undefined {
+    return this.#feed?.startedAt;
+  }
+
   /** Set while the source can't be reached. `since` is in Unix milliseconds. */
   get outage(): { readonly error: string; readonly since: number } | undefined {
     return this.#outage;
@@ -61,12 +66,13 @@ export class Intake {
     return this.#eventRanges.at(-1)?.to ?? 0;
   }
 
-  /** Subscribes to the changes after `start`, or without it, to those from now on. */
-  open(start: Checkpoint | undefined): void {
+  /** Subscribes to the changes after `start`, or without it, to those from now on. See `HookFeedOptions`. */
+  open(start: Checkpoint | undefined, declaredAt: SourcePosition | undefined): void {
     const { source, hook, onChange } = this.#deps;
     const feed = new GuardedFeed({
       ...this.#deps,
       start,
+      declaredAt,
       onBatch: (batch) => this.#onBatch(batch),
       onBlockChange: onChange,
     });

@@ -9,6 +9,7 @@ import { Executor, type ExecutorDeps } from './executor.js';
 import { FileGate, type HookFiles } from './file-gate.js';
 import { type HookBatch, hasWork } from './input.js';
 import { Intake } from './intake.js';
+import { precedesStart, type RevisionsOfChange } from './missed.js';
 import { Pacer } from './pacer.js';
 import type { HookActivity, HookReport, HookRun, HookState } from './report.js';
 import { SharedHook, sharedId } from './shared-hook.js';
@@ -61,6 +62,11 @@ export class HookWorker {
   readonly #closing = new AbortController();
   readonly #totals = { gaps: 0, skipped: 0 };
   readonly #done: Promise<void>;
+  readonly #declaredAt: SourcePosition | undefined;
+  /** The subtrees that the hook had before this worker; none if it is new. */
+  readonly #earlierSubtrees: readonly string[];
+  /** `SharedPosition.startedAt`, as of the first time that this host has read it. */
+  #sharedStart: number | undefined;
   #hook: Hook;
   #checkpoint: Checkpoint | undefined;
   #activity: HookActivity = { is: 'Starting' };
@@ -71,7 +77,15 @@ export class HookWorker {
   /** Terminates the current run. */
   #cancelRun: AbortController | undefined;
 
-  constructor(hook: Hook, checkpoint: Checkpoint | undefined, deps: HookWorkerDeps) {
+  /** `declaredAt`: see `HookFeedOptions`. */
+  constructor(
+    hook: Hook,
+    checkpoint: Checkpoint | undefined,
+    declaredAt: SourcePosition | undefined,
+    deps: HookWorkerDeps,
+  ) {
+    this.#declaredAt = declaredAt;
+    this.#earlierSubtrees = checkpoint?.subtrees ?? [];
     this.#hook = hook;
     this.#checkpoint = checkpoint;
     this.#deps = deps;
@@ -176,6 +190,16 @@ export class HookWorker {
     return this.#intake.hasEventsIn(from, to);
   }
 
+  /** Whether the hook has started too late for a change. A run for a gap stands for all earlier changes. */
+  async hasMissed(change: RevisionsOfChange, signal: AbortSignal): Promise<boolean> {
+    const { history } = this.#deps.source;
+    const { startedAt } = this.#intake;
+    if (startedAt === undefined || history === undefined || this.#totals.gaps > 0) return false;
+    const own = { revision: startedAt, subtrees: this.#earlierSubtrees };
+    const start = this.#sharedStart === undefined ? own : { revision: this.#sharedStart, subtrees: [] };
+    return await precedesStart(change, this.#hook, start, history, signal);
+  }
+
   /** See {@link HookWaits.wait}. */
   wait(revision: number, signal: AbortSignal, since?: number): Promise<WaitOutcome> {
     return this.#waits.wait(revision, signal, since);
@@ -250,8 +274,10 @@ export class HookWorker {
     const shared = this.#shared;
     if (!this.#intake.isOpen) {
       if (shared !== undefined) this.#checkpoint = await shared.start(this.#checkpoint, this.#hook.subtrees);
+      // Not before the cluster's position was read: it takes precedence even if it is earlier.
+      this.#checkpoint ??= this.#declaredAt && { ...this.#declaredAt, subtrees: this.#hook.subtrees };
       this.#activity = { is: 'Starting' };
-      this.#intake.open(this.#checkpoint);
+      this.#intake.open(this.#checkpoint, this.#declaredAt);
     }
     const origin = this.#intake.checkpoint?.origin;
     if (origin === undefined) return await this.#sleep();
@@ -337,6 +363,7 @@ export class HookWorker {
     const [seen, own] = [this.#intake.checkpoint, this.#checkpoint];
     if (seen === undefined || own === undefined) return 0;
     if (position?.origin === seen.origin) {
+      this.#sharedStart ??= position.startedAt;
       const { count } = this.#backlog;
       this.#backlog.discardThrough(position.revision);
       if (!this.#backlog.wasAttempted) this.#failure = undefined;

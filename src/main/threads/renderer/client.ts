@@ -10,6 +10,7 @@ import type {
   RenderPreviewResponse,
   RenderStatusResponse,
 } from '../../../proto/generated/render.js';
+import type { SourcePosition } from '../../../render/backends/index.js';
 import { formatProblem } from '../../../render/confdir/index.js';
 import type { RenderSummary } from '../../../render/index.js';
 import type { ExecSettings } from '../../../render/service/index.js';
@@ -68,6 +69,8 @@ export class RendererClient implements RenderControl {
   #downReason: string | undefined;
   #restartsOnExit: boolean;
   #restartTimer: Timer | undefined;
+  /** Where the next thread starts the hooks that have no checkpoint. */
+  #startPosition: SourcePosition | undefined;
   readonly #previews: PreviewClient;
   /** Has its own thread, so that no preview waits for a slow check. */
   readonly #checks: PreviewClient;
@@ -100,6 +103,11 @@ export class RendererClient implements RenderControl {
     this.#checks = new PreviewClient({ clock, feed, settings: () => this.#settings() });
     // A daemon that only renders exits if the first start fails.
     this.#restartsOnExit = options.servesClients;
+  }
+
+  /** Must precede the first request of a client, so that a new hook gets every change that is made through this daemon. */
+  async markStart(): Promise<void> {
+    this.#startPosition = await this.#options.storePosition?.();
   }
 
   /**
@@ -200,7 +208,9 @@ export class RendererClient implements RenderControl {
     worker.on('exit', () => this.#onExit(connection, reason || 'its thread exited'));
     try {
       const quarantine = { current: current.shared, templates: [...this.#quarantined] };
-      const problems = await connection.call('start', this.#settings(), quarantine);
+      const settings = { ...this.#settings(), startPosition: this.#startPosition };
+      const problems = await connection.call('start', settings, quarantine);
+      this.#startPosition = undefined;
       this.#downReason = undefined;
       return [...new Set([...problems.map(formatProblem), ...templateProblems])];
     } catch (error) {
@@ -237,6 +247,8 @@ export class RendererClient implements RenderControl {
     this.#downReason = reason;
     this.#options.onExit?.();
     if (this.#isClosed || !this.#restartsOnExit) return;
+    // A hook may be declared while no thread watches conf.d. After a failed start, the earlier position still applies.
+    if (this.#startPosition === undefined) void this.markStart();
     if (wasStable) this.#failures = 0;
     const delayMs = backoffMs(this.#failures++, RESTART_BACKOFF);
     log.error(

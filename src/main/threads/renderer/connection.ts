@@ -20,6 +20,8 @@ export interface RendererConnectionOptions {
   readonly feed: EmbeddedFeed | undefined;
   /** Returns the client of the `etcdv3` backend; needed only with that backend. */
   readonly clusterClient?: () => Promise<ClusterClient>;
+  /** See {@link MainThreadMethods.storePosition}. Never rejects. */
+  readonly storePosition?: MainThreadMethods['storePosition'];
   readonly onEvent: (event: RenderEvent) => void;
   /** Limits how many hosts apply a change at a time. If undefined, this host never waits. */
   readonly slots?: RolloutSlots | undefined;
@@ -61,6 +63,7 @@ export class RendererConnection {
       acquire: async (request) => (await slots?.acquire(request)) ?? { status: 'granted' },
       reportToRollout: async (report) => await slots?.report(report),
       feed: (request) => this.#feedServer?.receive(request),
+      storePosition: async () => await options.storePosition?.(),
       event: onEvent,
       commandState: async () => (await supervised?.state()) ?? { is: 'stopped' },
       restartCommand: async () => await supervised?.restart(),

@@ -3,6 +3,7 @@ import type {
   FeedMessage,
   FeedRequest,
   RelayMethods,
+  SourcePosition,
   SourceSpec,
   WatchNotice,
 } from '../../../render/backends/index.js';
@@ -34,6 +35,8 @@ export interface RendererSettings extends Omit<LoadOptions, 'env'> {
   readonly source: SourceSpec;
   /** How long the supervised command, if there is one, waits for the keys. */
   readonly keysTimeoutMs?: number;
+  /** Where the store was when the daemon began to serve. Hooks without a checkpoint start there. */
+  readonly startPosition?: SourcePosition | undefined;
 }
 
 /** The methods of the renderer's thread, which the main thread calls. */
@@ -63,6 +66,8 @@ export interface MainThreadMethods extends Pick<RolloutSlots, 'acquire'>, RelayM
   readonly reportToRollout: RolloutSlots['report'];
   /** Asks the member to read or watch keys. */
   feed(request: FeedRequest): void;
+  /** The store's present revision; undefined if the backend has no history, or doesn't answer soon. */
+  storePosition(): Promise<SourcePosition | undefined>;
   event(event: RenderEvent): void;
   commandState: SupervisedProgram['state'];
   restartCommand: SupervisedProgram['restart'];

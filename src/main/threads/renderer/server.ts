@@ -1,3 +1,4 @@
+import { once, setMaxListeners } from 'node:events';
 import { join } from 'node:path';
 import { type Backoff, backoffMs, ConfetdError, Mutex, messageOf } from '../../../lib/index.js';
 import {
@@ -9,7 +10,13 @@ import {
   withDeadline,
 } from '../../../lib/io/index.js';
 import { RenderWhyResponse } from '../../../proto/generated/render.js';
-import { EmbeddedSource, openSource, RelayedClient, type Source } from '../../../render/backends/index.js';
+import {
+  EmbeddedSource,
+  openSource,
+  RelayedClient,
+  type Source,
+  type SourcePosition,
+} from '../../../render/backends/index.js';
 import {
   configDigest,
   type Generation,
@@ -88,7 +95,7 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
       // A wait for all files includes a deployment that has just ended, which the watcher may not have reported yet.
       const loadedAt = options.includesEarlier
         ? await withDeadline(clock, timeoutMs, undefined, (signal) => current.catchUpWithDisk(signal))
-        : 0;
+        : await withDeadline(clock, timeoutMs, undefined, (signal) => current.loadNoticedChange(signal));
       const { renderer, hooks } = await refreshedSession();
       const remainingMs = Math.max(1, deadlineMs - clock.monotonicMs());
       const [files, outcomes] = await Promise.all([
@@ -188,6 +195,14 @@ function crashThread(error: unknown): void {
   });
 }
 
+/** A change of the configuration that has yet to be loaded. */
+interface NoticedChange {
+  /** Where the store was at the first sign of the change. The hooks that it declares start there. */
+  readonly position: Promise<SourcePosition | undefined>;
+  /** Aborted when an attempt to load it has ended. */
+  readonly attempt: AbortController;
+}
+
 /** A running renderer with its source, its configuration directory and its hooks. */
 class RendererSession {
   readonly #settings: RendererSettings;
@@ -201,6 +216,8 @@ class RendererSession {
   /** The digest of the files before they were read, and the revision of the keys after they were applied. */
   #loaded = { digest: '', revision: 0 };
   #confdirWatcher: PathWatcher | undefined;
+  /** The change that the next load includes. */
+  #noticed: NoticedChange | undefined;
   #isClosing = false;
   #hasLoaded = false;
   /** Consecutive failures to load the configuration. */
@@ -240,6 +257,7 @@ class RendererSession {
       onChange: (report, run) => main.notify('event', hookEvent(report, run)),
     });
     this.#main = main;
+    this.#noticed = { position: Promise.resolve(settings.startPosition), attempt: new AbortController() };
   }
 
   get problems(): Generation['problems'] {
@@ -272,6 +290,33 @@ class RendererSession {
     return undefined;
   }
 
+  /**
+   * Resolves with 0 once the changes of the configuration that were noticed so far are loaded, since they may declare a hook
+   * for the caller's keys. Resolves with undefined if the signal aborts first. Unlike `catchUpWithDisk`, it reads nothing.
+   */
+  async loadNoticedChange(signal: AbortSignal): Promise<0 | undefined> {
+    const attempt = this.#noticed?.attempt.signal;
+    if (attempt?.aborted === false) await unlessAborted(once(attempt, 'abort'), signal);
+    else await unlessAborted(this.#loadMutex.idle(), signal);
+    return signal.aborted ? undefined : 0;
+  }
+
+  #notice(): NoticedChange {
+    if (this.#noticed !== undefined) return this.#noticed;
+    const attempt = new AbortController();
+    // Each caller that waits for a change listens to the signal.
+    setMaxListeners(0, attempt.signal);
+    this.#noticed = { position: this.#main.call('storePosition').catch(() => undefined), attempt };
+    return this.#noticed;
+  }
+
+  /** A change that is noticed from now on may come too late for the load that is beginning. */
+  #takeNoticed(): NoticedChange {
+    const noticed = this.#notice();
+    this.#noticed = undefined;
+    return noticed;
+  }
+
   async start(): Promise<void> {
     const { confdir, watchFiles } = this.#settings;
     const copies = await this.renderer.start();
@@ -281,6 +326,7 @@ class RendererSession {
     if (watchFiles) {
       this.#confdirWatcher = await watchConfdir(confdir, {
         clock: this.#deps.clock,
+        onNotice: () => void this.#notice(),
         onChange: () => void this.reload(),
         onError: (message) => this.#deps.log.warn({}, message),
       });
@@ -290,19 +336,24 @@ class RendererSession {
 
   /** Loads conf.d and the templates. Never rejects: a failure is logged and retried. */
   reload(): Promise<void> {
+    this.#notice();
     return this.#loadMutex.run(async () => {
       const before = this.#loaded;
+      const noticed = this.#takeNoticed();
       try {
         // The status must have the new digest by the time of the event that announces the configuration.
         const digest = await configDigest(this.#settings.confdir, this.#deps.clock);
         this.#loaded = { ...before, digest };
-        await this.#load();
+        await this.#load(noticed.position);
         this.#loaded = { digest, revision: this.renderer.revision };
         this.#failures = 0;
       } catch (error) {
         this.#loaded = before;
+        this.#noticed?.attempt.abort();
+        this.#noticed = noticed;
         this.#scheduleRetry(messageOf(error));
       }
+      noticed.attempt.abort();
     });
   }
 
@@ -316,7 +367,7 @@ class RendererSession {
     this.#retryTimer = this.#deps.clock.schedule(delayMs, () => void this.reload());
   }
 
-  async #load(): Promise<void> {
+  async #load(declaredAt: NoticedChange['position']): Promise<void> {
     const { confdir } = this.#settings;
     const options = { ...this.#settings, env: this.#deps.env };
     const found = await readFiles(confdir, options, this.#generation.files);
@@ -331,7 +382,7 @@ class RendererSession {
     // With --strict, the daemon is about to exit because of these problems, so nothing may be rendered or run.
     if (isFirstLoad && this.#settings.options.strict === true && this.#generation.problems.length > 0) return;
     this.hooks
-      .setHooks(this.#generation.hooks)
+      .setHooks(this.#generation.hooks, declaredAt)
       .catch((error) => this.#deps.log.error({}, `hooks: ${messageOf(error)}`));
     // Copying the source positions to the main thread would load the parser that looks them up.
     this.#main.notify(
@@ -345,6 +396,7 @@ class RendererSession {
     this.#isClosing = true;
     this.#retryTimer?.cancel();
     await this.#confdirWatcher?.close();
+    this.#noticed?.attempt.abort();
     await Promise.all([this.renderer.shutdown(reloadTimeoutMs), this.hooks.close(reloadTimeoutMs)]);
     await this.#source.close();
   }

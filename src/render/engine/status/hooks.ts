@@ -1,9 +1,12 @@
 import { printableLine, wellFormed } from '../../../lib/text/index.js';
-import type {
-  CommandStatus,
-  HookStatus,
-  RenderStatusResponse,
-  RenderWaitResponse,
+import {
+  type CommandStatus,
+  Reason as EncodedReason,
+  type HookStatus,
+  Reason_Code,
+  type RenderStatusResponse,
+  type RenderWaitResponse,
+  Status_State,
 } from '../../../proto/generated/render.js';
 import { backendOf } from '../../guards/index.js';
 import {
@@ -21,6 +24,11 @@ import { describeReason } from './messages.js';
 import { encodeProblem } from './problems.js';
 
 const MAX_KEY_LENGTH = 200;
+const MISSED = EncodedReason.fromPartial({
+  code: Reason_Code.HOOK_FAILED,
+  message:
+    "the hook has started after this change, and doesn't run for it: change the key again, or run the hook's command by hand",
+});
 
 /** Adds the hooks to the status of the files. Hooks have subscriptions of their own, so they alone may lose the source. */
 export function withHooks(files: RenderStatusResponse, reports: readonly HookReport[]): RenderStatusResponse {
@@ -85,6 +93,9 @@ export function withHookOutcomes(
       .filter(({ code }) => code === 'HookValueOmitted')
       .map((warning) => encodeProblem({ dest: hook.name, warning })),
   );
+  const missed = outcomes
+    .filter(({ outcome }) => outcome === 'missed')
+    .map(({ report }) => ({ dest: report.hook.name, state: Status_State.FAILED, reason: MISSED }));
   const readers = outcomes
     .filter(({ outcome }) => outcome !== 'failedEarlier')
     .map(({ report }) => report.hook);
@@ -93,7 +104,7 @@ export function withHookOutcomes(
     unread: files.unread && readers.length === 0,
     unreadKeys: files.unreadKeys.filter((key) => !readers.some((hook) => isHookKey(hook, key))),
     timedOut: files.timedOut || outcomes.some(({ outcome }) => outcome === 'aborted'),
-    problems: [...files.problems, ...problemsWith('failed')],
+    problems: [...files.problems, ...problemsWith('failed'), ...missed],
     notices: [...files.notices, ...problemsWith('failedEarlier'), ...omissions],
     hooks: outcomes.filter(({ outcome }) => outcome === 'delivered').map(({ report }) => report.hook.name),
   };

@@ -37,6 +37,23 @@ test('three hosts deliver each change once, and never at the same time', async (
   expect(hosts.map(({ state }) => state)).toEqual(['Idle', 'Idle', 'Idle']);
 });
 
+test('a wait fails for a change that precedes the start of the hook on the first host', async () => {
+  const source = new HistorySource(await fleetStore());
+  const { clock, origin } = source;
+  const declaredAt = { origin, revision: await source.put('/other') };
+  const early = await source.put('/a/early');
+  const first = await new Host(source, new Map(), 'first').set(ONCE);
+  const second = new Host(source, new Map(), 'second');
+  await clock.until(second.hooks.setHooks([ONCE], Promise.resolve(declaredAt)));
+  const late = await source.put('/a/late');
+  await clock.advance(3_000);
+  const wait = (revision: number) =>
+    clock.until(second.hooks.wait(revision, {}, new AbortController().signal));
+  expect(await wait(early)).toMatchObject([{ outcome: 'missed' }]);
+  expect(await wait(late)).toMatchObject([{ outcome: 'delivered' }]);
+  expect(keysOf([...first.succeeded, ...second.succeeded])).toEqual(['/a/late']);
+});
+
 test('another host repeats the run of one that dies', async () => {
   const { source, clock, hosts, delivered } = await cluster();
   await source.put('/a/1');

@@ -107,6 +107,10 @@ export class HistorySource implements Source {
   }
 
   load = async (): Promise<Snapshot> => this.#at(this.revision);
+  readonly history = {
+    loadAt: async (_subtrees: readonly string[], revision: number): Promise<Snapshot> => this.#at(revision),
+    deletedAt: async () => undefined,
+  };
   close = (): Promise<void> => Promise.resolve();
 
   #at(revision: number): Snapshot {

@@ -1,0 +1,195 @@
+// Where a new hook starts: at the revision at which it was declared, or at which the daemon began to serve.
+import { existsSync, readFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { Cluster } from '../../support/cluster.js';
+import { confetctl } from '../../support/confetctl.js';
+import {
+  claimPort,
+  Daemon,
+  directoryWith,
+  eventually,
+  spawnConfetd,
+  writeFiles,
+} from '../../support/daemon.js';
+import { startEtcdProgram } from '../../support/etcd.js';
+import { eachEtcd } from '../../support/stores.js';
+
+/** A configuration directory without hooks, and the means to declare one that logs the key of each change. */
+function confdir() {
+  const directory = directoryWith({ 'conf.d/.keep': '', 'templates/.keep': '' });
+  const log = join(directory, 'log');
+  const command = `command = "grep -o '/[a-z]/[a-z]*' >> ${log}"`;
+  return {
+    directory,
+    args: ['--confdir', directory],
+    declare: (settings = '', keys = '"/h"', target = command) =>
+      writeFiles(directory, { 'conf.d/notify.toml': `[[hook]]\nkeys = [${keys}]\n${target}\n${settings}\n` }),
+    delivered: () => (existsSync(log) ? readFileSync(log, 'utf8').trim().split('\n') : []),
+  };
+}
+
+async function post(endpoint: string, path: string, body: object) {
+  const response = await fetch(`http://${endpoint}/v3/${path}`, {
+    method: 'POST',
+    body: JSON.stringify(body),
+  });
+  const answer = await response.text();
+  if (!response.ok) throw new Error(answer);
+  return JSON.parse(answer);
+}
+
+/** Puts a key as soon as the port accepts it, which is sooner than confetctl could. Returns the revision. */
+async function put(endpoint: string, key: string): Promise<string> {
+  const request = { key: btoa(key), value: btoa('v') };
+  return (await eventually(() => post(endpoint, 'kv/put', request))).header.revision;
+}
+
+async function ctl(endpoint: string, ...args: readonly string[]): Promise<string> {
+  const { exitCode, stdout, stderr } = await confetctl(['--endpoints', endpoint, ...args]);
+  expect(exitCode, stdout + stderr).toBe(0);
+  return stdout + stderr;
+}
+
+const settled = (endpoint: string) => eventually(() => ctl(endpoint, 'render', 'wait'));
+
+async function startDaemon(args: readonly string[]): Promise<Daemon> {
+  const daemon = await Daemon.spawn({ args });
+  onTestFinished(async () => void (await daemon.stop()));
+  return daemon;
+}
+
+test.each(['', 'once = "cluster"'])('a hook gets the first put of a new member (%s)', async (settings) => {
+  const { args, declare, delivered } = confdir();
+  declare(settings);
+  const { endpoint } = await startDaemon(args);
+  await put(endpoint, '/h/first');
+  await settled(endpoint);
+  expect(delivered()).toEqual(['/h/first']);
+});
+
+test('a hook that is new after a crash gets the first put, and no earlier one', async () => {
+  const { args, declare, delivered } = confdir();
+  const daemon = await startDaemon(args);
+  await put(daemon.endpoint, '/h/old');
+  await daemon.kill();
+  declare();
+  await Promise.all([daemon.restart(), put(daemon.endpoint, '/h/first')]);
+  await settled(daemon.endpoint);
+  expect(delivered()).toEqual(['/h/first']);
+});
+
+test('a hook gets the first put of a member that has joined, and no earlier one', async () => {
+  const { args, declare, delivered } = confdir();
+  declare();
+  const withoutHook = confdir().args;
+  const argsOf = (name: string) => (name === 'new' ? args : withoutHook);
+  const cluster = await Cluster.start({ kind: 'confetd', size: 1, renders: true, args: argsOf });
+  onTestFinished(() => cluster.close());
+  await put(cluster.endpoints, '/h/old');
+  const member = await cluster.add('new', await cluster.leader());
+  member.start('existing');
+  await put(member.endpoint, '/h/first');
+  await settled(member.endpoint);
+  expect(delivered()).toEqual(['/h/first']);
+}, 60_000);
+
+test.each([
+  ['', []],
+  ['once = "cluster"', []],
+  ['', ['--fleet']],
+])('put --wait waits for a hook that was just added (%s %s)', async (settings, flags) => {
+  const { directory, args, declare, delivered } = confdir();
+  // A host without any file or hook takes no part in the fleet.
+  writeFiles(directory, { 'conf.d/other.toml': '[[hook]]\nkeys = ["/other"]\ncommand = "true"\n' });
+  const { endpoint } = await startDaemon(args);
+  await put(endpoint, '/h/old');
+  await settled(endpoint);
+  declare(settings);
+  // Further writes keep the daemon from loading conf.d before the put.
+  const timer = setInterval(() => declare(settings), 50);
+  const waited = ctl(endpoint, 'put', '/h/first', 'v', '--wait', ...flags);
+  await eventually(async () =>
+    expect((await post(endpoint, 'kv/range', { key: btoa('/h/first') })).count).toBe('1'),
+  ).finally(() => clearInterval(timer));
+  await waited;
+  expect(delivered()).toEqual(['/h/first']);
+});
+
+test('a webhook that was just added, and keys that were just added to it, get the next put', async () => {
+  const bodies: string[] = [];
+  const receiver = createServer((request, response) => {
+    void text(request).then((body) => {
+      bodies.push(body);
+      response.end();
+    });
+  });
+  await new Promise<void>((resolve) => receiver.listen(0, '127.0.0.1', resolve));
+  onTestFinished(() => void receiver.close());
+  const url = `url = "http://127.0.0.1:${(receiver.address() as AddressInfo).port}/"`;
+  const { args, declare } = confdir();
+  const { endpoint } = await startDaemon(args);
+  await put(endpoint, '/i/old');
+  await settled(endpoint);
+  for (const [keys, key] of [
+    ['"/h"', '/h/first'],
+    ['"/h", "/i"', '/i/first'],
+  ] as const) {
+    declare('', keys, url);
+    const timer = setInterval(() => declare('', keys, url), 50);
+    await ctl(endpoint, 'put', key, 'v').finally(() => clearInterval(timer));
+    await settled(endpoint);
+  }
+  expect(bodies.join('').match(/\/[hi]\/\w+/g)).toEqual(['/h/first', '/i/first']);
+});
+
+test('a wait fails for a change that precedes the start of its hook', async () => {
+  const { args, declare, delivered } = confdir();
+  const { endpoint } = await startDaemon(args);
+  const [revision, unrelated] = [await put(endpoint, '/h/old'), await put(endpoint, '/other')];
+  await settled(endpoint);
+  declare();
+  await settled(endpoint);
+  for (const keys of [[], [btoa('/h/old')]]) {
+    const { problems } = await post(endpoint, 'render/wait', { revision, keys });
+    expect(problems).toMatchObject([
+      { dest: 'notify#1', reason: { message: expect.stringContaining('started after this change') } },
+    ]);
+  }
+  expect((await post(endpoint, 'render/wait', { revision: unrelated })).problems).toBeUndefined();
+  expect(delivered()).toEqual([]);
+});
+
+describe.each(eachEtcd())('with $name', ({ etcd: program = '' }) => {
+  test('a hook gets the first put through a proxy, and the first after it was added', async () => {
+    const { directory, args, declare, delivered } = confdir();
+    const etcd = await startEtcdProgram(program);
+    onTestFinished(() => etcd.stop());
+    await put(etcd.endpoint, '/h/old');
+    await put(etcd.endpoint, '/i/old');
+    declare();
+    const endpoint = `127.0.0.1:${await claimPort()}`;
+    const flags = [
+      '--backend',
+      'etcdv3',
+      '--proxy',
+      'on',
+      '--node',
+      etcd.endpoint,
+      '--listen-client-urls',
+      `http://${endpoint}`,
+    ];
+    const proxy = spawnConfetd([...args, ...flags], { cwd: directory });
+    onTestFinished(async () => void (await proxy.end('SIGTERM')));
+    await put(endpoint, '/h/first');
+    await settled(endpoint);
+    declare('', '"/h", "/i"');
+    const timer = setInterval(() => declare('', '"/h", "/i"'), 50);
+    await ctl(etcd.endpoint, 'put', '/i/first', 'v').finally(() => clearInterval(timer));
+    await settled(endpoint);
+    expect(delivered()).toEqual(['/h/first', '/i/first']);
+  });
+});
