@@ -10,7 +10,7 @@ export const SECTIONS = {
     title: 'Bad changes',
     about: `Each program keeps the file of a HAProxy and of an nginx up to date. A key adds something to the file that the service can’t run with: a syntax error, the name of a file that doesn’t exist, or a port on which another process listens.
 
-“Can’t start again” means that the service still runs with its old configuration, but the file on the disk is the new one. The service then fails at its next start, for example after a reboot; with a taken port, only if the other process still has it. A program that exits makes no further changes until it is started again. A cell names more than one outcome only if the rounds differ.
+“Can’t start again” means that the service still runs with its old configuration, but the file on the disk is the new one. The test stops the service, restarts the program with the bad key still stored, and starts the service, as a reboot would. The service then fails; with a taken port, only if the other process still has it. A program that exits makes no further changes until it is started again. A cell names more than one outcome only if the rounds differ.
 
 confetd uses its recipes for \`haproxy\` and \`nginx\`. confd checks the new file with \`haproxy -c\` or \`nginx -t\` and then reloads the service, as in its documentation. consul-template doesn’t check files; it only runs the reload command. The reload commands are those of Debian’s systemd units. The keys are in confetd’s own store, in etcd for confd, and in Consul for consul-template.`,
   },

@@ -18,7 +18,7 @@ const ERROR = /"level":"error"|\bERR(?:OR)?\b/;
 export interface BadChangeResult {
   /** How long requests failed. */
   readonly failedSeconds: number;
-  /** Whether the service starts again with the file on disk. */
+  /** Whether the service starts again after it was stopped and the program was restarted, as at a boot. */
   readonly restarts: boolean;
   /** Whether the program has logged an error. */
   readonly reported: boolean;
@@ -54,9 +54,13 @@ export async function tryBadChange(
     await sleep(WATCH_MS);
     const { failures } = await load.stop();
     const { running, output } = renderer;
-    await renderer.remove();
-    renderer = undefined;
-    await service.restart();
+    await service.restart(async () => {
+      await renderer?.restart();
+      await sleep(START_MS);
+      // Otherwise the program might repair a service that has failed to start.
+      await renderer?.remove();
+      renderer = undefined;
+    });
     await sleep(START_MS);
     const again = new Load(service.port, REQUESTS_PER_SECOND);
     await sleep(200);

@@ -34,6 +34,8 @@ export interface RunningProgram {
   readonly put: (key: string, value: string) => Promise<void>;
   readonly output: string;
   readonly running: boolean;
+  /** Stops the program and starts it again. Its store keeps the keys. */
+  restart(): Promise<void>;
   remove(): Promise<void>;
 }
 
@@ -112,11 +114,14 @@ async function fill(endpoint: string, keys: ReadonlyMap<string, string>): Promis
   await client.loadAll(keys, 50).finally(() => client.close());
 }
 
-/** `renderer` is the store itself, or another process. */
-async function onEtcd(store: Server, renderer: Server | ProcessGroup): Promise<RunningOnEtcd> {
-  const client = await LoadClient.connect(store.endpoint);
+/** `launch` starts the renderer, unless that is the store itself. */
+async function onEtcd(store: Server, launch?: () => ProcessGroup): Promise<RunningOnEtcd> {
+  let renderer = launch?.() ?? store;
+  let client = await LoadClient.connect(store.endpoint);
   return {
-    pid: renderer.pid,
+    get pid() {
+      return renderer.pid;
+    },
     put: async (key, value) => void (await client.call(PATHS.put, put(key, value))),
     commit: async (writes) => void (await client.call(PATHS.txn, putAll(writes))),
     get output() {
@@ -124,6 +129,13 @@ async function onEtcd(store: Server, renderer: Server | ProcessGroup): Promise<R
     },
     get running() {
       return renderer.running;
+    },
+    async restart() {
+      client.close();
+      await renderer.stop();
+      if (launch === undefined) await store.run();
+      else renderer = launch();
+      client = await LoadClient.connect(store.endpoint);
     },
     async remove() {
       client.close();
@@ -145,7 +157,7 @@ const confetd: Program<RunningOnEtcd> = {
     await server.stop();
     flag = `--confdir=${service.directory}`;
     await server.run();
-    return onEtcd(server, server);
+    return onEtcd(server);
   },
 };
 
@@ -157,7 +169,7 @@ const confd = (name: string, run: (node: string) => [string, string[]]): Program
     const server = await Server.start('etcd');
     await fill(server.endpoint, keys);
     const [command, args] = run(`http://${server.endpoint}`);
-    return onEtcd(server, new ProcessGroup(command, [...args, '--confdir', directory], directory));
+    return onEtcd(server, () => new ProcessGroup(command, [...args, '--confdir', directory], directory));
   },
 });
 
@@ -181,7 +193,8 @@ template {
 }
 `,
     );
-    const renderer = new ProcessGroup(command, ['-config', 'consul-template.hcl'], directory);
+    const launch = () => new ProcessGroup(command, ['-config', 'consul-template.hcl'], directory);
+    let renderer = launch();
     return {
       put: (key, value) => consul.put(key, value),
       get output() {
@@ -189,6 +202,10 @@ template {
       },
       get running() {
         return renderer.running;
+      },
+      async restart() {
+        await renderer.stop();
+        renderer = launch();
       },
       async remove() {
         await renderer.stop();

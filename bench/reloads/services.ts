@@ -146,9 +146,10 @@ export class Service {
     return this.#process;
   }
 
-  /** Restarts the service with the file on disk, as a reboot would. */
-  async restart(): Promise<void> {
+  /** Restarts the service with the file on disk, as a reboot would. `whileStopped` runs in between. */
+  async restart(whileStopped?: () => Promise<void>): Promise<void> {
     await this.#process.stop();
+    await whileStopped?.();
     this.#process = this.#run();
   }
 

@@ -397,7 +397,7 @@ export class Renderer {
 
   /**
    * Tries a destination again now, or all that have failed if `dest` is '', even if the service has rejected the same
-   * contents. A destination that is named is reloaded in any case. A service that has crashed is started. Returns the destinations that are tried. Fails with `not_found`.
+   * contents, or is stopped. A destination that is named is reloaded in any case. A service that has crashed is started. Returns the destinations that are tried. Fails with `not_found`.
    */
   retry(dest: string): readonly string[] {
     const controller = this.#controller;
@@ -562,7 +562,12 @@ export class Renderer {
 
   /** Until their next reconcile has ended, the files are pending, also for callers that wait. */
   #tryAgain(files: readonly ManagedFile[], trigger: Trigger): void {
-    this.#controller.markDirty(files, { trigger, request: 'retry', range: this.#now() });
+    this.#controller.markDirty(files, {
+      trigger,
+      request: 'retry',
+      isForced: trigger === 'retry',
+      range: this.#now(),
+    });
   }
 
   #scheduleResync(): void {

@@ -3,7 +3,7 @@ import { sleep, unlessAborted, withDeadline } from '../../lib/io/index.js';
 import { commandText } from '../../lib/subprocess/index.js';
 import { addedAddresses } from './addresses.js';
 import type { StartInspector } from './check/inspector.js';
-import { type Action, decideWithoutProcess } from './decide.js';
+import { type Action, decideWithoutProcess, isDisabledByOperator } from './decide.js';
 import type { Analysis } from './driver.js';
 import type { Host, ProcessInfo } from './host.js';
 import { isShortage } from './host-errors.js';
@@ -82,7 +82,7 @@ export interface AttemptOptions {
    * by itself.
    */
   readonly preSwapPoll: ProofPoll | undefined;
-  /** The result of the probe at that time, for the same reason. */
+  /** The result of the probe before the files were replaced, if it has run. */
   readonly preSwapProbe: ProbeResult | undefined;
   /** Modified by the attempt. */
   readonly progress: AttemptState;
@@ -271,14 +271,11 @@ export class Attempt {
 
   /** Records how the service was before the change. */
   async #recordBaseline(main: ProcessInfo): Promise<void> {
-    const { spec, host, change, state, signal } = this.#options;
+    const { change, state, preSwapProbe } = this.#options;
     await this.#recordPorts(main);
     state.pidBeforeChange = main.pid;
-    if (spec.probe !== undefined && change.isResumed !== true) {
-      const { ok, text } =
-        this.#options.preSwapProbe ?? (await probe(spec.probe, host, signal, BASELINE_ATTEMPTS));
-      this.#progress.baselineProbeError = ok ? undefined : text;
-    }
+    if (preSwapProbe?.ok === false && change.isResumed !== true)
+      this.#progress.baselineProbeError = preSwapProbe.text;
   }
 
   /**
@@ -548,6 +545,8 @@ export class Attempt {
     if (signal.aborted) return { ...result, status: 'unverified', reason: STOPPING };
     const current = state.lastMain === undefined ? before : await this.#findAgain(state.lastMain);
     if (this.#progress.baselineProbeError !== undefined && !isNotRunning(current)) {
+      if (this.#options.change.requiresProbe === true)
+        return { ...probeFailed(result, { text, output }), mayHeal: true };
       // The new files aren't the cause, but nothing shows that the service is healthy with them.
       const reason = `${result.reason}, but the probe fails as it did before: ${text}`;
       return { ...result, status: 'unverified', reason };
@@ -628,16 +627,6 @@ function mainProcess(lookup: ProcessLookup): ProcessInfo | undefined {
 
 function isNotRunning(lookup: ProcessLookup): lookup is NotRunning {
   return lookup.state === 'crashed' || lookup.state === 'stopped';
-}
-
-/**
- * Whether the operator wants a unit without a process to stay down. After a crash, a unit remains `failed` even if it
- * is stopped, so only `disabled` shows that. But a disabled unit may have been started by hand: if systemd is
- * restarting it, or the files that are being rolled back have just crashed it, it is meant to run.
- */
-function isDisabledByOperator({ state, disabledAs }: Unit, { purpose, isResumed }: ServiceChange): boolean {
-  const wasRunning = state === 'activating' || (purpose === 'rollback' && isResumed !== true);
-  return disabledAs === 'masked' || (disabledAs === 'disabled' && !wasRunning);
 }
 
 function probeFailed(result: ServiceResult, { text, output }: Omit<ProbeResult, 'ok'>): ServiceResult {

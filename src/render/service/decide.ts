@@ -1,6 +1,8 @@
 /** Decides how a service gets to the files of a change. */
 import type { RuntimeUpdate, StartupSettings } from './driver.js';
 import type { NotRunning, ProcessLookup } from './process/find.js';
+import type { Unit } from './process/systemd.js';
+import type { ServiceChange } from './types.js';
 
 export interface ServiceFacts {
   readonly lookup: ProcessLookup;
@@ -51,6 +53,27 @@ export function decide(facts: ServiceFacts): Action {
 export function decideWithoutProcess(lookup: NotRunning, shouldRun: boolean): Action {
   const starts = lookup.state === 'crashed' || shouldRun || lookup.unit?.sockets !== undefined;
   return { type: starts ? 'start' : 'none', lookup };
+}
+
+/** Whether a change leaves the service down: it was stopped on purpose, or has crashed and its unit is disabled. */
+export function staysStopped(action: Action): boolean {
+  if (action.type !== 'start') return action.type === 'none' && action.lookup.state !== 'unknown';
+  const { state, unit } = action.lookup;
+  if (unit === undefined || (state === 'stopped' && unit.sockets !== undefined)) return false;
+  return isDisabledByOperator(unit, { purpose: 'change' });
+}
+
+/**
+ * Whether the operator wants a unit without a process to stay down. After a crash, a unit remains `failed` even if it
+ * is stopped, so only `disabled` shows that. But a disabled unit may have been started by hand: if systemd is
+ * restarting it, or the files that are being rolled back have just crashed it, it is meant to run.
+ */
+export function isDisabledByOperator(
+  { state, disabledAs }: Unit,
+  { purpose, isResumed }: Pick<ServiceChange, 'purpose' | 'isResumed'>,
+): boolean {
+  const wasRunning = state === 'activating' || (purpose === 'rollback' && isResumed !== true);
+  return disabledAs === 'masked' || (disabledAs === 'disabled' && !wasRunning);
 }
 
 /** When the recipe's check has to run: before the action, while the service reloads, or only if an update fails. */

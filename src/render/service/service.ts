@@ -76,14 +76,17 @@ export interface Preparation {
   readonly unused?: ReadonlySet<string>;
   /** Whether the files may be swapped without the `deferrableCheck`: see `ServiceChange.check`. */
   readonly defersCheck?: boolean;
+  /** Whether the service isn't running and `apply` wouldn't start it, so that nothing would judge the files. */
+  readonly staysStopped?: boolean;
   /** These are for `apply` alone. */
   readonly plan?: Plan;
   readonly baseline?: Baseline;
 }
 
-/** How a service that detects replaced files by itself was before the swap, which it no longer shows afterwards. */
+/** How a service was before the swap. A file can take effect without a reload, so this can't be found out afterwards. */
 export interface Baseline {
-  /** The polls of its proofs, by `loadKey`. */
+  /** The polls of its proofs, by `loadKey`, for the files that it detects by itself. */
   readonly polls: ReadonlyMap<string, ProofPoll>;
+  /** Undefined if it has no probe, or wasn't running. */
   readonly probe: ProbeResult | undefined;
 }

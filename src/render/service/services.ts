@@ -6,7 +6,7 @@ import { isRunning, type ServiceState } from './attempt.js';
 import { UNIT_USER, WORKER_USER } from './check/context.js';
 import { StartInspector } from './check/inspector.js';
 import { findConflicts } from './conflicts.js';
-import { timeOfCheck } from './decide.js';
+import { staysStopped, timeOfCheck } from './decide.js';
 import { DrainObserver } from './drain/observer.js';
 import type { DrainState } from './drain/types.js';
 import type { Driver } from './driver.js';
@@ -16,7 +16,7 @@ import { markLogEnd } from './log-tail.js';
 import { ServiceObserver } from './observer.js';
 import { OldWorkers, seesWorkers } from './old-workers.js';
 import { type ObservedService, planChange } from './plan.js';
-import { BASELINE_ATTEMPTS, type ProbeResult, probe } from './probe.js';
+import { BASELINE_ATTEMPTS, probe } from './probe.js';
 import type { ProcessLookup } from './process/find.js';
 import type { SocketUnit } from './process/systemd.js';
 import { describeObservationError } from './proof/prove.js';
@@ -44,7 +44,7 @@ import type {
   ServiceWarning,
   WarningSource,
 } from './types.js';
-import { applyWithoutProc, NO_PROC } from './without-proc/apply.js';
+import { applyWithoutProc, isStoppedWithoutProc, NO_PROC } from './without-proc/apply.js';
 
 /** Timeout for inspecting a service without changing it. */
 const INSPECT_TIMEOUT_MS = 5_000;
@@ -185,18 +185,13 @@ class ManagedService implements Service {
 
   prepare(files: readonly FileChange[]): Promise<Preparation> {
     return this.#locks.run(this.#spec, async () => {
-      const probed = await this.#probeBeforeSwap(files);
       const { baseline, ...prepared } =
         (await this.#inspect((signal) => this.#prepare(files, signal))) ?? PLAIN_RELOAD;
+      const check = prepared.staysStopped || prepared.plan?.process === '' ? undefined : this.#spec.probe;
+      const probed =
+        check && (await probe(check, this.#host, new AbortController().signal, BASELINE_ATTEMPTS));
       return { ...prepared, baseline: { polls: baseline?.polls ?? new Map(), probe: probed } };
     });
-  }
-
-  async #probeBeforeSwap(files: readonly FileChange[]): Promise<ProbeResult | undefined> {
-    const spec = this.#spec;
-    if (spec.probe === undefined || planLoads(spec, files).every((load) => load.spec.reload !== undefined))
-      return undefined;
-    return probe(spec.probe, this.#host, new AbortController().signal, BASELINE_ATTEMPTS);
   }
 
   apply(change: ServiceChange, signal: AbortSignal, preparation?: Preparation): Promise<ServiceResult> {
@@ -248,6 +243,12 @@ class ManagedService implements Service {
     return this.#driver.locate(this.#spec, this.#state.lastMain);
   }
 
+  async #locateWithoutProc(): Promise<{ readonly spec: ServiceSpec; readonly isPidFileStated: boolean }> {
+    const spec = await this.#locate();
+    const isPidFileStated = spec.givenSettings?.includes('pid_file') || spec.pidFile !== this.#spec.pidFile;
+    return { spec, isPidFileStated };
+  }
+
   /** Finds the process, and returns the spec that holds for it. */
   async #observe(
     signal: AbortSignal,
@@ -266,7 +267,10 @@ class ManagedService implements Service {
   }
 
   async #prepare(files: readonly FileChange[], signal: AbortSignal): Promise<Preparation> {
-    if (!(await this.#host.processes.visible())) return PLAIN_RELOAD;
+    if (!(await this.#host.processes.visible())) {
+      const task = { ...(await this.#locateWithoutProc()), host: this.#host, change: { files }, signal };
+      return { ...PLAIN_RELOAD, staysStopped: await isStoppedWithoutProc(task) };
+    }
     const service = await this.#observe(signal);
     const { spec, lookup } = service;
     const plan = await planChange(this.#driver, service, { files, purpose: 'change' }, undefined, signal);
@@ -285,6 +289,7 @@ class ManagedService implements Service {
       conflicts,
       unused: analysis.unused ?? new Set(),
       defersCheck: timeOfCheck(action) !== 'before',
+      staysStopped: staysStopped(action),
       plan,
       ...(polls && { baseline: { polls, probe: undefined } }),
     };
@@ -321,14 +326,10 @@ class ManagedService implements Service {
     const steps = new StepRecorder(host.clock);
     try {
       if (!(await host.processes.visible())) {
-        const spec = await this.#locate();
-        const isPidFileStated =
-          spec.givenSettings?.includes('pid_file') || spec.pidFile !== this.#spec.pidFile;
         const preSwapProbe = preparation?.baseline?.probe;
         const inspector = this.#inspector;
         return await applyWithoutProc({
-          spec,
-          isPidFileStated,
+          ...(await this.#locateWithoutProc()),
           host,
           inspector,
           steps,

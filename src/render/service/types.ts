@@ -229,6 +229,11 @@ export interface ServiceChange {
    * ones. A probe before the reload is then no valid baseline.
    */
   readonly isResumed?: boolean;
+  /**
+   * Whether the probe has to pass even if it has failed before the change. The service has rejected an earlier version
+   * of these files, and an outage that hides the same mistake must not let it in.
+   */
+  readonly requiresProbe?: boolean | undefined;
   /** How long the service must stay healthy after it has loaded the files. By default, its health is checked once. */
   readonly healthyForMs?: number;
   /** Aborted when another change waits for this one: see `ServiceResult.watch`. */

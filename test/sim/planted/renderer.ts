@@ -1,9 +1,11 @@
+import { isRecord } from '../../../src/lib/text/index.js';
 import { Checker } from '../../../src/render/engine/commands/checker.js';
 import { Reconcile } from '../../../src/render/engine/controller/reconcile.js';
 import { ReloadGroup } from '../../../src/render/engine/controller/reload-group.js';
 import { Transaction } from '../../../src/render/engine/controller/transaction.js';
 import { FileWriter } from '../../../src/render/engine/disk/file-writer.js';
 import { Journals } from '../../../src/render/engine/disk/journal.js';
+import { StoredRecord } from '../../../src/render/engine/disk/records.js';
 import { Renderer } from '../../../src/render/engine/renderer.js';
 import { Waits } from '../../../src/render/engine/status/waits.js';
 import { ServiceObserver } from '../../../src/render/service/observer.js';
@@ -192,6 +194,21 @@ const reloadForEachGeneration: PlantedBug = {
   },
 };
 
+/** A service that is stopped gets whatever the keys yield. */
+const forgetRejection: PlantedBug = {
+  ...OF_RENDERER,
+  name: 'forget a rejection at a restart',
+  plant: () =>
+    wrap(
+      StoredRecord.prototype,
+      'restore',
+      (restore) =>
+        function (this: StoredRecord, json) {
+          restore.call(this, isRecord(json) ? { ...json, rejection: undefined } : json);
+        },
+    ),
+};
+
 const repairOnStatus: PlantedBug = {
   ...OF_RENDERER,
   name: 'repair edits when asked for the status',
@@ -254,6 +271,7 @@ export const RENDERER_BUGS: readonly PlantedBug[] = [
   keepStagedFile,
   ignoreGeneration,
   reloadForEachGeneration,
+  forgetRejection,
   repairOnStatus,
   repeatRejectedContent,
   trustFoundFile,

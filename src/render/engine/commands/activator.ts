@@ -44,7 +44,7 @@ export interface Activated extends FileChange {
   readonly restoreOnFailure: boolean;
 }
 
-export interface ActivationRequest extends Pick<ServiceChange, 'check' | 'superseded'> {
+export interface ActivationRequest extends Pick<ServiceChange, 'check' | 'superseded' | 'requiresProbe'> {
   readonly preparation?: Preparation | undefined;
   readonly reloader: Reloader;
   readonly files: readonly Activated[];
@@ -156,6 +156,7 @@ export class Activator {
       ),
       purpose,
       isResumed,
+      requiresProbe: request.requiresProbe,
       check,
       superseded,
       revision: max(files.map(({ revision }) => revision)),

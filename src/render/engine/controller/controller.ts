@@ -120,6 +120,7 @@ export class Controller {
     for (const group of [...this.#polled]) {
       if (group.needsPolling) await group.poll();
       else this.#polled.delete(group);
+      this.markDirty(group.releasedByStart, { trigger: 'retry' });
       this.#start(group);
     }
   }

@@ -176,8 +176,16 @@ function replacementOf(
     update: { dest, type: 'Applied', version, item: resource.item, isCreated: observed.file === undefined },
     restoreOnFailure: resource.service !== undefined || resource.rollbackOnReloadFailure,
     hasCombinedCheck: checked.combinedVerifyCmd !== undefined,
+    rejection: file.rejection?.reason,
+    isGone: observed.file === undefined && hadFile(file),
+    isForced: dirty.isForced,
     request: dirty.request,
     cause: dirty.commits,
   };
   return { file, resource: checked, dirty, change, desired, observed, isDrift };
+}
+
+/** Whether the record of a file says that there should be one at its destination. */
+export function hadFile({ rejection, record }: ManagedFile): boolean {
+  return rejection?.hasGoodFile ?? Boolean(record.value.applied?.sha256);
 }

@@ -27,6 +27,7 @@ export class Members {
   readonly #unknown = new Set<ManagedFile>();
   readonly #touched = new Set<ManagedFile>();
   readonly #restartRequired = new Set<ManagedFile>();
+  readonly #rejected = new Set<ManagedFile>();
   readonly #warned = new Set<ManagedFile>();
   #reloadedAt = Number.NEGATIVE_INFINITY;
 
@@ -61,6 +62,11 @@ export class Members {
   /** The files that the service has loaded, but doesn't run with. */
   get restartRequired(): ReadonlySet<ManagedFile> {
     return this.#restartRequired;
+  }
+
+  /** The files whose last change the service has rejected. */
+  get rejected(): ReadonlySet<ManagedFile> {
+    return this.#rejected;
   }
 
   /** The files whose records keep warnings of the service. */
@@ -99,7 +105,14 @@ export class Members {
 
   delete(file: ManagedFile): void {
     this.#byDest.delete(file.dest);
-    for (const files of [this.#unloaded, this.#unknown, this.#touched, this.#restartRequired, this.#warned])
+    for (const files of [
+      this.#unloaded,
+      this.#unknown,
+      this.#touched,
+      this.#restartRequired,
+      this.#rejected,
+      this.#warned,
+    ])
       files.delete(file);
     for (const [index, name] of this.#indexesOf(file)) {
       index.get(name)?.delete(file);
@@ -117,6 +130,7 @@ export class Members {
     include(this.#unknown, loaded?.is === 'Unknown');
     include(this.#touched, loaded?.is === 'Known' && loaded.stat !== (destination.disk ?? loaded).stat);
     include(this.#restartRequired, file.restartRequired !== undefined);
+    include(this.#rejected, file.rejection !== undefined);
     include(this.#warned, record.value.warnings.length > 0);
     // A reload in the future means that the wall clock was set back, and it may not reach that time for days.
     const times = [this.#reloadedAt, record.value.reload?.at ?? Number.NEGATIVE_INFINITY];

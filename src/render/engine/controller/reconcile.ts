@@ -32,7 +32,7 @@ import type { Mode, RenderOptions } from '../options.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
 import type { Reporter } from '../status/reporter.js';
 import type { FileReport } from '../status/reports.js';
-import type { Evaluated } from './evaluate-all.js';
+import { type Evaluated, hadFile } from './evaluate-all.js';
 import { groupKeyOf, type Members, unitOf } from './members.js';
 import type { Pauses } from './pauses.js';
 import type { GroupRollout } from './rollout.js';
@@ -154,6 +154,7 @@ export class Reconcile {
       case 'Activating':
         return this.#activate(state.work);
       case 'RollingBack':
+        await this.#recordRejection(state.dests, state.failure.reason);
         return this.#rollBack(state.dests, state.work);
       case 'Diagnosing':
         return this.#unlessStopping(() => this.#diagnose());
@@ -283,7 +284,8 @@ export class Reconcile {
   #swappedChanges(): readonly FileDiff[] {
     return [...this.#transaction.entries.values()].map(
       ({ dest, digest, after, item, previous, restoreOnFailure }): FileDiff => {
-        const resource = this.#members.get(dest)?.resource;
+        const file = this.#members.get(dest);
+        const resource = file?.resource;
         return {
           type: 'change',
           dest,
@@ -292,6 +294,8 @@ export class Reconcile {
           update: { dest, type: 'Applied', version: after, item, isCreated: previous === undefined },
           restoreOnFailure,
           hasCombinedCheck: false,
+          rejection: file?.rejection?.reason,
+          isGone: previous === undefined && file !== undefined && hadFile(file),
         };
       },
     );
@@ -328,7 +332,7 @@ export class Reconcile {
       after: desired.content,
     }));
     const preparation = await service.prepare(files);
-    const { method, pressure } = preparation;
+    const { method, pressure, staysStopped } = preparation;
     // A reload that is due loads other files as well, which the plan doesn't cover.
     this.#preparation =
       this.#group.dueReloads().length === 0 ? preparation : { ...preparation, defersCheck: false };
@@ -343,7 +347,7 @@ export class Reconcile {
       );
       this.#baseGeneration = isAsPlanned ? generation : '';
     }
-    return { type: 'Prepared', needsReload: method === 'reload', pressure };
+    return { type: 'Prepared', needsReload: method === 'reload', pressure, staysStopped };
   }
 
   #atomicSets(replacements: readonly Replacement[]): ReadonlyMap<string, number> {
@@ -392,7 +396,11 @@ export class Reconcile {
       const conflict = this.#preparation?.conflicts.get(dest);
       if (conflict === undefined) return;
       const detail = sensitivity.outputRedactor([resource])(conflict);
-      throw new ReasonError({ code: 'ServiceConflict', service: work.policy.service ?? '', detail });
+      const reason = { code: 'ServiceConflict', service: work.policy.service ?? '', detail } as const;
+      // At a boot, the other process may not have taken its port yet, so that the conflict doesn't show.
+      const rejection = { reason, hasGoodFile: replacement.observed.file !== undefined };
+      if (this.#preparation?.staysStopped !== true) updates.push({ dest, type: 'Rejected', rejection });
+      throw new ReasonError(reason);
     });
     const staged = this.#replacementsOf(work).filter(({ file }) => !failures.has(file.dest));
     const uncopied = await failuresOf(staged, (replacement) => this.#transaction.keepEdit(replacement));
@@ -414,7 +422,7 @@ export class Reconcile {
     const failures = await this.#transaction.swap(this.#replacementsOf(work), (replacement) => {
       const atMs = clock.monotonicMs();
       this.#swappedAtMs.set(replacement.file.dest, atMs);
-      reporter.onSwapped(replacement, atMs);
+      reporter.onSwapped(replacement, atMs, this.#preparation?.staysStopped === true);
       // The event of a service's file also says what the service did with it.
       if (work.policy.service === undefined) reporter.onWritten(replacement, atMs, undefined);
     });
@@ -498,6 +506,7 @@ export class Reconcile {
       files,
       purpose: 'change',
       isResumed,
+      requiresProbe: work.changes.some(({ rejection, isForced }) => rejection !== undefined && !isForced),
       preparation,
       // A slot is released with the result, so that has to be final.
       superseded: this.#group.rollout.isChanging ? undefined : this.#group.superseded(),
@@ -522,6 +531,22 @@ export class Reconcile {
           isNotified: activated.reload.result.notified,
           updates,
         };
+  }
+
+  /** This precedes the rollback, so that a reboot during it doesn't leave the rejected files to the stopped service. */
+  async #recordRejection(dests: readonly string[], reason: Reason): Promise<void> {
+    if (reason.code !== 'ServiceRejected') return;
+    const { code, service, detail, output } = reason;
+    await this.#group.writeAhead(
+      dests.map((dest) => ({
+        dest,
+        type: 'Rejected',
+        rejection: {
+          reason: { code, service, detail, output, rolledBack: true },
+          hasGoodFile: this.#transaction.entries.get(dest)?.previous !== undefined,
+        },
+      })),
+    );
   }
 
   async #rollBack(dests: readonly string[], { isNotified, policy }: Work): Promise<Event> {

@@ -6,10 +6,11 @@ import { type Batch, dueBatch, retryAtMs } from '../core/batch.js';
 import { afterObservation, isReloadDue } from '../core/loaded.js';
 import { type Reason, type ReloadLoop, reasonOf } from '../core/reasons.js';
 import { type RecordUpdate, updated } from '../core/record.js';
+import { awaitsStart } from '../core/rejection.js';
 import type { Reload } from '../core/reload.js';
 import type { Event, Group, Phase, Situation } from '../core/state.js';
 import { newGroup, resultWhileStalled, step, updatesOf } from '../core/step.js';
-import { destsOf, type Result } from '../core/types.js';
+import { destsOf, type Finding, type Result } from '../core/types.js';
 import type { KeySnapshot } from '../desired/snapshot.js';
 import type { Records } from '../disk/records.js';
 import { scan } from '../file/destination.js';
@@ -264,6 +265,15 @@ export class ReloadGroup {
     this.#health = health;
     this.#processes = health.generation ?? '';
     return isChanged;
+  }
+
+  /** The rejected files that were last evaluated while the service was stopped, if it runs now. */
+  get releasedByStart(): readonly ManagedFile[] {
+    if (this.#health?.status !== 'running') return [];
+    return [...this.members.rejected].filter(
+      ({ finished, isDirty, reason }) =>
+        finished !== undefined && !isDirty && (reason === undefined || awaitsStart(reason)),
+    );
   }
 
   /** Asks the service about the files that aren't in effect, unless it is being reloaded. Returns those that now are. */
@@ -570,6 +580,7 @@ export class ReloadGroup {
       ...observationsOf([...observed.filter((file) => !touched.has(file)), ...others], generation),
       ...observationsOf([...touched], this.generation),
       ...evaluated.updates,
+      ...(await this.#endedRejections(findings)),
     ];
     const isForced = [...taken.values()].some(({ request }) => request === 'retry');
     return {
@@ -579,6 +590,20 @@ export class ReloadGroup {
       isForced,
       updates,
     };
+  }
+
+  /**
+   * A rejection ends when its change has been undone in the keys. That doesn't count while the service is stopped: at a
+   * boot, this member may only have yet to catch up with the bad key.
+   */
+  async #endedRejections(findings: readonly Finding[]): Promise<readonly RecordUpdate[]> {
+    const undone = findings.filter(
+      ({ dest, type }) => (type === 'unchanged' || type === 'unchecked') && this.members.get(dest)?.rejection,
+    );
+    if (undone.length === 0) return [];
+    const health = await this.#deps.activator.reloaderOf(this.members.resources)?.service.health();
+    if (health?.status === 'stopped') return [];
+    return undone.map(({ dest }) => ({ dest, type: 'Rejected', rejection: undefined }));
   }
 
   /** The result of each file that the reconcile has worked on. Queues those that the next one has to include. */

@@ -140,10 +140,15 @@ export type RolloutStop = { readonly rollout: string; readonly detail: string } 
 );
 
 /** New files have failed at their destinations. */
-interface Rejection {
+interface FailedInPlace {
   readonly rolledBack: boolean;
   /** The same files may pass later: they lack something on the host, such as a port, or nothing says why they fail. */
   readonly mayHeal?: boolean;
+}
+
+interface AwaitsStart {
+  /** The reason is that of an earlier attempt. The service is stopped, so no new one is made: see `rejection.ts`. */
+  readonly awaitsStart?: boolean;
 }
 
 /** The change was tried, and didn't work. */
@@ -162,7 +167,7 @@ export type FailureReason =
   | { readonly code: 'StateFailed'; readonly detail: string }
   /** If `output` names lines of the file, it is reduced to those, and `isLocated` is set. */
   | (CommandFailure<'CheckFailed'> & { readonly isLocated: boolean; readonly hint?: string | undefined })
-  | (CommandFailure<'VerifyFailed'> & Rejection)
+  | (CommandFailure<'VerifyFailed'> & FailedInPlace)
   | (CommandFailure<'ReloadFailed'> & { readonly rolledBack: boolean })
   | CommandFailure<'HookFailed'>
   /** A hook's request has failed. */
@@ -170,14 +175,15 @@ export type FailureReason =
   /** confetd stopped during the reload. If that happened repeatedly, the reload waits for the next change. */
   | { readonly code: 'ReloadInterrupted'; readonly isRepeated: boolean }
   /** The file would harm the service in a way that its check doesn't detect, such as with a port that is in use. */
-  | { readonly code: 'ServiceConflict'; readonly service: string; readonly detail: string }
+  | (AwaitsStart & { readonly code: 'ServiceConflict'; readonly service: string; readonly detail: string })
   /** If both halves are in this file, `digest` identifies its content. */
   | (PairProblem & { readonly code: 'KeyUnusable'; readonly digest?: string })
   /** The service couldn't be notified, so nothing is known about the new file. */
   | (ServiceFailure<'ServiceUnreachable'> & { readonly rolledBack: boolean })
   /** The service has rejected the new file. `cause` is set if it doesn't run with the previous one either. */
   | (ServiceFailure<'ServiceRejected'> &
-      Rejection & {
+      FailedInPlace &
+      AwaitsStart & {
         readonly cause?: ServiceFailure<'ServiceFailed'> | RestartRequiredReason | undefined;
       })
   /** The service doesn't load the files that are in place, and there are no others to roll back to. */

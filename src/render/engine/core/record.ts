@@ -22,6 +22,8 @@ export interface FileRecord {
   readonly loaded: Loaded | undefined;
   /** The file is in place, but its service doesn't run with all of it until it is restarted. */
   readonly restartRequired: RestartRequired | undefined;
+  /** Lasts until another change stays in place, or the service runs while the file matches its keys. */
+  readonly rejection: Rejection | undefined;
   /** The `for_each` item that the file belongs to. */
   readonly item: Item | undefined;
   /** There was no file before the first swap, so it may be removed together with its item. */
@@ -47,6 +49,13 @@ export interface FileRecord {
   readonly service: ServiceRecord | undefined;
   /** The warnings of its service that this file keeps. */
   readonly warnings: readonly KnownWarning[];
+}
+
+/** The last change of a file has failed in its service. `rejection.ts` has the rule that follows from this. */
+export interface Rejection {
+  readonly reason: Extract<Reason, { code: 'ServiceRejected' | 'ServiceConflict' }>;
+  /** False if the rejected file was a new one, so that the last good state is to have no file. */
+  readonly hasGoodFile: boolean;
 }
 
 /** A version of a file, and what it was rendered from. */
@@ -142,6 +151,8 @@ export type RecordUpdate = { readonly dest: string } & (
       readonly digest: string;
       readonly isNotified: boolean;
     }
+  /** Without a `rejection`, an earlier one no longer matters. */
+  | { readonly type: 'Rejected'; readonly rejection: Rejection | undefined }
   | { readonly type: 'Ran'; readonly kind: 'check' | 'verify'; readonly command: CommandRecord | undefined }
   /** The service may not run with the file in place. `isReset`: earlier interruptions of its reload no longer count. */
   | { readonly type: 'Outdated'; readonly isReset?: boolean; readonly item?: Item | undefined }
@@ -213,6 +224,7 @@ function fieldsOf(record: FileRecord, update: RecordUpdate, reloader: string): P
     case 'Applied':
       return {
         applied: update.version,
+        rejection: undefined,
         acceptedContent: record.acceptedContent === update.version.sha256 ? record.acceptedContent : '',
         item: update.item,
         isCreated: record.isCreated || update.isCreated,
@@ -226,6 +238,8 @@ function fieldsOf(record: FileRecord, update: RecordUpdate, reloader: string): P
         item: record.item ?? update.item,
         loaded: update.isNotified ? { ...outdated, rolledBack: update.digest } : loaded,
       };
+    case 'Rejected':
+      return { rejection: update.rejection };
     case 'Ran':
       return { [update.kind]: update.command };
     case 'Outdated':

@@ -112,7 +112,12 @@ export type Event = { readonly updates?: readonly RecordUpdate[] } & (
       readonly isForced: boolean;
     }
   | { readonly type: 'Sandboxed'; readonly verdict: 'passed' | 'unavailable' }
-  | { readonly type: 'Prepared'; readonly needsReload: boolean; readonly pressure: number | undefined }
+  | {
+      readonly type: 'Prepared';
+      readonly needsReload: boolean;
+      readonly pressure: number | undefined;
+      readonly staysStopped?: boolean | undefined;
+    }
   | { readonly type: 'Admitted'; readonly deadlineMs: number }
   /** There is no rollout slot. */
   | { readonly type: 'Denied'; readonly reason: Reason; readonly retryInMs: number }

@@ -28,6 +28,7 @@ import { plan, withoutBlocked } from './plan.js';
 import { countReload, detectLoop, endReload, NO_LOOP, reloadDelay } from './rate-limiter.js';
 import type { Failure, Reason } from './reasons.js';
 import type { RecordUpdate } from './record.js';
+import { keptWhileStopped } from './rejection.js';
 import { failureOfChange, type Reload } from './reload.js';
 import type { Event, Group, Phase, Situation, Unfinished, Work } from './state.js';
 import { stateOf } from './status.js';
@@ -187,9 +188,14 @@ function prepare(group: Group, work: Work, at: Moment): Group {
 function onPrepared(
   group: Group,
   work: Work,
-  { needsReload, pressure }: On<'Prepared'>,
+  { needsReload, pressure, staysStopped }: On<'Prepared'>,
   at: Situation,
 ): Group {
+  const kept = staysStopped === true ? keptWhileStopped(work.changes) : [];
+  if (kept.length > 0) {
+    const [next, rest] = withoutKept(group, work, kept, at);
+    return rest.changes.length === 0 ? reloadIfDue(next, rest, at) : prepare(next, rest, at);
+  }
   if (!needsReload && !at.isReloadDue) return enter(group, { is: 'Admitting', work });
   const delay = reloadDelay(work.changes, work.policy, pressure, group.loop, at.nowMs);
   if (delay !== undefined) return finish(group, defer(work, delay.reason, delay.untilMs));
@@ -198,6 +204,17 @@ function onPrepared(
   if (splayEndsAtMs > at.nowMs)
     return finish(next, defer(work, { code: 'RateLimited', limit: 'splay' }, splayEndsAtMs));
   return enter(next, { is: 'Admitting', work });
+}
+
+/** Finishes the changes that are `kept` from a stopped service. */
+function withoutKept(group: Group, work: Work, kept: readonly Result[], at: Moment): [Group, Work] {
+  const dests = new Set(destsOf(kept));
+  const units = unitsIn(work.changes.filter(({ dest }) => dests.has(dest)));
+  const changes = work.changes.filter(({ dest }) => !dests.has(dest));
+  return [
+    { ...group, retries: forget(group.retries, units, at) },
+    { ...work, changes, results: [...work.results, ...kept] },
+  ];
 }
 
 /** From here on the batch counts as tried, whatever becomes of it. */
@@ -277,6 +294,12 @@ function onRefused(group: Group, verified: Work, { failure, isNotified }: On<'Re
 
 function onActivated(group: Group, work: Work, reload: Reload, at: Moment): Group {
   if (reload.isInterrupted) return record(group, defer(work, APPLYING), true);
+  // The service has been stopped since the change began, or the host has been rebooted.
+  const kept = reload.result.status === 'stopped' ? keptWhileStopped(work.changes) : [];
+  if (kept.length > 0) {
+    const [next, rest] = withoutKept(group, { ...work, isNotified: reload.result.notified }, kept, at);
+    return rollBack(next, rest, { reason: APPLYING, cause: 'none' }, destsOf(work.changes));
+  }
   const failure = failureOfChange(reload);
   if (failure?.cause === 'environment') return rollBack(group, work, failure);
   const counted = afterReload(group, work.changes, reload, at);

@@ -1,6 +1,6 @@
 /** What the decisions in this directory are about. All times are milliseconds of a monotonic clock. */
 import type { Reason } from './reasons.js';
-import type { RecordUpdate } from './record.js';
+import type { RecordUpdate, Rejection } from './record.js';
 
 /** A file whose desired version differs from the one in place. */
 export interface FileDiff {
@@ -16,6 +16,12 @@ export interface FileDiff {
   readonly restoreOnFailure: boolean;
   /** Whether its check reads other files of the service, and so may fail only because one of them is missing. */
   readonly hasCombinedCheck: boolean;
+  /** Why the service has rejected the previous change of the file, if it has. */
+  readonly rejection?: Rejection['reason'] | undefined;
+  /** Whether the file that was in place has vanished, as from a tmpfs at a boot. */
+  readonly isGone?: boolean | undefined;
+  /** Whether it follows `render retry`, so that it is written even if no service can judge it. */
+  readonly isForced?: boolean | undefined;
   /** An operator has asked to try it now, or has resumed a paused file that it may have needed. */
   readonly request?: 'retry' | 'resume' | undefined;
   /** The changes of keys that caused it: when the first and the last were committed, and a few of their names. */

@@ -4,7 +4,7 @@ import type { Exit } from '../../../lib/subprocess/index.js';
 import type { ServiceStep } from '../../service/index.js';
 import type { Loaded } from '../core/loaded.js';
 import type { Reason } from '../core/reasons.js';
-import type { FileRecord } from '../core/record.js';
+import type { FileRecord, Rejection } from '../core/record.js';
 import { flag, list, number, object, text, word } from './json.js';
 
 const exit: v.GenericSchema<unknown, Exit> = v.variant('type', [
@@ -23,6 +23,25 @@ const reason: v.GenericSchema<unknown, Reason | undefined> = v.fallback(
       v.object({ code: v.literal('ReloadFailed'), exit, output: text, rolledBack: flag }),
       v.object({ code: v.literal('ServiceFailed'), service: text, detail: text, output: text }),
     ]),
+  ),
+  undefined,
+);
+
+const rejection: v.GenericSchema<unknown, Rejection | undefined> = v.fallback(
+  v.optional(
+    v.object({
+      reason: v.variant('code', [
+        v.object({ code: v.literal('ServiceConflict'), service: text, detail: text }),
+        v.object({
+          code: v.literal('ServiceRejected'),
+          service: text,
+          detail: text,
+          output: text,
+          rolledBack: flag,
+        }),
+      ]),
+      hasGoodFile: flag,
+    }),
   ),
   undefined,
 );
@@ -99,6 +118,7 @@ const RecordSchema = v.object({
     settings: text,
     content: text,
   }),
+  rejection,
   item,
   isCreated: flag,
   accepted: flag,

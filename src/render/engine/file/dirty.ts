@@ -26,6 +26,8 @@ export interface Dirty {
   readonly range?: Range | undefined;
   readonly trigger?: Trigger | undefined;
   readonly request?: FileDiff['request'];
+  /** See `FileDiff`. */
+  readonly isForced?: boolean | undefined;
   /** The relevant changes of keys, newest first. */
   readonly cause?: RenderCause | undefined;
   /** Their revisions, unless those are too many, or something other than keys has changed too. */
@@ -65,6 +67,7 @@ export function merge(earlier: Dirty, later: Dirty): Dirty {
     range: combine(earlier.range, later.range, (a, b) => ({ from: Math.min(a.from, b.from), to: b.to })),
     trigger: isWeak ? (earlier.trigger ?? later.trigger) : (later.trigger ?? earlier.trigger),
     request: earlier.request === 'retry' ? 'retry' : (later.request ?? earlier.request),
+    isForced: earlier.isForced || later.isForced,
     revisions: combine(earlier.revisions, later.revisions ?? (later.range && 'unknown'), (a, b) =>
       a === 'unknown' || b === 'unknown' || a.length + b.length > MAX_REVISIONS ? 'unknown' : [...a, ...b],
     ),

@@ -6,6 +6,8 @@ import type { Dependencies } from '../../template/index.js';
 import { CertificateGuard, type CertificateGuardDeps } from '../certificates/guard.js';
 import { isExhausted, type Outdated } from '../core/loaded.js';
 import type { Reason, RestartRequiredReason, Warning } from '../core/reasons.js';
+import type { Rejection } from '../core/record.js';
+import { awaitsStart } from '../core/rejection.js';
 import { stateOf } from '../core/status.js';
 import type { Result } from '../core/types.js';
 import { DriftTracker } from '../desired/drift.js';
@@ -25,6 +27,7 @@ export type WarningTopic =
   | 'backup'
   | 'drift'
   | 'edit'
+  | 'rejection'
   | 'certificate'
   | 'lost names'
   | 'inclusion'
@@ -137,7 +140,7 @@ export class ManagedFile {
   }
 
   get isUsable(): boolean {
-    return this.#latest?.isUsable === true;
+    return this.#latest?.isUsable === true || awaitsStart(this.reason);
   }
 
   /** Whether anything has accumulated that no reconcile has finished. */
@@ -210,6 +213,12 @@ export class ManagedFile {
   get outdated(): Outdated | undefined {
     const { loaded } = this.record.value;
     return loaded?.is === 'Outdated' && reloaderOf(this.resource) !== undefined ? loaded : undefined;
+  }
+
+  /** Set if its present service has rejected its last change. This is known across restarts. */
+  get rejection(): Rejection | undefined {
+    const { rejection } = this.record.value;
+    return rejection?.reason.service === this.resource.service?.name ? rejection : undefined;
   }
 
   get isReloadExhausted(): boolean {

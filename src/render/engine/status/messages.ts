@@ -113,7 +113,10 @@ export function describeReason(reason: Reason | Warning, dest: string): string {
     case 'KeyUnusable':
       return pairText(reason, dest);
     case 'ServiceConflict':
-      return `${reason.service} can't use the new file: ${reason.detail}`;
+      return lines(
+        `${reason.service} can't use the new file: ${reason.detail}`,
+        reason.awaitsStart ? startAdvice(reason.service, dest) : undefined,
+      );
     case 'ServiceUnreachable':
       return reason.rolledBack
         ? `${reason.service} doesn't know of the new file yet, and the previous one was restored: ${serviceText(reason)}`
@@ -285,7 +288,9 @@ function storeText(backend: string | undefined): string {
 function rejectionText(reason: Extract<Reason, { code: 'ServiceRejected' }>, dest: string): string {
   const rejected = `${reason.service} rejected the new file`;
   if (!reason.rolledBack) return lines(`${rejected}: ${serviceText(reason)}`, NOT_RESTORED);
-  const advice = `It is tried again ${reason.mayHeal ? 'later' : 'after a change'}, or with confetctl render retry ${dest}`;
+  const advice = reason.awaitsStart
+    ? startAdvice(reason.service, dest)
+    : `It is tried again ${reason.mayHeal ? 'later' : 'after a change'}, or with confetctl render retry ${dest}`;
   if (reason.cause === undefined)
     return lines(`${rejected}, and the previous one was restored: ${serviceText(reason)}`, advice);
   if (reason.cause.code === 'RestartRequired')
@@ -299,6 +304,10 @@ function rejectionText(reason: Extract<Reason, { code: 'ServiceRejected' }>, des
     `It rejects the previous one as well, which was restored: ${serviceText(reason.cause)}`,
     advice,
   );
+}
+
+function startAdvice(service: string, dest: string): string {
+  return `The last good file stays until ${service} runs and can judge a new one. To write it from the keys now, run confetctl render retry ${dest}`;
 }
 
 function restartRequiredText({ service, detail }: RestartRequiredReason, dest: string): string {

@@ -264,6 +264,7 @@ export class Progress {
     const warnings = [
       ...file.warnings.filter(({ code }) =>
         code === 'EditOverwritten' ||
+        code === 'Unverified' ||
         code === 'CertificateProblem' ||
         code === 'CertificateNamesLost' ||
         code === 'LookupUnanswered' ||

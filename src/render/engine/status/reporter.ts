@@ -19,7 +19,7 @@ import { describeReason } from './messages.js';
 import { Meters } from './meters.js';
 import { missedChange } from './missed-change.js';
 import type { FileReport, GroupReport, ReportedGroup } from './reports.js';
-import { activationWarning, crashOf } from './service-reasons.js';
+import { activationWarning, crashOf, rejectionWarning } from './service-reasons.js';
 import { isForeign } from './texts.js';
 
 export interface ReporterDeps {
@@ -109,12 +109,17 @@ export class Reporter {
     this.emit({ type: 'original kept', dest, path });
   }
 
-  /** `atMs` is in terms of Clock.monotonicMs(). */
-  onSwapped({ file, dirty, desired, isDrift }: Replacement, atMs: number): void {
+  /** `atMs` is in terms of Clock.monotonicMs(). `staysStopped`: the service reads the file only when it is started. */
+  onSwapped(
+    { file, dirty, desired, isDrift, change }: Replacement,
+    atMs: number,
+    staysStopped: boolean,
+  ): void {
     const { clock, log } = this.#deps;
     const { resource, history, drift } = file;
     drift.onReplaced(atMs);
     this.warn(file, 'drift', drift.warning(atMs));
+    this.warn(file, 'rejection', staysStopped ? rejectionWarning(change) : undefined);
     const { name, dest } = resource;
     history.totals.swaps++;
     history.totals.swappedAt = clock.wallMs();
@@ -215,6 +220,7 @@ export class Reporter {
     const [file] = members;
     const service = file?.resource.service?.name;
     if (file === undefined || service === undefined || health === undefined) return;
+    if (health.status === 'running') for (const member of members) this.warn(member, 'rejection', undefined);
     const crash = crashOf(service, health);
     const message = crash === undefined ? `${service}: ${health.reason}` : describeReason(crash, file.dest);
     this.#deps.log[crash === undefined ? 'info' : 'error']({ service, status: health.status }, message);

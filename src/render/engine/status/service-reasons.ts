@@ -1,6 +1,7 @@
 import type { Health } from '../../service/index.js';
 import type { Reason, Warning } from '../core/reasons.js';
 import type { ServiceAnswer, ServiceRecord } from '../core/record.js';
+import type { FileDiff } from '../core/types.js';
 
 /** Undefined if the service has loaded its files, or is known not to have. */
 export function activationWarning(
@@ -9,6 +10,14 @@ export function activationWarning(
 ): Warning | undefined {
   if (status === 'stopped') return { code: 'NotRunning', service, detail };
   return status === 'unverified' ? { code: 'Unverified', service, detail } : undefined;
+}
+
+/** For a change that a stopped service gets although it has rejected the one before. */
+export function rejectionWarning({ rejection, isGone }: FileDiff): Warning | undefined {
+  if (rejection === undefined) return undefined;
+  const cause = isGone === true ? 'the last good file is gone, so this one' : 'this file';
+  const detail = `${cause} was written while it is stopped. It has rejected the previous change, and may not start with this file`;
+  return { code: 'Unverified', service: rejection.service, detail };
 }
 
 export function crashOf(service: string, { status, reason: detail }: Health): Reason | undefined {

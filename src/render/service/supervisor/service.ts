@@ -47,8 +47,14 @@ export class SupervisedService implements Service {
 
   async prepare(): Promise<Preparation> {
     const { is } = await this.#deps.program.state();
+    const staysStopped = is === 'stopped';
     // Neither the rate limit nor the splay may delay the files that it starts with.
-    return { method: is === 'stopped' ? 'runtime' : 'reload', pressure: undefined, conflicts: new Map() };
+    return {
+      method: staysStopped ? 'runtime' : 'reload',
+      pressure: undefined,
+      conflicts: new Map(),
+      staysStopped,
+    };
   }
 
   apply(_change: ServiceChange, signal: AbortSignal): Promise<ServiceResult> {

@@ -2,7 +2,7 @@
 import { sleep } from '../../../lib/io/index.js';
 import type { StartInspector } from '../check/inspector.js';
 import type { Host } from '../host.js';
-import { BASELINE_ATTEMPTS, type ProbeResult, probe } from '../probe.js';
+import { type ProbeResult, probe } from '../probe.js';
 import { type ReloadResult, reloadByCommand } from '../reload.js';
 import { type Load, planLoads } from '../roles.js';
 import type { StepRecorder } from '../steps.js';
@@ -44,7 +44,7 @@ export async function applyWithoutProc(task: Task): Promise<ServiceResult> {
   if (before.state !== 'running' && (await isStopped(task, before)))
     return result('stopped', `it wasn't running when the file changed: ${before.reason}`);
   const check = change.purpose === 'change' ? spec.probe : undefined;
-  const baseline = check && (task.preSwapProbe ?? (await probe(check, host, signal, BASELINE_ATTEMPTS)));
+  const hasFailedBefore = task.preSwapProbe?.ok === false;
 
   for (const load of planLoads(spec, change.files)) {
     const reloaded = await steps.record('reload', () => reload(load, before, task));
@@ -55,9 +55,13 @@ export async function applyWithoutProc(task: Task): Promise<ServiceResult> {
   const done = steps.recorded.map(({ text }) => text).join('; ');
 
   await sleep(host.clock, Math.max(spec.healthyForMs, change.healthyForMs ?? 0), signal);
-  if (check !== undefined && baseline?.ok === true) {
+  if (check !== undefined && (!hasFailedBefore || change.requiresProbe === true)) {
     const { ok, text } = await steps.record('probe', () => probe(check, host, signal));
-    if (!ok && !signal.aborted) return result('rejected', `the probe failed: ${text}`);
+    if (!ok && !signal.aborted)
+      return {
+        ...result('rejected', `the probe failed: ${text}`),
+        ...(hasFailedBefore && { mayHeal: true }),
+      };
   }
   if (before.state === 'running' && !host.processes.exists(before.pid)) {
     // Some services continue in a new process.
@@ -67,9 +71,18 @@ export async function applyWithoutProc(task: Task): Promise<ServiceResult> {
   return result('unverified', `${done}, but ${NO_PROC}`);
 }
 
+type Question = Pick<Task, 'spec' | 'isPidFileStated' | 'host' | 'signal'> & {
+  readonly change: Pick<ServiceChange, 'files'>;
+};
+
+/** Whether {@link applyWithoutProc} would find the service stopped. Rejects if the PID file can't be read. */
+export async function isStoppedWithoutProc(question: Question): Promise<boolean> {
+  return isStopped(question, await lookUpPidFile(question.spec, question.host, question.signal));
+}
+
 /** A service that lacks the default PID file may be running with another one. */
 async function isStopped(
-  { spec, isPidFileStated, host, change }: Task,
+  { spec, isPidFileStated, host, change }: Question,
   { state }: PidFileLookup,
 ): Promise<boolean> {
   if (state !== 'missing') return state === 'stopped';

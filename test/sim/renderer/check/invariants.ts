@@ -37,6 +37,7 @@ export const INVARIANTS = [
   'asking for the status changes nothing',
   'a reload by somebody else causes none',
   'a restart changes nothing',
+  'a service starts after it has rejected a change',
   'staged files are removed',
 ] as const;
 

@@ -51,6 +51,7 @@ export class LivenessCheck {
     await this.#rotateLogs();
     await this.#restart();
     await this.#askAboutEdit();
+    await this.#bootAfterRejection();
     if (hooks !== undefined) await hooks.recover();
     await host.restart(10_000);
   }
@@ -245,6 +246,39 @@ export class LivenessCheck {
     this.#world.check(invariant, this.#work() === before, 'a file was written or reloaded');
     otherAdmin.write(file, text);
     await this.#converge('a change is applied', CHANGE_MS);
+  }
+
+  /** A service rejects a change. Then it is stopped, confetd is restarted, and the service is started, as at a boot. */
+  async #bootAfterRejection(): Promise<void> {
+    const { services, keys, host, clock, checks } = this.#world;
+    const pairs = services.flatMap((service) =>
+      service
+        .files()
+        .filter(({ key }) => keys.value(key)?.includes(':') === false)
+        .map((file) => [service, file] as const),
+    );
+    if (pairs.length === 0) return;
+    const [service, file] = this.#dice.pick(pairs);
+    const putBadValue = (): void => {
+      checks.rates.onStimulus();
+      keys.put({ [file.key]: `${keys.revision + 1}!load` });
+    };
+    const invariant = 'a service starts after it has rejected a change';
+    const good = file.text;
+    putBadValue();
+    await sleep(clock, CHANGE_MS);
+    service.stop();
+    if (this.#dice.chance(0.5)) putBadValue();
+    await host.restart(10_000);
+    await this.#daemon();
+    await sleep(clock, CHANGE_MS);
+    const status = (await checks.answers.status(await this.#daemon())).find(({ dest }) => dest === file.dest);
+    const isKept = file.text === good && status !== undefined && codeOf(status) === 'ServiceRejected';
+    this.#world.check(invariant, isKept, `${file.dest} is ${file.text}`);
+    service.start();
+    this.#world.check(invariant, service.state === 'running', `${service.name} is ${service.state}`);
+    await sleep(clock, this.#dice.pick([1, CHANGE_MS]));
+    await this.#correct(file);
   }
 
   #work(): number {

@@ -306,7 +306,12 @@ describe('a host whose service is stopped', () => {
     fleet.host('a').rig.service.status = 'is stopped';
     await fleet.change({ '/more': '2' });
     expect(fleet.files()).toEqual(['1', '1', '1']);
-    expect(fleet.host('a').rig.status('x').lastError).toContain("it can't test the change: start it");
+    const { rig } = fleet.host('a');
+    expect(rig.status('x').lastError).toContain('The file stays as it is until web runs');
+    rig.renderer.retry('/out/x');
+    await fleet.clock.advance(HEALTHY_FOR_MS);
+    expect(fleet.files()).toEqual(['1', '1', '1']);
+    expect(rig.status('x').lastError).toContain("it can't test the change: start it");
   });
 });
 

@@ -53,6 +53,8 @@ export class SimulatedService implements Service {
   running: Contents | undefined = {};
   /** Each attempt, such as `change x=1 y=2`. */
   readonly applied: string[] = [];
+  /** The request of each attempt. */
+  readonly changes: ServiceChange[] = [];
   /** What it was told last. */
   isResumed: boolean | undefined;
   /** As it was last configured. */
@@ -105,7 +107,9 @@ export class SimulatedService implements Service {
     const method = (await this.needsReload?.(files)) === false ? 'runtime' : 'reload';
     this.prepared = files;
     const defersCheck = this.checks !== 'first';
-    return { method, triesUpdate: method === 'runtime', pressure: this.pressure, conflicts, defersCheck };
+    const staysStopped = this.status === 'is stopped';
+    const { pressure } = this;
+    return { method, triesUpdate: method === 'runtime', pressure, conflicts, defersCheck, staysStopped };
   }
 
   async apply(change: ServiceChange, signal: AbortSignal): Promise<ServiceResult> {
@@ -116,6 +120,7 @@ export class SimulatedService implements Service {
     await this.#files?.step('apply', purpose);
     const contents = this.#read();
     this.isResumed = isResumed;
+    this.changes.push(change);
     this.applied.push([purpose, ...Object.entries(contents).map((entry) => entry.join('='))].join(' '));
     await this.during(signal);
     const isUpdate =

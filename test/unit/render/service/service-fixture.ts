@@ -40,5 +40,14 @@ export function apply(
   return host.finish(services(spec).apply({ files, purpose: 'change', checkMs: 0, ...more }, signal));
 }
 
+/** Like {@link apply}, but prepares the change before it replaces the file, as the engine does. */
+export async function prepareAndApply(text: string, more: Partial<ServiceChange> = {}) {
+  const files = filesWith(text);
+  const preparation = await host.finish(services(spec).prepare(files));
+  host.texts.set(CONFIG, text);
+  const change = { files, purpose: 'change', checkMs: 0, ...more } as const;
+  return host.finish(services(spec).apply(change, new AbortController().signal, preparation));
+}
+
 export const steps = ({ steps }: ServiceResult) =>
   steps.map(({ type, ok, text }) => `${ok ? '+' : '-'} ${type}: ${text}`);

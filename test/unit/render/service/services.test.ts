@@ -2,7 +2,18 @@ import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { sleep } from '../../../../src/lib/io/clock.js';
 import type { Proof } from '../../../../src/render/service/types.js';
 import { CONFIG, webSpec } from './fake-web-server.js';
-import { apply, filesWith, host, newHost, services, setSpec, spec, steps, web } from './service-fixture.js';
+import {
+  apply,
+  filesWith,
+  host,
+  newHost,
+  prepareAndApply,
+  services,
+  setSpec,
+  spec,
+  steps,
+  web,
+} from './service-fixture.js';
 import { systemError } from './simulated-host.js';
 
 beforeEach(newHost);
@@ -124,9 +135,25 @@ describe('a change of a running service', () => {
       ...webSpec,
       probe: { http: 'http://web/', tcp: undefined, command: undefined, timeoutMs: 2_000 },
     });
-    expect(await apply('second')).toMatchObject({
+    expect(await prepareAndApply('second')).toMatchObject({
       status: 'unverified',
       reason: expect.stringMatching(/^2 new workers after .* s, but the probe fails as it did before: http:/),
+    });
+    expect(await prepareAndApply('third', { requiresProbe: true })).toMatchObject({
+      status: 'rejected',
+      mayHeal: true,
+    });
+  });
+
+  test('is rejected if the file makes the probe fail even before the reload', async () => {
+    setSpec({
+      ...webSpec,
+      probe: { http: 'http://web/', tcp: undefined, command: undefined, timeoutMs: 2_000 },
+    });
+    host.pages.set('http://web/', () => ({ status: host.texts.get(CONFIG) === 'empty' ? 401 : 200 }));
+    expect(await prepareAndApply('empty')).toMatchObject({
+      status: 'rejected',
+      reason: 'the probe failed: http://web/: status 401',
     });
   });
 
