@@ -8,6 +8,7 @@ import { Controller } from './controller/controller.js';
 import { groupKeyOf } from './controller/members.js';
 import { isWaiting } from './controller/slot-request.js';
 import { type OrderedFile, orderOf } from './core/order.js';
+import { awaitsStart } from './core/rejection.js';
 import { reasonOfFile, type StateName, stateOf } from './core/status.js';
 import type { RenderDeps } from './deps.js';
 import type { ManagedFile } from './file/managed-file.js';
@@ -49,7 +50,7 @@ export interface OnceFile {
 export interface OnceResult {
   /**
    * Whether all files are up to date, and with `strict`, without a warning. Without `strict`, it is enough that a file has
-   * the last good revision of its rollout.
+   * the last good revision of its rollout, or is kept as the last good one for the command that follows.
    */
   readonly ok: boolean;
   readonly revision: number;
@@ -155,8 +156,12 @@ async function run(
   );
   for (const { dest, warning } of fatal)
     log.error({ dest }, `--strict: ${dest}: ${describeReason(warning, dest)}`);
+  // Otherwise the file would wait for its service, and the command that starts the service for the file.
+  const awaitsCommand = ({ reason }: ManagedFile): boolean => startsCommand && !strict && awaitsStart(reason);
   const excused = new Set(
-    managed.filter((file) => reportRollout(file, controller, parts)).map(({ dest }) => dest),
+    managed
+      .filter((file) => reportRollout(file, controller, parts) || awaitsCommand(file))
+      .map(({ dest }) => dest),
   );
   const hasProblems =
     expanded.errors.length + fatal.length > 0 ||

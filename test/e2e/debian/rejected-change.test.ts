@@ -78,7 +78,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('a reboot of %s', (suite) => {
 
       await host.sh('systemctl stop nginx haproxy');
       const other = await host.run(`confetctl put --wait /${name}/text two 2>&1`);
-      expect([other.code, other.stdout]).toEqual([1, expect.stringContaining('The last good file stays')]);
+      expect([other.code, other.stdout]).toEqual([1, expect.stringContaining('The file stays as it is')]);
       await rebootAndExpect(good, dest);
 
       await host.sh(`confetctl put --wait /${name}/${key} '${corrected}'`);

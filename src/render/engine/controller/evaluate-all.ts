@@ -10,7 +10,7 @@ import type { Evaluation, Evaluator } from '../desired/evaluator.js';
 import type { KeySnapshot } from '../desired/snapshot.js';
 import type { FileWriter } from '../disk/file-writer.js';
 import type { Locks } from '../disk/locks.js';
-import type { Observed } from '../disk/observe.js';
+import { type Observed, sha256 } from '../disk/observe.js';
 import { fingerprint, hasNewService } from '../file/definition.js';
 import type { Dirty } from '../file/dirty.js';
 import type { FileSet } from '../file/file-set.js';
@@ -177,7 +177,8 @@ function replacementOf(
     restoreOnFailure: resource.service !== undefined || resource.rollbackOnReloadFailure,
     hasCombinedCheck: checked.combinedVerifyCmd !== undefined,
     rejection: file.rejection?.reason,
-    isGone: observed.file === undefined && hadFile(file),
+    isRepair: version.sha256 === file.record.value.applied?.sha256,
+    isGone: isGone(file, observed.file?.content),
     isForced: dirty.isForced,
     request: dirty.request,
     cause: dirty.commits,
@@ -185,7 +186,9 @@ function replacementOf(
   return { file, resource: checked, dirty, change, desired, observed, isDrift };
 }
 
-/** Whether the record of a file says that there should be one at its destination. */
-export function hadFile({ rejection, record }: ManagedFile): boolean {
-  return rejection?.hasGoodFile ?? Boolean(record.value.applied?.sha256);
+/** See `FileDiff.isGone`. `found` is the content at the destination; undefined if there is no file. */
+export function isGone({ rejection, record }: ManagedFile, found: Buffer | undefined): boolean {
+  const applied = record.value.applied?.sha256;
+  if (found === undefined) return rejection?.hasGoodFile ?? Boolean(applied);
+  return found.length === 0 && Boolean(applied) && applied !== sha256(found);
 }

@@ -32,7 +32,7 @@ import type { Mode, RenderOptions } from '../options.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
 import type { Reporter } from '../status/reporter.js';
 import type { FileReport } from '../status/reports.js';
-import { type Evaluated, hadFile } from './evaluate-all.js';
+import { type Evaluated, isGone } from './evaluate-all.js';
 import { groupKeyOf, type Members, unitOf } from './members.js';
 import type { Pauses } from './pauses.js';
 import type { GroupRollout } from './rollout.js';
@@ -295,7 +295,7 @@ export class Reconcile {
           restoreOnFailure,
           hasCombinedCheck: false,
           rejection: file?.rejection?.reason,
-          isGone: previous === undefined && file !== undefined && hadFile(file),
+          isGone: file !== undefined && isGone(file, previous?.content),
         };
       },
     );

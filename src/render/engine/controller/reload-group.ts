@@ -181,7 +181,8 @@ export class ReloadGroup {
   isPruned(file: ManagedFile): boolean {
     const isDone =
       file.finished !== undefined &&
-      (file.reason === undefined || file.reason.code === 'NotPruned') &&
+      // The record keeps a rejection, in case the item comes back while the service is stopped.
+      (file.reason === undefined ? file.rejection === undefined : file.reason.code === 'NotPruned') &&
       !file.isDirty &&
       this.watched.revisionOf(file.dest) === undefined;
     return file.resource.absent && isDone && (this.dueReloadOf(file) ?? file.restartRequired) === undefined;

@@ -7,10 +7,12 @@ import type { Reason } from './reasons.js';
 import type { FileDiff, Result } from './types.js';
 
 /**
- * Returns the results of the changes that a stopped service must not get. A unit is kept as a whole, unless an operator
- * insists on it, or one of its good files is gone: the service may not start without that file either.
+ * Returns the results of the changes that a stopped service must not get. A change that only brings the last good content
+ * back is safe. Otherwise a unit is kept as a whole, unless an operator insists on it, or one of its good files is gone:
+ * the service may not start without that file either.
  */
-export function keptWhileStopped(changes: readonly FileDiff[]): readonly Result[] {
+export function keptWhileStopped(all: readonly FileDiff[]): readonly Result[] {
+  const changes = all.filter(({ isRepair }) => !isRepair);
   const released = new Set(changes.flatMap(({ unit, isForced, isGone }) => (isForced || isGone ? unit : [])));
   const rejected = new Map(changes.flatMap((change) => (change.rejection ? [[change.unit, change]] : [])));
   return changes.flatMap((change): Result[] => {

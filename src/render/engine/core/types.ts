@@ -18,7 +18,9 @@ export interface FileDiff {
   readonly hasCombinedCheck: boolean;
   /** Why the service has rejected the previous change of the file, if it has. */
   readonly rejection?: Rejection['reason'] | undefined;
-  /** Whether the file that was in place has vanished, as from a tmpfs at a boot. */
+  /** Whether the desired content is the one that was last applied. */
+  readonly isRepair?: boolean | undefined;
+  /** Whether the file that was in place has vanished or been emptied, as on a tmpfs at a boot. */
   readonly isGone?: boolean | undefined;
   /** Whether it follows `render retry`, so that it is written even if no service can judge it. */
   readonly isForced?: boolean | undefined;

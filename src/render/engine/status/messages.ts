@@ -307,7 +307,7 @@ function rejectionText(reason: Extract<Reason, { code: 'ServiceRejected' }>, des
 }
 
 function startAdvice(service: string, dest: string): string {
-  return `The last good file stays until ${service} runs and can judge a new one. To write it from the keys now, run confetctl render retry ${dest}`;
+  return `The file stays as it is until ${service} runs and can judge a new one. To have it written from the keys before that, run confetctl render retry ${dest}, or remove it and start confetd again`;
 }
 
 function restartRequiredText({ service, detail }: RestartRequiredReason, dest: string): string {

@@ -13,8 +13,8 @@ export function activationWarning(
 }
 
 /** For a change that a stopped service gets although it has rejected the one before. */
-export function rejectionWarning({ rejection, isGone }: FileDiff): Warning | undefined {
-  if (rejection === undefined) return undefined;
+export function rejectionWarning({ rejection, isGone, isRepair }: FileDiff): Warning | undefined {
+  if (rejection === undefined || isRepair) return undefined;
   const cause = isGone === true ? 'the last good file is gone, so this one' : 'this file';
   const detail = `${cause} was written while it is stopped. It has rejected the previous change, and may not start with this file`;
   return { code: 'Unverified', service: rejection.service, detail };

@@ -5,7 +5,7 @@ import { Rig, resource, sourceOf } from './rig.js';
 import { both, pair, started, WEB } from './service-pair.js';
 
 const POLL_MS = 5_000;
-const KEPT = 'The last good file stays until web runs';
+const KEPT = 'The file stays as it is until web runs';
 
 /** The service has rejected x, and still runs with the previous one. */
 async function rejected(more: Partial<Resource> = {}): Promise<Rig> {
@@ -20,7 +20,10 @@ async function reboot(rig: Rig, whileDown?: () => unknown, more: Partial<Resourc
   const { source, service } = rig;
   service.status = 'is stopped';
   await whileDown?.();
-  return started({ source, service, files: rig.files.reboot('all') }, more);
+  const next = await started({ source, service, files: rig.files.reboot('all') }, more);
+  source.confirm();
+  await next.renderer.idle();
+  return next;
 }
 
 async function startService(rig: Rig): Promise<void> {
@@ -134,6 +137,34 @@ describe('a file whose last change the service has rejected', () => {
     expect(warnings()).not.toContain('may not start with');
   });
 
+  it('counts as gone if it was emptied, but not if it was edited', async () => {
+    const edited = await rejected();
+    const rig = await reboot(edited, () => edited.files.put('/out/x', 'corrected by hand'));
+    expect(rig.out('x')).toBe('corrected by hand');
+    await rig.put({ '/a': '2' });
+    expect((await reboot(rig, () => rig.files.put('/out/x', ''))).out('x')).toBe('2');
+  });
+
+  it('stays if another file of its [[group]] is gone, whose keys have not changed', async () => {
+    const grouped = { groupName: 'site' };
+    const before = await rejected(grouped);
+    expect(both(await reboot(before, () => before.files.remove('/out/y'), grouped))).toEqual(['1', '1']);
+  });
+
+  it('stays away if it is an item that vanishes for a moment', async () => {
+    const forEach = { glob: '/sites/*', root: '/sites', subtrees: [''], prune: true };
+    const rig = new Rig({ source: sourceOf({ '/sites/a/text': '1' }) });
+    await rig.template('site', '~text').start(resource('site', { ...WEB, dest: '/out/{{name}}', forEach }));
+    await rig.put({ '/sites/b/text': 'bad' });
+    rig.service.status = 'is stopped';
+    await rig.put({ '/sites/b/text': null });
+    await rig.put({ '/sites/b/text': 'bad' });
+    expect([rig.out('a'), rig.out('b')]).toEqual(['1', undefined]);
+    await rig.put({ '/sites/b/text': null });
+    await startService(rig);
+    expect(rig.statuses().map(({ dest }) => dest)).toEqual(['/out/a']);
+  });
+
   it('stays away if there was none before, and keeps no supervised command from starting', async () => {
     const before = new Rig({ source: sourceOf({ '/a': 'bad', '/b': '1' }) });
     await before.template('x', '$/a').template('y', '$/b').start(resource('y', WEB));
@@ -188,6 +219,19 @@ describe('a file whose last change the service has rejected', () => {
     const settings = { templates: '/c/templates', stateDirectory: '/state', signal };
     expect((await renderOnce(pair(), rig.source, rig.deps, settings)).ok).toBe(false);
     expect(rig.out('x')).toBe('1');
+  });
+
+  it('keeps no one-shot from starting its command, except with --strict', async () => {
+    const rig = await rejected();
+    await rig.renderer.shutdown();
+    rig.service.status = 'is stopped';
+    const { signal } = new AbortController();
+    const run = async (strict: boolean) => {
+      const options = { startsCommand: true, strict };
+      const settings = { templates: '/c/templates', stateDirectory: '/state', options, signal };
+      return (await renderOnce(pair(), rig.source, rig.deps, settings)).ok;
+    };
+    expect([await run(false), await run(true), rig.out('x')]).toEqual([true, false, '1']);
   });
 
   it('needs a probe that passes, even if that fails with the last good file too', async () => {
