@@ -156,6 +156,8 @@ describe.skipIf(!canBootHosts()).each(SUITES)('checks on %s', (suite) => {
     });
 
     it('gets no taken port while it is stopped', async () => {
+      // After a rejected change, a stopped service would keep its last good file.
+      await put('web', main);
       await host.sh('systemctl stop nginx');
       expect(await put('web', taken(main))).toContain('port 8104 is in use by haproxy');
       await host.sh('systemctl start nginx');

@@ -140,6 +140,8 @@ ${commands}`,
     });
 
     test('stays stopped if it was stopped on purpose', async () => {
+      // After a rejected change, a stopped service would keep its last good file.
+      await expectApplied(nextConfig());
       signal(mainPid(directory), 'SIGTERM');
       await eventually(() => expect(daemonPids(directory)).toEqual([]));
       // Init scripts remove the PID file for services that leave it behind, such as HAProxy.
