@@ -15,7 +15,7 @@ import { type HookKeys, isHookKey } from './keys.js';
 
 export interface HookFeedOptions {
   readonly keys: HookKeys;
-  /** Undefined for a new hook that starts at the first snapshot. */
+  /** Undefined for a new hook, which starts at `declaredAt`, or else at the first snapshot. */
   readonly start: Checkpoint | undefined;
   /** Where the store was when the hook got its present `keys`, if that is known. */
   readonly declaredAt?: SourcePosition | undefined;
@@ -57,11 +57,16 @@ export class HookFeed {
   }
 
   resumeFrom(): Checkpoint | undefined {
-    return this.#checkpoint;
+    const { declaredAt, canResume, keys } = this.#options;
+    return (
+      this.#checkpoint ?? (canResume && declaredAt ? { ...declaredAt, subtrees: keys.subtrees } : undefined)
+    );
   }
 
   snapshot(snapshot: Snapshot): HookBatch {
     const { origin, revision, pairs, layers } = snapshot;
+    // A position in another store means nothing to a new hook, and is no reason for a gap.
+    if (this.resumeFrom()?.origin === origin) this.#checkpoint = this.resumeFrom();
     // The revisions of a store that was moved are valid in its successor.
     if (this.#checkpoint !== undefined && this.#checkpoint.origin === snapshot.predecessor)
       this.#checkpoint = { ...this.#checkpoint, origin };

@@ -274,8 +274,6 @@ export class HookWorker {
     const shared = this.#shared;
     if (!this.#intake.isOpen) {
       if (shared !== undefined) this.#checkpoint = await shared.start(this.#checkpoint, this.#hook.subtrees);
-      // Not before the cluster's position was read: it takes precedence even if it is earlier.
-      this.#checkpoint ??= this.#declaredAt && { ...this.#declaredAt, subtrees: this.#hook.subtrees };
       this.#activity = { is: 'Starting' };
       this.#intake.open(this.#checkpoint, this.#declaredAt);
     }

@@ -106,3 +106,16 @@ test('a change that the source reports late is delivered', () => {
   feed.changes({ revision: 8, changes, committedAtMs: undefined });
   expect(seen).toEqual(['/a/8', '/a/brief', '/a/brief']);
 });
+
+test.each([
+  ['a source without history', false, 'c'],
+  ['another store', true, 'other'],
+])(
+  'a new hook gets no gap if it was declared at a position that means nothing to %s',
+  (_, canResume, origin) => {
+    const declaredAt = { origin, revision: 3 };
+    const feed = new HookFeed({ keys: { subtrees: ['/a'] }, start: undefined, declaredAt, canResume });
+    const batch = feed.snapshot({ origin: 'c', revision: 5, pairs: [pair('/a/1', 'v', 4)] });
+    expect(batch).toEqual({ revision: 5, events: [] });
+  },
+);
