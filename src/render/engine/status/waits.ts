@@ -250,7 +250,7 @@ export class Waits {
       if (next !== undefined && (next.absent ? hasItemOf(next) : next.subtrees.some(hasKeyIn))) return true;
       if (absent) return false;
       // A retry alone doesn't make a file that has failed a reader of other keys.
-      const lookups = file.lastLookups;
+      const lookups = hasNeverRendered(file) ? undefined : file.lastLookups;
       const mayReadOthers =
         file.hasStaleLookups && (file.pendingRevision ?? Number.POSITIVE_INFINITY) <= revision;
       if (names === undefined || lookups === undefined || mayReadOthers) return subtrees.some(hasKeyIn);
@@ -327,6 +327,8 @@ export class Waits {
     }
     for (const { resource } of affected)
       if (resource.item !== undefined) unread.delete(resource.prefix + resource.item.key);
+    for (const { resource } of affected.filter(hasNeverRendered))
+      for (const name of unread) if (inSubtrees(resource.subtrees, name)) unread.delete(name);
     return [...unread];
   }
 
@@ -347,6 +349,11 @@ export class Waits {
     });
     return stateOf(reason) === 'Pending' ? undefined : reason;
   }
+}
+
+/** A template that has only failed in this process may read any of its `keys`. */
+function hasNeverRendered({ reason, appliedLookups }: ManagedFile): boolean {
+  return reason?.code === 'TemplateFailed' && appliedLookups === undefined;
 }
 
 /** Returns a test of whether a subtree has one of the names, whose cost doesn't depend on their number. */
