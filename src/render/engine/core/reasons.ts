@@ -172,6 +172,8 @@ export type FailureReason =
   | CommandFailure<'HookFailed'>
   /** A hook's request has failed. */
   | { readonly code: 'HookFailed'; readonly detail: string; readonly output: string }
+  /** A hook has started after the change that a caller waits for. */
+  | { readonly code: 'HookFailed'; readonly isMissed: true }
   /** confetd stopped during the reload. If that happened repeatedly, the reload waits for the next change. */
   | { readonly code: 'ReloadInterrupted'; readonly isRepeated: boolean }
   /** The file would harm the service in a way that its check doesn't detect, such as with a port that is in use. */

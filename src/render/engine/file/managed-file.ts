@@ -14,9 +14,10 @@ import { DriftTracker } from '../desired/drift.js';
 import { FileRenderer, type FileRendererDeps } from '../desired/file-renderer.js';
 import { KeyGuard, type KeyGuardDeps } from '../desired/key-guard.js';
 import { LookupGuard, type LookupGuardDeps } from '../desired/lookup-guard.js';
+import { sha256 } from '../disk/observe.js';
 import type { ReadonlyRecord } from '../disk/records.js';
 import type { KeysChanged } from '../keys/changes.js';
-import type { Definition } from './definition.js';
+import { type Definition, scopeOf } from './definition.js';
 import { Destination } from './destination.js';
 import { type Dirty, dirtyFrom, merge } from './dirty.js';
 import { FileHistory } from './history.js';
@@ -368,4 +369,10 @@ export class ManagedFile {
 /** The name of the service, or the command, that reloads a file; undefined if nothing does. */
 export function reloaderOf({ service, reloadCmd }: Resource): string | undefined {
   return service?.name ?? (reloadCmd === undefined ? undefined : commandText(reloadCmd));
+}
+
+/** Permission for the keys covers only what was made from them, not whatever else is found at the file's path. */
+export function isForeign({ resource, record }: ManagedFile, content: Buffer): boolean {
+  const { applied } = record.value;
+  return applied?.sha256 !== sha256(content) || applied.scope !== scopeOf(resource);
 }

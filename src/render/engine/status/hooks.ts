@@ -1,12 +1,9 @@
 import { printableLine, wellFormed } from '../../../lib/text/index.js';
-import {
-  type CommandStatus,
-  Reason as EncodedReason,
-  type HookStatus,
-  Reason_Code,
-  type RenderStatusResponse,
-  type RenderWaitResponse,
-  Status_State,
+import type {
+  CommandStatus,
+  HookStatus,
+  RenderStatusResponse,
+  RenderWaitResponse,
 } from '../../../proto/generated/render.js';
 import { backendOf } from '../../guards/index.js';
 import {
@@ -24,11 +21,6 @@ import { describeReason } from './messages.js';
 import { encodeProblem } from './problems.js';
 
 const MAX_KEY_LENGTH = 200;
-const MISSED = EncodedReason.fromPartial({
-  code: Reason_Code.HOOK_FAILED,
-  message:
-    "the hook has started after this change, and doesn't run for it: change the key again, or run the hook's command by hand",
-});
 
 /** Adds the hooks to the status of the files. Hooks have subscriptions of their own, so they alone may lose the source. */
 export function withHooks(files: RenderStatusResponse, reports: readonly HookReport[]): RenderStatusResponse {
@@ -95,7 +87,9 @@ export function withHookOutcomes(
   );
   const missed = outcomes
     .filter(({ outcome }) => outcome === 'missed')
-    .map(({ report }) => ({ dest: report.hook.name, state: Status_State.FAILED, reason: MISSED }));
+    .map(({ report }) =>
+      encodeProblem({ dest: report.hook.name, reason: { code: 'HookFailed', isMissed: true } }),
+    );
   const readers = outcomes
     .filter(({ outcome }) => outcome !== 'failedEarlier')
     .map(({ report }) => report.hook);

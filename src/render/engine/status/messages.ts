@@ -102,6 +102,8 @@ export function describeReason(reason: Reason | Warning, dest: string): string {
     case 'ReloadFailed':
       return `reload failed: ${commandText(reason)}${reason.rolledBack ? '; the previous file was restored' : ''}`;
     case 'HookFailed':
+      if ('isMissed' in reason)
+        return "the hook has started after this change, and doesn't run for it: change the key again, or run the hook's command by hand";
       return lines(
         `hook failed: ${'exit' in reason ? commandText(reason) : requestText(reason)}`,
         `It is tried again; confetctl render accept '${dest}' skips the changes that it has failed on`,

@@ -8,7 +8,7 @@ import { stateOf } from '../core/status.js';
 import type { Evaluation } from '../desired/evaluator.js';
 import { numberOfLines } from '../file/count-lines.js';
 import type { CommandKind } from '../file/history.js';
-import type { ManagedFile, WarningTopic } from '../file/managed-file.js';
+import { isForeign, type ManagedFile, type WarningTopic } from '../file/managed-file.js';
 import type { Replacement } from '../file/replacement.js';
 import type { Mode, RenderOptions } from '../options.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
@@ -20,7 +20,6 @@ import { Meters } from './meters.js';
 import { missedChange } from './missed-change.js';
 import type { FileReport, GroupReport, ReportedGroup } from './reports.js';
 import { activationWarning, crashOf, rejectionWarning } from './service-reasons.js';
-import { isForeign } from './texts.js';
 
 export interface ReporterDeps {
   readonly clock: Clock;

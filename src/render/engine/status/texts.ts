@@ -4,10 +4,8 @@ import {
   type RenderWhyResponse,
 } from '../../../proto/generated/render.js';
 import type { RenderFiles } from '../disk/files.js';
-import { sha256 } from '../disk/observe.js';
 import { OTHERS_READ } from '../disk/world-readable.js';
-import { scopeOf } from '../file/definition.js';
-import type { ManagedFile } from '../file/managed-file.js';
+import { isForeign, type ManagedFile } from '../file/managed-file.js';
 
 /** Bounds for the size of a response: of the file, and of all its templates together. */
 const MAX_BYTES = 256 * 1024;
@@ -35,12 +33,6 @@ export async function readFileTexts(
     templates.push(template);
   }
   return { content, templates };
-}
-
-/** Permission for the keys covers only what was made from them, not whatever else is found at the file's path. */
-export function isForeign({ resource, record }: ManagedFile, content: Buffer): boolean {
-  const { applied } = record.value;
-  return applied?.sha256 !== sha256(content) || applied.scope !== scopeOf(resource);
 }
 
 async function readContent(file: ManagedFile, disk: Disk): Promise<FileText> {
