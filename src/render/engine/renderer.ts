@@ -422,7 +422,6 @@ export class Renderer {
     const timer = this.#deps.clock.schedule(reloadTimeoutMs, () => this.#stopped.abort());
     await this.#feed.close();
     await this.idle();
-    await this.#controller.endOfWatches();
     await Promise.all([this.#retention.idle(), this.#parts.pauses.idle()]);
     timer.cancel();
     this.#progress.close();

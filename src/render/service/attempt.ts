@@ -479,7 +479,6 @@ export class Attempt {
           : addresses.after.filter(({ port }) => state.portsBeforeChange.has(port)),
       timeoutMs: this.#timeoutMs,
       healthyForMs: spec.healthyForMs,
-      superseded: this.#mayWatchInBackground(reloaded) ? change.superseded : undefined,
       redact: this.#redact,
     };
     const proof = await this.#steps.record('proof', async () => {
@@ -499,9 +498,7 @@ export class Attempt {
       return { ...refusal, notified: !isUnchanged };
     }
     if (status === 'rejected' || signal.aborted) return result;
-    const { unwatchedMs = 0 } = proof;
-    const watched = unwatchedMs > 0 ? { ...result, watch: this.#watch(main, unwatchedMs, result) } : result;
-    return this.#probe(await this.#correct(watched, main));
+    return this.#probe(await this.#correct(result, main));
   }
 
   async #hasKeptWorkers({ pid }: ProcessInfo): Promise<boolean> {
@@ -509,27 +506,6 @@ export class Attempt {
     if (!seesWorkers(spec)) return false;
     const old = new Set(this.#childrenBeforeReload.map(processKey));
     return (await host.processes.children(pid)).every((child) => old.has(processKey(child)));
-  }
-
-  /**
-   * Whether the next change may begin while the service is watched. That takes a proof which has seen new workers serve:
-   * for other services, exiting is the usual way to reject a file. A rollout monitors the service for longer anyway.
-   */
-  #mayWatchInBackground({ pid }: ProcessInfo): boolean {
-    const { spec, change, state, isLast } = this.#options;
-    return seesWorkers(spec) && isLast && pid === state.pidBeforeChange && !change.healthyForMs;
-  }
-
-  /** See `ServiceResult.watch`. */
-  async #watch(main: ProcessInfo, forMs: number, result: ServiceResult): Promise<string | undefined> {
-    const { spec, host, signal } = this.#options;
-    const hasExited = async (): Promise<boolean> =>
-      (await host.processes.find(main.pid).catch(() => main))?.started !== main.started;
-    if (!(await pollUntil(hasExited, forMs, host.clock, signal))) return undefined;
-    const lookup = await this.#find().catch(() => undefined);
-    if (lookup !== undefined && this.#rejectedOrStopped(lookup, result).status === 'stopped')
-      return undefined;
-    return `it exited within ${formatSeconds(spec.healthyForMs)} of the reload`;
   }
 
   async #probe(result: ServiceResult): Promise<ServiceResult> {

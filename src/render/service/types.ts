@@ -236,8 +236,6 @@ export interface ServiceChange {
   readonly requiresProbe?: boolean | undefined;
   /** How long the service must stay healthy after it has loaded the files. By default, its health is checked once. */
   readonly healthyForMs?: number;
-  /** Aborted when another change waits for this one: see `ServiceResult.watch`. */
-  readonly superseded?: AbortSignal | undefined;
   /** The revision of the keys that the newest file was rendered from, for `CONFETD_REVISION`. */
   readonly revision?: number;
   /** How long the check of the files took. Larger configurations need more time for the reload as well. */
@@ -287,11 +285,6 @@ export interface ServiceResult {
    * about that.
    */
   readonly restartRequired?: ReadonlyMap<string, RestartRequired>;
-  /**
-   * Set if the service is still being watched for its `healthyForMs`, because the change was `superseded`. Resolves with
-   * the reason if the service exits in that time, and otherwise with undefined. Never rejects.
-   */
-  readonly watch?: Promise<string | undefined>;
   /** Set if the exit of a `reload_cmd` is all that is known. A failure then needn't be the fault of the files. */
   readonly exit?: Exit;
 }

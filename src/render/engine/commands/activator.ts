@@ -44,7 +44,7 @@ export interface Activated extends FileChange {
   readonly restoreOnFailure: boolean;
 }
 
-export interface ActivationRequest extends Pick<ServiceChange, 'check' | 'superseded' | 'requiresProbe'> {
+export interface ActivationRequest extends Pick<ServiceChange, 'check' | 'requiresProbe'> {
   readonly preparation?: Preparation | undefined;
   readonly reloader: Reloader;
   readonly files: readonly Activated[];
@@ -143,7 +143,7 @@ export class Activator {
   }
 
   #apply(request: ActivationRequest): Promise<ServiceResult> {
-    const { reloader, files, purpose, isResumed, preparation, check, superseded, onRestart } = request;
+    const { reloader, files, purpose, isResumed, preparation, check, onRestart } = request;
     const { sensitivity, reporter, stopped } = this.#deps;
     const managed = files.map(({ file }) => file);
     const records = managed.map(({ record }) => record.value);
@@ -158,7 +158,6 @@ export class Activator {
       isResumed,
       requiresProbe: request.requiresProbe,
       check,
-      superseded,
       revision: max(files.map(({ revision }) => revision)),
       healthyForMs: max(managed.map(({ resource }) => resource.rollout?.healthyForMs)),
       checkMs: max(records.flatMap(({ check, verify }) => [check?.durationMs, verify?.durationMs])),

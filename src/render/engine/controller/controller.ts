@@ -79,13 +79,6 @@ export class Controller {
     return this.#polled;
   }
 
-  /** The first revision that a file has yet to apply, or that a crash would still roll back; Infinity if there is none. */
-  get oldestPendingRevision(): number {
-    let oldest = this.files.oldestPendingRevision;
-    for (const { watched } of this.#serviceGroups) oldest = Math.min(oldest, watched.firstRevision);
-    return oldest;
-  }
-
   groupOf(file: ManagedFile): ReloadGroup | undefined {
     return this.#groupOf.get(file);
   }
@@ -96,7 +89,6 @@ export class Controller {
       isDebouncing: this.#timers.isDebouncing(group?.members.groupedWith(file) ?? file),
       deferral: group?.deferralOf(file),
       dueReload: group?.dueReloadOf(file),
-      watchedRevision: group?.watched.revisionOf(file.dest),
       retryAtMs:
         this.#deps.mode === 'daemon' ? (this.#timers.dueAtMs(file) ?? group?.retryAtMs(file)) : undefined,
       health: group?.health,
@@ -230,12 +222,6 @@ export class Controller {
     return this.#draining === undefined && this.#running.size === 0;
   }
 
-  /** Resolves once no service is watched in the background, and the rollbacks that follow have ended. */
-  async endOfWatches(): Promise<void> {
-    await Promise.all([...this.#serviceGroups].map(({ watched }) => watched.idle()));
-    await this.idle();
-  }
-
   /** Cancels all timers. `stopping` must be aborted, so that no further reconcile begins. */
   close(): void {
     this.#timers.close();
@@ -258,11 +244,7 @@ export class Controller {
   }
 
   #join(file: ManagedFile, key: string): ReloadGroup {
-    const onWatched = (dests: readonly string[]): void => {
-      this.#start(group);
-      this.#deps.onReconciled([], dests);
-    };
-    const group = this.#groups.get(key) ?? new ReloadGroup(key, this.#groupDeps, onWatched);
+    const group = this.#groups.get(key) ?? new ReloadGroup(key, this.#groupDeps);
     this.#groups.set(key, group);
     if (file.resource.service !== undefined) this.#serviceGroups.add(group);
     if (file.resource.service !== undefined) this.#polled.add(group);
@@ -298,8 +280,7 @@ export class Controller {
 
   /** `isOneOfMany`: the group waits for its turn, so that small changes can overtake it. */
   #start(group: ReloadGroup, isOneOfMany = false): void {
-    group.supersede();
-    if (this.#running.has(group) || this.#isStopped(group)) return;
+    if (this.#running.has(group) || this.#deps.stopping.aborted) return;
     if (group.hasWork && !isOneOfMany) this.#running.set(group, this.#run(group));
     else if (group.hasWork || group.queue.isScanning) {
       this.#waiting[group.hasWork ? 'dirty' : 'scan'].add(group);
@@ -308,11 +289,6 @@ export class Controller {
       this.#groups.delete(group.key);
       for (const groups of [this.#serviceGroups, this.#polled, this.#timers]) groups.delete(group);
     }
-  }
-
-  /** Once confetd is stopping, no reconcile begins but the rollback after a crash. */
-  #isStopped(group: ReloadGroup): boolean {
-    return this.#deps.stopping.aborted && !group.isRollbackDue;
   }
 
   /** Starts groups with a slice of files in each turn of the event loop, so that keys and requests are served in between. */
@@ -359,7 +335,7 @@ export class Controller {
     // Keys can change at any await, so none may come between the last check and the start of the reconcile.
     for (let update = pendingItems?.(group); update !== undefined; update = pendingItems?.(group))
       await update;
-    if (!(group.hasWork || group.queue.isScanning) || this.#isStopped(group)) return undefined;
+    if (!(group.hasWork || group.queue.isScanning) || this.#deps.stopping.aborted) return undefined;
     // A stalled group only finishes its journal, so its files keep their retries.
     if (group.isIdle) for (const file of group.candidates) this.#timers.delete(file);
     this.#busy.add(group);

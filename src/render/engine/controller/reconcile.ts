@@ -15,7 +15,7 @@ import { type Checker, isDeferrable, type SwappedFile, type VerifyFailure } from
 import { atomicSets } from '../core/atomic-sets.js';
 import type { Retries } from '../core/batch.js';
 import { isEdited } from '../core/loaded.js';
-import { type Failure, type Reason, ReasonError } from '../core/reasons.js';
+import { type Reason, ReasonError } from '../core/reasons.js';
 import type { RecordUpdate } from '../core/record.js';
 import { failureOfChange, type Reload } from '../core/reload.js';
 import type { Event, Phase, Work } from '../core/state.js';
@@ -60,8 +60,6 @@ export interface ReconciledGroup {
   readonly members: Members;
   readonly rollout: GroupRollout;
   dueReloads(): readonly ManagedFile[];
-  /** Aborted when another change waits for this reconcile. */
-  superseded(): AbortSignal | undefined;
   /** Asks the service for its generation. `reloadedAt`: the end of a reload that isn't recorded yet. */
   readGeneration(reloader?: Reloader, reloadedAt?: number): Promise<string>;
   /** Records something durably in the middle of an effect. Never rejects. */
@@ -122,12 +120,6 @@ export class Reconcile {
     this.#evaluated = evaluated;
     this.#snapshot = snapshot;
     return this.#policy();
-  }
-
-  /** The event that rolls back the swaps of the transaction, which the service has loaded before it has exited. */
-  crashed(failure: Failure): Event {
-    this.#hasNotified = true;
-    return { type: 'Crashed', policy: this.#policy(), changes: this.#swappedChanges(), failure };
   }
 
   async run(state: Effect): Promise<Event> {
@@ -508,8 +500,6 @@ export class Reconcile {
       isResumed,
       requiresProbe: work.changes.some(({ rejection, isForced }) => rejection !== undefined && !isForced),
       preparation,
-      // A slot is released with the result, so that has to be final.
-      superseded: this.#group.rollout.isChanging ? undefined : this.#group.superseded(),
     } as const;
     if (preparation?.defersCheck !== true) return this.#notify(request, due);
 

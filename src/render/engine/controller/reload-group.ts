@@ -7,7 +7,6 @@ import { afterObservation, isReloadDue } from '../core/loaded.js';
 import { type Reason, type ReloadLoop, reasonOf } from '../core/reasons.js';
 import { type RecordUpdate, updated } from '../core/record.js';
 import { awaitsStart } from '../core/rejection.js';
-import type { Reload } from '../core/reload.js';
 import type { Event, Group, Phase, Situation } from '../core/state.js';
 import { newGroup, resultWhileStalled, step, updatesOf } from '../core/step.js';
 import { destsOf, type Finding, type Result } from '../core/types.js';
@@ -25,7 +24,6 @@ import { Reconcile, type ReconcileDeps } from './reconcile.js';
 import { GroupRollout, type GroupRolloutDeps } from './rollout.js';
 import { ServiceFindings } from './service-findings.js';
 import { Transaction, type TransactionDeps } from './transaction.js';
-import { WatchedChanges } from './watched-changes.js';
 import { type Candidates, SLICE, WorkQueue } from './work-queue.js';
 
 export type ReloadGroupDeps = Omit<ReconcileDeps, 'records'> &
@@ -52,7 +50,6 @@ const APPLYING: Reason = { code: 'Applying' };
 export class ReloadGroup {
   readonly key: string;
   readonly members = new Members();
-  readonly watched: WatchedChanges;
   readonly queue = new WorkQueue<ManagedFile>();
   readonly findings: ServiceFindings;
   readonly rollout: GroupRollout;
@@ -74,11 +71,7 @@ export class ReloadGroup {
   #processes = '';
   #scannedGeneration: string | undefined;
 
-  #superseded: AbortController | undefined;
-
-  /** `onWatched` is called when the watch after a reload has ended in the background. */
-  constructor(key: string, deps: ReloadGroupDeps, onWatched: (dests: readonly string[]) => void) {
-    this.watched = new WatchedChanges(onWatched);
+  constructor(key: string, deps: ReloadGroupDeps) {
     const journal = deps.journals.take(key);
     this.key = key;
     this.#deps = deps;
@@ -106,12 +99,7 @@ export class ReloadGroup {
 
   /** Whether a reconcile is due, apart from that of a scan. */
   get hasWork(): boolean {
-    return this.#wake !== 'no' || this.queue.hasDirty || this.isRollbackDue;
-  }
-
-  /** Whether the service has exited while it was watched, and the next reconcile restores the files. */
-  get isRollbackDue(): boolean {
-    return this.isIdle && this.watched.failure !== undefined;
+    return this.#wake !== 'no' || this.queue.hasDirty;
   }
 
   /** The files that the next reconcile would evaluate. */
@@ -172,19 +160,13 @@ export class ReloadGroup {
       : APPLYING;
   }
 
-  /** Lets the running reconcile leave the watch after its reload to the background, if a change waits. */
-  supersede(): void {
-    if (this.queue.hasDirty) this.#superseded?.abort();
-  }
-
   /** Whether a file's item is gone, and nothing is left to do for the file: it is removed, or isn't confetd's to remove. */
   isPruned(file: ManagedFile): boolean {
     const isDone =
       file.finished !== undefined &&
       // The record keeps a rejection, in case the item comes back while the service is stopped.
       (file.reason === undefined ? file.rejection === undefined : file.reason.code === 'NotPruned') &&
-      !file.isDirty &&
-      this.watched.revisionOf(file.dest) === undefined;
+      !file.isDirty;
     return file.resource.absent && isDone && (this.dueReloadOf(file) ?? file.restartRequired) === undefined;
   }
 
@@ -324,15 +306,12 @@ export class ReloadGroup {
     const { clock, log } = this.#deps;
     const beganAtMs = clock.monotonicMs();
     const loopBefore = this.loop;
-    const crash = this.isIdle ? this.watched.failure : undefined;
-    if (crash !== undefined) this.#transaction = this.#reopenWatched();
     const hadFiles = this.members.hasApplied();
     const reconcile = new Reconcile(this.#transaction, this.#deps, {
       key: this.key,
       members: this.members,
       rollout: this.rollout,
       dueReloads: () => [...this.members.unloaded].filter((file) => this.#isDue(file)),
-      superseded: () => this.#newSupersededSignal(),
       readGeneration: (...args) => this.#readGeneration(...args),
       writeAhead: (updates) => this.#writeAhead(updates),
       save: () => this.#save([...this.#unsaved]),
@@ -341,12 +320,7 @@ export class ReloadGroup {
     const updates = [...this.#requested]
       .filter((dest) => this.members.get(dest) !== undefined)
       .map((dest): RecordUpdate => ({ dest, type: 'Outdated', isReset: true }));
-    let event: Event = {
-      ...(crash === undefined
-        ? { type: 'Start', isAccepted: this.#wake === 'accepted' }
-        : reconcile.crashed(crash)),
-      updates,
-    };
+    let event: Event = { type: 'Start', isAccepted: this.#wake === 'accepted', updates };
     this.#requested.clear();
     this.#wake = 'no';
     for (;;) {
@@ -359,8 +333,6 @@ export class ReloadGroup {
         const edits = this.#mayBeHeldUp(state) ? await reconcile.findBrokenEdits() : [];
         await reconcile.end(state.results, retries);
         const results = this.#resultsOf({ ...state, results: this.#repair(edits, state.results) }, taken);
-        if (crash !== undefined) this.#endWatched();
-        else this.#watch(results, taken, reconcile.reloads);
         if (state.is === 'Idle') this.#transaction = new Transaction(this.key, undefined, this.#deps);
         const files = [...results].map(([file, result]) => reconcile.reportOf(file, result, taken.get(file)));
         await this.findings.onReconciled(reconcile, files, hadFiles);
@@ -407,46 +379,6 @@ export class ReloadGroup {
       this.members.get(result.dest)?.markDirty({ request: 'retry' });
       return { dest: result.dest, type: 'deferred', reason: APPLYING };
     });
-  }
-
-  #newSupersededSignal(): AbortSignal | undefined {
-    // Nothing follows a one-shot run that could roll a change back.
-    if (this.#deps.mode !== 'daemon') return undefined;
-    this.#superseded = new AbortController();
-    this.supersede();
-    return this.#superseded.signal;
-  }
-
-  #watch(
-    results: ReadonlyMap<ManagedFile, Result>,
-    taken: ReadonlyMap<ManagedFile, Dirty>,
-    reloads: readonly Reload[],
-  ): void {
-    const swapped = [...results].flatMap(([file, { type }]) => {
-      const entry = this.#transaction.entries.get(file.dest);
-      if (entry === undefined) return [];
-      // The previous content of a file that was behind doesn't match the revisions since it has failed.
-      const revision =
-        file.reason === undefined
-          ? (taken.get(file)?.range?.from ?? entry.after.revision)
-          : file.matchedRevision + 1;
-      return { entry, isKept: type === 'written', revision };
-    });
-    this.watched.add(swapped, reloads);
-  }
-
-  /** Ends the watches after their changes have been rolled back. */
-  #endWatched(): void {
-    this.watched.clear();
-    // This reconcile has planned nothing, so its timer doesn't cover the files that were deferred before it.
-    this.wake();
-  }
-
-  /** A transaction with the swaps that were still being watched. It has no journal: the next process repeats them. */
-  #reopenWatched(): Transaction {
-    const entries = this.watched.entries().filter(({ dest }) => this.members.get(dest) !== undefined);
-    for (const { dest } of entries) this.members.get(dest)?.onReverted(this.watched.revisionOf(dest) ?? 0);
-    return new Transaction(this.key, undefined, this.#deps, entries);
   }
 
   /** Changes records in memory. Nothing else does. */

@@ -79,11 +79,6 @@ export class GroupRollout {
     return this.#deps.mode !== 'daemon' || this.#deps.options.syncOnly;
   }
 
-  /** Whether the results of the reconcile have to be final, so that it can't leave a watch to the background. */
-  get isChanging(): boolean {
-    return this.#turn.is === 'Changing' || this.isEarlier;
-  }
-
   /** Whether the reconcile renders the last good revision. Its results then say nothing about the current keys. */
   get isEarlier(): boolean {
     return this.#turn.is === 'Earlier';

@@ -50,17 +50,12 @@ export class Transaction {
   /** Set while the journal may exist on disk. */
   #journal: Journal | undefined;
 
-  /** `journal`: one that an earlier process has left. `entries` without one are swaps of finished transactions. */
-  constructor(
-    group: string,
-    journal: Journal | undefined,
-    deps: TransactionDeps,
-    entries = journal?.entries,
-  ) {
+  /** `journal`: one that an earlier process has left. */
+  constructor(group: string, journal: Journal | undefined, deps: TransactionDeps) {
     this.#deps = deps;
     this.#group = group;
     this.#journal = journal;
-    this.#entries = new Map(entries?.map((entry) => [entry.dest, entry]));
+    this.#entries = new Map(journal?.entries.map((entry) => [entry.dest, entry]));
   }
 
   /** By destination. Empty before `begin`. */

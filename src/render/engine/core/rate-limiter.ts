@@ -14,17 +14,10 @@ import type { FileDiff, Policy } from './types.js';
 const DEFAULT_INTERVAL_MS = 1_000;
 /** The interval at a pressure of 1, its maximum, and how often the pressure is measured meanwhile. */
 const PRESSURE = { baseMs: 1_000, maxMs: 10_000, pollMs: 1_000 };
-/**
- * This many reloads don't count as a loop if each gives way to the next while its service is still being watched. The
- * watch lasts so long that any steady stream of changes falls into it.
- */
-const MAX_OVERLAPS = 50;
 const LOOP_BACKOFF = { initialMs: 2_000, maxMs: 60_000 };
 
 /** Detects a reload that triggers itself. A reload counts as running until its reconcile has ended. */
 export interface LoopDetector extends Loop {
-  /** The reloads that haven't been counted: see `MAX_OVERLAPS`. */
-  readonly overlaps: number;
   readonly warning: ReloadLoop | undefined;
 }
 
@@ -32,7 +25,6 @@ export const NO_LOOP: LoopDetector = {
   beganAtMs: Number.NEGATIVE_INFINITY,
   endedAtMs: Number.NEGATIVE_INFINITY,
   count: 0,
-  overlaps: 0,
   warning: undefined,
 };
 
@@ -85,16 +77,10 @@ export function countReload(
   loop: LoopDetector,
   changes: readonly FileDiff[],
   beganAtMs: number,
-  isOverlapped = false,
 ): LoopDetector {
   const causes = causesOf(changes);
   if (!isRelatedToLoop(loop, causes)) return { ...NO_LOOP, beganAtMs, endedAtMs: undefined };
-  const next = { ...loop, beganAtMs, endedAtMs: undefined };
-  const count = nextLoopCount(loop, causes);
-  if (!isSelfTriggered(loop, causes)) return { ...next, count, overlaps: 0 };
-  return isOverlapped && loop.overlaps < MAX_OVERLAPS
-    ? { ...next, overlaps: loop.overlaps + 1 }
-    : { ...next, count };
+  return { ...loop, beganAtMs, endedAtMs: undefined, count: nextLoopCount(loop, causes) };
 }
 
 /** Must be called before anybody learns of the reload, so that their responses don't count as caused by it. */

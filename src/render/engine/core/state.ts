@@ -88,13 +88,6 @@ export interface Work extends Omit<BatchPlan, 'retries'>, Pick<BatchAttempt, 'sa
 export type Event = { readonly updates?: readonly RecordUpdate[] } & (
   | /** A file is dirty, or the timer has fired. With `isAccepted`, an operator prefers the new files to a stalled rollback. */
   { readonly type: 'Start'; readonly isAccepted: boolean }
-  /** Takes the place of `Start` if the service has exited while it was still being watched for these applied changes. */
-  | {
-      readonly type: 'Crashed';
-      readonly policy: Policy;
-      readonly changes: readonly FileDiff[];
-      readonly failure: Failure;
-    }
   | {
       readonly type: 'Recovered';
       readonly policy: Policy;

@@ -6,8 +6,7 @@
  * Up to Journaling, no destination has changed, and a failure only drops files. From Swapping on, it leads through
  * RollingBack, and through Reloading if the service may have read the new files. A process that finds a journal begins
  * with Recovering, and continues with Verifying or RollingBack. Without a change, a reconcile goes from Planning to
- * Reloading if `loaded.ts` says so. If the service exits just after a change that has given way to the next one, a
- * reconcile begins with RollingBack.
+ * Reloading if `loaded.ts` says so.
  */
 import { assert, backoffMs } from '../../../lib/index.js';
 import {
@@ -96,7 +95,6 @@ function transition(group: Group, state: Phase, event: Event, at: Situation): Gr
   const { type } = event;
   switch (state.is) {
     case 'Idle':
-      if (type === 'Crashed') return rollBack(group, workOnSwapped(event, at), event.failure);
       return type === 'Start'
         ? enter(group, { is: 'Planning', due: dueBatch(group.retries, at) })
         : undefined;
@@ -413,9 +411,7 @@ function onReloaded(group: Group, work: Work, reload: Reload, at: Moment): Group
 }
 
 function afterReload(group: Group, changes: readonly FileDiff[], reload: Reload, at: Moment): Group {
-  const loop = reload.isRuntimeUpdate
-    ? group.loop
-    : countReload(group.loop, changes, reload.beganAtMs, reload.result.watch !== undefined);
+  const loop = reload.isRuntimeUpdate ? group.loop : countReload(group.loop, changes, reload.beganAtMs);
   const failure = failureOfChange(reload);
   return { ...group, loop, reload: failure === undefined ? NO_BACKOFF : backOff(group, failure.cause, at) };
 }

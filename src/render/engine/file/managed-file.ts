@@ -337,13 +337,6 @@ export class ManagedFile {
     this.#dependsOn = this.#hasStaleLookups ? 'subtrees' : 'lookups';
   }
 
-  /** Begins a reconcile that rolls back the changes from this revision on, although they had been applied. */
-  onReverted(revision: number): void {
-    this.#matchedRevision = Math.min(this.#matchedRevision, revision - 1);
-    this.#written = undefined;
-    this.#taken = { dirty: { range: { from: revision, to: revision }, revisions: 'unknown' }, differs: true };
-  }
-
   /** Ends a reconcile. If it has deferred the file, what it had taken is left to the next one. */
   finish(outcome: FileOutcome, content: Buffer | undefined): void {
     const { result, dirty, revision, swappedAtMs } = outcome;

@@ -10,15 +10,13 @@ import { crashOf, serviceWarning } from './service-reasons.js';
 
 export function factsOf(
   file: ManagedFile,
-  { isDebouncing, deferral, dueReload, health, watchedRevision }: Schedule,
+  { isDebouncing, deferral, dueReload, health }: Schedule,
 ): FileFacts {
   const { reason, reloadFailure, finished, pendingRevision, history, resource } = file;
   // After a restart, a saved failure applies until the first attempt has ended.
   const isSuperseded = file.isSuperseded && finished !== undefined;
   const isPending =
-    file.isSuperseded ||
-    finished === undefined ||
-    (pendingRevision ?? watchedRevision ?? history.running) !== undefined;
+    file.isSuperseded || finished === undefined || (pendingRevision ?? history.running) !== undefined;
   const waiting: Reason = { code: isDebouncing ? 'Debouncing' : 'Applying' };
   return {
     result: reason,

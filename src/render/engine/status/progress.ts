@@ -32,7 +32,7 @@ export interface ProgressDeps {
     Loader,
     'generation' | 'errors' | 'warnings' | 'parents' | 'pendingRevision' | 'isEmpty' | 'isCurrent'
   >;
-  readonly controller: WaitedFiles & { readonly oldestPendingRevision: number };
+  readonly controller: WaitedFiles;
   readonly sensitivity: Pick<Sensitivity, 'isSensitive'>;
   readonly reporter: Pick<Reporter, 'emit' | 'meters'>;
   readonly options: Pick<RenderOptions, 'syncOnly'>;
@@ -84,7 +84,7 @@ export class Progress {
   update(): void {
     const { controller, reporter, mirror } = this.#deps;
     this.#waits.update();
-    const revision = Math.min(this.#expandedRevision(), controller.oldestPendingRevision - 1);
+    const revision = Math.min(this.#expandedRevision(), controller.files.oldestPendingRevision - 1);
     if (this.#pendingRevision !== undefined && this.#pendingRevision <= revision) {
       this.#pendingRevision = undefined;
       reporter.emit({ type: 'processed', revision });

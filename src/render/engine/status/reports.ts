@@ -29,8 +29,6 @@ export interface Schedule {
   /** What a deferred file waits for, and why a file waits for a reload. */
   readonly deferral: Reason | undefined;
   readonly dueReload: Reason | undefined;
-  /** The first revision in the file that a crash of its service would still roll back. */
-  readonly watchedRevision: number | undefined;
   /** In terms of Clock.monotonicMs(); undefined if no attempt is scheduled. */
   readonly retryAtMs: number | undefined;
   readonly health: Health | undefined;

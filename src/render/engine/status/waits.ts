@@ -186,20 +186,18 @@ export class Waits {
     return largest > units.size;
   }
 
-  /** Whether a file has yet to be reconciled for a revision, or its service has yet to be reloaded or watched. */
+  /** Whether a file has yet to be reconciled for a revision, or its service has yet to be reloaded. */
   #isPending(file: ManagedFile, revision: number): boolean {
     if (!this.#controller.files.has(file)) return false;
     if (file.finished === undefined || (file.pendingRevision ?? Number.POSITIVE_INFINITY) <= revision)
       return true;
-    const { dueReload, watchedRevision = Number.POSITIVE_INFINITY } = this.#controller.scheduleOf(file);
-    if (watchedRevision <= revision) return true;
     // What has happened after it has matched the revision, such as a pause, doesn't stand in for the reload.
     const result = file.matchedRevision >= revision ? undefined : file.reason;
     const hasFailed = (result ?? file.reloadFailure) !== undefined;
     // The service may have loaded an edit instead, which the next reconcile either replaces or reports.
     const isInDoubt =
       file.isDirty && file.resource.service !== undefined && file.record.value.loaded?.is === 'Unknown';
-    return !hasFailed && (isInDoubt || dueReload !== undefined);
+    return !hasFailed && (isInDoubt || this.#controller.scheduleOf(file).dueReload !== undefined);
   }
 
   #commitOf(revision: number): Commit | undefined {

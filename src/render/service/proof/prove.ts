@@ -31,8 +31,6 @@ interface ProofTask {
   readonly timeoutMs: number;
   /** See ServiceSpec.healthyForMs. */
   readonly healthyForMs: number;
-  /** Ends the wait for `healthyForMs` early, once the same main process has loaded the files. */
-  readonly superseded?: AbortSignal | undefined;
   /** See ServiceChange.redact. */
   readonly redact: (text: string) => string;
 }
@@ -42,8 +40,6 @@ interface ProofResult extends Pick<ServiceResult, 'status' | 'reason' | 'output'
   readonly main: ProcessInfo | undefined;
   /** Whether the service has said that it rejects the files, without ever having seemed to load them. */
   readonly isRejectedOutright?: boolean;
-  /** What is left of `healthyForMs`. */
-  readonly unwatchedMs?: number;
 }
 
 /**
@@ -68,9 +64,7 @@ export async function prove(task: ProofTask, main: ProcessInfo, signal: AbortSig
   const { state, reason, output = '', isInconclusive } = result;
   const activeReason = `${reason} after ${formatSeconds(clock.monotonicMs() - start)}`;
   const endMs = clock.monotonicMs() + (state === 'active' || state === 'unverified' ? task.healthyForMs : 0);
-  if (!monitor.hasExited)
-    await monitor.checkUntil(endMs, signal, state === 'active' ? task.superseded : undefined);
-  const unwatchedMs = Math.max(0, endMs - clock.monotonicMs());
+  if (!monitor.hasExited) await monitor.checkUntil(endMs, signal);
   if (monitor.hasExited) {
     const exitReason = `it exited ${formatSeconds(monitor.lastSeenMs - start)} after the reload`;
     return { status: 'rejected', reason: exitReason, output, main: undefined };
@@ -80,7 +74,7 @@ export async function prove(task: ProofTask, main: ProcessInfo, signal: AbortSig
     // Poll once more: some services log the reload before its errors, and systemd restarts a unit that has exited.
     const later = await pollFor(LAST_POLL_TIMEOUT_MS);
     if (later.state !== 'rejected')
-      return { status: state, reason: activeReason, output, main: monitor.main, unwatchedMs };
+      return { status: state, reason: activeReason, output, main: monitor.main };
     return { status: 'rejected', reason: later.reason, output: later.output ?? '', main: monitor.main };
   }
   if (state !== 'pending')
@@ -158,13 +152,11 @@ class LivenessMonitor {
   /** Clock.monotonicMs() at that time. */
   lastSeenMs: number;
   hasExited = false;
-  readonly #firstPid: number;
   readonly #find: FindMainAgain;
   readonly #clock: Clock;
 
   constructor(main: ProcessInfo, find: FindMainAgain, clock: Clock) {
     this.main = main;
-    this.#firstPid = main.pid;
     this.lastSeenMs = clock.monotonicMs();
     this.#find = find;
     this.#clock = clock;
@@ -184,13 +176,10 @@ class LivenessMonitor {
   }
 
   /** Keeps checking until `endMs`, and beyond that while it is unclear whether the service has exited. */
-  async checkUntil(endMs: number, signal: AbortSignal, superseded: AbortSignal | undefined): Promise<void> {
-    const either = superseded === undefined ? signal : AbortSignal.any([signal, superseded]);
+  async checkUntil(endMs: number, signal: AbortSignal): Promise<void> {
     let running = await this.check();
     while ((!running || this.#clock.monotonicMs() < endMs) && !this.hasExited && !signal.aborted) {
-      const mayEndEarly = running && this.main.pid === this.#firstPid;
-      if (mayEndEarly && superseded?.aborted) return;
-      await sleep(this.#clock, LIVENESS_INTERVAL_MS, mayEndEarly ? either : signal);
+      await sleep(this.#clock, LIVENESS_INTERVAL_MS, signal);
       running = await this.check();
     }
   }

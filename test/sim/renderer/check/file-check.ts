@@ -70,8 +70,7 @@ export class FileCheck {
     history.foreign.delete(text);
     file.isForeign = isTakenOver;
     this.#checkRender(file, history);
-    const isFinal =
-      before === file.loaded && !hasFailed && !this.#world.checks.services.isWatched(file.program);
+    const isFinal = before === file.loaded && !hasFailed;
     if (isFinal && !history.foreign.has(before)) history.previous.clear();
     history.previous.add(before);
     history.replacedAtMs = this.#world.clock.monotonicMs();

@@ -2,7 +2,6 @@ import type { Service } from '../../../../src/render/service/service.js';
 import type { ServiceChange, ServiceResult } from '../../../../src/render/service/types.js';
 import type { ManagedFile } from '../managed-file.js';
 import type { Process } from '../process.js';
-import type { Program } from '../program.js';
 import type { SimulatedService } from '../service.js';
 import type { World } from '../world.js';
 
@@ -30,9 +29,6 @@ export class ServiceCheck {
   /** The services that confetd has stopped for a restart, and that nobody has started since. */
   readonly #restarting = new Set<SimulatedService>();
 
-  /** The watches after a reload that go on in the background. */
-  readonly #watches = new Map<Promise<unknown>, { readonly service: Program; readonly process: Process }>();
-
   constructor(world: World) {
     this.#world = world;
   }
@@ -55,17 +51,9 @@ export class ServiceCheck {
         call('apply', async () => {
           const end = this.#begin(program, change, signal);
           const result = await service.apply(change, signal, ...rest);
-          if (result.watch !== undefined) this.#onWatch(result.watch, program, process);
           return process.effect(() => end(result));
         }),
     };
-  }
-
-  /** Whether a crash would still roll back changes that the program has loaded. */
-  isWatched(program: Program | undefined): boolean {
-    return [...this.#watches.values()].some(
-      ({ service, process }) => service === program && !process.clock.dead,
-    );
   }
 
   /** Other files are analyzed in between, to find out whether the service includes them. */
@@ -143,19 +131,6 @@ export class ServiceCheck {
     for (const file of services.flatMap((service) => service.files())) checks.reloads.onUnreadable(file);
     checks.files.onFailure();
     checks.rejections.onInput();
-  }
-
-  #onWatch(watch: Promise<string | undefined>, service: Program, process: Process): void {
-    const { trace, checks } = this.#world;
-    this.#watches.set(watch, { service, process });
-    this.#world.count('watches in the background');
-    void watch.then((failure) => {
-      this.#watches.delete(watch);
-      if (failure === undefined) return;
-      trace.add(service.name, failure);
-      this.#world.count('failed watches in the background');
-      checks.files.onFailure();
-    });
   }
 
   #begin(

@@ -74,8 +74,6 @@ export class SimulatedService implements Service {
   pressure: number | undefined;
   /** When it runs a deferred check. With `never`, its runtime updates succeed. */
   checks: 'first' | 'beside' | 'never' = 'first';
-  /** If set, each reload that is superseded leaves its watch here, as the function that ends it. */
-  watches: ((reason: string | undefined) => void)[] | undefined;
   /** The files of the last call of `prepare`. */
   prepared: readonly FileChange[] = [];
   /** Overrides the result of `health()`, which otherwise follows `status` and `running`. */
@@ -113,7 +111,7 @@ export class SimulatedService implements Service {
   }
 
   async apply(change: ServiceChange, signal: AbortSignal): Promise<ServiceResult> {
-    const { files, purpose, isResumed, check, superseded } = change;
+    const { files, purpose, isResumed, check } = change;
     if (this.checks === 'beside' && (await check?.()) === false)
       return { status: 'rejected', reason: 'it has refused them', output: '', notified: false, steps: [] };
     if (++this.calls > 1) throw new Error('two calls at a time');
@@ -131,12 +129,7 @@ export class SimulatedService implements Service {
     this.calls--;
     if (result.status !== 'active') return result;
     const ignored = files.filter((file) => this.#isIgnored(file));
-    const { watches } = this;
-    return {
-      ...result,
-      restartRequired: new Map(ignored.map(({ dest }) => [dest, NEEDS_RESTART])),
-      ...(watches && superseded?.aborted && { watch: new Promise((resolve) => watches.push(resolve)) }),
-    };
+    return { ...result, restartRequired: new Map(ignored.map(({ dest }) => [dest, NEEDS_RESTART])) };
   }
 
   async recheck({ files }: RecheckRequest): Promise<ReadonlyMap<string, RestartRequired>> {

@@ -4,7 +4,7 @@ import { recipeDriver } from '../../../../src/render/service/recipe-driver.js';
 import { createServices } from '../../../../src/render/service/services.js';
 import type { ServiceChange } from '../../../../src/render/service/types.js';
 import { CONFIG } from './fake-web-server.js';
-import { apply, filesWith, host, newHost, setSpec, spec, steps, web } from './service-fixture.js';
+import { filesWith, host, newHost, setSpec, spec, steps, web } from './service-fixture.js';
 
 beforeEach(newHost);
 
@@ -150,33 +150,5 @@ describe('the plan of a change', () => {
     const files = filesWith('').map((file) => ({ ...file, allowsRestart: true }));
     expect((await change('second', more, true, { files })).result.status).toBe('active');
     expect(web.main).not.toBe(main);
-  });
-});
-
-describe('the watch after a reload', () => {
-  const superseded = AbortSignal.abort();
-
-  test.each([
-    ['second', undefined],
-    ['late', 'it exited within 0.5 s of the reload'],
-  ])('goes on in the background if another change waits: %s', async (text, reason) => {
-    const { status, watch } = await apply(text, { superseded });
-    expect(status).toBe('active');
-    expect(host.clock.monotonicMs()).toBeLessThan(300);
-    expect(watch && [await host.finish(watch)]).toEqual([reason]);
-  });
-
-  test('leaves no timer behind if another change comes just before its end', async () => {
-    const waiting = new AbortController();
-    // The proof takes 50 ms, so the watch ends at 570 ms, between two checks of the process.
-    setSpec({ ...spec, healthyForMs: 520 });
-    host.clock.schedule(560, () => waiting.abort());
-    const { watch } = await apply('second', { superseded: waiting.signal });
-    expect(watch && [await host.finish(watch)]).toEqual([undefined]);
-    expect(host.clock.idleMs).toBe(Number.POSITIVE_INFINITY);
-  });
-
-  test('stays in the foreground for a rollout', async () => {
-    expect(await apply('late', { superseded, healthyForMs: 1000 })).toMatchObject({ status: 'rejected' });
   });
 });
