@@ -55,7 +55,7 @@ export type Assembly = ReturnType<typeof assemble>;
 
 /** Creates the parts that a daemon, a one-shot run and a preview have in common. Each declares what it uses of them. */
 export function assemble(deps: RenderDeps, settings: AssemblySettings) {
-  const { files, clock, random, log, accounts, services, slots, verifyInSandbox } = deps;
+  const { files, clock, random, log, accounts, services, slots } = deps;
   const {
     mode,
     templates,
@@ -139,7 +139,7 @@ export function assemble(deps: RenderDeps, settings: AssemblySettings) {
   ): ManagedFile => new ManagedFile(definition, record, fileDeps);
 
   return {
-    ...{ files, accounts, clock, random, log, slots, history, verifyInSandbox, mode, options, stopping },
+    ...{ files, accounts, clock, random, log, slots, history, mode, options, stopping },
     ...{ sensitivity, reporter, locks, directory, records, journals, pauses, backups, writer },
     ...{ checker, activator, evaluator, definitions, expansion, createFile, services, pemParser },
   };

@@ -1,7 +1,6 @@
 import type { CompleteFiles } from '../../lib/fs/index.js';
 import type { Clock, Log, Memory, Random } from '../../lib/io/index.js';
-import type { CommandResult, RunCommand } from '../../lib/subprocess/index.js';
-import type { Resource } from '../confdir/index.js';
+import type { RunCommand } from '../../lib/subprocess/index.js';
 import type { Services } from '../service/index.js';
 import type { Helpers, HelperTexts, Resolver, TemplateDisk, TemplateEngine } from '../template/index.js';
 import type { RolloutSlots } from './controller/rollout-slots.js';
@@ -32,13 +31,6 @@ export interface RenderDeps {
   readonly services: Services;
   /** Undefined if other hosts can't be asked: rollouts then have no effect. */
   readonly slots?: RolloutSlots | undefined;
-  /**
-   * Runs the verify commands of files as if they were in place, without a change to the host. Undefined if nothing is
-   * retried, as in a one-shot run. A rejection counts as `unavailable`.
-   */
-  readonly verifyInSandbox?:
-    | ((files: readonly RetriedFile[], signal: AbortSignal) => Promise<SandboxVerdict>)
-    | undefined;
   readonly env: Readonly<Record<string, string | undefined>>;
   /**
    * Returns the template language for a file extension such as `.hbs`, loaded on first use; undefined if there is
@@ -50,19 +42,3 @@ export interface RenderDeps {
   /** Keeps helpers from being loaded while they are being written. Undefined if `files` has no other writers. */
   readonly completeFiles?: Pick<CompleteFiles, 'read' | 'isBeingWritten'>;
 }
-
-/** A file that has failed before. Undefined content means that there is no file. */
-export interface RetriedFile {
-  /** In its role. */
-  readonly resource: Resource;
-  readonly content: Buffer | undefined;
-  readonly revision: number;
-  /** What is in place. */
-  readonly previous: Buffer | undefined;
-}
-
-/**
- * The result of a command that has failed, with its output unredacted, if it passes in the sandbox with the previous
- * files. `unavailable` if it fails with those too, or if there is no sandbox.
- */
-export type SandboxVerdict = 'passed' | 'unavailable' | Pick<CommandResult, 'exit' | 'output'>;

@@ -39,7 +39,7 @@ export type {
 export type { Reason, RolloutStop } from './core/reasons.js';
 export { causesOf, type FoundWarning, MAX_NEW_WARNINGS } from './core/service-warnings.js';
 export { stateOf } from './core/status.js';
-export type { RenderDeps, RetriedFile, SandboxVerdict } from './deps.js';
+export type { RenderDeps } from './deps.js';
 export { environmentOf, LOOKUP_TIMEOUT_MS } from './desired/file-renderer.js';
 export { hostAccounts } from './disk/accounts.js';
 export type { RenderFiles } from './disk/files.js';

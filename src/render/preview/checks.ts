@@ -133,7 +133,7 @@ function planCommands(files: readonly ProposedFile[], revision: number): readonl
 }
 
 /** The verify commands of files that are swapped together. */
-export function planVerification(swapped: readonly SwappedFile<FileContent>[]): readonly PlannedCommand[] {
+function planVerification(swapped: readonly SwappedFile<FileContent>[]): readonly PlannedCommand[] {
   return [...verifyCommands(swapped)].map(({ command, timeoutMs, files, isOfGroup, user, revision }) => ({
     kind: 'verify',
     command,
@@ -146,7 +146,7 @@ export function planVerification(swapped: readonly SwappedFile<FileContent>[]): 
 }
 
 /** Returns a result in place of a command whose account or variables can't be found: it must not run as root instead. */
-export async function withContexts(
+async function withContexts(
   planned: readonly PlannedCommand[],
   services: RenderDeps['services'],
 ): Promise<readonly (SandboxCommand | SandboxResult)[]> {

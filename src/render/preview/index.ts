@@ -4,7 +4,7 @@
  * Files are rendered by the engine's own code, so a preview shows what the daemon would write, but through a read-only
  * file system (`read-only-files.ts`): no destination or state is modified, and no service is reloaded. Check
  * commands run only on request (`checks.ts`), in `sandbox/`, which writes destinations only on a host that is declared
- * disposable. The daemon uses that too, for its retries (`verify.ts`).
+ * disposable.
  *
  * Start with `previewer.ts`. `compare.ts` and `proposal.ts` diff its results, `format.ts` and `document.ts` present
  * them as text and JSON, and `validation.ts` checks templates without any keys.
@@ -13,7 +13,6 @@
 export { checkProposedKeys, type OutdatedFile } from './check-proposal.js';
 export { requireHistory } from './key-changes.js';
 export { Keyless } from './keyless.js';
-export { importVerify } from './lazy.js';
 export { printDocument, withoutPosition } from './output.js';
 export { Previewer, problemOf } from './previewer.js';
 export { namesOutside, type ProposedKey, previewProposedKeys } from './proposal.js';

@@ -11,7 +11,6 @@ import { templateEngine } from './content.js';
 import type { Dice } from './dice.js';
 import { MAX_RETRY_MS, SimulatedFiles } from './files.js';
 import { Process } from './process.js';
-import { sandboxOf } from './sandbox.js';
 import { checked, servicesOf } from './services.js';
 import { SimulatedSlots } from './slots.js';
 import type { World } from './world.js';
@@ -307,7 +306,6 @@ export class Host {
       run: commandRunner(world, process),
       services: servicesOf(world, process),
       slots,
-      verifyInSandbox: sandboxOf(world, process),
       env: {},
       engine: async (_extension, copies) =>
         templateEngine(async (path) => {

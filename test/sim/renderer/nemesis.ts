@@ -35,7 +35,6 @@ export class Nemesis {
     'paused rollouts': () => this.#pauseRollouts(),
     'edits of conf.d': () => this.#editConfd(),
     'edits of templates': () => this.#editTemplate(),
-    'wrong sandboxes': () => this.#misleadSandbox(),
     'one-shots': () => this.#runOneShots(),
     pauses: () => this.#pause(),
     'retries and accepts': () => this.#retryOrAccept(),
@@ -81,7 +80,6 @@ export class Nemesis {
     for (const timer of this.#timers) timer.cancel();
     world.checks.rejections.onInput();
     world.otherAdmin.stop();
-    world.isSandboxWrong = false;
     world.shortageRate = 0;
     host.heal();
     world.hooks?.heal();
@@ -273,14 +271,6 @@ export class Nemesis {
     if (this.#dice.chance(0.3)) this.#putDefect();
     else this.#putValid();
     if (this.#dice.chance(0.4)) host.crashAfter(this.#dice.below(40), 'kill');
-  }
-
-  #misleadSandbox(): void {
-    this.#during('the sandbox is wrong', (isOn) => {
-      this.#world.isSandboxWrong = isOn;
-    });
-    if (this.#dice.chance(0.5)) this.#putDefect();
-    else this.#putDependent();
   }
 
   #breakProgram(): void {

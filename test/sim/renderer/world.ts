@@ -22,7 +22,6 @@ import { Keys } from './keys.js';
 import { ManagedFile } from './managed-file.js';
 import { OtherAdmin } from './other-admin.js';
 import { Program } from './program.js';
-import { SANDBOXES } from './sandbox.js';
 import { SimulatedService } from './service.js';
 
 export const RENDERER_PROFILE = 'renderer';
@@ -57,7 +56,6 @@ export class World {
   readonly host: Host;
   readonly hooks: Hooks | undefined;
   readonly otherAdmin: OtherAdmin;
-  readonly sandbox: (typeof SANDBOXES)[number];
   readonly checks = {
     files: new FileCheck(this),
     reloads: new ReloadCheck(this),
@@ -69,7 +67,6 @@ export class World {
   /** The version of each template; undefined while it is broken. */
   readonly templates = new Map<string, number | undefined>();
   areRolloutsPaused = false;
-  isSandboxWrong = false;
   /** The probability that a system call of the service layer fails with EMFILE. */
   shortageRate = 0;
   #confd: Confd;
@@ -86,8 +83,7 @@ export class World {
     this.#slowShare = this.#dice.pick([0, 0.1, 0.5]);
     this.trace = new Trace(this.clock, options);
     this.violations = new Violations(this.trace);
-    this.sandbox = this.#dice.pick(SANDBOXES);
-    this.trace.add('sim', `seed ${seed}, profile ${this.profile}, the sandbox is ${this.sandbox}`);
+    this.trace.add('sim', `seed ${seed}, profile ${this.profile}`);
     this.otherAdmin = new OtherAdmin(this);
     this.disk = new Disk(this);
     this.hooks = this.profile === HOOKS_PROFILE ? new Hooks(this) : undefined;

@@ -3,7 +3,6 @@ import { parentPort } from 'node:worker_threads';
 import { silentLog } from '../../../lib/io/index.js';
 import { importHttp } from '../../../lib/net/index.js';
 import { NodeClock } from '../../../lib/node/index.js';
-import { importVerify } from '../../../render/preview/index.js';
 import { renderDeps } from '../../adapters/render-deps.js';
 import { serveRenderer } from './server.js';
 
@@ -13,5 +12,4 @@ const deps = renderDeps(new NodeClock(), silentLog);
 serveRenderer(parentPort, {
   ...deps,
   send: async (request, signal) => (await importHttp()).httpClient()(request, signal),
-  verifyInSandbox: async (files, signal) => (await importVerify()).verifyInSandbox(deps, files, signal),
 });

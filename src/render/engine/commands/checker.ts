@@ -163,8 +163,15 @@ export class Checker {
     updates: RecordUpdate[],
   ): Promise<VerifyFailure | undefined> {
     const { timeoutMs, revision, resource, user } = command;
+    const resources = files.map((file) => file.resource);
     const failure = (exit: Exit, output: string): VerifyFailure => ({
-      reason: this.verifyFailed({ exit, output }, files),
+      reason: {
+        code: 'VerifyFailed',
+        exit,
+        output: lastLines(redactOutput(output, resources, this.#deps.sensitivity)),
+        rolledBack: false,
+        ...(reportsHostError(output) && { mayHeal: true }),
+      },
       text: commandText(command.command),
       command,
       files,
@@ -181,21 +188,6 @@ export class Checker {
     });
     for (const { dest } of command.files) updates.push({ dest, type: 'Ran', kind: 'verify', command: ran });
     return ok ? undefined : failure(exit, output);
-  }
-
-  /** The reason for a verify command of these files that has failed with this unredacted output. */
-  verifyFailed(
-    { exit, output }: Pick<CommandResult, 'exit' | 'output'>,
-    files: readonly { readonly resource: Resource }[],
-  ): VerifyFailure['reason'] {
-    const resources = files.map((file) => file.resource);
-    return {
-      code: 'VerifyFailed',
-      exit,
-      output: lastLines(redactOutput(output, resources, this.#deps.sensitivity)),
-      rolledBack: false,
-      ...(reportsHostError(output) && { mayHeal: true }),
-    };
   }
 
   /**

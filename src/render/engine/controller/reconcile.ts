@@ -20,7 +20,6 @@ import type { RecordUpdate } from '../core/record.js';
 import { failureOfChange, type Reload } from '../core/reload.js';
 import type { Event, Phase, Work } from '../core/state.js';
 import { destsOf, type FileDiff, type Policy, type Result } from '../core/types.js';
-import type { RenderDeps } from '../deps.js';
 import type { KeySnapshot } from '../desired/snapshot.js';
 import { type ObserveDeps, readDestination } from '../disk/observe.js';
 import type { ReadonlyRecord } from '../disk/records.js';
@@ -39,7 +38,7 @@ import type { GroupRollout } from './rollout.js';
 import { appliedContent, failuresOf, isLoadAssumed, type Transaction } from './transaction.js';
 import { SLICE } from './work-queue.js';
 
-export interface ReconcileDeps extends ObserveDeps, Pick<RenderDeps, 'verifyInSandbox'> {
+export interface ReconcileDeps extends ObserveDeps {
   readonly clock: Clock;
   readonly records: { of(dest: string): ReadonlyRecord };
   readonly pauses: Pauses;
@@ -129,8 +128,6 @@ export class Reconcile {
     switch (state.is) {
       case 'Recovering':
         return this.#recover();
-      case 'Sandboxing':
-        return this.#unlessStopping(() => this.#sandbox(state.work));
       case 'Preparing':
         return this.#unlessStopping(() => this.#prepare(state.work));
       case 'Admitting':
@@ -291,21 +288,6 @@ export class Reconcile {
         };
       },
     );
-  }
-
-  async #sandbox(work: Work): Promise<Event> {
-    const { verifyInSandbox, checker, stopping } = this.#deps;
-    const files = this.#replacementsOf(work).map(
-      ({ resource, desired: { content, revision }, observed }) => ({
-        resource,
-        content,
-        revision,
-        previous: observed.file?.content,
-      }),
-    );
-    const verdict = (await verifyInSandbox?.(files, stopping)) ?? 'unavailable';
-    if (typeof verdict === 'string') return { type: 'Sandboxed', verdict };
-    return { type: 'Verified', failure: { ...checker.verifyFailed(verdict, files), rolledBack: true } };
   }
 
   async #prepare(work: Work): Promise<Event> {

@@ -5,9 +5,8 @@
  * 1. New changes are tried without the failed units, so that a broken file delays no other.
  * 2. If they fail too, all failed units are tried together at once. That applies a certificate and its key.
  * 3. A batch that fails is followed by its halves, down to single units.
- * 4. Content that has been found to be at fault returns to its destination only if something else has changed, or if
- *    it passes in the sandbox. Other failures are repeated with a backoff, also if the content only lacks something on
- *    the host. Whatever has failed a verification is tried in the sandbox first, if there is one.
+ * 4. Content that has been found to be at fault is tried again only if something else has changed, or if an operator
+ *    asks for it. Other failures are repeated with a backoff, also if the content only lacks something on the host.
  */
 import { type Backoff, backoffMs } from '../../../lib/index.js';
 import type { Failure, Reason } from './reasons.js';
@@ -42,17 +41,15 @@ export interface FailedUnit {
   /** The failure of the smallest batch that it was part of, which says the most about it, and the size of that batch. */
   readonly reason: Reason;
   readonly batchSize: number;
-  /** How it is retried while nothing changes. */
-  readonly retry: 'inPlace' | 'inSandbox' | 'never';
-  /** Its last failure may have been an outage of the verification, which the next clear result ends. */
+  /** Whether the unit is retried even while nothing changes (rule 4). */
+  readonly isRepeated: boolean;
+  /** The unit's last failure may have been an outage of the verification, which the next clear result ends. */
   readonly isUndecided: boolean;
 }
 
 export interface Batch {
   readonly units: readonly string[];
   readonly dueAtMs: number;
-  /** Nothing has changed since its content has failed, so it has to pass in the sandbox first. */
-  readonly needsSandbox: boolean;
 }
 
 export const NO_RETRIES: Retries = {
@@ -70,13 +67,11 @@ export interface BatchAttempt {
   /** The batch that was retried; undefined for new changes. */
   readonly batch: Batch | undefined;
   readonly durationMs: number;
-  /** What the sandbox has said, if it was asked. Unless it has failed them, the files were then tried in place. */
-  readonly sandbox: 'passed' | 'failed' | 'unavailable' | undefined;
 }
 
 /** The batch that is to be retried now. */
 export function dueBatch({ failed, isCombinedDue, queue }: Retries, { nowMs }: Moment): Batch | undefined {
-  if (isCombinedDue) return { units: [...failed.keys()], dueAtMs: nowMs, needsSandbox: false };
+  if (isCombinedDue) return { units: [...failed.keys()], dueAtMs: nowMs };
   return queue.find(({ dueAtMs }) => dueAtMs <= nowMs);
 }
 
@@ -102,7 +97,7 @@ export function unitsOf(
 }
 
 export function afterFailure(known: Retries, attempt: BatchAttempt, failure: Failure, at: Moment): Retries {
-  const { batch, sandbox } = attempt;
+  const { batch } = attempt;
   const { cause } = failure;
   const failed = withFailed(known.failed, attempt, failure);
   const tried = unitsOf(attempt.changes);
@@ -121,11 +116,11 @@ export function afterFailure(known: Retries, attempt: BatchAttempt, failure: Fai
   const backoff =
     cause === 'rejection' ? { ...RETRY_BACKOFF, maxMs: REJECTION_BACKOFF.maxMs } : RETRY_BACKOFF;
   const repeatAtMs = at.nowMs + Math.max(restMs, backoffMs(failures, backoff, jitter));
-  const isBisecting = cause === 'content' && batch?.needsSandbox !== true;
   const isSlow = failures >= MAX_FAST_FAILURES;
-  const dueAtMs = isBisecting
-    ? at.nowMs + Math.max(isSlow ? restMs : 0, backoffMs(0, RETRY_BACKOFF, jitter))
-    : repeatAtMs;
+  const dueAtMs =
+    cause === 'content'
+      ? at.nowMs + Math.max(isSlow ? restMs : 0, backoffMs(0, RETRY_BACKOFF, jitter))
+      : repeatAtMs;
   const restsUntilMs = cause === 'rejection' ? at.nowMs + backoffMs(failures, REJECTION_BACKOFF) : repeatAtMs;
   const retries = {
     ...known,
@@ -133,28 +128,23 @@ export function afterFailure(known: Retries, attempt: BatchAttempt, failure: Fai
     failures,
     clearFailures,
     isCombinedDue: batch === undefined && mayNeedOthers,
-    restsUntilMs: Math.max(
-      known.restsUntilMs,
-      sandbox === 'failed' || cause === 'command' ? 0 : restsUntilMs,
-    ),
+    restsUntilMs: Math.max(known.restsUntilMs, cause === 'command' ? 0 : restsUntilMs),
   };
   if (retries.isCombinedDue) return retries;
   if (isSlow && cause === 'rejection') return withRepetitions({ ...retries, queue: [] }, repeatAtMs);
 
-  const needsSandbox = batch?.needsSandbox === true && cause === 'content';
   const isDecided = ([unit = '', ...others]: readonly string[]): boolean =>
     known.isCombinedDue &&
     others.length === 0 &&
     failed.get(unit)?.batchSize === 1 &&
-    known.failed.get(unit)?.retry !== 'inPlace';
+    known.failed.get(unit)?.isRepeated !== true;
   const halves = halvesOf([...failed.keys()].filter((unit) => tried.has(unit)))
     .filter((units) => !isDecided(units))
-    .map((units) => ({ units, dueAtMs, needsSandbox }));
+    .map((units) => ({ units, dueAtMs }));
   // A new change doesn't delay the queue, or a file that keeps changing would starve the others.
-  const isPaced = (other: Batch): boolean =>
-    !known.isCombinedDue && other.needsSandbox === batch?.needsSandbox;
+  const isPaced = !known.isCombinedDue && batch !== undefined;
   const others = withoutBatch(known.queue, attempt).map((other) =>
-    isPaced(other) ? { ...other, dueAtMs: Math.max(other.dueAtMs, dueAtMs) } : other,
+    isPaced ? { ...other, dueAtMs: Math.max(other.dueAtMs, dueAtMs) } : other,
   );
   const next = { ...retries, queue: [...others, ...halves] };
   return withRepetitions(endsOutage ? afterOutage(next, dueAtMs) : next, repeatAtMs);
@@ -167,16 +157,6 @@ export function afterSuccess(known: Retries, attempt: BatchAttempt, at: Moment):
   const remaining = forget(retries, [...unitsOf(attempt.changes).keys()], at);
   // The failed units may have lacked what has just been applied.
   return reconsider(afterOutage(remaining, at.nowMs), at);
-}
-
-/** The sandbox can't try a batch that needs it, so its units wait until something changes. */
-export function withoutSandbox(known: Retries, { units }: Batch): Retries {
-  const failed = new Map(known.failed);
-  for (const unit of units) {
-    const before = failed.get(unit);
-    if (before?.retry === 'inSandbox') failed.set(unit, { ...before, retry: 'never' });
-  }
-  return { ...known, failed, queue: known.queue.filter(({ needsSandbox }) => !needsSandbox) };
 }
 
 /** Drops units that no longer count as failed, whatever has become of them. */
@@ -196,14 +176,11 @@ export function forget(known: Retries, units: readonly string[], at: Moment): Re
 export function reconsider(known: Retries, { nowMs }: Moment): Retries {
   if (known.failed.size === 0) return known;
   const dueAtMs = Math.max(nowMs, known.restsUntilMs);
-  const queue = known.queue.filter(({ needsSandbox }) => !needsSandbox);
+  const { queue } = known;
   const soon = new Set(
     queue.flatMap((batch) => (batch.dueAtMs <= dueAtMs + RETRY_BACKOFF.initialMs ? batch.units : [])),
   );
-  const all =
-    soon.size === known.failed.size
-      ? []
-      : [{ units: [...known.failed.keys()], dueAtMs, needsSandbox: false }];
+  const all = soon.size === known.failed.size ? [] : [{ units: [...known.failed.keys()], dueAtMs }];
   return { ...known, queue: ordered([...queue, ...all]) };
 }
 
@@ -214,19 +191,15 @@ function afterOutage(known: Retries, dueAtMs: number): Retries {
   const failed = new Map([...known.failed].map(([unit, one]) => [unit, { ...one, isUndecided: false }]));
   const undecided = new Set(units);
   const others = known.queue.filter((batch) => !batch.units.every((unit) => undecided.has(unit)));
-  return { ...known, failed, queue: ordered([...others, { units, dueAtMs, needsSandbox: false }]) };
+  return { ...known, failed, queue: ordered([...others, { units, dueAtMs }]) };
 }
 
-/** Once the units that are retried in one way have all had their turn, they begin again as one batch. */
+/** Once the units that are repeated have all had their turn, they begin again as one batch. */
 function withRepetitions(known: Retries, dueAtMs: number): Retries {
   const queued = new Set(known.queue.flatMap(({ units }) => units));
-  const repetitions = (['inPlace', 'inSandbox'] as const).flatMap((way) => {
-    const units = [...known.failed].filter(([, { retry }]) => retry === way).map(([unit]) => unit);
-    return units.some((unit) => queued.has(unit))
-      ? []
-      : { units, dueAtMs, needsSandbox: way === 'inSandbox' };
-  });
-  return { ...known, queue: ordered([...known.queue, ...repetitions]) };
+  const units = [...known.failed].filter(([, { isRepeated }]) => isRepeated).map(([unit]) => unit);
+  const repetition = units.some((unit) => queued.has(unit)) ? [] : [{ units, dueAtMs }];
+  return { ...known, queue: ordered([...known.queue, ...repetition]) };
 }
 
 /** Removes the batch that was tried, and any other with just the same units. */
@@ -255,16 +228,13 @@ function halvesOf(units: readonly string[]): readonly (readonly string[])[] {
 
 function withFailed(
   known: Retries['failed'],
-  { changes, batch, sandbox }: BatchAttempt,
+  { changes, batch }: BatchAttempt,
   { reason, cause }: Failure,
 ): Retries['failed'] {
   const failed = new Map(known);
   const units = unitsOf(changes);
-  // A sandbox that passes what then fails in place is no help.
-  const ofContent = sandbox === 'passed' ? 'never' : 'inSandbox';
   const isAtFault =
     (cause === 'content' || cause === 'rejection') && !('mayHeal' in reason && reason.mayHeal);
-  const retry = !isAtFault ? 'inPlace' : cause === 'content' ? ofContent : 'never';
   for (const [unit, { dests, digest }] of units) {
     const before = batch !== undefined && known.get(unit)?.digest === digest ? known.get(unit) : undefined;
     const now: FailedUnit = {
@@ -272,7 +242,7 @@ function withFailed(
       digest,
       reason,
       batchSize: units.size,
-      retry,
+      isRepeated: !isAtFault,
       isUndecided: cause === 'unknown',
     };
     if (before === undefined) failed.delete(unit);
@@ -286,7 +256,5 @@ function merged(before: FailedUnit, now: FailedUnit): FailedUnit {
   const batchSize = Math.min(before.batchSize, now.batchSize);
   if (now.batchSize === batchSize) return now;
   // A larger batch says less about the unit, unless there has been no clear result.
-  return now.isUndecided || before.retry === 'inPlace'
-    ? { ...now, batchSize, reason: before.reason }
-    : before;
+  return now.isUndecided || before.isRepeated ? { ...now, batchSize, reason: before.reason } : before;
 }

@@ -1,5 +1,5 @@
 /** The states of a reload group, and the events that end them. `step.ts` has the transitions. */
-import type { Batch, BatchAttempt, Retries } from './batch.js';
+import type { Batch, Retries } from './batch.js';
 import type { BatchKind, BatchPlan } from './plan.js';
 import type { LoopDetector } from './rate-limiter.js';
 import type { Failure, Reason } from './reasons.js';
@@ -34,8 +34,6 @@ export type Phase =
   | ({ readonly is: 'Stalled'; readonly cause: Reason; readonly retry: Unfinished } & Rest)
   /** Render the dirty files and those of the batch that is `due`, and compare them with their destinations. */
   | { readonly is: 'Planning'; readonly due: Batch | undefined }
-  /** Verify changes that have failed before in the sandbox, which leaves their destinations alone. A failure is `Verified`. */
-  | { readonly is: 'Sandboxing'; readonly work: Work }
   /** Ask the service what the changes mean for it. */
   | { readonly is: 'Preparing'; readonly work: Work }
   /** Acquire a rollout slot. */
@@ -75,7 +73,7 @@ export type Unfinished = {
 );
 
 /** One reconcile in progress. Files move from `changes` and `unchecked` to `results`. */
-export interface Work extends Omit<BatchPlan, 'retries'>, Pick<BatchAttempt, 'sandbox'> {
+export interface Work extends Omit<BatchPlan, 'retries'> {
   readonly policy: Policy;
   readonly beganAtMs: number;
   /** Whether the service may have read the changes, so that it must reload if they are rolled back. */
@@ -104,7 +102,6 @@ export type Event = { readonly updates?: readonly RecordUpdate[] } & (
       /** An operator has asked for a retry, which ends the backoff of a due reload. */
       readonly isForced: boolean;
     }
-  | { readonly type: 'Sandboxed'; readonly verdict: 'passed' | 'unavailable' }
   | {
       readonly type: 'Prepared';
       readonly needsReload: boolean;

@@ -21,7 +21,6 @@ import {
   RETRY_BACKOFF,
   reconsider,
   retryAtMs,
-  withoutSandbox,
 } from './batch.js';
 import { plan, withoutBlocked } from './plan.js';
 import { countReload, detectLoop, endReload, NO_LOOP, reloadDelay } from './rate-limiter.js';
@@ -104,12 +103,6 @@ function transition(group: Group, state: Phase, event: Event, at: Situation): Gr
       return type === 'Recovered' ? onRecovered(group, event, at) : undefined;
     case 'Planning':
       return type === 'Planned' ? onPlanned(group, state, event, at) : undefined;
-    case 'Sandboxing':
-      if (type === 'Verified' && event.failure)
-        return onFailedInSandbox(group, state.work, event.failure, at);
-      return type === 'Sandboxed'
-        ? onSandboxed(group, { ...state.work, sandbox: event.verdict }, at)
-        : undefined;
     case 'Preparing':
       return type === 'Prepared' ? onPrepared(group, state.work, event, at) : undefined;
     case 'Admitting':
@@ -148,33 +141,9 @@ function onPlanned(group: Group, { due }: In<'Planning'>, event: On<'Planned'>, 
   const { retries, ...planned } = plan({ files, retries: group.retries, due, first: group.first }, at);
   const reload = isForced || !at.isReloadDue ? NO_BACKOFF : group.reload;
   const next = { ...group, retries, reload, loop: detectLoop(group.loop, planned.changes, policy) };
-  const work = { ...planned, policy, beganAtMs: at.nowMs, sandbox: undefined, isNotified: false };
+  const work = { ...planned, policy, beganAtMs: at.nowMs, isNotified: false };
   if (work.changes.length === 0) return reloadIfDue({ ...next, splayEndsAtMs: undefined }, work, at);
-  const hasFailedVerification = ({ unit }: FileDiff): boolean =>
-    retries.failed.get(unit)?.reason.code === 'VerifyFailed';
-  const isSandboxed =
-    work.batch !== undefined && (work.batch.needsSandbox || work.changes.some(hasFailedVerification));
-  return isSandboxed ? enter(next, { is: 'Sandboxing', work }) : prepare(next, work, at);
-}
-
-function onSandboxed(group: Group, work: Work, at: Situation): Group {
-  const { batch, sandbox } = work;
-  if (sandbox === 'passed' || batch?.needsSandbox !== true) return prepare(group, work, at);
-  return leaveFailed(group, work, withoutSandbox(group.retries, batch), at);
-}
-
-function onFailedInSandbox(group: Group, work: Work, reason: Reason, at: Situation): Group {
-  const attempt = attemptOf({ ...work, sandbox: 'failed' }, at);
-  return leaveFailed(group, work, afterFailure(group.retries, attempt, { reason, cause: 'content' }, at), at);
-}
-
-/** Finishes a retry that hasn't got past the sandbox. */
-function leaveFailed(group: Group, work: Work, retries: Group['retries'], at: Situation): Group {
-  return reloadIfDue(
-    { ...group, retries, first: work.next },
-    failInBatch(work, retries, APPLYING, false),
-    at,
-  );
+  return prepare(next, work, at);
 }
 
 function prepare(group: Group, work: Work, at: Moment): Group {
@@ -363,16 +332,16 @@ function fail(group: Group, work: Work, failure: Failure, at: Moment): [Group, W
   // Callers that wait for the change get the result of the combined attempt.
   if (retries.isCombinedDue) return [{ ...group, retries, first: 'retry' }, defer(work, APPLYING, at.nowMs)];
   const first = group.retries.isCombinedDue ? 'retry' : group.first;
-  return [{ ...group, retries, first }, failInBatch(work, retries, reason, true)];
+  return [{ ...group, retries, first }, failInBatch(work, retries, reason)];
 }
 
-function failInBatch(work: Work, { failed }: Group['retries'], reason: Reason, wasTried: boolean): Work {
+function failInBatch(work: Work, { failed }: Group['retries'], reason: Reason): Work {
   return withResults(work, ({ dest, unit }) => ({
     dest,
     type: 'failedInBatch',
     reason: failed.get(unit)?.reason ?? reason,
     batchSize: failed.get(unit)?.batchSize ?? 1,
-    wasTried,
+    wasTried: true,
   }));
 }
 
@@ -482,7 +451,6 @@ function workOnSwapped({ policy, changes }: Pick<Work, 'policy' | 'changes'>, at
     unchecked: [],
     results: [],
     beganAtMs: at.nowMs,
-    sandbox: undefined,
     isNotified: true,
   };
 }
@@ -507,8 +475,6 @@ function onError(group: Group, state: Phase, reason: Reason, at: Situation): Gro
       return undefined;
     case 'Planning':
       return enter(group, { is: 'Idle', results: [], wakeAtMs: at.nowMs + RETRY_BACKOFF.maxMs });
-    case 'Sandboxing':
-      return onSandboxed(group, { ...state.work, sandbox: 'unavailable' }, at);
     case 'Preparing':
     case 'Admitting':
     case 'Staging':
@@ -567,7 +533,6 @@ function onCancelled(group: Group, state: Phase): Group | undefined {
   switch (state.is) {
     case 'Planning':
       return enter(group, { is: 'Idle', ...AT_REST });
-    case 'Sandboxing':
     case 'Preparing':
     case 'Admitting':
     case 'Staging':
@@ -594,8 +559,8 @@ function defer(work: Work, reason: Reason, resumeAtMs?: number): Work {
   return { ...withResults(work, ({ dest }) => ({ dest, type: 'deferred', reason })), resumeAtMs };
 }
 
-function attemptOf({ changes, batch, sandbox, beganAtMs }: Work, at: Moment): BatchAttempt {
-  return { changes, batch, sandbox, durationMs: at.nowMs - beganAtMs };
+function attemptOf({ changes, batch, beganAtMs }: Work, at: Moment): BatchAttempt {
+  return { changes, batch, durationMs: at.nowMs - beganAtMs };
 }
 
 function unitsIn(changes: readonly FileDiff[]): readonly string[] {

@@ -12,7 +12,7 @@ export class RejectionCheck {
     this.#world = world;
   }
 
-  /** Something has happened that justifies another attempt: a change, a fault, a passed sandbox check, or an operator. */
+  /** Something has happened that justifies another attempt: a change, a fault, or an operator. */
   onInput(): void {
     this.#writes.clear();
   }

@@ -8,7 +8,6 @@ import {
   NO_RETRIES,
   type Retries,
   retryAtMs,
-  withoutSandbox,
 } from '../../../../../src/render/engine/core/batch.js';
 import type { Failure } from '../../../../../src/render/engine/core/reasons.js';
 import { at, CHECK_FAILED, change, NOW, REJECTED, RELOAD_FAILED, VERIFY_FAILED } from './fixtures.js';
@@ -25,7 +24,6 @@ class Search {
   readonly tried: string[] = [];
   readonly seconds: number[] = [];
   retries: Retries = NO_RETRIES;
-  hasSandbox = false;
   /** While it is set, the verification fails whatever the files are. */
   isDown = false;
   durationMs = 0;
@@ -51,8 +49,7 @@ class Search {
     while (this.retries.isCombinedDue || retryAtMs(this.retries) <= endMs) {
       if (!this.retries.isCombinedDue) this.#nowMs = Math.max(this.#nowMs, retryAtMs(this.retries));
       const batch = dueBatch(this.retries, at(this.#nowMs)) as Batch;
-      if (batch.needsSandbox && !this.hasSandbox) this.retries = withoutSandbox(this.retries, batch);
-      else this.#try(batch.units, batch);
+      this.#try(batch.units, batch);
     }
     this.#nowMs = endMs;
     return this;
@@ -60,17 +57,9 @@ class Search {
 
   #try(dests: readonly string[], batch: Batch | undefined): void {
     const isAccepted = !this.isDown && this.#accepts(new Set([...this.applied, ...dests]));
-    const sandbox = batch && this.hasSandbox ? (isAccepted ? 'passed' : 'failed') : undefined;
-    const attempt = {
-      changes: dests.map((dest) => change(dest)),
-      batch,
-      durationMs: this.durationMs,
-      sandbox,
-    } as const;
-    if (sandbox !== 'failed') {
-      this.tried.push(dests.join('+'));
-      this.seconds.push((this.#nowMs - NOW) / 1000);
-    }
+    const attempt = { changes: dests.map((dest) => change(dest)), batch, durationMs: this.durationMs };
+    this.tried.push(dests.join('+'));
+    this.seconds.push((this.#nowMs - NOW) / 1000);
     if (isAccepted) for (const dest of dests) this.applied.add(dest);
     const now = at(this.#nowMs);
     this.retries = isAccepted
@@ -127,14 +116,13 @@ it('content that fails the verification returns only after something else has ch
   expect(search.change('a').run(HOUR).tried).toEqual(['bad', 'a', 'bad']);
 });
 
-it('with a sandbox, it returns only once it passes there', () => {
-  let isValidNow = false;
-  const search = new Search((files) => isValidNow || isValid(files));
-  search.hasSandbox = true;
-  search.change('bad').run(HOUR).change('a').run(HOUR).change('bad2').run(HOUR);
-  expect(search.tried).toEqual(['bad', 'a', 'bad2']);
-  isValidNow = true;
-  expect([...search.run(120_000).applied].sort()).toEqual(['a', 'bad', 'bad2']);
+it.each([
+  ['a verify command', CONTENT],
+  ['the service', REJECTION],
+])('no retry is scheduled for content that %s has rejected', (_who, failure) => {
+  const search = new Search(isValid, failure).change('bad');
+  expect(retryAtMs(search.retries)).toBe(Number.POSITIVE_INFINITY);
+  expect(retryAtMs(search.change('bad2').run(HOUR).retries)).toBe(Number.POSITIVE_INFINITY);
 });
 
 it.each([
@@ -180,10 +168,9 @@ it("a failed check of a staged file doesn't end the backoff of an outage", () =>
     changes: [change(dest)],
     batch,
     durationMs: 0,
-    sandbox: undefined,
   });
   const during = { ...afterFailure(NO_RETRIES, attempt('a'), UNKNOWN, at()), failures: 5 };
-  const retried = attempt('main', { units: ['main'], dueAtMs: NOW, needsSandbox: false });
+  const retried = attempt('main', { units: ['main'], dueAtMs: NOW });
   expect(afterFailure(during, retried, { reason: CHECK_FAILED, cause: 'command' }, at()).failures).toBe(6);
 });
 
@@ -238,19 +225,19 @@ it('the search among rejected files ends, even if all are broken', () => {
 it('a failed change keeps the reason that it has got alone', () => {
   const first = afterFailure(
     NO_RETRIES,
-    { changes: [change('a')], batch: undefined, durationMs: 0, sandbox: undefined },
+    { changes: [change('a')], batch: undefined, durationMs: 0 },
     CONTENT,
     at(),
   );
   const second = afterFailure(
     first,
-    { changes: [change('b')], batch: undefined, durationMs: 0, sandbox: undefined },
+    { changes: [change('b')], batch: undefined, durationMs: 0 },
     REJECTION,
     at(),
   );
   const combined = afterFailure(
     second,
-    { changes: [change('a'), change('b')], batch: dueBatch(second, at()), durationMs: 0, sandbox: undefined },
+    { changes: [change('a'), change('b')], batch: dueBatch(second, at()), durationMs: 0 },
     REJECTION,
     at(),
   );
@@ -260,16 +247,15 @@ it('a failed change keeps the reason that it has got alone', () => {
   ]);
 });
 
-it('a unit that fails alone in the sandbox gets its own reason in place of that of its batch', () => {
+it('a unit that fails alone gets its own reason in place of that of its batch', () => {
   const attempt = {
     changes: [change('a'), change('b')],
     batch: undefined,
     durationMs: 0,
-    sandbox: undefined,
   };
   const together = afterFailure(NO_RETRIES, attempt, CONTENT, at());
   const reason = { ...VERIFY_FAILED, output: 'b is broken' };
-  const alone = { ...attempt, changes: [change('b')], batch: together.queue[0], sandbox: 'failed' } as const;
+  const alone = { ...attempt, changes: [change('b')], batch: together.queue[0] };
   expect(afterFailure(together, alone, { reason, cause: 'content' }, at()).failed.get('b')?.reason).toBe(
     reason,
   );

@@ -6,12 +6,12 @@ import { at, change, NOW, VERIFY_FAILED, WRITE_FAILED } from './fixtures.js';
 /** `x` has failed alone. */
 const retries = afterFailure(
   NO_RETRIES,
-  { changes: [change('x')], batch: undefined, durationMs: 0, sandbox: undefined },
+  { changes: [change('x')], batch: undefined, durationMs: 0 },
   { reason: VERIFY_FAILED, cause: 'content' },
   at(),
 );
 const [a, x] = [change('a'), change('x')];
-const due = { units: ['x'], dueAtMs: NOW, needsSandbox: false };
+const due = { units: ['x'], dueAtMs: NOW };
 const corrected = change('x', { digest: '2' });
 const failed = { dest: 'f', unit: 'f', type: 'failed', reason: WRITE_FAILED } as const;
 

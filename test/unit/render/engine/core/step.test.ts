@@ -12,10 +12,10 @@ const plain = change('a', { restoreOnFailure: false });
 const GROUPED = [a, b].map((one) => ({ ...one, unit: 'g' }));
 const SILENT: Policy = { ...POLICY, reload: 'later' };
 const UNCHECKED = { type: 'unchecked', dest: 'u', unit: 'u', updates: [] } as const;
-const PERIODIC = { units: ['x'], dueAtMs: NOW, needsSandbox: true };
+const RETRY = { units: ['x'], dueAtMs: NOW };
 const FAILED_X = afterFailure(
   NO_RETRIES,
-  { changes: [change('x')], batch: undefined, durationMs: 0, sandbox: undefined },
+  { changes: [change('x')], batch: undefined, durationMs: 0 },
   { reason: VERIFY_FAILED, cause: 'content' },
   at(),
 );
@@ -28,7 +28,6 @@ function work(more: Partial<Work> = {}): Work {
     batch: undefined,
     unchecked: [],
     beganAtMs: NOW,
-    sandbox: undefined,
     next: 'new',
     results: [],
     isNotified: false,
@@ -39,7 +38,7 @@ function work(more: Partial<Work> = {}): Work {
 const PLANNING: Phase = { is: 'Planning', due: undefined };
 const RECOVERING = { is: 'Recovering', failures: 0 } as const;
 const simple = (
-  is: 'Sandboxing' | 'Checking' | 'Preparing' | 'Journaling' | 'Swapping' | 'Verifying' | 'Activating',
+  is: 'Checking' | 'Preparing' | 'Journaling' | 'Swapping' | 'Verifying' | 'Activating',
   more?: Partial<Work>,
 ): Phase => ({ is, work: work(more) });
 const admitting = (more?: Partial<Work>): Phase => ({ is: 'Admitting', work: work(more) });
@@ -108,7 +107,6 @@ const activated = (result: keyof typeof RESULTS, more: Partial<Reload> = {}): Ev
 });
 const INTERRUPTED = activated('rejected', { isInterrupted: true });
 const RECORDED = ended('Recorded');
-const sandboxed = (verdict: 'passed' | 'unavailable'): Event => ({ type: 'Sandboxed', verdict });
 const DIAGNOSING: Phase = { is: 'Diagnosing', work: work(), reason: VERIFY_FAILED };
 const CHECKING = simple('Checking', { changes: [], unchecked: [UNCHECKED] });
 /** Marks a transition that happens while a reload is due. */
@@ -153,27 +151,7 @@ const TRANSITIONS: readonly (readonly [string, Phase, Event, string, boolean?])[
   ['an exception', CHECKING, ERROR, 'Recording() u=failed:WriteFailed'],
   ['a shutdown', CHECKING, CANCELLED, 'Recording()'],
 
-  ['a retry', { is: 'Planning', due: PERIODIC }, planned([change('x')]), 'Sandboxing(x)'],
-  ['success', simple('Sandboxing', { batch: PERIODIC }), sandboxed('passed'), 'Preparing(a,b)'],
-  [
-    'a failure',
-    simple('Sandboxing', { changes: [change('x')], batch: PERIODIC }),
-    { type: 'Verified', failure: VERIFY_FAILED },
-    'Recording() x=failedInBatch:VerifyFailed',
-  ],
-  [
-    'no sandbox',
-    simple('Sandboxing', { changes: [change('x')], batch: PERIODIC }),
-    sandboxed('unavailable'),
-    'Recording() x=failedInBatch:VerifyFailed',
-  ],
-  [
-    'an exception, after something has changed',
-    simple('Sandboxing', { batch: { ...PERIODIC, needsSandbox: false } }),
-    ERROR,
-    'Preparing(a,b)',
-  ],
-  ['a shutdown', simple('Sandboxing', { changes: [a] }), CANCELLED, 'Recording() a=deferred:Applying'],
+  ['a retry', { is: 'Planning', due: RETRY }, planned([change('x')]), 'Preparing(x)'],
 
   ['an exception', PLANNING, ERROR, 'Idle() +60000ms'],
   ['a shutdown', PLANNING, CANCELLED, 'Idle()'],
