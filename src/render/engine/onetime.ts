@@ -138,7 +138,6 @@ async function run(
   );
   // The service may have been restarted since an earlier run.
   await Promise.all([...controller.serviceGroups].map((group) => group.recheckRestartRequired()));
-  await Promise.all([...controller.serviceGroups].map(({ findings }) => findings.recheckWarnings()));
   // Only this tells whether the service of an unchanged file runs.
   if (parts.options.strict)
     await Promise.all([...controller.serviceGroups].map((group) => group.checkHealth()));

@@ -227,20 +227,6 @@ export class Checker {
     return last?.found;
   }
 
-  /** Has the service of a file parse its configuration. Undefined if that fails. It doesn't show in the file's status. */
-  async warningsInPlace({ resource }: ManagedFile): Promise<readonly FoundWarning[] | undefined> {
-    const { runVerify, services, stopping: signal } = this.#deps;
-    const { service, checkUser, dest, verifyTimeoutMs: timeoutMs } = resource;
-    const context = await this.#context([], resource, checkUser).catch(() => undefined);
-    if (service?.deferrableCheck === undefined || context === undefined) return undefined;
-    const target = { dests: [dest], revision: 0, context };
-    const { ok, output } = await runForFiles(runVerify, service.deferrableCheck, target, {
-      timeoutMs,
-      signal,
-    });
-    return ok ? findWarnings(services(service), output, 'check') : undefined;
-  }
-
   #keepWarnings(command: CommandSpec, files: readonly ManagedFile[], output: string): void {
     const spec = files[0]?.resource.service;
     const found = spec && isParse(command, spec) && findWarnings(this.#deps.services(spec), output, 'check');

@@ -28,7 +28,6 @@ export class Members {
   readonly #touched = new Set<ManagedFile>();
   readonly #restartRequired = new Set<ManagedFile>();
   readonly #rejected = new Set<ManagedFile>();
-  readonly #warned = new Set<ManagedFile>();
   #reloadedAt = Number.NEGATIVE_INFINITY;
 
   [Symbol.iterator](): Iterator<ManagedFile> {
@@ -69,11 +68,6 @@ export class Members {
     return this.#rejected;
   }
 
-  /** The files whose records keep warnings of the service. */
-  get warned(): ReadonlySet<ManagedFile> {
-    return this.#warned;
-  }
-
   /** The end of the last reload, in Unix milliseconds. It is known across restarts. */
   get reloadedAt(): number {
     return this.#reloadedAt;
@@ -105,14 +99,7 @@ export class Members {
 
   delete(file: ManagedFile): void {
     this.#byDest.delete(file.dest);
-    for (const files of [
-      this.#unloaded,
-      this.#unknown,
-      this.#touched,
-      this.#restartRequired,
-      this.#rejected,
-      this.#warned,
-    ])
+    for (const files of [this.#unloaded, this.#unknown, this.#touched, this.#restartRequired, this.#rejected])
       files.delete(file);
     for (const [index, name] of this.#indexesOf(file)) {
       index.get(name)?.delete(file);
@@ -131,7 +118,6 @@ export class Members {
     include(this.#touched, loaded?.is === 'Known' && loaded.stat !== (destination.disk ?? loaded).stat);
     include(this.#restartRequired, file.restartRequired !== undefined);
     include(this.#rejected, file.rejection !== undefined);
-    include(this.#warned, record.value.warnings.length > 0);
     // A reload in the future means that the wall clock was set back, and it may not reach that time for days.
     const times = [this.#reloadedAt, record.value.reload?.at ?? Number.NEGATIVE_INFINITY];
     this.#reloadedAt = Math.max(...times.filter((at) => at <= wallMs));

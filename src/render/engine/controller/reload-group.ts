@@ -86,7 +86,6 @@ export class ReloadGroup {
         generation: () => this.generation,
         isScanning: () => this.queue.isScanning,
         idleState: () => (this.isIdle ? this.#group : undefined),
-        write: (updates) => this.#writeAhead(updates),
       },
       deps,
     );
@@ -298,7 +297,6 @@ export class ReloadGroup {
     const { isReloadDue: isDue, nowMs } = this.#now();
     // During a backoff, a timer is set already.
     if (isDue && this.#group.reload.retryAtMs <= nowMs) this.wake();
-    else await this.findings.recheckWarnings();
   }
 
   /** Runs the state machine until it is idle or has stalled. Must be called within {@link exclusively}. */
@@ -306,7 +304,6 @@ export class ReloadGroup {
     const { clock, log } = this.#deps;
     const beganAtMs = clock.monotonicMs();
     const loopBefore = this.loop;
-    const hadFiles = this.members.hasApplied();
     const reconcile = new Reconcile(this.#transaction, this.#deps, {
       key: this.key,
       members: this.members,
@@ -335,7 +332,7 @@ export class ReloadGroup {
         const results = this.#resultsOf({ ...state, results: this.#repair(edits, state.results) }, taken);
         if (state.is === 'Idle') this.#transaction = new Transaction(this.key, undefined, this.#deps);
         const files = [...results].map(([file, result]) => reconcile.reportOf(file, result, taken.get(file)));
-        await this.findings.onReconciled(reconcile, files, hadFiles);
+        await this.findings.onReconciled(reconcile, files);
         return {
           files,
           revision: this.queue.isScanning ? undefined : reconcile.revision,

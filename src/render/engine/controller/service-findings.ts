@@ -1,11 +1,8 @@
-import { isDeepStrictEqual } from 'node:util';
 import { inRole } from '../../confdir/index.js';
 import type { FileChange, WarningSource } from '../../service/index.js';
-import type { RecordUpdate } from '../core/record.js';
-import { type ChangedFile, type FoundWarning, updateWarnings } from '../core/service-warnings.js';
+import { causesOf, type FoundWarning, newWarnings, type WarningCounts } from '../core/service-warnings.js';
 import { readDestination } from '../disk/observe.js';
 import type { ManagedFile } from '../file/managed-file.js';
-import { shownWarnings } from '../status/facts.js';
 import type { FileReport } from '../status/reports.js';
 import type { Members } from './members.js';
 import type { Reconcile, ReconcileDeps } from './reconcile.js';
@@ -23,20 +20,21 @@ interface Group {
   isScanning(): boolean;
   /** Undefined during a reconcile. Otherwise it is the same object until the next one. */
   idleState(): object | undefined;
-  /** Changes and saves records. Never rejects. */
-  write(updates: readonly RecordUpdate[]): Promise<void>;
 }
 
 /**
- * Keeps two findings about the files of a service up to date: the warnings that it has about them, and whether it includes
- * them at all. A change yields both without extra work. They are examined again when the service has a new generation,
- * because somebody else may have changed its configuration. No method rejects.
+ * Keeps two findings about the files of a service: the warnings that their changes have brought, and whether the service
+ * includes them at all. A change yields both without extra work, and neither is saved. The inclusion is examined again
+ * when the service has a new generation, because somebody else may have changed its configuration. No method rejects.
  */
 export class ServiceFindings {
   readonly #group: Group;
   readonly #deps: Deps;
-  /** The generation for which each finding is known to hold. */
-  #warningsFor: string | undefined;
+  /** The warnings of the last check, and of the last reload, that this process has seen. */
+  readonly #previous = new Map<WarningSource, WarningCounts>();
+  /** The files that show a warning. */
+  readonly #warned = new Set<ManagedFile>();
+  /** The generation for which the inclusion is known to hold. */
   #inclusionFor: string | undefined;
   /** The service in whose configuration each file was last looked for. */
   readonly #lookedFor = new WeakMap<ManagedFile, string>();
@@ -46,8 +44,7 @@ export class ServiceFindings {
     this.#deps = deps;
   }
 
-  /** `hadFiles`: a file of the service had been checked and applied before this reconcile. */
-  async onReconciled(reconcile: Reconcile, reports: readonly FileReport[], hadFiles: boolean): Promise<void> {
+  async onReconciled(reconcile: Reconcile, reports: readonly FileReport[]): Promise<void> {
     const written = reports.filter(({ swappedAtMs }) => swappedAtMs !== undefined);
     const unchanged = reports.filter(({ result }) => result.type === 'unchanged').map(({ file }) => file);
     const writtenFiles = written.map(({ file }) => file);
@@ -55,18 +52,11 @@ export class ServiceFindings {
       reports.map(({ file }) => file),
       written.length > 0 ? writtenFiles : unchanged,
     );
-    const change = {
-      changed: written.map(({ file, replacement }) => ({
-        dest: file.dest,
-        content: replacement?.desired.content,
-      })),
-      revision: written[0]?.revision ?? 0,
-      isKnownComplete: hadFiles,
-    };
-    if (checked !== undefined) await this.#update('check', checked, change);
-    if (checked !== undefined || written.length > 0) this.#warningsFor = checked && this.#group.generation();
+    if (checked !== undefined) this.#updateWarnings('check', checked, written);
     const logged = written.length > 0 ? reconcile.reloads.at(-1)?.warnings : undefined;
-    if (logged !== undefined) await this.#update('reload', this.#withoutChecked(logged), change);
+    // A reload repeats the warnings of the check.
+    const ofReload = logged?.filter(({ id }) => !this.#previous.get('check')?.has(id));
+    if (ofReload !== undefined) this.#updateWarnings('reload', ofReload, written);
     await this.#updateInclusion(reconcile, writtenFiles, unchanged);
   }
 
@@ -101,56 +91,53 @@ export class ServiceFindings {
     this.#setUnused(files, unused);
   }
 
-  /** Has the service parse its files, but only while one of them shows a warning whose cause may be gone. */
-  async recheckWarnings(): Promise<void> {
-    const [generation, state] = [this.#group.generation(), this.#group.idleState()];
-    if (state === undefined || generation === this.#warningsFor || this.#deps.options.syncOnly) return;
-    const file = [...this.#group.members.warned].find((one) => shownWarnings(one).length > 0);
-    if (file === undefined) return;
-    const found = await this.#deps.checker.warningsInPlace(file);
-    if (state !== this.#group.idleState()) return;
-    this.#warningsFor = generation;
-    if (found !== undefined)
-      await this.#update('check', found, { changed: [], revision: 0, isKnownComplete: true });
-  }
-
-  async #update(
+  /** `found` are all warnings of a check or of a reload, which has seen the `written` files. */
+  #updateWarnings(
     source: WarningSource,
     found: readonly FoundWarning[],
-    change: { changed: readonly ChangedFile[]; revision: number; isKnownComplete: boolean },
-  ): Promise<void> {
+    written: readonly FileReport[],
+  ): void {
     const { members } = this.#group;
     const { sensitivity, reporter } = this.#deps;
-    if (found.length + members.warned.size === 0) return;
-    const keeper = [...members].find(({ resource }) => !resource.absent);
-    const service = keeper?.resource.service?.id;
-    if (keeper === undefined || service === undefined) return;
-    const changed = change.changed.flatMap(({ dest }) => members.get(dest)?.resource ?? []);
-    const redact = sensitivity.outputRedactor([...changed, ...members.resources]);
-    const next = updateWarnings({
-      ...change,
-      known: new Map([...members.warned].map(({ dest, record }) => [dest, record.value.warnings])),
-      found: found.map((warning) => ({ ...warning, text: redact(warning.text) })),
-      keeper: keeper.dest,
-      source,
-      service,
-    });
-    const differing = [...next].flatMap(([dest, warnings]) => {
-      const file = members.get(dest);
-      if (file === undefined || isDeepStrictEqual(file.record.value.warnings, warnings)) return [];
-      return { file, warnings, before: shownWarnings(file) };
-    });
-    await this.#group.write(
-      differing.map(({ file, warnings }) => ({ dest: file.dest, type: 'Warned', warnings })),
-    );
-    for (const { file, before } of differing) reporter.onServiceWarnings(file, before, shownWarnings(file));
+    const changed = written.map(({ file, replacement, revision }) => ({
+      file,
+      dest: file.dest,
+      content: replacement?.desired.content,
+      revision,
+    }));
+    const fresh = newWarnings(found, this.#previous.get(source), changed);
+    const counts = new Map(found.map(({ id, count }) => [id, count]));
+    this.#previous.set(source, counts);
+    this.#endWarnings(source, counts, new Set(written.map(({ file }) => file)));
+    if (fresh.length === 0) return;
+
+    const redact = sensitivity.outputRedactor([
+      ...written.map(({ file }) => file.resource),
+      ...members.resources,
+    ]);
+    for (const warning of fresh)
+      for (const { file, revision } of causesOf(warning, changed)) {
+        const { id, count, text } = warning;
+        const service = file.resource.service?.id ?? '';
+        const shown = { id, count, text: redact(text), source, service, revision };
+        file.serviceWarnings = [...file.serviceWarnings, shown];
+        this.#warned.add(file);
+        reporter.onServiceWarning(file, shown);
+      }
   }
 
-  /** A reload repeats what the check has said. */
-  #withoutChecked(logged: readonly FoundWarning[]): readonly FoundWarning[] {
-    const known = [...this.#group.members.warned].flatMap(({ record }) => record.value.warnings);
-    const checked = new Set(known.filter(({ source }) => source === 'check').map(({ id }) => id));
-    return logged.filter(({ id }) => !checked.has(id));
+  /**
+   * Ends the warnings of the files that have changed again, and the warnings that the service no longer prints. A change of
+   * another file leaves a warning alone, because a wait for the change that has brought it may not have been answered yet.
+   */
+  #endWarnings(source: WarningSource, counts: WarningCounts, changed: ReadonlySet<ManagedFile>): void {
+    for (const file of this.#warned) {
+      file.serviceWarnings = file.serviceWarnings.filter(
+        (shown) =>
+          shown.source !== source || (!changed.has(file) && (counts.get(shown.id) ?? 0) >= shown.count),
+      );
+      if (file.serviceWarnings.length === 0) this.#warned.delete(file);
+    }
   }
 
   /** Undefined if the configuration can't be examined now. */

@@ -222,7 +222,7 @@ export type Warning =
   | { readonly code: 'NotRunning'; readonly service: string; readonly detail: string }
   /** The file is in place, but the configuration of its service doesn't include it. */
   | { readonly code: 'NotIncluded'; readonly service: string }
-  /** The service accepts its files, but has had this warning `since` the revision of a change of this one. */
+  /** The service accepts its files, but the change of this file at the revision `since` has brought a warning. */
   | {
       readonly code: 'ServiceWarning';
       readonly service: string;

@@ -13,7 +13,6 @@ import {
 } from './loaded.js';
 import type { Reason } from './reasons.js';
 import { failureInPlace, type Reload } from './reload.js';
-import type { KnownWarning } from './service-warnings.js';
 
 export interface FileRecord {
   /** The last version that was put in place, or found there. */
@@ -47,8 +46,6 @@ export interface FileRecord {
   readonly verify: CommandRecord | undefined;
   readonly reload: CommandRecord | undefined;
   readonly service: ServiceRecord | undefined;
-  /** The warnings of its service that this file keeps. */
-  readonly warnings: readonly KnownWarning[];
 }
 
 /** The last change of a file has failed in its service. `rejection.ts` has the rule that follows from this. */
@@ -175,7 +172,6 @@ export type RecordUpdate = { readonly dest: string } & (
       readonly generation: string;
       readonly mayTouch: boolean;
     }
-  | { readonly type: 'Warned'; readonly warnings: readonly KnownWarning[] }
   /** The service was asked again about a file that wasn't in effect. */
   | { readonly type: 'Rechecked'; readonly restartRequired: RestartRequired | undefined }
 );
@@ -259,8 +255,6 @@ function fieldsOf(record: FileRecord, update: RecordUpdate, reloader: string): P
       return { ...resultsOf(record, update), loaded: afterAttempt(loaded, update) };
     case 'Loaded':
       return { loaded: afterReload(loaded, update.file, update.generation, update.mayTouch) };
-    case 'Warned':
-      return { warnings: update.warnings };
     case 'Rechecked': {
       const { restartRequired } = update;
       return {

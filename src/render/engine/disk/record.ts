@@ -136,16 +136,6 @@ const RecordSchema = v.object({
     revision: number,
     restored: object(SERVICE_ANSWER),
   }),
-  warnings: list(
-    object({
-      id: text,
-      count: number,
-      source: word('check', 'reload'),
-      service: text,
-      text,
-      revision: number,
-    }),
-  ),
 });
 
 export const SAVED_FIELDS = Object.keys(RecordSchema.entries) as readonly (keyof FileRecord)[];

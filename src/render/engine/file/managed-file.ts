@@ -8,6 +8,7 @@ import { isExhausted, type Outdated } from '../core/loaded.js';
 import type { Reason, RestartRequiredReason, Warning } from '../core/reasons.js';
 import type { Rejection } from '../core/record.js';
 import { awaitsStart } from '../core/rejection.js';
+import type { ShownWarning } from '../core/service-warnings.js';
 import { stateOf } from '../core/status.js';
 import type { Result } from '../core/types.js';
 import { DriftTracker } from '../desired/drift.js';
@@ -66,6 +67,8 @@ export class ManagedFile {
   readonly history = new FileHistory();
   /** The unit of another file, if that is the other half of its key pair, and they last changed together. */
   sharedUnit: string | undefined;
+  /** Set by `ServiceFindings`, and never saved. */
+  serviceWarnings: readonly ShownWarning[] = [];
   #definition: Definition;
   #dirty: Dirty | undefined;
   /** What the running reconcile has taken from `#dirty`, and whether it has found something to do. */

@@ -60,14 +60,10 @@ function editOf({
   return { code: 'Modified', detail: differences.join(', '), awaitsRepair: onDrift === 'repair' };
 }
 
-export type ServiceWarning = Extract<Warning, { code: 'ServiceWarning' }>;
-
-/** The warnings of its service that changes of a file have brought, and that still apply. */
-export function shownWarnings({ resource: { service }, record }: ManagedFile): readonly ServiceWarning[] {
-  return record.value.warnings.flatMap(({ service: id, text: output, revision: since }) =>
-    output === '' || id !== service?.id
-      ? []
-      : { code: 'ServiceWarning', service: service.name, output, since },
+/** The warnings that the last change of a file has brought, unless conf.d has since given the file another service. */
+function shownWarnings({ resource: { service }, serviceWarnings }: ManagedFile): readonly Warning[] {
+  return serviceWarnings.flatMap(({ service: id, text: output, revision: since }) =>
+    id === service?.id ? { code: 'ServiceWarning', service: service.name, output, since } : [],
   );
 }
 

@@ -4,6 +4,7 @@ import type { Mirror } from '../../backends/index.js';
 import type { Resource } from '../../confdir/index.js';
 import type { Reason, Warning } from '../core/reasons.js';
 import { failureInPlace, type Reload } from '../core/reload.js';
+import type { ShownWarning } from '../core/service-warnings.js';
 import { stateOf } from '../core/status.js';
 import type { Evaluation } from '../desired/evaluator.js';
 import { numberOfLines } from '../file/count-lines.js';
@@ -14,7 +15,6 @@ import type { Mode, RenderOptions } from '../options.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
 import { unifiedDiff } from './diff.js';
 import type { Activity, RenderEvent, ServiceSummary } from './events.js';
-import type { ServiceWarning } from './facts.js';
 import { describeReason } from './messages.js';
 import { Meters } from './meters.js';
 import { missedChange } from './missed-change.js';
@@ -243,16 +243,9 @@ export class Reporter {
     );
   }
 
-  /** The text of a warning may change without it being new, as when its line moves. */
-  onServiceWarnings(
-    file: ManagedFile,
-    before: readonly ServiceWarning[],
-    now: readonly ServiceWarning[],
-  ): void {
-    for (const warning of now)
-      if (!before.some(({ since }) => since === warning.since)) this.#warn(file.resource, warning);
-    if (now.length < before.length)
-      this.#onResolved(file, `a warning of ${before[0]?.service} about ${file.dest} has ended`);
+  /** Reports a warning of its service that a change of a file has brought. */
+  onServiceWarning({ resource }: ManagedFile, { text: output, revision: since }: ShownWarning): void {
+    this.#warn(resource, { code: 'ServiceWarning', service: resource.service?.name ?? '', output, since });
   }
 
   #onResolved({ dest, resource: { name, service } }: ManagedFile, message: string): void {

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import {
+  causesOf,
   type FoundWarning,
-  type KnownWarning,
-  updateWarnings,
-  type WarningsInput,
+  MAX_NEW_WARNINGS,
+  newWarnings,
 } from '../../../../../src/render/engine/core/service-warnings.js';
 
 const warning = (id: string, more: Partial<FoundWarning> = {}): FoundWarning => ({
@@ -14,89 +14,35 @@ const warning = (id: string, more: Partial<FoundWarning> = {}): FoundWarning => 
   quoted: [],
   ...more,
 });
+const a = { dest: '/a', content: Buffer.from('x') };
+const b = { dest: '/b', content: Buffer.from('y') };
 
-/** The warnings of a service over several changes. */
-class History {
-  #known: ReadonlyMap<string, readonly KnownWarning[]> = new Map();
-  #revision = 0;
-
-  /** `files` are the new contents. Returns what is shown, as `DEST: TEXT since REVISION`. */
-  change(files: Record<string, string | null>, found: FoundWarning[], more: Partial<WarningsInput> = {}) {
-    const next = updateWarnings({
-      known: this.#known,
-      found,
-      changed: Object.entries(files).map(([dest, text]) => ({
-        dest,
-        content: text === null ? undefined : Buffer.from(text),
-      })),
-      keeper: '/main',
-      source: 'check',
-      service: 'nginx',
-      revision: ++this.#revision,
-      isKnownComplete: true,
-      ...more,
-    });
-    this.#known = new Map([...next].filter(([dest]) => files[dest] !== null));
-    return [...next].flatMap(([dest, all]) =>
-      all.filter(({ text }) => text !== '').map(({ text, revision }) => `${dest}: ${text} since ${revision}`),
-    );
-  }
-}
-
-describe('updateWarnings', () => {
-  it('keeps a warning with its file and revision, updates its text, and drops it when it ends', () => {
-    const history = new History();
-    expect(history.change({ '/a': '' }, [warning('w')])).toEqual(['/a: w since 1']);
-    expect(history.change({ '/b': '' }, [warning('w', { text: 'moved' })])).toEqual(['/a: moved since 1']);
-    expect(history.change({ '/b': '' }, [])).toEqual([]);
-    expect(history.change({ '/b': '' }, [warning('w')])).toEqual(['/b: w since 4']);
+describe('newWarnings', () => {
+  it('returns the warnings that the previous output had less often, whichever file they name', () => {
+    const previous = new Map(Object.entries({ old: 1, repeated: 1, rarer: 2 }));
+    const fresh = [warning('repeated', { count: 2 }), warning('new', { path: '/other' })];
+    const found = [warning('old', { path: '/a' }), warning('rarer'), ...fresh];
+    expect(newWarnings(found, previous, [a])).toEqual(fresh);
   });
 
-  it('never shows a warning that was found without a change', () => {
-    const history = new History();
-    expect(history.change({}, [warning('w')])).toEqual([]);
-    expect(history.change({ '/a': '' }, [warning('w')])).toEqual([]);
+  it('without a previous output, leaves out only the warnings about other files', () => {
+    const fresh = [warning('own', { path: '/enabled/a' }), warning('any')];
+    expect(newWarnings([warning('other', { path: '/other' }), ...fresh], undefined, [a])).toEqual(fresh);
   });
 
-  it("takes a warning about another file for an old one, but only at the service's first change", () => {
-    const found = [warning('other', { path: '/other' }), warning('own', { path: '/enabled/a' })];
-    expect(new History().change({ '/a': '' }, found, { isKnownComplete: false })).toEqual([
-      '/a: own since 1',
-    ]);
-    expect(new History().change({ '/a': '' }, found)).toHaveLength(2);
+  it('returns none if no file has changed', () => {
+    expect(newWarnings([warning('w')], undefined, [])).toEqual([]);
+    expect(newWarnings([warning('w')], new Map(), [])).toEqual([]);
   });
 
-  it('shows a warning with the files that it names or quotes, or else with all changed ones', () => {
-    const found = [warning('named', { path: '/a' }), warning('quoted', { quoted: ['y'] }), warning('any')];
-    expect(new History().change({ '/a': 'x', '/b': 'y' }, found).sort()).toEqual([
-      '/a: any since 1',
-      '/a: named since 1',
-      '/b: any since 1',
-      '/b: quoted since 1',
-    ]);
+  it('returns a bounded number', () => {
+    const found = Array.from({ length: 100 }, (_, index) => warning(`w${index}`));
+    expect(newWarnings(found, new Map(), [a])).toHaveLength(MAX_NEW_WARNINGS);
   });
+});
 
-  it('counts a repetition as new, and ends it for the file that is corrected', () => {
-    const history = new History();
-    history.change({ '/a': '' }, [warning('w')]);
-    expect(history.change({ '/b': '' }, [warning('w', { count: 2 })])).toEqual([
-      '/a: w since 1',
-      '/b: w since 2',
-    ]);
-    expect(history.change({ '/a': '' }, [warning('w')])).toEqual(['/b: w since 2']);
-  });
-
-  it('still knows a warning after its file is removed', () => {
-    const history = new History();
-    history.change({ '/a': '' }, [warning('w')]);
-    expect(history.change({ '/a': null }, [warning('w')])).toEqual([]);
-    expect(history.change({ '/b': '' }, [warning('w')])).toEqual([]);
-  });
-
-  it('leaves a warning of the reload to the next reload', () => {
-    const history = new History();
-    history.change({ '/a': '' }, [warning('w')], { source: 'reload' });
-    expect(history.change({ '/a': '' }, [])).toEqual(['/a: w since 1']);
-    expect(history.change({ '/a': '' }, [], { source: 'reload' })).toEqual([]);
-  });
+it('the causes of a warning are the files that it names or quotes, or else all changed ones', () => {
+  expect(causesOf(warning('named', { path: '/a' }), [a, b])).toEqual([a]);
+  expect(causesOf(warning('quoted', { quoted: ['y'] }), [a, b])).toEqual([b]);
+  expect(causesOf(warning('any'), [a, b])).toEqual([a, b]);
 });
