@@ -10,7 +10,10 @@ import { skippingMissingPrograms } from './commands/output.js';
 import { Definitions } from './config/definitions.js';
 import { Expansion, type KnownItem } from './config/expansion.js';
 import type { Templates } from './config/templates.js';
+import { Controller, type ControllerDeps } from './controller/controller.js';
 import { Pauses } from './controller/pauses.js';
+import type { ReloadGroupDeps } from './controller/reload-group.js';
+import type { Policy } from './core/policy.js';
 import type { FileVersion } from './core/record.js';
 import type { RenderDeps } from './deps.js';
 import { Evaluator } from './desired/evaluator.js';
@@ -21,17 +24,19 @@ import { Locks } from './disk/locks.js';
 import { type ReadonlyRecord, Records } from './disk/records.js';
 import { StateDirectory } from './disk/state-directory.js';
 import type { Definition } from './file/definition.js';
+import { FileSet } from './file/file-set.js';
 import { ManagedFile } from './file/managed-file.js';
-import { DEFAULT_OPTIONS, type Mode, type RenderOptions } from './options.js';
+import { DEFAULT_OPTIONS, type RenderOptions } from './options.js';
 import type { Redactions } from './sensitive/redactions.js';
 import { Sensitivity } from './sensitive/sensitivity.js';
+import type { RenderEvent } from './status/events.js';
 import { Reporter, type ReporterDeps } from './status/reporter.js';
 
 /** Maximum number of commands of each kind that run at the same time. No reload waits for other groups' checks. */
 const MAX_COMMANDS = 64;
 
 export interface AssemblySettings extends Pick<ReporterDeps, 'onEvent' | 'onActivity'> {
-  readonly mode: Mode;
+  readonly policy: Policy;
   readonly options: Partial<RenderOptions> | undefined;
   readonly templates: Templates;
   /** Undefined if nothing outlives the process. */
@@ -51,29 +56,24 @@ export interface AssemblySettings extends Pick<ReporterDeps, 'onEvent' | 'onActi
   readonly stopped?: AbortSignal;
 }
 
+/** What an entry point adds to a controller: where its keys come from, and what it wants to be told. */
+export type ControllerSettings = Omit<ControllerDeps, 'files' | 'groups' | 'createFile'> &
+  Pick<ReloadGroupDeps, 'snapshot' | 'covers' | 'defersReload'>;
+
 export type Assembly = ReturnType<typeof assemble>;
 
-/** Creates the parts that a daemon, a one-shot run and a preview have in common. Each declares what it uses of them. */
+/** Creates the parts that a daemon, a one-shot run and a preview have in common. */
 export function assemble(deps: RenderDeps, settings: AssemblySettings) {
   const { files, clock, random, log, accounts, services, slots } = deps;
-  const {
-    mode,
-    templates,
-    stateDirectory,
-    mirror,
-    history,
-    stopping,
-    stopped = stopping,
-    onEvent,
-    onActivity,
-  } = settings;
+  const { policy, templates, stateDirectory, mirror, history, onEvent, onActivity } = settings;
+  const { stopping, stopped = stopping } = settings;
   const options = { ...DEFAULT_OPTIONS, ...settings.options };
-
   const sensitivity = new Sensitivity(deps.isWorldReadable, settings.redactions);
-  const reporter = new Reporter({ clock, log, sensitivity, mode, options, onEvent, onActivity });
+  const listener = new Reporter({ clock, log, sensitivity, policy, options, onEvent, onActivity });
 
+  // The destinations and the state directory.
   const locks = new Locks({
-    host: mode === 'preview' ? undefined : deps.createLocks?.(log),
+    host: policy.isDryRun ? undefined : deps.createLocks?.(log),
     clock,
     random,
     log,
@@ -85,64 +85,75 @@ export function assemble(deps: RenderDeps, settings: AssemblySettings) {
   const writer = new FileWriter({ files, backups, stateDirectory, random, log });
   const journals = new Journals(directory, writer, log);
 
-  const limited = (run: RunCommand): RunCommand => {
-    const limit = pLimit(MAX_COMMANDS);
-    return (...command) => limit(() => run(...command));
-  };
-  const check = options.skipsUnavailable ? skippingMissingPrograms(deps.run) : deps.run;
-  const commandDeps = { clock, log, sensitivity, reporter, services, stopping };
-  const checker = new Checker({ ...commandDeps, runCheck: limited(check), runVerify: limited(check) });
-  const activator = new Activator({ ...commandDeps, run: limited(deps.run), stopped });
-  const hasStateDirectory = stateDirectory !== undefined;
-  const evaluator = new Evaluator({
-    files,
-    accounts,
-    clock,
-    log,
-    pauses,
-    sensitivity,
-    reporter,
-    mode,
-    options,
-    hasStateDirectory,
-  });
-
-  const definitions = new Definitions({
-    templates,
-    records,
-    backups,
-    sensitivity,
-    clock,
-    log,
-    emit: (event) => reporter.emit(event),
-  });
+  // What the files should be.
+  const emit = (event: RenderEvent): void => listener.emit(event);
+  const definitions = new Definitions({ templates, records, backups, sensitivity, clock, log, emit });
   const expansion = new Expansion(
     { files, mirror, knownItems: () => knownItems(records, journals) },
     settings.reserved,
   );
+  const evaluator = new Evaluator({
+    ...{ files, accounts, clock, log, pauses, sensitivity, policy, options },
+    onActivity: (activity) => listener.activity(activity),
+    hasStateDirectory: stateDirectory !== undefined,
+  });
   const pemParser = new PemParser(clock);
+  const { memory, resolver, env } = deps;
   const fileDeps = {
-    ...deps,
-    sensitivity,
-    pemParser,
+    ...{ clock, log, memory, resolver, env, sensitivity, pemParser, history, stopping },
     lastAnswers: new LastAnswers(),
-    history,
-    stopping,
-    distrustsEmptyStore: mode === 'daemon' || (mode === 'preview' && hasStateDirectory),
+    distrustsEmptyStore: policy.distrustsEmptyStore,
     acceptsSource: options.acceptSource,
     registeredKeys: settings.registeredKeys ?? (() => new Set<string>()),
-    onRendered: (durationMs: number) => reporter.meters.observe('render', durationMs),
+    onRendered: (durationMs: number) => listener.meters.observe('render', durationMs),
   };
   const createFile = (
     definition: Definition,
     record: ReadonlyRecord = records.of(definition.resource.dest),
   ): ManagedFile => new ManagedFile(definition, record, fileDeps);
 
-  return {
-    ...{ files, accounts, clock, random, log, slots, history, mode, options, stopping },
-    ...{ sensitivity, reporter, locks, directory, records, journals, pauses, backups, writer },
-    ...{ checker, activator, evaluator, definitions, expansion, createFile, services, pemParser },
+  // How they get there.
+  const check = options.skipsUnavailable ? skippingMissingPrograms(deps.run) : deps.run;
+  const [runCheck, runVerify, run] = [limited(check), limited(check), limited(deps.run)];
+  const checker = new Checker({ runCheck, runVerify, services, clock, log, sensitivity, listener, stopping });
+  const activator = new Activator({ run, services, clock, sensitivity, listener, stopping, stopped });
+  const createController = ({
+    snapshot,
+    covers,
+    defersReload,
+    ...callbacks
+  }: ControllerSettings): Controller => {
+    const index = new FileSet();
+    const groups: ReloadGroupDeps = {
+      ...{ clock, random, log, policy, listener, stopping, snapshot, covers, defersReload },
+      ...{ records, pauses, checker, activator, services, sensitivity, pemParser },
+      disk: { files, accounts, clock },
+      evaluation: { clock, evaluator, locks, writer, listener, index, policy },
+      transactions: {
+        files,
+        locks,
+        writer,
+        backups,
+        journals,
+        checker,
+        listener,
+        log,
+        keepsStage: options.keepStage,
+      },
+      rollouts: { clock, log, history, slots, expansion, policy, stopping },
+    };
+    return new Controller({ ...callbacks, files: index, groups, createFile });
   };
+
+  return {
+    ...{ options, sensitivity, reporter: listener, locks, directory, records, journals, pauses, writer },
+    ...{ definitions, expansion, evaluator, checker, createFile, createController },
+  };
+}
+
+function limited(run: RunCommand): RunCommand {
+  const limit = pLimit(MAX_COMMANDS);
+  return (...command) => limit(() => run(...command));
 }
 
 async function knownItems(records: Records, journals: Journals): Promise<readonly KnownItem[]> {

@@ -13,7 +13,7 @@ export interface RenderDeps {
   readonly clock: Clock;
   readonly random: Random;
   /** Without it, the memory of a render isn't limited. */
-  readonly memory?: Memory;
+  readonly memory?: Memory | undefined;
   readonly log: Log;
   readonly files: RenderFiles;
   /** Creates a directory that only this user can enter. Without it and a state directory, no edit is kept. */

@@ -4,6 +4,7 @@ import { type Dependencies, describeSkipped, type SkippedKey } from '../template
 import { type Assembly, assemble } from './assembly.js';
 import type { Expanded } from './config/expansion.js';
 import type { Templates } from './config/templates.js';
+import type { Policy } from './core/policy.js';
 import type { Reason, Warning } from './core/reasons.js';
 import { stateOf } from './core/status.js';
 import type { RenderDeps } from './deps.js';
@@ -15,6 +16,17 @@ import type { Definition } from './file/definition.js';
 import type { ManagedFile } from './file/managed-file.js';
 import type { Activity } from './status/events.js';
 import { describeReason } from './status/messages.js';
+
+const DRY_RUN: Policy = {
+  runsCommands: false,
+  retries: false,
+  limitsReloadRate: false,
+  scansInSlices: false,
+  joinsRollouts: false,
+  distrustsEmptyStore: false,
+  isDryRun: true,
+  logsLikeConfd: true,
+};
 
 export interface DryRunSettings {
   readonly templates: Templates;
@@ -55,13 +67,16 @@ export interface PreviewFile {
 /** Evaluates files at one revision of the keys as a daemon would, and stops there: nothing is written or recorded. */
 export class DryRun {
   readonly #keys: Mirror;
+  readonly #deps: Pick<RenderDeps, 'files' | 'clock' | 'log'>;
   readonly #parts: Assembly;
 
   constructor(snapshot: Snapshot, deps: RenderDeps, { strict, signal, ...settings }: DryRunSettings) {
+    this.#deps = deps;
     this.#keys = new Mirror(snapshot);
     this.#parts = assemble(deps, {
       ...settings,
-      mode: 'preview',
+      // With the daemon's state directory, the preview shows what the daemon's guards would do.
+      policy: { ...DRY_RUN, distrustsEmptyStore: settings.stateDirectory !== undefined },
       options: { strict },
       mirror: this.#keys,
       stopping: signal,
@@ -140,7 +155,8 @@ export class DryRun {
 
   /** A file as if confetd had never seen it. */
   #unrecorded(definition: Definition): ManagedFile {
-    const { files, clock, log, createFile } = this.#parts;
+    const { files, clock, log } = this.#deps;
+    const { createFile } = this.#parts;
     const directory = new StateDirectory(files, undefined, log);
     return createFile(definition, new StoredRecord(definition.resource.dest, { directory, clock, log }));
   }

@@ -18,7 +18,7 @@
 
 export { checkPairs, mayHavePairs } from './certificates/pairs.js';
 export { PemParser } from './certificates/pem.js';
-export { checkFailure, type SwappedFile, verifyCommands } from './commands/checker.js';
+export { checkFailure, type FileInPlace, verifyCommands } from './commands/checker.js';
 export { firstPosition } from './commands/diagnostics.js';
 export { lastLines, missingProgram } from './commands/output.js';
 export { findWarnings, isParse } from './commands/warnings.js';

@@ -4,10 +4,11 @@ import { combinedSubtrees, Mirror, type Source } from '../backends/index.js';
 import { type Resource, reservedDirectories } from '../confdir/index.js';
 import { type Assembly, assemble } from './assembly.js';
 import { Templates } from './config/templates.js';
-import { Controller } from './controller/controller.js';
+import type { Controller } from './controller/controller.js';
 import { groupKeyOf } from './controller/members.js';
 import { isWaiting } from './controller/slot-request.js';
 import { type OrderedFile, orderOf } from './core/order.js';
+import type { Policy } from './core/policy.js';
 import { awaitsStart } from './core/rejection.js';
 import { reasonOfFile, type StateName, stateOf } from './core/status.js';
 import type { RenderDeps } from './deps.js';
@@ -19,6 +20,18 @@ import { describeReason } from './status/messages.js';
 import type { Schedule } from './status/reports.js';
 
 const LOCK_TIMEOUT_MS = 10_000;
+
+/** A one-shot run has no later chance, and nothing else to do meanwhile. Like confd, it trusts an empty store. */
+const ONCE: Policy = {
+  runsCommands: true,
+  retries: false,
+  limitsReloadRate: false,
+  scansInSlices: false,
+  joinsRollouts: false,
+  distrustsEmptyStore: false,
+  isDryRun: false,
+  logsLikeConfd: true,
+};
 
 export interface OnceSettings {
   /** CONFDIR/templates; undefined if the resources don't come from a CONFDIR. */
@@ -71,14 +84,15 @@ export async function renderOnce(
   const mirror = new Mirror();
   const compiled = new Templates(templates, deps);
   const parts = assemble(deps, {
-    ...{ mode: 'once', options, stateDirectory, mirror, onEvent, onActivity },
+    ...{ options, stateDirectory, mirror, onEvent, onActivity },
+    policy: { ...ONCE, runsCommands: options?.syncOnly !== true },
     templates: compiled,
     reserved: templates === undefined ? [] : reservedDirectories(dirname(templates), {}),
     history: source.history,
     stopping: signal,
   });
   try {
-    const result = await run(resources, source, mirror, parts, settings);
+    const result = await run(resources, source, mirror, parts, deps, settings);
     // Like an error in conf.d, one in a helper fails the run even if no file needs that helper.
     const errors = (await compiled.helpers())?.errors ?? [];
     for (const { message } of errors)
@@ -94,10 +108,10 @@ async function run(
   source: Pick<Source, 'load'>,
   mirror: Mirror,
   parts: Assembly,
+  { clock, log }: Pick<RenderDeps, 'clock' | 'log'>,
   settings: OnceSettings,
 ): Promise<OnceResult> {
-  const { locks, directory, journals, pauses, sensitivity, definitions, expansion, reporter, clock, log } =
-    parts;
+  const { locks, directory, journals, pauses, sensitivity, definitions, expansion, reporter } = parts;
   const { signal, lockTimeoutMs = LOCK_TIMEOUT_MS } = settings;
   const deadlineMs = (): number => clock.monotonicMs() + lockTimeoutMs;
 
@@ -124,8 +138,7 @@ async function run(
 
   const keys = { keys: mirror, outages: [] };
   const deferred = new Set<string>();
-  const controller = new Controller({
-    ...parts,
+  const controller = parts.createController({
     snapshot: () => keys,
     covers: () => true,
     defersReload: (group) => deferred.has(group),
@@ -159,7 +172,7 @@ async function run(
   const awaitsCommand = ({ reason }: ManagedFile): boolean => startsCommand && !strict && awaitsStart(reason);
   const excused = new Set(
     managed
-      .filter((file) => reportRollout(file, controller, parts) || awaitsCommand(file))
+      .filter((file) => reportRollout(file, controller, log, strict) || awaitsCommand(file))
       .map(({ dest }) => dest),
   );
   const hasProblems =
@@ -229,12 +242,17 @@ function orderedFile(resource: Resource): OrderedFile {
 }
 
 /** Logs what has become of a file that its rollout holds back. Returns whether the run succeeds despite that. */
-function reportRollout(file: ManagedFile, controller: Controller, { log, options }: Assembly): boolean {
+function reportRollout(
+  file: ManagedFile,
+  controller: Controller,
+  log: RenderDeps['log'],
+  strict: boolean,
+): boolean {
   const { dest, deferral } = file;
   const rollout = controller.groupOf(file)?.rollout;
   if (rollout?.settings === undefined || !isWaiting(file)) return false;
   const revision = rollout.goodRevision;
-  const isExcused = revision !== undefined && !options.strict;
+  const isExcused = revision !== undefined && !strict;
   const state = revision === undefined ? "isn't up to date" : `stays at the last good revision, ${revision}`;
   // The reason of a blocked file has been logged.
   const reason = deferral === undefined ? '' : ` (${describeReason(deferral, dest)})`;

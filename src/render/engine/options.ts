@@ -27,10 +27,3 @@ export const DEFAULT_OPTIONS: RenderOptions = {
   acceptSource: false,
   startsCommand: false,
 };
-
-/**
- * - `daemon` retries, limits the rate of reloads, and distrusts a store without keys.
- * - `once` is a one-shot run. It does none of that, and logs differences as confd does.
- * - `preview` doesn't even create a directory.
- */
-export type Mode = 'daemon' | 'once' | 'preview';

@@ -16,11 +16,12 @@ import { refusedContent } from './certificates/guard.js';
 import { Loader } from './config/loader.js';
 import { type ConfdCopy, SavedConfiguration } from './config/saved-configuration.js';
 import { Templates } from './config/templates.js';
-import { Controller } from './controller/controller.js';
+import type { Controller } from './controller/controller.js';
 import { problemOfFilesInPlace } from './controller/last-good.js';
 import { groupKeyOf } from './controller/members.js';
 import type { ReloadGroup } from './controller/reload-group.js';
 import { TimerQueue } from './controller/timer-queue.js';
+import type { Policy } from './core/policy.js';
 import { stateOf } from './core/status.js';
 import type { RenderDeps } from './deps.js';
 import type { KeySnapshot } from './desired/snapshot.js';
@@ -87,6 +88,7 @@ export class Renderer {
   readonly #mirror = new Mirror();
   readonly #redactions: Redactions;
   readonly #templates: Templates;
+  readonly #policy: Policy;
   readonly #parts: Assembly;
   readonly #retention: KeyRetention;
   readonly #feed: KeyFeed;
@@ -105,7 +107,7 @@ export class Renderer {
   /** It reads files, so it is kept apart from {@link #checkService}, which a mount that hangs must not delay. */
   readonly #recheckFiles = coalesced(async (group: ReloadGroup) => {
     if (this.#stopping.signal.aborted) return;
-    await group.findings.recheckInclusion();
+    await group.recheckInclusion();
     for (const file of await group.recheckRestartRequired()) {
       this.#parts.reporter.onInEffect(file);
       this.#forgetIfPruned(file);
@@ -121,20 +123,21 @@ export class Renderer {
     const covers = (subtrees: readonly string[]): boolean => this.#feed.covers(subtrees);
     this.#deps = deps;
     this.#settings = settings;
+    this.#policy = daemonPolicy(options?.syncOnly === true);
     this.#timers = new TimerQueue(clock, (tasks) => {
       for (const task of tasks) task();
     });
     this.#redactions = new Redactions(random);
     this.#templates = new Templates(settings.templates, deps);
     this.#parts = assemble(deps, {
-      ...{ mode: 'daemon', options, stateDirectory, reserved, mirror, onEvent, stopping },
+      ...{ policy: this.#policy, options, stateDirectory, reserved, mirror, onEvent, stopping },
       templates: this.#templates,
       history: source.history,
       registeredKeys: () => new Set(this.#loader.generation?.registers.map(({ key }) => key)),
       redactions: this.#redactions,
       stopped: this.#stopped.signal,
     });
-    const { directory, reporter } = this.#parts;
+    const { directory, definitions, expansion, journals, sensitivity, reporter } = this.#parts;
     this.#retention = new KeyRetention({
       clock,
       log,
@@ -146,8 +149,7 @@ export class Renderer {
       onChange: (dests) => this.#controller.markDirty(this.#filesAt(dests), { trigger: 'keys' }),
     });
     this.#feed = new KeyFeed(source, mirror, this.#retention, clock, (event) => this.#onKeyEvent(event));
-    this.#controller = new Controller({
-      ...this.#parts,
+    this.#controller = this.#parts.createController({
       covers,
       snapshot: () => this.#currentKeys(),
       beforeReconcile: (group) => this.#refreshTemplates(group),
@@ -156,16 +158,16 @@ export class Renderer {
     });
     this.#saved = new SavedConfiguration(directory, settings.templates, log);
     this.#loader = new Loader({
-      ...this.#parts,
-      ...{ mirror, covers, templates: this.#templates },
+      ...{ definitions, expansion, journals, mirror, covers, clock, log, stopping },
+      templates: this.#templates,
       saved: stateDirectory === undefined ? undefined : this.#saved,
       emit: (event) => reporter.emit(event),
       onUpdate: (update, range) => this.#controller.update(update, range),
       onLoaded: () => this.#onLoaded(),
     });
     this.#progress = new Progress({
-      ...this.#parts,
-      mirror,
+      ...{ clock, mirror, sensitivity, reporter },
+      options: this.#parts.options,
       feed: this.#feed,
       loader: this.#loader,
       controller: this.#controller,
@@ -262,7 +264,7 @@ export class Renderer {
 
   /** Asks all services whether they run, so that later responses are true now. */
   async checkHealth(): Promise<void> {
-    if (this.#parts.options.syncOnly) return;
+    if (!this.#policy.runsCommands) return;
     const checks = [...this.#controller.serviceGroups].map(async (group) => {
       await this.#checkService(group);
       await this.#recheckFiles(group);
@@ -428,7 +430,8 @@ export class Renderer {
   }
 
   #onKeyEvent(event: KeyEvent): void {
-    const { reporter, log } = this.#parts;
+    const { reporter } = this.#parts;
+    const { log } = this.#deps;
     const { source } = this.#feed.state.fields;
     if (event.type === 'lost') {
       const { reason } = event;
@@ -460,7 +463,9 @@ export class Renderer {
 
   /** Lets a supervised command start with the last good files if no keys have arrived. Tries again until one of both happens. */
   async #completeWithoutKeys(reported?: string): Promise<void> {
-    const { log, reporter, expansion } = this.#parts;
+    const { reporter, expansion, locks, writer, records, checker } = this.#parts;
+    const { log, files } = this.#deps;
+    const deps = { locks, writer, records, checker, files, policy: this.#policy };
     const isNeeded = (): boolean =>
       !this.#feed.loaded && !this.#loader.isEmpty && !this.#stopping.signal.aborted;
     if (!isNeeded()) return;
@@ -468,7 +473,7 @@ export class Renderer {
     const problem =
       this.#loader.generation === undefined
         ? "conf.d hasn't been loaded"
-        : await problemOfFilesInPlace(this.#controller, expansion.parents, this.#parts);
+        : await problemOfFilesInPlace(this.#controller, expansion.parents, deps);
     if (!isNeeded()) return;
     const { source } = this.#feed.state.fields;
     const cause = `no keys have arrived from the source (${source}) within --timeout`;
@@ -635,4 +640,17 @@ export class Renderer {
   #named(dest: string): readonly ManagedFile[] {
     return dest === '' ? [...this.#controller.files] : [this.#controller.files.find(dest)];
   }
+}
+
+function daemonPolicy(syncOnly: boolean): Policy {
+  return {
+    runsCommands: !syncOnly,
+    retries: true,
+    limitsReloadRate: true,
+    scansInSlices: true,
+    joinsRollouts: !syncOnly,
+    distrustsEmptyStore: true,
+    isDryRun: false,
+    logsLikeConfd: false,
+  };
 }

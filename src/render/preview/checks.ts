@@ -4,13 +4,13 @@ import { checkUserOf, inRole, type Resource } from '../confdir/index.js';
 import {
   checkFailure,
   describeReason,
+  type FileInPlace,
   firstPosition,
   lastLines,
   missingProgram,
   type PreviewFile,
   type Redact,
   type RenderDeps,
-  type SwappedFile,
   sharingGroups,
   verifyCommands,
 } from '../engine/index.js';
@@ -112,7 +112,7 @@ function severity(verdict: Verdict): number {
 /** The commands that the daemon would run for these files. */
 function planCommands(files: readonly ProposedFile[], revision: number): readonly PlannedCommand[] {
   const checks: PlannedCommand[] = [];
-  const groups = new Map<string | undefined, SwappedFile<FileContent>[]>();
+  const groups = new Map<string | undefined, FileInPlace<FileContent>[]>();
   for (const file of files) {
     const { checkCmd: command, checkTimeoutMs: timeoutMs, dest, groupName } = file.resource;
     if (command !== undefined && file.content !== undefined)
@@ -133,7 +133,7 @@ function planCommands(files: readonly ProposedFile[], revision: number): readonl
 }
 
 /** The verify commands of files that are swapped together. */
-function planVerification(swapped: readonly SwappedFile<FileContent>[]): readonly PlannedCommand[] {
+function planVerification(swapped: readonly FileInPlace<FileContent>[]): readonly PlannedCommand[] {
   return [...verifyCommands(swapped)].map(({ command, timeoutMs, files, isOfGroup, user, revision }) => ({
     kind: 'verify',
     command,

@@ -1,6 +1,6 @@
 import { isRecord } from '../../../src/lib/text/index.js';
 import { Checker } from '../../../src/render/engine/commands/checker.js';
-import { Reconcile } from '../../../src/render/engine/controller/reconcile.js';
+import { Pacing } from '../../../src/render/engine/controller/pacing.js';
 import { ReloadGroup } from '../../../src/render/engine/controller/reload-group.js';
 import { Transaction } from '../../../src/render/engine/controller/transaction.js';
 import { FileWriter } from '../../../src/render/engine/disk/file-writer.js';
@@ -116,18 +116,18 @@ const skipWatchAfterReload: PlantedBug = {
   wrapDeps: (deps) => ({ ...deps, services: (spec) => deps.services({ ...spec, healthyForMs: 0 }) }),
 };
 
-/** Without rule 2 of `core/batch.ts`, a certificate and its key block each other. */
+/** Without rule 2 of `core/retries.ts`, a certificate and its key block each other. */
 const skipCombinedAttempt: PlantedBug = {
   ...OF_RENDERER,
   name: 'never try failed files together',
   plant: () =>
     wrap(
-      Reconcile.prototype,
-      'end',
-      (end) =>
-        function (this: Reconcile, results, retries) {
-          if (retries.isCombinedDue) Object.assign(retries, { isCombinedDue: false });
-          return end.call(this, results, retries);
+      Pacing.prototype,
+      'onEnded',
+      (onEnded) =>
+        function (this: Pacing) {
+          if (this.retries.isCombinedDue) Object.assign(this.retries, { isCombinedDue: false });
+          onEnded.call(this);
         },
     ),
 };

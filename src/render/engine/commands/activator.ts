@@ -11,11 +11,11 @@ import {
   type ServiceSpec,
   type Services,
 } from '../../service/index.js';
+import { type Listener, whileRunning } from '../controller/listener.js';
 import type { RecordUpdate } from '../core/record.js';
 import type { Reload } from '../core/reload.js';
 import type { ManagedFile } from '../file/managed-file.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
-import type { Reporter } from '../status/reporter.js';
 import { lastLines, redactOutput } from './output.js';
 import { findWarnings } from './warnings.js';
 
@@ -35,7 +35,7 @@ export interface Reloader {
 }
 
 /** A file that is in place, and that the service has to load. */
-export interface Activated extends FileChange {
+export interface LoadedFile extends FileChange {
   readonly file: ManagedFile;
   /** Of the version that confetd has put in place. The digest is undefined if there is none. */
   readonly revision: number;
@@ -44,10 +44,11 @@ export interface Activated extends FileChange {
   readonly restoreOnFailure: boolean;
 }
 
-export interface ActivationRequest extends Pick<ServiceChange, 'check' | 'requiresProbe'> {
+export interface ActivationRequest<Refusal> extends Pick<ServiceChange, 'requiresProbe'> {
+  readonly check?: (() => Promise<Refusal | undefined>) | undefined;
   readonly preparation?: Preparation | undefined;
   readonly reloader: Reloader;
-  readonly files: readonly Activated[];
+  readonly files: readonly LoadedFile[];
   /** See `ServiceChange`. */
   readonly purpose: 'change' | 'rollback';
   readonly isResumed: boolean;
@@ -59,7 +60,7 @@ export interface ActivatorDeps {
   readonly run: RunCommand;
   readonly clock: Clock;
   readonly sensitivity: Sensitivity;
-  readonly reporter: Reporter;
+  readonly listener: Pick<Listener, 'activity' | 'onCommandEnded' | 'onReloaded'>;
   /** Aborted when confetd begins to stop, and when running reloads have to end too. */
   readonly stopping: AbortSignal;
   readonly stopped: AbortSignal;
@@ -85,11 +86,20 @@ export class Activator {
     return { name: commandText(command), spec: undefined, service: commandService(run, command, timeoutMs) };
   }
 
-  async activate(request: ActivationRequest): Promise<Reload> {
-    const { clock, sensitivity, reporter, stopping } = this.#deps;
+  async activate<Refusal>(
+    request: ActivationRequest<Refusal>,
+  ): Promise<{ readonly reload: Reload; readonly verdict: 'passed' | 'unchecked' | Refusal }> {
+    let verdict: 'passed' | 'unchecked' | Refusal = request.check ? 'unchecked' : 'passed';
+    const check =
+      request.check &&
+      (async () => {
+        verdict = (await request.check?.()) ?? 'passed';
+        return verdict === 'passed';
+      });
+    const { clock, sensitivity, listener, stopping } = this.#deps;
     const { reloader, files, purpose } = request;
     const beganAtMs = clock.monotonicMs();
-    const result = await this.#apply(request);
+    const result = await this.#apply(request, check);
     const durationMs = clock.monotonicMs() - beganAtMs;
     if (result.exit?.type === 'killed') await sleep(clock, STOP_FOLLOWS_MS, stopping);
     const resources = files.map(({ file }) => file.resource);
@@ -109,11 +119,11 @@ export class Activator {
       at: clock.wallMs(),
       durationMs,
     };
-    reporter.onReloaded(
+    listener.onReloaded(
       files.map(({ file }) => file),
       reload,
     );
-    return reload;
+    return { reload, verdict };
   }
 
   /** Asks the service of files that aren't in effect whether they are now. Returns what has changed. */
@@ -142,9 +152,9 @@ export class Activator {
       .map(({ dest }) => ({ dest, type: 'Rechecked', restartRequired: remaining?.get(dest) }));
   }
 
-  #apply(request: ActivationRequest): Promise<ServiceResult> {
-    const { reloader, files, purpose, isResumed, preparation, check, onRestart } = request;
-    const { sensitivity, reporter, stopped } = this.#deps;
+  #apply(request: ActivationRequest<unknown>, check: ServiceChange['check']): Promise<ServiceResult> {
+    const { reloader, files, purpose, isResumed, preparation, onRestart } = request;
+    const { sensitivity, stopped } = this.#deps;
     const managed = files.map(({ file }) => file);
     const records = managed.map(({ record }) => record.value);
     const change = {
@@ -165,7 +175,9 @@ export class Activator {
       recordRestart: onRestart,
       redact: sensitivity.outputRedactor(managed.map(({ resource }) => resource)),
     };
-    return reporter.track('reload', managed, () => reloader.service.apply(change, stopped, preparation));
+    return whileRunning('reload', managed, this.#deps, () =>
+      reloader.service.apply(change, stopped, preparation),
+    );
   }
 
   #isInterrupted({ status, exit }: ServiceResult): boolean {

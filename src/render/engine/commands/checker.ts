@@ -21,13 +21,13 @@ import {
   runForFiles,
   type Services,
 } from '../../service/index.js';
+import { type Listener, whileRunning } from '../controller/listener.js';
 import { type Reason, reasonOf } from '../core/reasons.js';
 import type { CommandRecord, RecordUpdate } from '../core/record.js';
 import type { FoundWarning } from '../core/service-warnings.js';
 import type { ManagedFile } from '../file/managed-file.js';
 import type { Redact } from '../sensitive/redactions.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
-import type { Reporter } from '../status/reporter.js';
 import { aboutDestination, diagnostics, type Examined, firstPosition } from './diagnostics.js';
 import { lastLines, redactOutput, skippedProgram } from './output.js';
 import { findWarnings, isParse } from './warnings.js';
@@ -42,13 +42,13 @@ export interface CheckerDeps {
   readonly clock: Clock;
   readonly log: Log;
   readonly sensitivity: Sensitivity;
-  readonly reporter: Reporter;
+  readonly listener: Pick<Listener, 'emit' | 'activity' | 'onCommandEnded'>;
   /** Cancels the commands. */
   readonly stopping: AbortSignal;
 }
 
-/** A file that was swapped in. `isChecked` is false if its check was left to its `combinedVerifyCmd`. */
-export interface SwappedFile<File = ManagedFile> {
+/** A file at its destination. `isChecked` is false if its check was left to its `combinedVerifyCmd`. */
+export interface FileInPlace<File = ManagedFile> {
   readonly file: File;
   /** That of the file in its role, if it has one. */
   readonly resource?: Resource;
@@ -89,7 +89,7 @@ export class Checker {
     revision: number,
     resource = file.resource,
   ): Promise<{ readonly command: CommandRecord; readonly failure: Reason | undefined }> {
-    const { sensitivity, reporter } = this.#deps;
+    const { sensitivity, listener } = this.#deps;
     const { checkCmd, checkTimeoutMs, dest, mainFileHint } = resource;
     assert(checkCmd !== undefined, `${dest} has no check`);
     if (hasSrcPlaceholder(checkCmd)) assertNoForeignSyntax(path, resource);
@@ -102,7 +102,7 @@ export class Checker {
     const program = skippedProgram(result);
     // Reported once, not for every change.
     if (program !== undefined && skippedProgram(file.record.value.check) !== program)
-      reporter.emit({ type: 'skipped', dests: [dest], reason: `${program} is not installed` });
+      listener.emit({ type: 'skipped', dests: [dest], reason: `${program} is not installed` });
     if (result.ok) return { command, failure: undefined };
     const redact = sensitivity.outputRedactor([resource]);
     return { command, failure: checkFailure(result, { path, dest, content }, mainFileHint, redact) };
@@ -110,7 +110,7 @@ export class Checker {
 
   /** Runs each of the selected verify commands of the files once, up to the first that fails. */
   async verify(
-    swapped: readonly SwappedFile[],
+    swapped: readonly FileInPlace[],
     isSelected: (command: VerifyCommand<ManagedFile>) => boolean,
   ): Promise<{ readonly updates: readonly RecordUpdate[]; readonly failure: VerifyFailure | undefined }> {
     const updates: RecordUpdate[] = [];
@@ -134,7 +134,7 @@ export class Checker {
 
   /** Runs all that would examine files if they were new, on their destinations. Returns the failures by destination. */
   async checkInPlace(
-    inPlace: readonly SwappedFile[],
+    inPlace: readonly FileInPlace[],
   ): Promise<{ readonly updates: readonly RecordUpdate[]; readonly failures: ReadonlyMap<string, Reason> }> {
     const updates: RecordUpdate[] = [];
     const failures = new Map<string, Reason>();
@@ -255,10 +255,10 @@ export class Checker {
     files: readonly ManagedFile[],
     target: Omit<CommandFiles, 'dests'>,
   ): Promise<[CommandResult, CommandRecord]> {
-    const { runCheck, runVerify, clock, log, sensitivity, reporter, stopping: signal } = this.#deps;
+    const { runCheck, runVerify, clock, log, sensitivity, listener, stopping: signal } = this.#deps;
     const resources = files.map(({ resource }) => resource);
     const dests = resources.map(({ dest }) => dest);
-    const result = await reporter.track(kind, files, () =>
+    const result = await whileRunning(kind, files, { clock, listener }, () =>
       runForFiles(
         kind === 'check' ? runCheck : runVerify,
         command,
@@ -335,7 +335,7 @@ export function isDeferrable(resource: Resource, command: CommandSpec | undefine
 
 /** The distinct verify commands of files that are swapped together. */
 export function verifyCommands<File extends { readonly resource: Resource }>(
-  swapped: readonly SwappedFile<File>[],
+  swapped: readonly FileInPlace<File>[],
 ): Iterable<VerifyCommand<File>> {
   const found = new Map<string, VerifyCommand<File>>();
   for (const { file, resource = file.resource, revision, isChecked } of swapped) {

@@ -1,12 +1,12 @@
 import { backoffMs } from '../../../lib/index.js';
 import { sleep } from '../../../lib/io/index.js';
 import type { DefinitionUpdate } from '../config/definitions.js';
-import { RETRY_BACKOFF } from '../core/batch.js';
+import { RETRY_BACKOFF } from '../core/retries.js';
 import { LOOKUP_RETRY_MS } from '../desired/file-renderer.js';
 import { hasSameKeys } from '../desired/visible-keys.js';
 import { type Definition, isRedefined } from '../file/definition.js';
 import type { Dirty, Trigger } from '../file/dirty.js';
-import { FileSet } from '../file/file-set.js';
+import type { FileSet } from '../file/file-set.js';
 import type { ManagedFile } from '../file/managed-file.js';
 import type { KeysChanged, Range } from '../keys/changes.js';
 import { KeyIndex } from '../keys/key-index.js';
@@ -17,7 +17,10 @@ import { ReloadGroup, type ReloadGroupDeps } from './reload-group.js';
 import { TimerQueue } from './timer-queue.js';
 import { SLICE } from './work-queue.js';
 
-export type ControllerDeps = Omit<ReloadGroupDeps, 'index'> & {
+export interface ControllerDeps {
+  /** The files, of which the controller is the only writer, and what it passes on to their groups. */
+  readonly files: FileSet;
+  readonly groups: ReloadGroupDeps;
   readonly createFile: (definition: Definition) => ManagedFile;
   /** Brings the templates of a group's files up to date before they are evaluated. Must not reject. */
   readonly beforeReconcile?: (group: ReloadGroup) => Promise<void>;
@@ -25,7 +28,7 @@ export type ControllerDeps = Omit<ReloadGroupDeps, 'index'> & {
   readonly pendingItems?: (group: ReloadGroup) => Promise<void> | undefined;
   /** Must not throw. */
   readonly onReconciled: (files: readonly FileReport[], reloaded: readonly string[]) => void;
-};
+}
 
 /** A group that asks for this many reconciles in a row without a delay gets one, so that it can't occupy the thread. */
 const MAX_CHAINED = 100;
@@ -39,7 +42,7 @@ type Task =
  * independently, and nothing here waits for one, so a group that hangs delays no other.
  */
 export class Controller {
-  readonly files = new FileSet();
+  readonly files: FileSet;
   readonly #deps: ControllerDeps;
   readonly #groupDeps: ReloadGroupDeps;
   readonly #groups = new Map<string, ReloadGroup>();
@@ -63,10 +66,11 @@ export class Controller {
 
   constructor(deps: ControllerDeps) {
     this.#deps = deps;
-    this.#groupDeps = { ...deps, index: this.files };
-    this.#timers = new TimerQueue(deps.clock, (tasks) => this.#onDue(tasks));
+    this.#groupDeps = deps.groups;
+    this.files = deps.files;
+    this.#timers = new TimerQueue(deps.groups.clock, (tasks) => this.#onDue(tasks));
     // Nothing follows a one-shot run.
-    if (deps.mode !== 'daemon') this.#timers.close();
+    if (!deps.groups.policy.retries) this.#timers.close();
   }
 
   /** The groups that belong to a service with a recipe. */
@@ -89,8 +93,9 @@ export class Controller {
       isDebouncing: this.#timers.isDebouncing(group?.members.groupedWith(file) ?? file),
       deferral: group?.deferralOf(file),
       dueReload: group?.dueReloadOf(file),
-      retryAtMs:
-        this.#deps.mode === 'daemon' ? (this.#timers.dueAtMs(file) ?? group?.retryAtMs(file)) : undefined,
+      retryAtMs: this.#groupDeps.policy.retries
+        ? (this.#timers.dueAtMs(file) ?? group?.retryAtMs(file))
+        : undefined,
       health: group?.health,
       loop: group?.loop,
     };
@@ -148,7 +153,7 @@ export class Controller {
       const file = known ?? this.#deps.createFile(definition);
       const key = groupKeyOf(definition.resource);
       // A journal is finished by the group that has begun it. Only then does the file move.
-      const owner = this.#deps.journals.ownerOf(dest) ?? key;
+      const owner = this.#groupDeps.transactions.journals.ownerOf(dest) ?? key;
       if (known === undefined) this.#join(file, owner);
       if (known !== undefined || owner !== key) redefine(file, definition);
       return file;
@@ -194,8 +199,7 @@ export class Controller {
 
   /** If there are many files, those of them that are `expected` to be up to date are only scanned, and delay no others. */
   markDirty(files: readonly ManagedFile[], dirty: Dirty, expected: readonly ManagedFile[] = []): void {
-    // A one-shot run has nothing else to do meanwhile.
-    const isBulk = files.length > SLICE && this.#deps.mode === 'daemon';
+    const isBulk = files.length > SLICE && this.#groupDeps.policy.scansInSlices;
     // A [[group]] is never evaluated in parts.
     const scanned = new Set(
       isBulk ? expected.filter(({ resource }) => resource.groupName === undefined) : [],
@@ -229,7 +233,7 @@ export class Controller {
 
   /** The files that probably match their records. If a file's keys are missing, their snapshot decides. */
   #seemingCurrent(files: readonly ManagedFile[]): readonly ManagedFile[] {
-    const { covers, snapshot } = this.#deps;
+    const { covers, snapshot } = this.#groupDeps;
     const current: ManagedFile[] = [];
     const doubtful: ManagedFile[] = [];
     for (const file of files.length > SLICE ? files : []) {
@@ -266,8 +270,8 @@ export class Controller {
         this.#groupOf.delete(file);
         this.#timers.delete(file);
         this.files.delete(file);
-        this.#deps.records.release(file.dest);
-        this.#deps.locks.unlock(file.dest);
+        this.#groupDeps.records.release(file.dest);
+        this.#groupDeps.transactions.locks.unlock(file.dest);
         continue;
       }
       if (definition !== file.definition) file.redefine(definition);
@@ -280,7 +284,7 @@ export class Controller {
 
   /** `isOneOfMany`: the group waits for its turn, so that small changes can overtake it. */
   #start(group: ReloadGroup, isOneOfMany = false): void {
-    if (this.#running.has(group) || this.#deps.stopping.aborted) return;
+    if (this.#running.has(group) || this.#groupDeps.stopping.aborted) return;
     if (group.hasWork && !isOneOfMany) this.#running.set(group, this.#run(group));
     else if (group.hasWork || group.queue.isScanning) {
       this.#waiting[group.hasWork ? 'dirty' : 'scan'].add(group);
@@ -293,7 +297,7 @@ export class Controller {
 
   /** Starts groups with a slice of files in each turn of the event loop, so that keys and requests are served in between. */
   async #drain(): Promise<void> {
-    const { clock, stopping } = this.#deps;
+    const { clock, stopping } = this.#groupDeps;
     const { dirty, scan } = this.#waiting;
     await Promise.resolve();
     while (dirty.size + scan.size > 0 && !stopping.aborted) {
@@ -312,14 +316,14 @@ export class Controller {
   }
 
   async #run(group: ReloadGroup): Promise<void> {
-    const { clock, mode, beforeReconcile, stopping } = this.#deps;
+    const { clock, policy, stopping } = this.#groupDeps;
     // Everything that becomes dirty in the same turn joins the reconcile.
     await Promise.resolve();
-    await beforeReconcile?.(group);
+    await this.#deps.beforeReconcile?.(group);
     const report = await group.exclusively(() => this.#reconcile(group));
     if (report !== undefined) this.#finish(group, report);
     this.#busy.delete(group);
-    if (mode !== 'daemon' && report?.wakeAtMs !== undefined && report.files.some(isSplayed)) {
+    if (!policy.retries && report?.wakeAtMs !== undefined && report.files.some(isSplayed)) {
       await sleep(clock, report.wakeAtMs - clock.monotonicMs(), stopping);
       group.wake();
     }
@@ -335,7 +339,7 @@ export class Controller {
     // Keys can change at any await, so none may come between the last check and the start of the reconcile.
     for (let update = pendingItems?.(group); update !== undefined; update = pendingItems?.(group))
       await update;
-    if (!(group.hasWork || group.queue.isScanning) || this.#deps.stopping.aborted) return undefined;
+    if (!(group.hasWork || group.queue.isScanning) || this.#groupDeps.stopping.aborted) return undefined;
     // A stalled group only finishes its journal, so its files keep their retries.
     if (group.isIdle) for (const file of group.candidates) this.#timers.delete(file);
     this.#busy.add(group);
@@ -358,13 +362,13 @@ export class Controller {
 
   /** Hands the results of a reconcile to its files, and sets the timers that follow from them. */
   #finish(group: ReloadGroup, report: GroupReport): void {
-    const { clock, random, reporter, snapshot } = this.#deps;
+    const { clock, random, listener, snapshot } = this.#groupDeps;
     this.#schedule(group, report.wakeAtMs);
     // Files that have failed together are retried together.
     const jitter = random.float();
     for (const one of report.files) {
-      const { file, replacement, ...outcome } = one;
-      file.finish(outcome, replacement?.desired.content);
+      const { file, change, ...outcome } = one;
+      file.finish(outcome, change?.desired.content);
       this.files.updatePending(file);
       const delayMs = outcome.result.type === 'deferred' ? undefined : this.#retryDelayMs(one, jitter);
       if (delayMs !== undefined)
@@ -375,7 +379,7 @@ export class Controller {
         });
     }
     group.rollout.report(report.files, report.revision);
-    reporter.onReconciled(
+    listener.onReconciled(
       group,
       report,
       (file) => this.scheduleOf(file).retryAtMs,
@@ -384,7 +388,7 @@ export class Controller {
   }
 
   #schedule(group: ReloadGroup, wakeAtMs: number | undefined): void {
-    const nowMs = this.#deps.clock.monotonicMs();
+    const nowMs = this.#groupDeps.clock.monotonicMs();
     const chained = wakeAtMs !== undefined && wakeAtMs <= nowMs ? (this.#chained.get(group) ?? 0) + 1 : 0;
     this.#chained.set(group, chained % MAX_CHAINED);
     if (wakeAtMs === undefined) this.#timers.cancel(group);

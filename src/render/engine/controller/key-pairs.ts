@@ -1,12 +1,12 @@
-/** The part of Planning that keeps certificates and their keys together. */
+/** Keeps certificates and their keys together when a reconcile chooses its batch. */
 import { checkPairs, mayHavePairs } from '../certificates/pairs.js';
 import type { PemParser } from '../certificates/pem.js';
 import type { Reason } from '../core/reasons.js';
 import type { Finding, Result } from '../core/types.js';
 import type { RenderDeps } from '../deps.js';
 import type { ManagedFile } from '../file/managed-file.js';
-import type { Replacement } from '../file/replacement.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
+import type { Change } from './change.js';
 import type { Members } from './members.js';
 
 export interface KeyPairDeps extends Pick<RenderDeps, 'clock' | 'files' | 'services'> {
@@ -51,15 +51,10 @@ export class KeyPairs {
    * Returns undefined if the changes have no certificate or key. Otherwise it fails those that would leave a pair
    * unusable, and makes one unit of the halves that change together, so that no retry separates them.
    */
-  check(
-    findings: readonly Finding[],
-    replacements: ReadonlyMap<string, Replacement>,
-  ): Promise<readonly Finding[]> | undefined {
+  check(findings: readonly Finding<Change>[]): Promise<readonly Finding<Change>[]> | undefined {
     const blocked = new Set(findings.flatMap((finding) => ('reason' in finding ? finding.unit : [])));
     const changed = findings
-      .flatMap(
-        ({ type, dest, unit }) => (type === 'change' && !blocked.has(unit) && replacements.get(dest)) || [],
-      )
+      .flatMap((finding) => (finding.type === 'change' && !blocked.has(finding.unit) ? finding : []))
       .map(({ resource, desired, observed }) => ({
         resource,
         content: desired.content,
@@ -69,19 +64,20 @@ export class KeyPairs {
   }
 
   async #check(
-    findings: readonly Finding[],
+    findings: readonly Finding<Change>[],
     changed: Parameters<typeof checkPairs>[0],
-  ): Promise<readonly Finding[]> {
+  ): Promise<readonly Finding<Change>[]> {
     const { pemParser, sensitivity } = this.#deps;
     const parse = (path: string, content: Buffer) =>
       (this.#members.get(path)?.certificates ?? pemParser).parse(content);
     const { problems, together } = await checkPairs(changed, { ...this.#deps, parse });
     const unitOf = mergeUnits(findings, together);
-    return findings.map((finding): Finding => {
+    return findings.map((finding): Finding<Change> => {
       const { dest } = finding;
       const [file, problem, unit] = [this.#members.get(dest), problems.get(dest), unitOf(finding.unit)];
       if (file !== undefined) file.sharedUnit = unit === finding.unit ? undefined : unit;
-      if (file === undefined || problem === undefined) return { ...finding, unit };
+      finding.unit = unit;
+      if (file === undefined || problem === undefined) return finding;
       // Any other path is a quotation of the service's configuration.
       const isQuoted = problem.other !== undefined && this.#members.get(problem.other) === undefined;
       const other = isQuoted ? sensitivity.outputRedactor([file.resource])(problem.other) : problem.other;
@@ -93,7 +89,7 @@ export class KeyPairs {
 
 /** Returns the new name of each unit, once those of each of these pairs of destinations are one. */
 function mergeUnits(
-  findings: readonly Finding[],
+  findings: readonly Finding<Change>[],
   together: readonly (readonly [string, string])[],
 ): (unit: string) => string {
   const byDest = new Map(findings.map(({ dest, unit }) => [dest, unit]));

@@ -1,13 +1,13 @@
 /** Decides, without any keys, whether a supervised command may start with the files that are in place. */
 import { messageOf } from '../../../lib/index.js';
 import { inRole, type Resource } from '../../confdir/index.js';
-import type { Checker, SwappedFile } from '../commands/checker.js';
+import type { Checker, FileInPlace } from '../commands/checker.js';
+import type { Policy } from '../core/policy.js';
 import type { Reason } from '../core/reasons.js';
 import type { RenderFiles } from '../disk/files.js';
 import { readDestination } from '../disk/observe.js';
 import type { Records } from '../disk/records.js';
 import type { ManagedFile } from '../file/managed-file.js';
-import type { RenderOptions } from '../options.js';
 import { describeReason } from '../status/messages.js';
 import type { Controller } from './controller.js';
 import { type EvaluateDeps, takeOver } from './evaluate-all.js';
@@ -17,7 +17,7 @@ export interface LastGoodDeps extends Pick<EvaluateDeps, 'locks' | 'writer'> {
   readonly files: RenderFiles;
   readonly records: Pick<Records, 'ofItems'>;
   readonly checker: Checker;
-  readonly options: Pick<RenderOptions, 'syncOnly'>;
+  readonly policy: Pick<Policy, 'runsCommands'>;
 }
 
 /**
@@ -42,8 +42,8 @@ export async function problemOfFilesInPlace(
 }
 
 async function problemOfGroup(group: ReloadGroup, deps: LastGoodDeps): Promise<string | undefined> {
-  const { checker, options } = deps;
-  const inPlace: SwappedFile[] = [];
+  const { checker, policy } = deps;
+  const inPlace: FileInPlace[] = [];
   const failures = new Map<string, Reason>();
   for (const file of group.members) {
     const { dest, record } = file;
@@ -54,7 +54,7 @@ async function problemOfGroup(group: ReloadGroup, deps: LastGoodDeps): Promise<s
     if (file.resource.absent) continue;
     const content = (await readDestination(dest, deps.files))?.content;
     if (content === undefined) return missing(dest);
-    if (options.syncOnly) continue;
+    if (!policy.runsCommands) continue;
     const resource = inRole(file.resource, [content]);
     const revision = record.value.applied?.revision ?? 0;
     inPlace.push({ file, resource, revision, isChecked: false });

@@ -12,7 +12,7 @@ export function groupKeyOf({ dest, service, reloadCmd, groupName }: Resource): s
     : `reload ${JSON.stringify(substituteDest(reloadCmd, dest))}`;
 }
 
-/** See `FileDiff.unit`. */
+/** See `ChangeFacts.unit`. */
 export function unitOf({ dest, groupName }: Resource): string {
   return groupName === undefined ? dest : `group ${groupName}`;
 }

@@ -2,14 +2,13 @@ import { isDeepStrictEqual } from 'node:util';
 import { type Log, unlessAborted } from '../../../lib/io/index.js';
 import type { Rollout } from '../../confdir/index.js';
 import type { Expansion } from '../config/expansion.js';
+import type { Policy } from '../core/policy.js';
 import type { Reason } from '../core/reasons.js';
 import type { Reload } from '../core/reload.js';
-import type { Event } from '../core/state.js';
 import { stateOf } from '../core/status.js';
 import { destsOf, type Result } from '../core/types.js';
 import type { RenderDeps } from '../deps.js';
 import type { ManagedFile } from '../file/managed-file.js';
-import type { Mode, RenderOptions } from '../options.js';
 import { describeReason } from '../status/messages.js';
 import type { FileReport } from '../status/reports.js';
 import { type EarlierKeys, type EarlierKeysDeps, loadEarlierKeys } from './earlier-keys.js';
@@ -27,9 +26,13 @@ import {
 export interface GroupRolloutDeps extends EarlierKeysDeps, Pick<RenderDeps, 'slots'> {
   readonly log: Log;
   readonly expansion: Pick<Expansion, 'parents' | 'changedRevision'>;
-  readonly mode: Mode;
-  readonly options: Pick<RenderOptions, 'syncOnly'>;
+  readonly policy: Pick<Policy, 'joinsRollouts' | 'retries'>;
 }
+
+/** The Clock.monotonicMs() by which the swap must begin, or why the change has to wait. */
+export type Admission =
+  | { readonly deadlineMs: number }
+  | { readonly reason: Reason; readonly retryInMs: number };
 
 /** What the running reconcile is to the rollout. */
 type Turn =
@@ -42,7 +45,7 @@ type Turn =
   | { readonly is: 'Earlier'; readonly revision: number };
 
 const NONE: Turn = { is: 'None' };
-const NO_DEADLINE: Event = { type: 'Admitted', deadlineMs: Number.POSITIVE_INFINITY };
+const NO_DEADLINE: Admission = { deadlineMs: Number.POSITIVE_INFINITY };
 /** Minimum time between two attempts with the last good revision. */
 const EARLIER_INTERVAL_MS = 20_000;
 
@@ -74,9 +77,9 @@ export class GroupRollout {
     return this.#goodRevision;
   }
 
-  /** See `SlotRequest.isReadOnly`. */
-  get #isReadOnly(): boolean {
-    return this.#deps.mode !== 'daemon' || this.#deps.options.syncOnly;
+  /** Whether the running reconcile has to call {@link admit} before it changes a file. */
+  get needsSlot(): boolean {
+    return this.settings !== undefined && !this.isEarlier;
   }
 
   /** Whether the reconcile renders the last good revision. Its results then say nothing about the current keys. */
@@ -90,7 +93,7 @@ export class GroupRollout {
     return [...new Set([...asking, ...[...this.#members].filter(isWaiting)])];
   }
 
-  /** Called by Planning. Returns the keys and files that take the place of the current ones, if there are any. */
+  /** Called before the evaluation. Returns the keys and files that take the place of the current ones, if there are any. */
   takeEarlier(): EarlierKeys | undefined {
     const earlier = this.#earlier;
     this.#earlier = undefined;
@@ -106,29 +109,28 @@ export class GroupRollout {
     return { snapshot, files: files.filter(isNeeded) };
   }
 
-  /** The effect of Admitting. `plan` is only called if the rollout has to be asked. */
-  async admit(plan: () => Promise<PlannedChange | undefined>): Promise<Event> {
-    const { clock, slots, stopping, expansion, mode } = this.#deps;
+  /** Asks the rollout for a slot. */
+  async admit(change: PlannedChange): Promise<Admission> {
+    const { clock, slots, stopping, expansion, policy } = this.#deps;
     const { settings } = this;
-    const change = settings === undefined || this.isEarlier ? undefined : await plan();
-    if (settings === undefined || slots === undefined || change === undefined) return NO_DEADLINE;
+    if (settings === undefined || slots === undefined) return NO_DEADLINE;
 
     const rollout = settings.name;
-    const files = change.replacements.map(({ file }) => file);
-    const isReadOnly = this.#isReadOnly;
+    const files = change.changes.map(({ file }) => file);
+    const isReadOnly = !policy.joinsRollouts;
     const request = {
       ...slotRequest(settings, this.#members, change, expansion),
       service: this.#key,
       isReadOnly,
       // A one-shot run can't wait, so it gets the last good revision whatever an earlier run has left.
-      ...(mode !== 'daemon' && { isNew: this.#goodRevision === undefined }),
+      ...(!policy.retries && { isNew: this.#goodRevision === undefined }),
     };
     const deadlineMs = clock.monotonicMs() + swapWithinMs(this.#members.resources);
     this.#turn = { is: 'Asking', files };
     const decision = await unlessAborted(slots.acquire(request), stopping);
     if (decision !== undefined && decision.status !== 'granted') return this.#deny(decision, request);
     this.#turn = { is: 'Changing', rollout, dests: new Set(destsOf(files)) };
-    return isReadOnly ? NO_DEADLINE : { type: 'Admitted', deadlineMs };
+    return isReadOnly ? NO_DEADLINE : { deadlineMs };
   }
 
   /** The journal of an earlier process has these changes, so that process may have had a slot. */
@@ -155,7 +157,7 @@ export class GroupRollout {
     this.#turn = NONE;
     const hasNews = revision !== undefined && turn.is !== 'Earlier';
     const rollout = turn.is === 'Ended' ? turn.rollout : hasNews ? this.settings?.name : undefined;
-    if (rollout === undefined || this.#isReadOnly) return;
+    if (rollout === undefined || !this.#deps.policy.joinsRollouts) return;
     const members = [...this.#members];
     const written = new Set(files.flatMap(({ file, result }) => (result.type === 'written' ? file : [])));
     const isBehind = (file: ManagedFile): boolean =>
@@ -173,10 +175,13 @@ export class GroupRollout {
     });
   }
 
-  async #deny(decision: Exclude<SlotDecision, { status: 'granted' }>, request: SlotRequest): Promise<Event> {
+  async #deny(
+    decision: Exclude<SlotDecision, { status: 'granted' }>,
+    request: SlotRequest,
+  ): Promise<Admission> {
     const { goodRevision, retryMs: retryInMs } = decision;
     if (goodRevision !== undefined) await this.#prepareEarlier(goodRevision, request);
-    if (this.#earlier !== undefined) return { type: 'Denied', reason: { code: 'Applying' }, retryInMs: 0 };
+    if (this.#earlier !== undefined) return { reason: { code: 'Applying' }, retryInMs: 0 };
     const problem = goodRevision === undefined ? undefined : this.#lastEarlier?.problem;
     const detail =
       problem && `this host is new, and can't use the last good revision ${goodRevision} (${problem})`;
@@ -184,7 +189,7 @@ export class GroupRollout {
       decision.status === 'pending'
         ? { code: 'RolloutWait', rollout: request.rollout, detail: decision.reason }
         : { ...decision.reason, ...(detail && { detail: `${detail}: undo or correct the change` }) };
-    return { type: 'Denied', reason, retryInMs };
+    return { reason, retryInMs };
   }
 
   async #prepareEarlier(revision: number, { templates, definitions }: Digests): Promise<void> {

@@ -4,22 +4,20 @@ import { causesOf, type FoundWarning, newWarnings, type WarningCounts } from '..
 import { readDestination } from '../disk/observe.js';
 import type { ManagedFile } from '../file/managed-file.js';
 import type { FileReport } from '../status/reports.js';
+import type { Batch } from './batch.js';
+import type { GroupParts } from './group-parts.js';
+import type { GroupService } from './group-service.js';
+import { setWarning } from './listener.js';
 import type { Members } from './members.js';
-import type { Reconcile, ReconcileDeps } from './reconcile.js';
 import { SLICE } from './work-queue.js';
 
-type Deps = Pick<
-  ReconcileDeps,
-  'activator' | 'checker' | 'clock' | 'files' | 'options' | 'reporter' | 'sensitivity' | 'stopping'
->;
+type Deps = Pick<GroupParts, 'checker' | 'disk' | 'policy' | 'listener' | 'sensitivity' | 'stopping'>;
 
-interface Group {
-  readonly members: Members;
-  generation(): string;
-  /** Whether its many files are being evaluated a few at a time. */
-  isScanning(): boolean;
-  /** Undefined during a reconcile. Otherwise it is the same object until the next one. */
-  idleState(): object | undefined;
+/** Which of the `files` the service didn't include in a generation. `unused` is undefined if that couldn't be found out. */
+export interface Inclusion {
+  readonly generation: string;
+  readonly files: readonly ManagedFile[];
+  readonly unused: ReadonlySet<string> | undefined;
 }
 
 /**
@@ -28,7 +26,8 @@ interface Group {
  * when the service has a new generation, because somebody else may have changed its configuration. No method rejects.
  */
 export class ServiceFindings {
-  readonly #group: Group;
+  readonly #members: Members;
+  readonly #service: GroupService;
   readonly #deps: Deps;
   /** The warnings of the last check, and of the last reload, that this process has seen. */
   readonly #previous = new Map<WarningSource, WarningCounts>();
@@ -39,12 +38,17 @@ export class ServiceFindings {
   /** The service in whose configuration each file was last looked for. */
   readonly #lookedFor = new WeakMap<ManagedFile, string>();
 
-  constructor(group: Group, deps: Deps) {
-    this.#group = group;
+  constructor(members: Members, service: GroupService, deps: Deps) {
+    this.#members = members;
+    this.#service = service;
     this.#deps = deps;
   }
 
-  async onReconciled(reconcile: Reconcile, reports: readonly FileReport[]): Promise<void> {
+  /**
+   * `isScanning`: the group's many files are being evaluated a slice at a time. Returns whether the inclusion of all files
+   * should be read again now.
+   */
+  async onReconciled(batch: Batch, reports: readonly FileReport[], isScanning: boolean): Promise<boolean> {
     const written = reports.filter(({ swappedAtMs }) => swappedAtMs !== undefined);
     const unchanged = reports.filter(({ result }) => result.type === 'unchanged').map(({ file }) => file);
     const writtenFiles = written.map(({ file }) => file);
@@ -53,17 +57,20 @@ export class ServiceFindings {
       written.length > 0 ? writtenFiles : unchanged,
     );
     if (checked !== undefined) this.#updateWarnings('check', checked, written);
-    const logged = written.length > 0 ? reconcile.reloads.at(-1)?.warnings : undefined;
+    const logged = written.length > 0 ? batch.reloads.at(-1)?.warnings : undefined;
     // A reload repeats the warnings of the check.
     const ofReload = logged?.filter(({ id }) => !this.#previous.get('check')?.has(id));
     if (ofReload !== undefined) this.#updateWarnings('reload', ofReload, written);
-    await this.#updateInclusion(reconcile, writtenFiles, unchanged);
+    await this.#updateInclusion(batch, writtenFiles, unchanged, isScanning);
+    // If an unused file were only examined later, a link to it might be found that this reload hasn't read.
+    return batch.reloads.length > 0 && writtenFiles.some(({ isUnused }) => isUnused);
   }
 
   async #updateInclusion(
-    { unused, reloads }: Reconcile,
+    { unused, reloads }: Batch,
     written: readonly ManagedFile[],
     unchanged: readonly ManagedFile[],
+    isScanning: boolean,
   ): Promise<void> {
     for (const file of written)
       if (unused === undefined) this.#lookedFor.delete(file);
@@ -71,22 +78,23 @@ export class ServiceFindings {
     const unknown = [...written, ...unchanged].filter(
       (file) => this.#lookedFor.get(file) !== file.resource.service?.id || isLeftOver(file),
     );
-    // A service that is stopped has no generation that would show the change. A scan would read all files for each slice.
-    const isScanning = unknown.length > 0 && this.#group.isScanning();
-    if (isScanning || reloads.some(({ result }) => result.status === 'stopped'))
+    // During a scan, the examination is left to its end, since each slice would read the whole configuration.
+    const isPostponed = unknown.length > 0 && isScanning;
+    // A stopped service has no new generation that would cause an examination.
+    if (isPostponed || reloads.some(({ result }) => result.status === 'stopped'))
       this.#inclusionFor = undefined;
     if (unknown.length > 0 && !isScanning) this.#setUnused(unknown, await this.#findUnused(unknown));
-    // Later, a link to such a file might be found that this reload hasn't read.
-    if (reloads.length > 0 && written.some(({ isUnused }) => isUnused)) await this.recheckInclusion();
   }
 
-  /** Reads the service's configuration if it has a new generation. Starts no check. */
-  async recheckInclusion(): Promise<void> {
-    const [generation, state] = [this.#group.generation(), this.#group.idleState()];
-    if (state === undefined || generation === this.#inclusionFor) return;
-    const files = [...this.#group.members].filter(({ record }) => record.value.applied !== undefined);
-    const unused = await this.#findUnused(files);
-    if (state !== this.#group.idleState()) return;
+  /** Reads the service's configuration, unless the inclusion is known for its present generation. Starts no check. */
+  async readInclusion(): Promise<Inclusion | undefined> {
+    const { generation } = this.#service;
+    if (generation === this.#inclusionFor) return undefined;
+    const files = [...this.#members].filter(({ record }) => record.value.applied !== undefined);
+    return { generation, files, unused: await this.#findUnused(files) };
+  }
+
+  setInclusion({ generation, files, unused }: Inclusion): void {
     this.#inclusionFor = generation;
     this.#setUnused(files, unused);
   }
@@ -97,12 +105,11 @@ export class ServiceFindings {
     found: readonly FoundWarning[],
     written: readonly FileReport[],
   ): void {
-    const { members } = this.#group;
-    const { sensitivity, reporter } = this.#deps;
-    const changed = written.map(({ file, replacement, revision }) => ({
+    const { sensitivity, listener } = this.#deps;
+    const changed = written.map(({ file, change, revision }) => ({
       file,
       dest: file.dest,
-      content: replacement?.desired.content,
+      content: change?.desired.content,
       revision,
     }));
     const fresh = newWarnings(found, this.#previous.get(source), changed);
@@ -113,7 +120,7 @@ export class ServiceFindings {
 
     const redact = sensitivity.outputRedactor([
       ...written.map(({ file }) => file.resource),
-      ...members.resources,
+      ...this.#members.resources,
     ]);
     for (const warning of fresh)
       for (const { file, revision } of causesOf(warning, changed)) {
@@ -122,7 +129,7 @@ export class ServiceFindings {
         const shown = { id, count, text: redact(text), source, service, revision };
         file.serviceWarnings = [...file.serviceWarnings, shown];
         this.#warned.add(file);
-        reporter.onServiceWarning(file, shown);
+        listener.onServiceWarning(file, shown);
       }
   }
 
@@ -142,18 +149,18 @@ export class ServiceFindings {
 
   /** Undefined if the configuration can't be examined now. */
   async #findUnused(managed: readonly ManagedFile[]): Promise<ReadonlySet<string> | undefined> {
-    const { activator, clock, options, stopping } = this.#deps;
+    const { disk, policy, stopping } = this.#deps;
     // The driver of a recipe doesn't know what its service includes.
-    if (managed[0]?.resource.service?.driver === undefined || options.syncOnly) return new Set();
+    if (managed[0]?.resource.service?.driver === undefined || !policy.runsCommands) return new Set();
     const files: FileChange[] = [];
     for (const [index, { dest, resource }] of managed.entries()) {
-      if (index % SLICE === SLICE - 1) await clock.yield();
-      const content = (await readDestination(dest, this.#deps.files))?.content;
+      if (index % SLICE === SLICE - 1) await disk.clock.yield();
+      const content = (await readDestination(dest, disk.files))?.content;
       if (stopping.aborted) return undefined;
       if (content !== undefined)
         files.push({ dest, role: inRole(resource, [content]).role, before: content, after: content });
     }
-    return activator.reloaderOf(this.#group.members.resources)?.service.findUnused?.(files);
+    return this.#service.reloader?.service.findUnused?.(files);
   }
 
   #setUnused(files: readonly ManagedFile[], unused: ReadonlySet<string> | undefined): void {
@@ -164,7 +171,11 @@ export class ServiceFindings {
     const { service, absent } = file.resource;
     if (service === undefined) this.#lookedFor.delete(file);
     else this.#lookedFor.set(file, service.id);
-    this.#deps.reporter.onInclusion(file, isIncluded || absent);
+    const { listener } = this.#deps;
+    if (file.isUnused && isIncluded && service !== undefined && !absent) listener.onIncluded(file);
+    const warning =
+      isIncluded || absent ? undefined : service && ({ code: 'NotIncluded', service: service.name } as const);
+    setWarning(file, 'inclusion', warning, listener);
   }
 }
 

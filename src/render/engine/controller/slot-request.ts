@@ -11,9 +11,9 @@ import { stateOf } from '../core/status.js';
 import { destsOf, type Result } from '../core/types.js';
 import { attributesOf, scopeOf } from '../file/definition.js';
 import type { ManagedFile } from '../file/managed-file.js';
-import type { Replacement } from '../file/replacement.js';
 import { describeReason } from '../status/messages.js';
 import { activationWarning } from '../status/service-reasons.js';
+import type { Change } from './change.js';
 import type { Members } from './members.js';
 import type { Content, Digests, SlotOutcome, SlotRequest } from './rollout-slots.js';
 
@@ -23,7 +23,7 @@ const DIGEST_LENGTH = 16;
 
 /** Changes that are ready to be staged, and the keys that they were rendered from. */
 export interface PlannedChange {
-  readonly replacements: readonly Replacement[];
+  readonly changes: readonly Change[];
   readonly keys: Mirror;
   readonly spec: ServiceSpec;
   readonly health: Health['status'];
@@ -40,11 +40,11 @@ export function swapWithinMs(resources: readonly Resource[]): number {
 export function slotRequest(
   { name, parallel, healthyForMs }: Rollout,
   members: Members,
-  { replacements, keys, spec, health }: PlannedChange,
+  { changes, keys, spec, health }: PlannedChange,
   expansion: Pick<Expansion, 'changedRevision'>,
 ): Omit<SlotRequest, 'service' | 'isReadOnly'> {
   const { resources } = members;
-  const files = replacements.map(({ file }) => file);
+  const files = changes.map(({ file }) => file);
   // Whether an item exists depends on keys that its file may not read.
   const roots = files.filter(comesOrGoes).flatMap(({ resource }) => resource.pattern?.root ?? []);
   const subtrees = [...new Set([...files.flatMap(({ resource }) => resource.subtrees), ...roots])];
@@ -67,9 +67,9 @@ export function slotRequest(
     hasKeyChange: files.some((file) => newestChange(file) > (file.record.value.applied?.revision ?? 0)),
     ...digestsOf(members),
     edits: editsOf(files, members),
-    previous: health === 'crashed' ? undefined : previousContent(replacements, members, keys, newestChange),
+    previous: health === 'crashed' ? undefined : previousContent(changes, members, keys, newestChange),
     isNew,
-    isInUse: !isNew || (canTest && replacements.some(({ observed }) => observed.file !== undefined)),
+    isInUse: !isNew || (canTest && changes.some(({ observed }) => observed.file !== undefined)),
     canTest,
     spreadMs: longest(({ reloadSplayMs, minReloadIntervalMs = 0 }) => reloadSplayMs + minReloadIntervalMs),
     parallel,
@@ -153,7 +153,7 @@ function settingsOf({ resource }: ManagedFile, version?: Pick<FileVersion, 'scop
 
 /** The revision is the newest one that is known to lack the change, because old ones are compacted first. */
 function previousContent(
-  replacements: readonly Replacement[],
+  changes: readonly Change[],
   members: Members,
   keys: Mirror,
   newestChange: NewestChange,
@@ -161,7 +161,7 @@ function previousContent(
   const versions = [...members].flatMap(({ record }) => record.value.applied ?? []);
   if (versions.length === 0 || versions.some(({ origin }) => origin !== keys.origin)) return undefined;
   const lastApplied = versions.reduce((newest, { revision }) => Math.max(newest, revision), 0);
-  const dirtyFrom = new Map(replacements.map(({ file, dirty }) => [file, dirty.range?.from ?? 0]));
+  const dirtyFrom = new Map(changes.map(({ file, dirty }) => [file, dirty.range?.from ?? 0]));
   const matchedRevision = (file: ManagedFile): number => {
     const { matchedRevision: matched, finished } = file;
     const { applied } = file.record.value;

@@ -12,9 +12,8 @@ import type { Locks } from '../disk/locks.js';
 import { fingerprintOf, sha256 } from '../disk/observe.js';
 import { hasNewService } from '../file/definition.js';
 import { type ManagedFile, reloaderOf } from '../file/managed-file.js';
-import type { Replacement } from '../file/replacement.js';
-import type { RenderOptions } from '../options.js';
-import type { Reporter } from '../status/reporter.js';
+import type { Change } from './change.js';
+import { type Listener, setWarning } from './listener.js';
 
 /** Checks of one group that run at the same time. Thousands of them must leave room for those of other groups. */
 const MAX_CHECKS = 16;
@@ -28,9 +27,10 @@ export interface TransactionDeps {
   readonly backups: Backups;
   readonly journals: Journals;
   readonly checker: Pick<Checker, 'check'>;
-  readonly reporter: Reporter;
+  readonly listener: Pick<Listener, 'onTakeover' | 'onWarning'>;
   readonly log: Log;
-  readonly options: Pick<RenderOptions, 'keepStage'>;
+  /** Whether a staged file that fails its check is kept for inspection. */
+  readonly keepsStage: boolean;
 }
 
 /**
@@ -68,9 +68,9 @@ export class Transaction {
   }
 
   /** Writes a temporary file, checks it if there is an `onChecked` for the result, backs up the destination, and secures the way back. */
-  async stage(replacement: Replacement, onChecked: OnChecked | undefined): Promise<void> {
+  async stage(change: Change, onChecked: OnChecked | undefined): Promise<void> {
     const { locks, writer } = this.#deps;
-    const { file, resource, desired, observed } = replacement;
+    const { file, resource, desired, observed } = change;
     const { dest } = file;
     const { content } = desired;
     // Its directory may have been created since it was locked.
@@ -78,24 +78,20 @@ export class Transaction {
     if (content !== undefined) {
       const checked =
         onChecked !== undefined && resource.checkCmd !== undefined
-          ? await this.#limited(() => this.#check(replacement, content, onChecked))
+          ? await this.#limited(() => this.#check(change, content, onChecked))
           : undefined;
       this.#staged.set(dest, checked ?? (await writer.stage(resource, observed, content)));
     }
-    await this.#backUp(replacement);
-    if (!mayBeRejected(replacement)) return;
+    await this.#backUp(change);
+    if (!mayBeRejected(change)) return;
     const { stageDir, inPlace } = resource;
     const next = content && { content, mode: observed.wanted.mode };
-    const copy = await writer.secure(
-      { path: observed.path, stageDir, inPlace },
-      previousOf(replacement),
-      next,
-    );
+    const copy = await writer.secure({ path: observed.path, stageDir, inPlace }, previousOf(change), next);
     if (copy !== undefined) this.#copies.set(dest, copy);
   }
 
   /** Copies the edit that the swap would overwrite. It looks again, because one may have been made during the checks. */
-  async keepEdit({ file, observed }: Replacement): Promise<void> {
+  async keepEdit({ file, observed }: Change): Promise<void> {
     const { files, backups } = this.#deps;
     const isAsObserved =
       observed.version !== 'unknown' && (await files.version(file.dest)) === observed.version;
@@ -107,33 +103,33 @@ export class Transaction {
   }
 
   /** Makes the journal durable, unless nothing follows the swap that a crash could prevent. */
-  async begin(replacements: readonly Replacement[]): Promise<void> {
-    for (const replacement of replacements) {
-      const { dest } = replacement.file;
-      this.#entries.set(dest, entryOf(replacement, this.#copies.get(dest)));
+  async begin(changes: readonly Change[]): Promise<void> {
+    for (const change of changes) {
+      const { dest } = change.file;
+      this.#entries.set(dest, entryOf(change, this.#copies.get(dest)));
       this.#copies.delete(dest);
     }
-    if (!replacements.some(({ file }) => needsJournal(file))) return;
+    if (!changes.some(({ file }) => needsJournal(file))) return;
     this.#journal = { group: this.#group, entries: [...this.#entries.values()] };
     await this.#deps.journals.save(this.#journal);
   }
 
   /** Swaps all files at once, so that they differ in age as briefly as possible. Returns the failures. */
   async swap(
-    replacements: readonly Replacement[],
-    onSwapped: (replacement: Replacement) => void,
+    changes: readonly Change[],
+    onSwapped: (change: Change) => void,
   ): Promise<ReadonlyMap<string, Reason>> {
-    const { writer, reporter } = this.#deps;
-    return failuresOf(replacements, async (replacement) => {
-      const { file, observed } = replacement;
+    const { writer, listener } = this.#deps;
+    return failuresOf(changes, async (change) => {
+      const { file, observed } = change;
       const staged = this.#staged.get(file.dest);
       await (staged === undefined ? writer.remove(observed.path) : writer.swap(staged)).finally(() =>
         file.destination.invalidate(),
       );
       this.#staged.delete(file.dest);
       const path = this.#edits.get(file.dest);
-      reporter.warn(file, 'edit', path === undefined ? undefined : { code: 'EditOverwritten', path });
-      onSwapped(replacement);
+      setWarning(file, 'edit', path === undefined ? undefined : { code: 'EditOverwritten', path }, listener);
+      onSwapped(change);
       await writer.sync(observed.path);
     });
   }
@@ -167,7 +163,7 @@ export class Transaction {
   }
 
   /** Restores as many of the files as possible, and fails unless that is all. An edit of a paused file stays. */
-  async rollBack(dests: readonly string[], isPaused: (dest: string) => boolean): Promise<void> {
+  async rollBack(entries: readonly JournalEntry[], isPaused: (dest: string) => boolean): Promise<void> {
     const { writer, log } = this.#deps;
     const restore = (entry: JournalEntry): Promise<void> =>
       writer.restore(entry, isPaused(entry.dest)).catch((error: unknown) => {
@@ -177,7 +173,7 @@ export class Transaction {
         );
         throw error;
       });
-    await allEnded(dests.flatMap((dest) => this.#entries.get(dest) ?? []).map(restore));
+    await allEnded(entries.map(restore));
   }
 
   /** Removes the temporary files that weren't swapped in, and their copies, except for the destinations in `kept`. */
@@ -198,13 +194,13 @@ export class Transaction {
     this.#journal = undefined;
   }
 
-  async #backUp({ file, resource, observed }: Replacement): Promise<void> {
-    const { backups, reporter } = this.#deps;
+  async #backUp({ file, resource, observed }: Change): Promise<void> {
+    const { backups, listener } = this.#deps;
     const { dest } = file;
     if (observed.file === undefined) return;
     const original =
       file.record.value.applied === undefined ? await backups.keepOriginal(dest, observed.file) : undefined;
-    if (original !== undefined) reporter.onTakeover(resource, original);
+    if (original !== undefined) listener.onTakeover(resource, original);
     await backups.rotate(dest, observed.file, resource.backup);
   }
 
@@ -215,11 +211,11 @@ export class Transaction {
 
   /** Returns the staged file if the check has seen that itself, and undefined if it has seen a copy. */
   async #check(
-    { file, resource, desired, observed }: Replacement,
+    { file, resource, desired, observed }: Change,
     content: Buffer,
     onChecked: OnChecked,
   ): Promise<Staged | undefined> {
-    const { writer, checker, log, options } = this.#deps;
+    const { writer, checker, log, keepsStage } = this.#deps;
     const copy = await writer.copyForCheck(file.resource, observed, content);
     const staged = copy === undefined ? await writer.stageFile(file.resource, observed, content) : undefined;
     const path = copy?.path ?? staged?.temporary ?? '';
@@ -228,7 +224,7 @@ export class Transaction {
       onChecked(command);
       if (failure !== undefined) throw new ReasonError(failure);
     } catch (error) {
-      if (options.keepStage) log.info({}, `Keeping staged file: ${path}`);
+      if (keepsStage) log.info({}, `Keeping staged file: ${path}`);
       else await (staged === undefined ? copy?.remove().catch(() => undefined) : writer.discard(staged));
       throw error;
     }
@@ -250,15 +246,15 @@ async function allEnded<T>(tasks: readonly Promise<T>[]): Promise<T[]> {
   return Promise.all(tasks);
 }
 
-/** Runs a task for all replacements at once, and returns the reasons of those for which it has failed. */
+/** Runs a task for all changes at once, and returns the reasons of those for which it has failed. */
 export async function failuresOf(
-  replacements: readonly Replacement[],
-  task: (replacement: Replacement) => Promise<void>,
+  changes: readonly Change[],
+  task: (change: Change) => Promise<void>,
 ): Promise<ReadonlyMap<string, Reason>> {
   const failures = new Map<string, Reason>();
   await Promise.all(
-    replacements.map((replacement) =>
-      task(replacement).catch((error: unknown) => failures.set(replacement.file.dest, reasonOf(error))),
+    changes.map((change) =>
+      task(change).catch((error: unknown) => failures.set(change.file.dest, reasonOf(error))),
     ),
   );
   return failures;
@@ -281,7 +277,7 @@ export function appliedContent(
  * Whether nothing shows that the service runs with the applied content, so that no runtime update can start from it.
  * That includes a file that has been written to: a reload that is still in progress may have read other content.
  */
-export function isLoadAssumed({ file, observed }: Pick<Replacement, 'file' | 'observed'>): boolean {
+export function isLoadAssumed({ file, observed }: Pick<Change, 'file' | 'observed'>): boolean {
   const { applied, loaded, service, restartRequired } = file.record.value;
   const isProven =
     service !== undefined && (service.restored ?? service).status !== 'unverified' && !restartRequired;
@@ -290,14 +286,14 @@ export function isLoadAssumed({ file, observed }: Pick<Replacement, 'file' | 'ob
 }
 
 /** An edit by hand is never restored if the applied content is at hand. */
-function previousOf({ file, observed: { file: found } }: Replacement): JournalEntry['previous'] {
+function previousOf({ file, observed: { file: found } }: Change): JournalEntry['previous'] {
   if (found === undefined) return undefined;
   const content = file.appliedContent && appliedContent(file, found);
   return { content: content ?? found.content, mode: found.mode, uid: found.uid, gid: found.gid };
 }
 
-function entryOf(replacement: Replacement, copy: string | undefined): JournalEntry {
-  const { file, change, desired, observed } = replacement;
+function entryOf(change: Change, copy: string | undefined): JournalEntry {
+  const { file, desired, observed } = change;
   const { dest, stageDir, inPlace, item } = file.resource;
   return {
     dest,
@@ -305,7 +301,7 @@ function entryOf(replacement: Replacement, copy: string | undefined): JournalEnt
     stageDir,
     inPlace,
     found: fingerprintOf(observed.file),
-    previous: previousOf(replacement),
+    previous: previousOf(change),
     copy,
     before: file.record.value.applied,
     after: desired.version,
@@ -316,11 +312,8 @@ function entryOf(replacement: Replacement, copy: string | undefined): JournalEnt
 }
 
 /** Whether something after the swap can ask for a rollback. */
-function mayBeRejected({ file, resource, change }: Replacement): boolean {
-  return (
-    needsJournal(file) &&
-    (change.restoreOnFailure || (resource.verifyCmd ?? resource.groupName) !== undefined)
-  );
+function mayBeRejected({ file, resource, restoreOnFailure }: Change): boolean {
+  return needsJournal(file) && (restoreOnFailure || (resource.verifyCmd ?? resource.groupName) !== undefined);
 }
 
 /** A file that was created for an item must be recorded as such, or it would never be removed. */

@@ -2,7 +2,7 @@
 
 export interface ChangedTogether {
   readonly dest: string;
-  /** See `FileDiff.unit`. */
+  /** See `ChangeFacts.unit`. */
   readonly unit: string;
   /** The revisions that have changed its keys; undefined if they aren't all known, or if something else has changed. */
   readonly revisions: readonly number[] | undefined;

@@ -1,7 +1,8 @@
 /** The planner: decides which of the files that differ are applied together now, and what becomes of the others. */
-import { type Batch, type FailedUnit, forget, type Retries, reconsider, unitsOf } from './batch.js';
+
 import type { Reason } from './reasons.js';
-import type { FileDiff, Finding, Moment, Result, Unchecked } from './types.js';
+import { type FailedUnit, forget, type Retries, type RetryBatch, reconsider, unitsOf } from './retries.js';
+import type { ChangeFacts, Finding, Moment, Result, Unchecked } from './types.js';
 
 /**
  * The kinds of batches, in the order of their priority. `correction`: new content for a unit that has failed alone. It is
@@ -10,10 +11,10 @@ import type { FileDiff, Finding, Moment, Result, Unchecked } from './types.js';
 const KINDS = ['new', 'correction', 'retry'] as const;
 export type BatchKind = (typeof KINDS)[number];
 
-export interface BatchPlan {
+export interface BatchPlan<Change extends ChangeFacts = ChangeFacts> {
   /** The changes to apply, and the batch that they retry, if they do. */
-  readonly changes: readonly FileDiff[];
-  readonly batch: Batch | undefined;
+  readonly changes: readonly Change[];
+  readonly batch: RetryBatch | undefined;
   /** The kind of batch that goes first once this one has been tried. They alternate, so that none starves. */
   readonly next: BatchKind;
   /** The other files. */
@@ -22,20 +23,24 @@ export interface BatchPlan {
   readonly retries: Retries;
 }
 
-export interface PlanInput {
+export interface PlanInput<Change extends ChangeFacts = ChangeFacts> {
   /** With each file, all files of its unit that aren't up to date. */
-  readonly files: readonly Finding[];
+  readonly files: readonly Finding<Change>[];
   readonly retries: Retries;
   /** The batch whose files were evaluated because its retry is due. */
-  readonly due: Batch | undefined;
+  readonly due: RetryBatch | undefined;
   /** The kind of batch that goes first. */
   readonly first: BatchKind;
 }
 
-export function plan({ files, retries: known, due, first }: PlanInput, at: Moment): BatchPlan {
-  const done = files.filter((file) => file.type !== 'change' && file.type !== 'unchecked');
+export function plan<Change extends ChangeFacts>(
+  { files, retries: known, due, first }: PlanInput<Change>,
+  at: Moment,
+): BatchPlan<Change> {
+  const all: readonly Finding[] = files;
+  const done = all.filter((file) => file.type !== 'change' && file.type !== 'unchecked');
   const { changes, blocked } = withoutBlocked(
-    files.filter((file) => file.type === 'change'),
+    files.filter((file): file is Change => file.type === 'change'),
     done.filter((result) => 'reason' in result),
   );
   const units = unitsOf(changes);
@@ -62,7 +67,7 @@ export function plan({ files, retries: known, due, first }: PlanInput, at: Momen
   );
   const present = KINDS.filter((kind) => [...kinds.values()].includes(kind));
   const chosen = present.find((kind) => KINDS.indexOf(kind) >= KINDS.indexOf(first)) ?? present[0];
-  const isChosen = ({ unit }: FileDiff): boolean => chosen !== undefined && kinds.get(unit) === chosen;
+  const isChosen = ({ unit }: ChangeFacts): boolean => chosen !== undefined && kinds.get(unit) === chosen;
   const others = changes
     .filter((change) => !isChosen(change))
     .map(({ dest, unit }): Result => {
@@ -75,17 +80,17 @@ export function plan({ files, retries: known, due, first }: PlanInput, at: Momen
     changes: changes.filter(isChosen),
     batch: chosen === 'retry' ? due : undefined,
     next: (chosen && present[present.indexOf(chosen) + 1]) ?? 'new',
-    unchecked: files.filter((file) => file.type === 'unchecked'),
+    unchecked: all.filter((file) => file.type === 'unchecked'),
     results: [...done, ...blocked, ...others],
     retries,
   };
 }
 
 /** Separates the changes that must not be applied without one of the `blockers`, because it is of their `[[group]]`. */
-export function withoutBlocked(
-  changes: readonly FileDiff[],
+export function withoutBlocked<Change extends ChangeFacts>(
+  changes: readonly Change[],
   blockers: readonly { readonly dest: string; readonly unit: string; readonly reason: Reason }[],
-): { readonly changes: readonly FileDiff[]; readonly blocked: readonly Result[] } {
+): { readonly changes: readonly Change[]; readonly blocked: readonly Result[] } {
   const byUnit = new Map(blockers.toReversed().map((blocker) => [blocker.unit, blocker]));
   const blocked = changes.flatMap(({ dest, unit }): Result[] => {
     const blocker = byUnit.get(unit);

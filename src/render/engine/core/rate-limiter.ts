@@ -8,7 +8,7 @@ import {
   nextLoopCount,
 } from '../../guards/index.js';
 import type { PendingReason, ReloadLoop } from './reasons.js';
-import type { FileDiff, Policy } from './types.js';
+import type { ChangeFacts, ReloadSettings } from './types.js';
 
 /** Applies where nothing shows what a reload costs. It may be a restart, and systemd limits those. */
 const DEFAULT_INTERVAL_MS = 1_000;
@@ -36,8 +36,8 @@ export interface Delay {
 
 /** Returns undefined if a reload for these changes may begin now. `pressure`: see `Preparation` in service/. */
 export function reloadDelay(
-  changes: readonly FileDiff[],
-  { minIntervalMs, reloadedAtMs }: Policy,
+  changes: readonly ChangeFacts[],
+  { minIntervalMs, reloadedAtMs }: ReloadSettings,
   pressure: number | undefined,
   loop: LoopDetector,
   nowMs: number,
@@ -65,8 +65,8 @@ function intervalAt(pressure: number): number {
 /** Sets the warning if a delay hasn't ended the loop. Under constant changes, another one arrives meanwhile. */
 export function detectLoop(
   loop: LoopDetector,
-  changes: readonly FileDiff[],
-  { service }: Policy,
+  changes: readonly ChangeFacts[],
+  { service }: ReloadSettings,
 ): LoopDetector {
   if (loop.warning !== undefined || loop.count < LOOP_THRESHOLD || !isSelfTriggered(loop, causesOf(changes)))
     return loop;
@@ -75,7 +75,7 @@ export function detectLoop(
 
 export function countReload(
   loop: LoopDetector,
-  changes: readonly FileDiff[],
+  changes: readonly ChangeFacts[],
   beganAtMs: number,
 ): LoopDetector {
   const causes = causesOf(changes);
@@ -88,6 +88,6 @@ export function endReload(loop: LoopDetector, nowMs: number): LoopDetector {
   return loop.endedAtMs === undefined ? { ...loop, endedAtMs: nowMs } : loop;
 }
 
-function causesOf(changes: readonly FileDiff[]): readonly FileDiff['cause'][] {
+function causesOf(changes: readonly ChangeFacts[]): readonly ChangeFacts['cause'][] {
   return changes.map(({ cause }) => cause);
 }

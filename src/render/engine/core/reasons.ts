@@ -266,7 +266,10 @@ export type Warning =
   | { readonly code: 'OtherWriter' }
   | ReloadLoop;
 
-/** Why changes have failed. `batch.ts` says how each cause is retried. */
+/** The reason of a file that a reconcile is about to work on. */
+export const APPLYING: Reason = { code: 'Applying' };
+
+/** Why changes have failed. `retries.ts` says how each cause is retried. */
 export interface Failure {
   readonly reason: Reason;
   /**

@@ -81,6 +81,8 @@ export interface FileVersion {
   readonly expiresAtMs?: number | undefined;
 }
 
+export type CommandKind = 'check' | 'verify' | 'reload';
+
 /** The last run of a command, or the last reload of a service. */
 export interface CommandRecord {
   /** Unix milliseconds. */

@@ -4,14 +4,14 @@
  * would then fail at its next start, as at a boot. So that file stays as it is until a running service can judge new content.
  */
 import type { Reason } from './reasons.js';
-import type { FileDiff, Result } from './types.js';
+import type { ChangeFacts, Result } from './types.js';
 
 /**
  * Returns the results of the changes that a stopped service must not get. A change that only brings the last good content
  * back is safe. Otherwise a unit is kept as a whole, unless an operator insists on it, or one of its good files is gone:
  * the service may not start without that file either.
  */
-export function keptWhileStopped(all: readonly FileDiff[]): readonly Result[] {
+export function keptWhileStopped(all: readonly ChangeFacts[]): readonly Result[] {
   const changes = all.filter(({ isRepair }) => !isRepair);
   const released = new Set(changes.flatMap(({ unit, isForced, isGone }) => (isForced || isGone ? unit : [])));
   const rejected = new Map(changes.flatMap((change) => (change.rejection ? [[change.unit, change]] : [])));

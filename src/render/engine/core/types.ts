@@ -2,16 +2,14 @@
 import type { Reason } from './reasons.js';
 import type { RecordUpdate, Rejection } from './record.js';
 
-/** A file whose desired version differs from the one in place. */
-export interface FileDiff {
+/** What the rules in this directory need to know of a `Change`: a file whose desired version differs from the one in place. */
+export interface ChangeFacts {
   readonly type: 'change';
   readonly dest: string;
   /** Files of one unit are applied all together or not at all. It is a `[[group]]`, or else the file alone. */
-  readonly unit: string;
+  unit: string;
   /** Identifies the desired content together with the settings of its resource. */
   readonly digest: string;
-  /** What is recorded if the new file stays. */
-  readonly update: RecordUpdate;
   /** Whether the previous version is restored if the reload fails. */
   readonly restoreOnFailure: boolean;
   /** Whether its check reads other files of the service, and so may fail only because one of them is missing. */
@@ -50,7 +48,7 @@ export type Result = { readonly dest: string } & (
   | { readonly type: 'skipped'; readonly reason: Reason; readonly retryInMs?: number }
   /** It has failed by itself, and is retried with a backoff of its own, but not before `retryInMs`. */
   | { readonly type: 'failed'; readonly reason: Reason; readonly retryInMs?: number }
-  /** It has failed in a batch, now or earlier, and `batch.ts` decides when it is retried. */
+  /** It has failed in a batch, now or earlier, and `retries.ts` decides when it is retried. */
   | {
       readonly type: 'failedInBatch';
       readonly reason: Reason;
@@ -61,17 +59,17 @@ export type Result = { readonly dest: string } & (
 );
 
 /** What rendering a file and comparing it with its destination has found. */
-export type Finding = (FileDiff | Unchecked | Result) & Pick<FileDiff, 'unit'>;
+export type Finding<Change extends ChangeFacts = ChangeFacts> =
+  | Change
+  | ((Unchecked | Result) & Pick<ChangeFacts, 'unit'>);
 
-/** The settings of a group. */
-export interface Policy {
+/** How and when a reload group reloads. */
+export interface ReloadSettings {
   /**
    * `later`: files are replaced, but their reload stays due, as with `--sync-only`, or while more files of the group
    * follow in a one-shot run. `never`: they have no service and no `reload_cmd`.
    */
   readonly reload: 'now' | 'later' | 'never';
-  /** Whether failures are retried. A one-shot run needn't find out their cause. */
-  readonly retries: boolean;
   /** The name of the service; undefined for a `reload_cmd`. */
   readonly service: string | undefined;
   /** `min_reload_interval`; undefined if it isn't configured. */

@@ -6,6 +6,7 @@ import { isPem } from '../certificates/pem.js';
 import { validityOf } from '../certificates/problems.js';
 import type { Pauses } from '../controller/pauses.js';
 import { emptyOutput, modified, tooFewKeys } from '../core/guards.js';
+import type { Policy } from '../core/policy.js';
 import { type Reason, ReasonError, reasonOf, type Warning } from '../core/reasons.js';
 import { type FileRecord, type FileVersion, type RecordUpdate, updated } from '../core/record.js';
 import { stateOf } from '../core/status.js';
@@ -18,8 +19,7 @@ import {
 } from '../disk/observe.js';
 import { attributesOf, isRedefined, scopeOf } from '../file/definition.js';
 import type { ManagedFile, WarningTopic } from '../file/managed-file.js';
-import type { Desired } from '../file/replacement.js';
-import type { Mode, RenderOptions } from '../options.js';
+import type { RenderOptions } from '../options.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
 import type { Activity } from '../status/events.js';
 import { skippedWarning } from '../status/skipped.js';
@@ -29,6 +29,15 @@ import { entriesRead, type KeyLookups } from './key-guard.js';
 import { type KeySnapshot, keysOf, retainedKeys } from './snapshot.js';
 import { validate } from './validate.js';
 import { keyCountOf } from './visible-keys.js';
+
+/** What a file should be. */
+export interface Desired {
+  /** Undefined if the file is to be removed, because its item is gone. */
+  readonly content: Buffer | undefined;
+  readonly version: FileVersion;
+  /** Of the keys that it was rendered from. That of `version` is older if they haven't changed since. */
+  readonly revision: number;
+}
 
 /** What a file should be, how it differs from that, and whether it may be replaced. */
 export interface Evaluation {
@@ -53,8 +62,8 @@ export interface EvaluatorDeps extends ObserveDeps {
   readonly log: Log;
   readonly pauses: Pick<Pauses, 'reason'>;
   readonly sensitivity: Sensitivity;
-  readonly reporter: { activity(activity: Activity): void };
-  readonly mode: Mode;
+  readonly onActivity: (activity: Activity) => void;
+  readonly policy: Pick<Policy, 'isDryRun' | 'logsLikeConfd'>;
   readonly options: Pick<RenderOptions, 'strict'>;
   readonly hasStateDirectory: boolean;
 }
@@ -82,7 +91,7 @@ export class Evaluator {
 
   /** Never rejects. */
   async evaluate(file: ManagedFile, request: EvaluationRequest): Promise<Readonly<Evaluation>> {
-    const { files, pauses, mode } = this.#deps;
+    const { files, pauses, policy } = this.#deps;
     const { resource, dest } = file;
     const keys = keysOf(dest, request.snapshot);
     const lookups = (): KeyLookups => ({ resource, keys, dependencies: file.renderer.dependencies });
@@ -99,7 +108,7 @@ export class Evaluator {
     try {
       await file.record.load();
       // A preview shows what the file would be without its pause.
-      if (mode !== 'preview') enforce(pauses.reason(dest));
+      if (!policy.isDryRun) enforce(pauses.reason(dest));
       await request.acquire?.();
       const record = recordFor(file, keys, found);
       const desired = await this.#render(file, record, keys, request, found);
@@ -129,7 +138,7 @@ export class Evaluator {
     { hasKeyChange, isRenderOnly = false }: EvaluationRequest,
     found: Evaluation,
   ): Promise<Desired> {
-    const { clock, sensitivity, reporter, options } = this.#deps;
+    const { clock, sensitivity, onActivity, options } = this.#deps;
     const { definition, renderer, guard } = file;
     const { resource, template, templateError } = definition;
     const { dest, subtrees, minEntries, refuseEmpty, absent } = resource;
@@ -140,7 +149,7 @@ export class Evaluator {
       .set('lost names', undefined)
       .set('mistakes', undefined)
       .set('lookups', undefined);
-    reporter.activity({ type: 'rendering', dest, revision });
+    onActivity({ type: 'rendering', dest, revision });
     await sensitivity.assess(resource);
     if (absent) {
       enforce(guard.checkSource(record, keys));
@@ -205,7 +214,7 @@ export class Evaluator {
    * altogether: its configuration has to keep working.
    */
   async #observe({ resource, destination }: ManagedFile, found: Evaluation): Promise<Observed> {
-    const { mode, options, hasStateDirectory } = this.#deps;
+    const { policy, options, hasStateDirectory } = this.#deps;
     const { dest, backup, position } = resource;
     const ignore = (
       topic: WarningTopic,
@@ -220,7 +229,7 @@ export class Evaluator {
       if (options.strict) throw new ConfetdError('config', `${what}: ${advice}`);
       found.warnings.set(topic, { code: 'ConfigIgnored', detail: `${what}: ${effect}` });
     };
-    const observed = await destination.read(resource, this.#deps, mode === 'preview');
+    const observed = await destination.read(resource, this.#deps, policy.isDryRun);
     found.observed = observed;
     const { missingAccounts } = observed;
     ignore(
@@ -230,7 +239,7 @@ export class Evaluator {
       `${dest} keeps the owner that it has`,
     );
     // A preview needn't be told where the daemon keeps its state.
-    const lacksDirectory = backup > 0 && !hasStateDirectory && mode !== 'preview';
+    const lacksDirectory = backup > 0 && !hasStateDirectory && !policy.isDryRun;
     ignore(
       'backup',
       lacksDirectory ? `backup = ${backup} needs a state directory` : undefined,
@@ -248,12 +257,12 @@ export class Evaluator {
     observed: Observed,
     found: Evaluation,
   ): Promise<void> {
-    const { clock, log, sensitivity, mode } = this.#deps;
+    const { clock, log, sensitivity, policy } = this.#deps;
     const { file } = observed;
     const kept = resource.absent && file !== undefined ? reasonToKeep(record, file) : undefined;
     if (kept !== undefined) enforce({ code: 'NotPruned', detail: kept });
 
-    const isShown = isLogged(log, mode === 'daemon' ? 'debug' : 'info') || resource.onDrift === 'report';
+    const isShown = isLogged(log, policy.logsLikeConfd ? 'info' : 'debug') || resource.onDrift === 'report';
     found.differences = differences(
       dest,
       observed,

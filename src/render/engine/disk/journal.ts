@@ -27,7 +27,7 @@ export interface JournalEntry extends Restorable {
   readonly before: FileVersion | undefined;
   readonly after: FileVersion;
   readonly item: Item | undefined;
-  /** See `FileDiff` in core/types.ts. */
+  /** See `ChangeFacts` in core/types.ts. */
   readonly digest: string;
   readonly restoreOnFailure: boolean;
 }

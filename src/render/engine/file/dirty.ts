@@ -1,5 +1,5 @@
 import type { RenderCause } from '../../../proto/generated/render.js';
-import type { FileDiff } from '../core/types.js';
+import type { ChangeFacts } from '../core/types.js';
 import type { KeysChanged, Range } from '../keys/changes.js';
 
 /** What has started a reconcile. `keys`: all keys were loaded again; `group`: another file of the group was dirty. */
@@ -25,15 +25,15 @@ export interface Dirty {
   /** The revisions whose callers wait for it. */
   readonly range?: Range | undefined;
   readonly trigger?: Trigger | undefined;
-  readonly request?: FileDiff['request'];
-  /** See `FileDiff`. */
+  readonly request?: ChangeFacts['request'];
+  /** See `ChangeFacts`. */
   readonly isForced?: boolean | undefined;
   /** The relevant changes of keys, newest first. */
   readonly cause?: RenderCause | undefined;
   /** Their revisions, unless those are too many, or something other than keys has changed too. */
   readonly revisions?: readonly number[] | 'unknown' | undefined;
   /** When those changes were committed, and their first few keys. */
-  readonly commits?: FileDiff['cause'];
+  readonly commits?: ChangeFacts['cause'];
 }
 
 /** `names`: the relevant ones of the changed keys, in order; at least one. */

@@ -6,8 +6,6 @@ import { countLines } from './count-lines.js';
 import type { Dirty, Trigger } from './dirty.js';
 import { type Excerpt, excerptOf } from './excerpt.js';
 
-export type CommandKind = 'check' | 'verify' | 'reload';
-
 /** How one reconcile has ended for a file. */
 export interface HistoryEntry {
   /** When it ended, in Unix milliseconds. */
@@ -42,8 +40,6 @@ export class FileHistory {
     failures: 0,
     succeededAt: 0,
   };
-  /** The command that is running for the file. `sinceMs` is in terms of Clock.monotonicMs(). */
-  running: { readonly kind: CommandKind; readonly sinceMs: number } | undefined;
   /** Whether any version of the file may have contained more than keys, such as variables of the host. */
   isPrivate = false;
   /** `Excerpt.isForeign` for the next excerpt. Only the evaluation can tell, because a swap changes the record. */

@@ -6,7 +6,7 @@ import type { Dependencies } from '../../template/index.js';
 import { CertificateGuard, type CertificateGuardDeps } from '../certificates/guard.js';
 import { isExhausted, type Outdated } from '../core/loaded.js';
 import type { Reason, RestartRequiredReason, Warning } from '../core/reasons.js';
-import type { Rejection } from '../core/record.js';
+import type { CommandKind, Rejection } from '../core/record.js';
 import { awaitsStart } from '../core/rejection.js';
 import type { ShownWarning } from '../core/service-warnings.js';
 import { stateOf } from '../core/status.js';
@@ -69,6 +69,13 @@ export class ManagedFile {
   sharedUnit: string | undefined;
   /** Set by `ServiceFindings`, and never saved. */
   serviceWarnings: readonly ShownWarning[] = [];
+  /** The command that is running for the file. `sinceMs` is in terms of Clock.monotonicMs(). */
+  running: { readonly kind: CommandKind; readonly sinceMs: number } | undefined;
+  /**
+   * Whether this process has cleaned up after earlier ones at the destination. `restored`: it has undone an interrupted
+   * change, and has yet to record that a reload is due.
+   */
+  takeover: 'due' | 'restored' | 'done' = 'due';
   #definition: Definition;
   #dirty: Dirty | undefined;
   /** What the running reconcile has taken from `#dirty`, and whether it has found something to do. */
@@ -231,7 +238,7 @@ export class ManagedFile {
 
   /** Why the file in place isn't loaded, if that has been tried. */
   get reloadFailure(): Reason | undefined {
-    const isGivenUp = this.isReloadExhausted && this.history.running === undefined;
+    const isGivenUp = this.isReloadExhausted && this.running === undefined;
     return isGivenUp
       ? { code: 'ReloadInterrupted', isRepeated: true }
       : (this.outdated?.failure ?? this.restartRequired);

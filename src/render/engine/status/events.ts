@@ -1,5 +1,5 @@
 import type { Health, ServiceResult } from '../../service/index.js';
-import type { CommandKind } from '../file/history.js';
+import type { CommandKind } from '../core/record.js';
 
 /** What is being done at the moment, to show progress. */
 export type Activity =

@@ -12,11 +12,10 @@ export function factsOf(
   file: ManagedFile,
   { isDebouncing, deferral, dueReload, health }: Schedule,
 ): FileFacts {
-  const { reason, reloadFailure, finished, pendingRevision, history, resource } = file;
+  const { reason, reloadFailure, finished, pendingRevision, running, resource } = file;
   // After a restart, a saved failure applies until the first attempt has ended.
   const isSuperseded = file.isSuperseded && finished !== undefined;
-  const isPending =
-    file.isSuperseded || finished === undefined || (pendingRevision ?? history.running) !== undefined;
+  const isPending = file.isSuperseded || finished === undefined || (pendingRevision ?? running) !== undefined;
   const waiting: Reason = { code: isDebouncing ? 'Debouncing' : 'Applying' };
   return {
     result: reason,

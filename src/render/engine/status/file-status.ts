@@ -64,10 +64,7 @@ export function statusOf(file: ManagedFile, input: StatusInput, clock: Clock): R
   };
 }
 
-function runningCommand(
-  { history: { running }, resource }: ManagedFile,
-  clock: Clock,
-): RunningCommand | undefined {
+function runningCommand({ running, resource }: ManagedFile, clock: Clock): RunningCommand | undefined {
   if (running === undefined) return undefined;
   const { CHECK, VERIFY, RELOAD, SERVICE } = RunningCommand_Kind;
   const kinds = { check: CHECK, verify: VERIFY, reload: resource.service === undefined ? RELOAD : SERVICE };

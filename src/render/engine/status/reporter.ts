@@ -2,16 +2,18 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Clock, Log } from '../../../lib/io/index.js';
 import type { Mirror } from '../../backends/index.js';
 import type { Resource } from '../../confdir/index.js';
+import type { Change } from '../controller/change.js';
+import type { Listener } from '../controller/listener.js';
+import type { Policy } from '../core/policy.js';
 import type { Reason, Warning } from '../core/reasons.js';
+import type { CommandKind } from '../core/record.js';
 import { failureInPlace, type Reload } from '../core/reload.js';
 import type { ShownWarning } from '../core/service-warnings.js';
 import { stateOf } from '../core/status.js';
 import type { Evaluation } from '../desired/evaluator.js';
 import { numberOfLines } from '../file/count-lines.js';
-import type { CommandKind } from '../file/history.js';
-import { isForeign, type ManagedFile, type WarningTopic } from '../file/managed-file.js';
-import type { Replacement } from '../file/replacement.js';
-import type { Mode, RenderOptions } from '../options.js';
+import { isForeign, type ManagedFile } from '../file/managed-file.js';
+import type { RenderOptions } from '../options.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
 import { unifiedDiff } from './diff.js';
 import type { Activity, RenderEvent, ServiceSummary } from './events.js';
@@ -19,13 +21,13 @@ import { describeReason } from './messages.js';
 import { Meters } from './meters.js';
 import { missedChange } from './missed-change.js';
 import type { FileReport, GroupReport, ReportedGroup } from './reports.js';
-import { activationWarning, crashOf, rejectionWarning } from './service-reasons.js';
+import { activationWarning, crashOf } from './service-reasons.js';
 
 export interface ReporterDeps {
   readonly clock: Clock;
   readonly log: Log;
   readonly sensitivity: Pick<Sensitivity, 'isSensitive'>;
-  readonly mode: Mode;
+  readonly policy: Pick<Policy, 'logsLikeConfd' | 'retries'>;
   readonly options: Pick<RenderOptions, 'diffs' | 'diffContext' | 'startsCommand'>;
   /** Neither may throw. */
   readonly onEvent?: ((event: RenderEvent) => void) | undefined;
@@ -33,7 +35,7 @@ export interface ReporterDeps {
 }
 
 /** Says what happens to files: in the log, as events, in their histories and in metrics. A repeated failure is logged at debug level. */
-export class Reporter {
+export class Reporter implements Listener {
   readonly meters = new Meters();
   readonly #deps: ReporterDeps;
   /** Why the last reload of each group has failed, if it has. */
@@ -55,40 +57,24 @@ export class Reporter {
     this.#deps.onActivity?.(activity);
   }
 
-  /** Sets the warning of a file on a topic, or clears it. Each is reported once. */
-  warn(file: ManagedFile, topic: WarningTopic, warning: Warning | undefined): void {
-    if (file.setWarning(topic, warning) && warning !== undefined) this.#warn(file.resource, warning);
+  onCommandEnded(kind: CommandKind, durationMs: number): void {
+    this.meters.observe(kind, durationMs);
   }
 
-  /** Shows a command as running for these files, and measures it. */
-  async track<T>(kind: CommandKind, files: readonly ManagedFile[], run: () => Promise<T>): Promise<T> {
-    const { clock } = this.#deps;
-    const running = { kind, sinceMs: clock.monotonicMs() };
-    this.activity({ type: 'command', kind, dests: files.map(({ dest }) => dest) });
-    for (const { history } of files) history.running = running;
-    try {
-      return await run();
-    } finally {
-      for (const { history } of files) history.running = undefined;
-      this.meters.observe(kind, clock.monotonicMs() - running.sinceMs);
-    }
+  onWarning({ resource }: ManagedFile, warning: Warning): void {
+    this.#warn(resource, warning);
   }
 
-  onEvaluated(
-    file: ManagedFile,
-    { reason, desired, observed, differences, isDrift, warnings }: Readonly<Evaluation>,
-  ): void {
-    const { log, mode, sensitivity } = this.#deps;
+  onEvaluated(file: ManagedFile, { reason, desired, observed, differences }: Readonly<Evaluation>): void {
+    const { log, policy, sensitivity } = this.#deps;
     const { dest, resource, history, renderer } = file;
-    for (const [topic, warning] of warnings) this.warn(file, topic, warning);
     if (desired !== undefined) history.isPrivate ||= renderer.inputs.isPrivate;
-    if (isDrift) file.drift.onEdit(observed?.file);
     if (differences.length > 0 || reason?.code === 'Modified')
       history.replacesForeign = observed?.file !== undefined && isForeign(file, observed.file.content);
     if (reason?.code === 'Modified')
       history.recordExcerpt(observed?.file?.content, desired?.content, sensitivity.isSensitive(resource));
     if (reason !== undefined) return;
-    const level = mode === 'daemon' ? 'debug' : 'info';
+    const level = policy.logsLikeConfd ? 'info' : 'debug';
     for (const difference of differences) log[level]({ dest }, difference);
     if (differences.length === 0) log.debug({ dest }, `Target config ${dest} in sync`);
     else log[level]({ dest, resource: resource.name }, `Target config ${dest} out of sync`);
@@ -108,17 +94,10 @@ export class Reporter {
     this.emit({ type: 'original kept', dest, path });
   }
 
-  /** `atMs` is in terms of Clock.monotonicMs(). `staysStopped`: the service reads the file only when it is started. */
-  onSwapped(
-    { file, dirty, desired, isDrift, change }: Replacement,
-    atMs: number,
-    staysStopped: boolean,
-  ): void {
+  onSwapped(change: Change, awaitsService: boolean): void {
     const { clock, log } = this.#deps;
-    const { resource, history, drift } = file;
-    drift.onReplaced(atMs);
-    this.warn(file, 'drift', drift.warning(atMs));
-    this.warn(file, 'rejection', staysStopped ? rejectionWarning(change) : undefined);
+    const { file, dirty, desired, isDrift } = change;
+    const { resource, history } = file;
     const { name, dest } = resource;
     history.totals.swaps++;
     history.totals.swappedAt = clock.wallMs();
@@ -128,12 +107,13 @@ export class Reporter {
       { dest, resource: name, revision: desired.revision, because },
       `Target config ${dest} has been ${what}`,
     );
+    // The event of a service's file follows at the end of the reconcile, because it says what the service did.
+    if (!awaitsService) this.#reportWritten(change, undefined);
   }
 
-  /** `swappedAtMs` is in terms of Clock.monotonicMs(). */
-  onWritten(replacement: Replacement, swappedAtMs: number, service: ServiceSummary | undefined): void {
+  #reportWritten(change: Change, service: ServiceSummary | undefined): void {
     const { sensitivity, options } = this.#deps;
-    const { file, dirty, desired, observed, isDrift } = replacement;
+    const { file, dirty, desired, observed, isDrift, swappedAtMs = 0 } = change;
     const { content: after, revision } = desired;
     const before = observed.file?.content;
     const common = { resource: file.resource.name, dest: file.dest, revision };
@@ -157,7 +137,6 @@ export class Reporter {
     });
   }
 
-  /** `retryAtMs` returns the time of a file's next attempt, and `keys` the current keys. */
   onReconciled(
     group: ReportedGroup,
     { files, reloads, loop, beganAtMs }: GroupReport,
@@ -167,11 +146,11 @@ export class Reporter {
     const { sensitivity } = this.#deps;
     const [first] = group.members;
     if (loop !== undefined && first !== undefined) this.#warn(first.resource, loop);
-    for (const { file, replacement, revision } of files)
-      if (replacement !== undefined)
+    for (const { file, change, revision } of files)
+      if (change !== undefined)
         file.history.recordChange(
-          replacement.observed.file?.content,
-          replacement.desired.content,
+          change.observed.file?.content,
+          change.desired.content,
           sensitivity.isSensitive(file.resource),
           revision,
         );
@@ -182,18 +161,14 @@ export class Reporter {
     const outcomes = files.filter(({ result }) => result.type !== 'deferred');
     const unchanged: string[] = [];
     for (const outcome of outcomes) {
-      const { file, result, dirty, replacement, swappedAtMs } = outcome;
+      const { file, result, dirty, change, swappedAtMs } = outcome;
       const reason = 'reason' in result ? result.reason : undefined;
       const isFirst = file.history.isEmpty;
       const isNew = !isDeepStrictEqual(file.history.entries[0]?.reason, reason) || dirty?.request === 'retry';
       // A file that has only been recovered has yet to be compared with its keys.
       if (dirty !== undefined || !isFirst) this.#addToHistory(outcome, reason, beganAtMs, keys);
-      if (service !== undefined && replacement !== undefined && swappedAtMs !== undefined)
-        this.onWritten(
-          replacement,
-          swappedAtMs,
-          this.#isBeforeStart(service) ? undefined : summaryOf(service, file),
-        );
+      if (service !== undefined && change !== undefined && swappedAtMs !== undefined)
+        this.#reportWritten(change, this.#isBeforeStart(service) ? undefined : summaryOf(service, file));
       if (reason !== undefined) this.#reportProblem(outcome, reason, isNew, retryAtMs(file));
       // The reload was given up by an earlier process.
       else if (isFirst && file.isReloadExhausted)
@@ -214,36 +189,31 @@ export class Reporter {
     return this.#awaitsCommand && result.status === 'stopped';
   }
 
-  /** The service of a group has crashed, was stopped, or runs again, without a change of its files. */
   onHealthChanged({ members, health }: ReportedGroup): void {
     const [file] = members;
     const service = file?.resource.service?.name;
     if (file === undefined || service === undefined || health === undefined) return;
-    if (health.status === 'running') for (const member of members) this.warn(member, 'rejection', undefined);
     const crash = crashOf(service, health);
     const message = crash === undefined ? `${service}: ${health.reason}` : describeReason(crash, file.dest);
     this.#deps.log[crash === undefined ? 'info' : 'error']({ service, status: health.status }, message);
     this.emit({ type: 'service', service, status: health.status, message });
   }
 
-  /** A file that wasn't in effect now is, although it hasn't changed. */
+  onRestartChecked(file: ManagedFile): void {
+    if (file.restartRequired === undefined) return;
+    // An earlier process has left the file in this state.
+    if (!this.#reportedRestartRequired.has(file)) this.#reportRestartRequired(file);
+  }
+
+  /** A file that awaited a restart of its service is now in effect, although it hasn't changed. */
   onInEffect(file: ManagedFile): void {
     this.#onResolved(file, `${file.dest} is now in effect`);
   }
 
-  /** It has been examined whether the service of a file includes it. */
-  onInclusion(file: ManagedFile, isIncluded: boolean): void {
-    const { service, absent } = file.resource;
-    if (file.isUnused && isIncluded && service !== undefined && !absent)
-      this.#onResolved(file, `${service.name} now includes ${file.dest}`);
-    this.warn(
-      file,
-      'inclusion',
-      isIncluded ? undefined : service && { code: 'NotIncluded', service: service.name },
-    );
+  onIncluded(file: ManagedFile): void {
+    this.#onResolved(file, `${file.resource.service?.name} now includes ${file.dest}`);
   }
 
-  /** Reports a warning of its service that a change of a file has brought. */
   onServiceWarning({ resource }: ManagedFile, { text: output, revision: since }: ShownWarning): void {
     this.#warn(resource, { code: 'ServiceWarning', service: resource.service?.name ?? '', output, since });
   }
@@ -253,11 +223,6 @@ export class Reporter {
     this.emit({ type: 'service', service: service?.name ?? '', status: 'running', message });
   }
 
-  /** Reports a file that an earlier process has left not in effect. */
-  onRestartStillRequired(file: ManagedFile): void {
-    if (!this.#reportedRestartRequired.has(file)) this.#reportRestartRequired(file);
-  }
-
   #reportRestartRequired(file: ManagedFile): void {
     const { dest, restartRequired, resource, record } = file;
     if (restartRequired === undefined) return;
@@ -265,7 +230,7 @@ export class Reporter {
     const error = describeReason(restartRequired, dest);
     this.#deps.log.error({ dest, resource: resource.name }, error);
     const revision = record.value.applied?.revision ?? 0;
-    if (this.#deps.mode === 'daemon')
+    if (!this.#deps.policy.logsLikeConfd)
       this.emit({ type: 'failed', resource: resource.name, dest, revision, error, retryInMs: undefined });
   }
 
@@ -312,7 +277,7 @@ export class Reporter {
     const message = describeReason(reason, dest);
     const because = file.history.because(dirty);
     // The errors of a one-shot run are its result.
-    if (this.#deps.mode !== 'daemon') log[isNew ? 'error' : 'debug']({ dest, resource }, message);
+    if (this.#deps.policy.logsLikeConfd) log[isNew ? 'error' : 'debug']({ dest, resource }, message);
     else if (state === 'Failed') {
       // Every change that doesn't reach the file is logged, even if the last one failed for the same reason.
       const level = isNew || dirty.cause !== undefined ? 'error' : 'debug';
@@ -325,7 +290,7 @@ export class Reporter {
   }
 
   #reportReload(group: ReportedGroup, reload: Reload, isRetry: boolean): void {
-    const { clock, log, mode } = this.#deps;
+    const { clock, log, policy } = this.#deps;
     const { reloader: command, isService, dests, durationMs, result } = reload;
     const [dest = ''] = dests;
     const file = group.members.get(dest);
@@ -335,7 +300,7 @@ export class Reporter {
           isRepeated: dests.every((one) => group.members.get(one)?.isReloadExhausted),
         }
       : failureInPlace(reload);
-    const retryAtMs = mode === 'daemon' ? failure && file && group.retryAtMs(file) : undefined;
+    const retryAtMs = policy.retries ? failure && file && group.retryAtMs(file) : undefined;
     const retryInMs = retryAtMs === undefined ? undefined : retryAtMs - clock.monotonicMs();
     const service = isService ? summaryOf(reload) : undefined;
     const { reason: outcome, output } = result;
@@ -352,7 +317,7 @@ export class Reporter {
     });
 
     const ms = Math.round(durationMs);
-    const success = mode === 'daemon' ? 'info' : 'debug';
+    const success = policy.logsLikeConfd ? 'debug' : 'info';
     const isKnown = isRetry && isDeepStrictEqual(this.#reloadFailures.get(group), failure);
     this.#reloadFailures.set(group, failure);
     const warning = activationWarning(command, result);
@@ -364,7 +329,7 @@ export class Reporter {
       failure === undefined && group.members.get(one)?.isUnused === true;
     const used = dests.filter((one) => result.restartRequired?.has(one) !== true && !isUnused(one));
     if (used.length === 0 && dests.length > 0) return;
-    if (failure !== undefined && mode !== 'daemon')
+    if (failure !== undefined && policy.logsLikeConfd)
       log.error({ command, dests }, describeReason(failure, dest));
     else if (failure !== undefined) {
       const level = isKnown ? 'debug' : failure.code === 'ReloadInterrupted' ? 'warn' : 'error';

@@ -1,14 +1,14 @@
 /** What the controller reports about its groups, and so all that the status and the log know of them. */
 import type { Health } from '../../service/index.js';
+import type { Change } from '../controller/change.js';
 import type { Reason, ReloadLoop } from '../core/reasons.js';
 import type { Reload } from '../core/reload.js';
 import type { FileOutcome, ManagedFile } from '../file/managed-file.js';
-import type { Replacement } from '../file/replacement.js';
 
-/** A file with its outcome. It has a `replacement` if it differed. */
+/** A file with its outcome. It has a `change` if it differed. */
 export type FileReport = FileOutcome & {
   readonly file: ManagedFile;
-  readonly replacement: Replacement | undefined;
+  readonly change: Change | undefined;
 };
 
 export interface GroupReport {

@@ -1,7 +1,7 @@
 import type { Health } from '../../service/index.js';
 import type { Reason, Warning } from '../core/reasons.js';
 import type { ServiceAnswer, ServiceRecord } from '../core/record.js';
-import type { FileDiff } from '../core/types.js';
+import type { ChangeFacts } from '../core/types.js';
 
 /** Undefined if the service has loaded its files, or is known not to have. */
 export function activationWarning(
@@ -13,7 +13,7 @@ export function activationWarning(
 }
 
 /** For a change that a stopped service gets although it has rejected the one before. */
-export function rejectionWarning({ rejection, isGone, isRepair }: FileDiff): Warning | undefined {
+export function rejectionWarning({ rejection, isGone, isRepair }: ChangeFacts): Warning | undefined {
   if (rejection === undefined || isRepair) return undefined;
   const cause = isGone === true ? 'the last good file is gone, so this one' : 'this file';
   const detail = `${cause} was written while it is stopped. It has rejected the previous change, and may not start with this file`;

@@ -45,7 +45,7 @@ export function awaitsReloads(
   groupOf: (file: ManagedFile) => unknown,
   nowMs: number,
 ): boolean {
-  const isSlow = ({ history: { running } }: ManagedFile): boolean =>
+  const isSlow = ({ running }: ManagedFile): boolean =>
     running?.kind === 'reload' && nowMs - running.sinceMs >= SLOW_RELOAD_MS;
   const slowGroups = new Set(files.filter(isSlow).map(groupOf));
   return slowGroups.size > 0 && files.every((file) => wasTried(file) || slowGroups.has(groupOf(file)));

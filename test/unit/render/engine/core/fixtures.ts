@@ -1,28 +1,24 @@
 import type { Reason } from '../../../../../src/render/engine/core/reasons.js';
-import type { Situation } from '../../../../../src/render/engine/core/state.js';
-import type { FileDiff, Policy } from '../../../../../src/render/engine/core/types.js';
+import type { ChangeFacts, Moment, ReloadSettings } from '../../../../../src/render/engine/core/types.js';
 
 export const NOW = 100_000;
 /** Delays with jitter take their full length. */
-export const at = (nowMs = NOW, isReloadDue = false): Situation => ({ nowMs, random: 1, isReloadDue });
+export const at = (nowMs = NOW): Moment => ({ nowMs, random: 1 });
 
-export const POLICY: Policy = {
+export const POLICY: ReloadSettings = {
   reload: 'now',
-  retries: true,
   service: 'web',
   minIntervalMs: undefined,
   reloadedAtMs: Number.NEGATIVE_INFINITY,
   splayMs: 0,
 };
 
-export function change(dest: string, more: Partial<FileDiff> = {}): FileDiff {
-  const update = { dest, type: 'Outdated' } as const;
+export function change(dest: string, more: Partial<ChangeFacts> = {}): ChangeFacts {
   return {
     type: 'change',
     dest,
     unit: dest,
     digest: '1',
-    update,
     restoreOnFailure: true,
     hasCombinedCheck: false,
     ...more,

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { afterFailure, NO_RETRIES } from '../../../../../src/render/engine/core/batch.js';
 import { type PlanInput, plan } from '../../../../../src/render/engine/core/plan.js';
+import { afterFailure, NO_RETRIES } from '../../../../../src/render/engine/core/retries.js';
 import { at, change, NOW, VERIFY_FAILED, WRITE_FAILED } from './fixtures.js';
 
 /** `x` has failed alone. */

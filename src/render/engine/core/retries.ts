@@ -10,7 +10,7 @@
  */
 import { type Backoff, backoffMs } from '../../../lib/index.js';
 import type { Failure, Reason } from './reasons.js';
-import type { FileDiff, Moment } from './types.js';
+import type { ChangeFacts, Moment } from './types.js';
 
 export const RETRY_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 60_000 };
 /** Some services exit or drop their connections each time that they reject a configuration. */
@@ -26,7 +26,7 @@ export interface Retries {
   /** All failed units are due together (rule 2). */
   readonly isCombinedDue: boolean;
   /** In the order of their times. */
-  readonly queue: readonly Batch[];
+  readonly queue: readonly RetryBatch[];
   /** Retries in a row that have failed. */
   readonly failures: number;
   /** Those of them that have had a clear result. When an outage ends, only they still count. */
@@ -47,7 +47,7 @@ export interface FailedUnit {
   readonly isUndecided: boolean;
 }
 
-export interface Batch {
+export interface RetryBatch {
   readonly units: readonly string[];
   readonly dueAtMs: number;
 }
@@ -63,14 +63,17 @@ export const NO_RETRIES: Retries = {
 
 /** Changes that were tried together. */
 export interface BatchAttempt {
-  readonly changes: readonly FileDiff[];
+  readonly changes: readonly ChangeFacts[];
   /** The batch that was retried; undefined for new changes. */
-  readonly batch: Batch | undefined;
+  readonly batch: RetryBatch | undefined;
   readonly durationMs: number;
 }
 
 /** The batch that is to be retried now. */
-export function dueBatch({ failed, isCombinedDue, queue }: Retries, { nowMs }: Moment): Batch | undefined {
+export function dueBatch(
+  { failed, isCombinedDue, queue }: Retries,
+  { nowMs }: Moment,
+): RetryBatch | undefined {
   if (isCombinedDue) return { units: [...failed.keys()], dueAtMs: nowMs };
   return queue.find(({ dueAtMs }) => dueAtMs <= nowMs);
 }
@@ -83,7 +86,7 @@ export function retryAtMs({ queue }: Retries, unit?: string): number {
 
 /** The changes of each unit: their destinations, and a digest of all of them. */
 export function unitsOf(
-  changes: readonly FileDiff[],
+  changes: readonly ChangeFacts[],
 ): ReadonlyMap<string, Pick<FailedUnit, 'dests' | 'digest'>> {
   const digests = new Map<string, Map<string, string>>();
   for (const { unit, dest, digest } of changes)
@@ -203,14 +206,14 @@ function withRepetitions(known: Retries, dueAtMs: number): Retries {
 }
 
 /** Removes the batch that was tried, and any other with just the same units. */
-function withoutBatch(queue: readonly Batch[], { changes, batch }: BatchAttempt): readonly Batch[] {
+function withoutBatch(queue: readonly RetryBatch[], { changes, batch }: BatchAttempt): readonly RetryBatch[] {
   const tried = [[...unitsOf(changes).keys()], batch?.units ?? []].map(idOf);
   return queue.filter(({ units }) => !tried.includes(idOf(units)));
 }
 
 /** Sorts by time, and drops empty batches and later repetitions. */
-function ordered(queue: readonly Batch[]): readonly Batch[] {
-  const byUnits = new Map<string, Batch>();
+function ordered(queue: readonly RetryBatch[]): readonly RetryBatch[] {
+  const byUnits = new Map<string, RetryBatch>();
   for (const batch of queue.toSorted((a, b) => a.dueAtMs - b.dueAtMs))
     if (batch.units.length > 0 && !byUnits.has(idOf(batch.units))) byUnits.set(idOf(batch.units), batch);
   return [...byUnits.values()];

@@ -1,15 +1,15 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import type { Failure } from '../../../../../src/render/engine/core/reasons.js';
 import {
   afterFailure,
   afterSuccess,
-  type Batch,
   dueBatch,
   NO_RETRIES,
   type Retries,
+  type RetryBatch,
   retryAtMs,
-} from '../../../../../src/render/engine/core/batch.js';
-import type { Failure } from '../../../../../src/render/engine/core/reasons.js';
+} from '../../../../../src/render/engine/core/retries.js';
 import { at, CHECK_FAILED, change, NOW, REJECTED, RELOAD_FAILED, VERIFY_FAILED } from './fixtures.js';
 
 const CONTENT: Failure = { reason: VERIFY_FAILED, cause: 'content' };
@@ -48,14 +48,14 @@ class Search {
     const endMs = this.#nowMs + forMs;
     while (this.retries.isCombinedDue || retryAtMs(this.retries) <= endMs) {
       if (!this.retries.isCombinedDue) this.#nowMs = Math.max(this.#nowMs, retryAtMs(this.retries));
-      const batch = dueBatch(this.retries, at(this.#nowMs)) as Batch;
+      const batch = dueBatch(this.retries, at(this.#nowMs)) as RetryBatch;
       this.#try(batch.units, batch);
     }
     this.#nowMs = endMs;
     return this;
   }
 
-  #try(dests: readonly string[], batch: Batch | undefined): void {
+  #try(dests: readonly string[], batch: RetryBatch | undefined): void {
     const isAccepted = !this.isDown && this.#accepts(new Set([...this.applied, ...dests]));
     const attempt = { changes: dests.map((dest) => change(dest)), batch, durationMs: this.durationMs };
     this.tried.push(dests.join('+'));
@@ -164,7 +164,7 @@ it.each([2, 5, 1_000])('%i files that fail during an outage back off as one does
 });
 
 it("a failed check of a staged file doesn't end the backoff of an outage", () => {
-  const attempt = (dest: string, batch?: Batch) => ({
+  const attempt = (dest: string, batch?: RetryBatch) => ({
     changes: [change(dest)],
     batch,
     durationMs: 0,

@@ -1,0 +1,19 @@
+/** How a renderer behaves. Only the entry points know whether it is a daemon, a one-shot run or a preview. */
+export interface Policy {
+  /** Whether checks, verify commands and reloads run. If not, as with `--sync-only`, reloads stay due. */
+  readonly runsCommands: boolean;
+  /** Whether later reconciles follow, which retry failed files, repair edits, and wait for a rollout. */
+  readonly retries: boolean;
+  /** Whether a reload waits for the interval since the last one. */
+  readonly limitsReloadRate: boolean;
+  /** Whether many files are evaluated a slice at a time, so that a change of keys can overtake them. */
+  readonly scansInSlices: boolean;
+  /** Whether a change takes a slot in its rollout and reports its result. If not, it only respects a halt. */
+  readonly joinsRollouts: boolean;
+  /** Whether an existing file stays while the store has none of its keys, unless its record shows that it never had any. */
+  readonly distrustsEmptyStore: boolean;
+  /** Whether files are only evaluated: nothing is locked or created, and a paused file is rendered like any other. */
+  readonly isDryRun: boolean;
+  /** Whether the log is the result of the run, as in confd: it shows how each file differs, and every problem is an error. */
+  readonly logsLikeConfd: boolean;
+}
