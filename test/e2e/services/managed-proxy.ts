@@ -1,4 +1,4 @@
-import { readFileSync, symlinkSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
@@ -10,8 +10,6 @@ interface Setup {
   readonly sites: (port: number, directory: string) => string;
   /** More files, by their paths in the directory. `service` is the value of that setting. */
   readonly files?: (directory: string, service: string) => Record<string, string>;
-  /** Whether the daemon finds a program `unshare` that fails, so that it has no sandbox. */
-  readonly lacksSandbox?: boolean;
   /** More variables for the daemon. */
   readonly env?: Record<string, string>;
   readonly program?: CommandLine;
@@ -20,7 +18,7 @@ interface Setup {
 /** Starts a proxy, and a daemon that renders its main file from the keys below /main. Both end with the test. */
 export async function startManagedProxy(
   kind: ProxyKind,
-  { sites, files, lacksSandbox, env: more, program = CONFETD }: Setup,
+  { sites, files, env: more, program = CONFETD }: Setup,
 ) {
   const directory = scratch();
   const port = await claimPort();
@@ -31,7 +29,6 @@ export async function startManagedProxy(
     ...resourceFiles(directory, kind.file, template, ['/main'], `service = ${service}`),
     ...files?.(directory, service),
   });
-  if (lacksSandbox) symlinkSync('/bin/false', join(directory, 'unshare'));
   const page = async (path = '', at = port): Promise<string> =>
     (await fetch(`http://127.0.0.1:${at}/${path}`, { headers: { connection: 'close' } })).text();
   const master = kind.start(directory);

@@ -1,18 +1,16 @@
 import { once } from 'node:events';
-import { statSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { issue } from '../../support/certificates.js';
 import { claimPort, eventually, writeFiles } from '../../support/daemon.js';
-import { CAN_ISOLATE } from '../../support/isolated-host.js';
 import { peer } from '../../support/peers.js';
 import { startManagedProxy } from './managed-proxy.js';
 import { HAPROXY, NGINX, resourceFiles } from './proxies.js';
 import { issueKeyPair, servedSerial } from './tls.js';
 
 /** An nginx that includes the fragments a.site and b.site, which are the values of /a and /b. */
-const startFragments = (lacksSandbox = false) =>
+const startFragments = () =>
   startManagedProxy(NGINX, {
     sites: (port, directory) =>
       `server { listen 127.0.0.1:${port}; return 200 "main"; } include ${directory}/*.site;`,
@@ -27,84 +25,42 @@ const startFragments = (lacksSandbox = false) =>
         );
       return { ...fragment('a'), ...fragment('b') };
     },
-    lacksSandbox,
   });
 
 const site = (port: number, text: string): string =>
   `server { listen 127.0.0.1:${port}; return 200 "${text}"; }`;
 
 describe.skipIf(peer('nginx') === undefined)('a fragment that nginx -t rejects', () => {
-  test.skipIf(!CAN_ISOLATE)(
-    'stays away from its destination until it passes in the sandbox',
-    async () => {
-      const nginx = await startFragments();
-      const port = await claimPort();
-      const changedMs = (): number => statSync(join(nginx.directory, 'a.site')).ctimeMs;
-      expect((await nginx.put('/a', site(port, '$greeting'))).code).toBe(1);
-      const restoredMs = changedMs();
-      const retries = new Set<unknown>();
-      await nginx.until(async () => {
-        const { retry_at: at } = await nginx.status('a.site');
-        if (at) retries.add(Math.round(new Date(at).getTime() / 500));
-        expect(retries.size).toBeGreaterThan(1);
-      });
-      expect((await nginx.put('/b', '# another change')).code).toBe(0);
-      expect(changedMs()).toBe(restoredMs);
-
-      writeFiles(nginx.directory, { 'other.site': 'map $host $greeting { default hello; }' });
-      await nginx.until(async () => expect((await nginx.status('a.site')).state).toBe('up_to_date'));
-      expect(await nginx.page('', port)).toBe('hello');
-    },
-    120_000,
-  );
-
-  test('is no longer retried without a sandbox, unless an operator asks', async () => {
-    const nginx = await startFragments(true);
+  test('is not retried, unless an operator asks', async () => {
+    const nginx = await startFragments();
     const port = await claimPort();
     const dest = join(nginx.directory, 'a.site');
     expect((await nginx.put('/a', site(port, '$greeting'))).code).toBe(1);
-    const restoredMs = statSync(dest).ctimeMs;
-    // A retry has no time while it runs, either.
-    let withoutRetry = 0;
-    await nginx.until(async () => {
-      withoutRetry = (await nginx.status('a.site')).retry_at ? 0 : withoutRetry + 1;
-      expect(withoutRetry).toBeGreaterThan(20);
-    });
-    expect(statSync(dest).ctimeMs).toBe(restoredMs);
+    const { state, retry_at: retryAt } = await nginx.status('a.site');
+    expect([state, Boolean(retryAt)]).toEqual(['failed', false]);
 
     writeFiles(nginx.directory, { 'other.site': 'map $host $greeting { default hello; }' });
     await nginx.daemon.confetctl('render', 'retry', dest);
     await nginx.until(async () => expect(await nginx.page('', port)).toBe('hello'));
   }, 120_000);
 
-  test.each([
-    ['with a sandbox', false],
-    ['without one', true],
-  ])(
-    'is applied once its missing certificate appears, %s',
-    async (_name, lacksSandbox) => {
-      const nginx = await startFragments(lacksSandbox);
-      const [port, pair] = await Promise.all([claimPort(), issueKeyPair()]);
-      const { code, stderr } = await nginx.put('/a', NGINX.tlsSite(port, join(nginx.directory, 'site.crt')));
-      expect([code, stderr]).toEqual([1, expect.stringContaining('No such file or directory')]);
-      writeFiles(nginx.directory, { 'site.crt': pair.crt, 'site.crt.key': pair.key });
-      await nginx.until(async () => expect(await servedSerial(port)).toBe(pair.serial));
-    },
-    120_000,
-  );
+  test('is applied once its missing certificate appears', async () => {
+    const nginx = await startFragments();
+    const [port, pair] = await Promise.all([claimPort(), issueKeyPair()]);
+    const { code, stderr } = await nginx.put('/a', NGINX.tlsSite(port, join(nginx.directory, 'site.crt')));
+    expect([code, stderr]).toEqual([1, expect.stringContaining('No such file or directory')]);
+    writeFiles(nginx.directory, { 'site.crt': pair.crt, 'site.crt.key': pair.key });
+    await nginx.until(async () => expect(await servedSerial(port)).toBe(pair.serial));
+  }, 120_000);
 
-  test.skipIf(!CAN_ISOLATE)(
-    'can be corrected while another one stays broken, which keeps its own reason',
-    async () => {
-      const nginx = await startFragments();
-      expect((await nginx.put('/a', 'banana;')).code).toBe(1);
-      expect((await nginx.put('/b', 'cherry;')).code).toBe(1);
-      const port = await claimPort();
-      expect((await nginx.put('/a', site(port, 'mended'))).code).toBe(0);
-      expect((await nginx.status('b.site')).reason.message).toContain('cherry');
-    },
-    120_000,
-  );
+  test('can be corrected while another one stays broken, which keeps its own reason', async () => {
+    const nginx = await startFragments();
+    expect((await nginx.put('/a', 'banana;')).code).toBe(1);
+    expect((await nginx.put('/b', 'cherry;')).code).toBe(1);
+    const port = await claimPort();
+    expect((await nginx.put('/a', site(port, 'mended'))).code).toBe(0);
+    expect((await nginx.status('b.site')).reason.message).toContain('cherry');
+  }, 120_000);
 });
 
 test.skipIf(peer('nginx') === undefined)(

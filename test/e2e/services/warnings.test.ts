@@ -1,5 +1,5 @@
 // What nginx and HAProxy have to say about files that they accept: their warnings, and that they don't include a file.
-import { chmodSync, mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { chmodSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { Child } from '../../support/child.js';
@@ -64,9 +64,9 @@ ${settings}
 }
 
 describe.skipIf(!peers('nginx'))('a warning of nginx', () => {
-  test('is reported with the change that brings it, by the status while it lasts, and by no other change', async () => {
+  test('is reported with the change that brings it, by the status until the next check of its file, and by no other change', async () => {
     const { directory, site } = await nginxHost('enabled');
-    const { confetctl, put, status, log, restart } = await startDaemon(directory);
+    const { confetctl, put, status, log } = await startDaemon(directory);
     const quiet = { code: 0, stderr: '' };
     expect(await put('/a', site('shop.test'), '--strict')).toMatchObject(quiet);
 
@@ -83,24 +83,40 @@ describe.skipIf(!peers('nginx'))('a warning of nginx', () => {
     const why = await confetctl('render', 'why', `${directory}/enabled/b`);
     expect(why.stdout.replace(/\s+/g, ' ')).toContain(CONFLICT);
 
-    await restart();
-    expect(await put('/b', `\n${second}`, '--check', '--strict')).toMatchObject(quiet);
     expect(await put('/a', site('shop.test', '\n'), '--strict')).toMatchObject(quiet);
     expect((await status()).match(/nginx warns/g)).toHaveLength(1);
+    expect(await put('/b', `\n${second}`, '--check', '--strict')).toMatchObject(quiet);
+    expect(await status()).not.toContain('warns');
+  });
 
-    // The other file of the two is corrected.
-    expect(await put('/a', site('other.test'), '--strict')).toMatchObject(quiet);
+  test('ends with a check of another file that no longer prints it, and can return', async () => {
+    const { directory, site } = await nginxHost('enabled');
+    const { put, status } = await startDaemon(directory);
+    await put('/a', site('shop.test'));
+    await put('/b', site('shop.test'));
+    expect(await status()).toContain(CONFLICT);
+    expect(await put('/a', site('other.test'), '--strict')).toMatchObject({ code: 0, stderr: '' });
     expect(await status()).not.toContain('warns');
     expect(await put('/a', site('shop.test'), '--strict')).toMatchObject({ code: 1 });
   });
 
-  test('ends when somebody else removes its cause and reloads', async () => {
-    const { directory, site, reload } = await nginxHost('enabled');
-    const { put, status } = await startDaemon(directory);
+  test('is not saved, so only the first change after a restart can be blamed for an old one', async () => {
+    const { directory, site } = await nginxHost('enabled');
+    const { put, status, restart } = await startDaemon(directory);
     expect((await put('/a', site('old.test'))).stderr).toContain('conflicting server name "old.test"');
-    rmSync(join(directory, 'enabled/old'));
-    reload();
-    await expect.poll(status).toMatch(/^(?!.*warns).*up to date/);
+    await restart();
+    expect(await status()).toMatch(/^(?!.*warns).*up to date/);
+    const state = join(directory, 'data/render');
+    const saved = readdirSync(state, { recursive: true, withFileTypes: true })
+      .filter((entry) => entry.isFile())
+      .map(({ parentPath, name }) => readFileSync(join(parentPath, name), 'utf8'))
+      .join();
+    expect(saved).toContain('enabled/a');
+    expect(saved).not.toContain('conflicting server name');
+
+    // The warning about `enabled/old` names its file, so it is known to be old.
+    expect((await put('/b', site('b.test'))).stderr).toMatch(/^(?!.*MIME).*conflicting server name/s);
+    expect(await put('/b', site('c.test'), '--strict')).toMatchObject({ code: 0, stderr: '' });
   });
 
   test('is redacted if a file is sensitive', async () => {
@@ -128,6 +144,8 @@ describe.skipIf(!peers('nginx'))('a warning of nginx', () => {
         expect.stringContaining('nginx warns: conflicting server name'),
       ]);
       expect(stdout + stderr).not.toContain('MIME');
+      // A one-shot reports a warning only with a change.
+      for (const name of ['a', 'b']) rmSync(join(directory, 'enabled', name), { force: true });
       expect((await run('--strict')).code).toBe(1);
     }
   });
@@ -190,12 +208,11 @@ backend web
     const { put, status } = await startDaemon(directory);
     const warning = /haproxy warns: parsing \[\S+\/haproxy.cfg:\d+\] : a 'http-request' rule placed after/;
     expect((await put('/rule', '  http-request deny')).stderr).toMatch(warning);
-    const { stdout, stderr } = await put('/above', '\n\n', '--check');
-    expect(stdout + stderr).not.toContain('warns');
     expect(await status()).toMatch(warning);
-    expect(await status()).toContain('haproxy.cfg:12]');
+    const { stdout, stderr } = await put('/above', '\n\n', '--check');
+    expect(stdout + stderr + (await status())).not.toContain('warns');
     await put('/rule', '');
-    expect(await status()).not.toContain('warns');
+    expect((await put('/rule', '  http-request deny')).stderr).toMatch(warning);
   },
 );
 
