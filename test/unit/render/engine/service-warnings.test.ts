@@ -37,21 +37,15 @@ describe('the warnings of a service', () => {
     expect(rig.commands).toEqual([CHECK, CHECK, CHECK]);
   });
 
-  it("are checked again once after somebody else's reload, and only while there is one", async () => {
-    const { rig, warningsOf, causes } = await warningService();
-    const checksAfterReload = async (): Promise<number> => {
-      rig.ran.length = 0;
-      rig.service.restart();
-      await rig.advance(60_000);
-      return rig.commands.length;
-    };
-    expect(await checksAfterReload()).toBe(0);
+  it("are shown until the next check, which somebody else's reload doesn't cause", async () => {
+    const { rig, warningsOf } = await warningService();
+    const shown = () => rig.renderer.status().resources[0]?.status?.warnings;
     await warningsOf({ '/a': 'odd' });
-    expect(await checksAfterReload()).toBe(1);
-    causes.check = 'something else';
-    expect(await checksAfterReload()).toBe(1);
-    expect(rig.renderer.status().resources[0]?.status?.warnings).toEqual([]);
-    expect(await checksAfterReload()).toBe(0);
+    rig.service.restart();
+    await rig.advance(60_000);
+    expect([rig.commands, shown()?.length]).toEqual([[CHECK], 1]);
+    await warningsOf({ '/a': 'odd 2' });
+    expect(shown()).toEqual([]);
   });
 
   it('of a change that is rolled back are dropped', async () => {
