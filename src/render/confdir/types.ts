@@ -238,7 +238,7 @@ export interface Hook {
   readonly subtrees: readonly string[];
   /** If an entry of `keys` is a pattern: all entries as patterns, with the prefix. */
   readonly patterns?: readonly string[] | undefined;
-  /** Deletions are held while there are fewer keys. With 0, keys that expire or vanish together aren't held either. */
+  /** A deletion that leaves fewer keys blocks the hook. With 0, keys that expire or vanish together don't block it either. */
   readonly minEntries?: number | undefined;
   /** What happens at a put of the value that a key already has; `skip` by default. */
   readonly onUnchanged?: 'skip' | 'run' | undefined;

@@ -1,5 +1,4 @@
 import type { Checkpoint } from './checkpoints.js';
-import type { HookEvent } from './event.js';
 import { EventQueue } from './event-queue.js';
 import { concatInputs, type HookBatch, type HookInput, hasWork, inputAfter } from './input.js';
 
@@ -21,7 +20,6 @@ export class Backlog {
   /** The rest of a delivery that was split, the next one last. */
   #parts: Delivery[] = [];
   readonly #queue = new EventQueue();
-  #mayHaveLateEvents = false;
 
   get isEmpty(): boolean {
     return !this.hasBegun && this.#included === undefined && this.#queue.isEmpty;
@@ -44,12 +42,6 @@ export class Backlog {
     return this.#oldest !== undefined;
   }
 
-  /** Whether there are events that a guard has released, which the checkpoint has passed already. */
-  get hasLateEvents(): boolean {
-    this.#mayHaveLateEvents &&= this.#allEvents().some((events) => events.some(({ isLate }) => isLate));
-    return this.#mayHaveLateEvents;
-  }
-
   get hasGap(): boolean {
     // Only the last part can have one.
     const inputs = [this.#oldest?.input, this.#parts[0]?.input, this.#included, this.#queue];
@@ -62,7 +54,6 @@ export class Backlog {
   }
 
   add(batch: HookBatch): void {
-    this.#mayHaveLateEvents ||= batch.events.some(({ isLate }) => isLate);
     if (hasWork(batch)) this.#queue.add(batch);
   }
 
@@ -103,23 +94,13 @@ export class Backlog {
 
   /** Removes the events up to a revision. Must not be called during a run. */
   discardThrough(revision: number): void {
-    const delivered = new Map<string, number>();
-    for (const { key, isLate, modRevision } of this.hasLateEvents ? this.#allEvents().flat() : [])
-      if (!isLate && modRevision <= revision) delivered.set(key, modRevision);
-    const after = (input: HookInput): HookInput | undefined => inputAfter(input, revision, delivered);
     const oldest = this.#oldest;
-    const remaining = oldest && after(oldest.input);
+    const remaining = oldest && inputAfter(oldest.input, revision);
     this.#oldest = oldest && remaining && { ...oldest, input: remaining };
-    this.#parts = this.#parts.filter(({ input }) => after(input) !== undefined);
+    this.#parts = this.#parts.filter(({ input }) => inputAfter(input, revision) !== undefined);
     const queued = this.#queue.drain();
-    const later = queued && after(queued);
+    const later = queued && inputAfter(queued, revision);
     if (later !== undefined) this.#queue.requeue(later);
-  }
-
-  /** Oldest first. */
-  #allEvents(): readonly (readonly HookEvent[])[] {
-    const parts = this.#parts.map(({ input }) => input).reverse();
-    return [this.#oldest?.input, ...parts, this.#included, this.#queue].map((part) => part?.events ?? []);
   }
 
   #drain(checkpoint: Checkpoint): Delivery | undefined {

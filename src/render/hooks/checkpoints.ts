@@ -5,10 +5,9 @@ import type { Log } from '../../lib/io/index.js';
 import { parseJson } from '../../lib/text/index.js';
 import type { SourcePosition } from '../backends/index.js';
 import type { Hook } from '../confdir/index.js';
-import { type HeldChange, HeldChangeSchema } from './held-changes.js';
-import type { Gap } from './input.js';
+import { GAP_CAUSES } from './input.js';
 
-/** A hook has received all changes of `subtrees` up to this position, except for those that `guard` holds. */
+/** A hook has received all changes of `subtrees` up to this position. */
 export interface Checkpoint extends SourcePosition {
   readonly subtrees: readonly string[];
   readonly guard?: GuardState | undefined;
@@ -23,12 +22,38 @@ export interface PartialRevision {
   readonly digest: number;
 }
 
+const LossSchema = v.object({
+  /** The guard. `vanished`: the source may have lost the keys. `expired`: leases expired together. `tooFew`: `min_entries`. */
+  kind: v.picklist(['vanished', 'expired', 'tooFew']),
+  /** The entry of `keys` or the directory, and the origin of its layer. */
+  path: v.string(),
+  origin: v.string(),
+  keys: v.pipe(v.array(v.string()), v.readonly()),
+});
+
+/** Keys that seem lost, and whose return a hook waits for. */
+export type Loss = v.InferOutput<typeof LossSchema>;
+
+const PositionSchema = v.object({
+  origin: v.string(),
+  revision: v.pipe(v.number(), v.safeInteger(), v.minValue(0)),
+});
+
+const BlockageSchema = v.object({
+  /** How far the source has been read. `losses` is the state at this position. */
+  received: PositionSchema,
+  losses: v.pipe(v.array(LossSchema), v.readonly()),
+  gap: v.picklist(GAP_CAUSES),
+});
+
+export type SavedBlockage = v.InferOutput<typeof BlockageSchema>;
+
 /** What the guards of a hook must remember across a restart. */
 export interface GuardState {
   /** The entries of `keys` that have keys, as far as the hook knows. */
   readonly populated: readonly string[];
-  readonly held: readonly HeldChange[];
-  readonly gap?: Gap['cause'] | undefined;
+  /** Set while the hook is blocked. The checkpoint then stays at the position before the keys were lost. */
+  readonly blockage?: SavedBlockage | undefined;
   /** Set by `--accept-source`, not by the file. */
   readonly isAccepted?: boolean;
 }
@@ -102,16 +127,9 @@ const FileSchema = v.object({
       command: v.string(),
       keys: v.string(),
       checkpoint: v.object({
-        origin: v.string(),
-        revision: v.pipe(v.number(), v.safeInteger(), v.minValue(0)),
+        ...PositionSchema.entries,
         subtrees: v.array(v.string()),
-        guard: v.optional(
-          v.object({
-            populated: v.array(v.string()),
-            held: v.array(HeldChangeSchema),
-            gap: v.optional(v.picklist(['compacted', 'no_history', 'replaced'])),
-          }),
-        ),
+        guard: v.optional(v.object({ populated: v.array(v.string()), blockage: v.optional(BlockageSchema) })),
         partial: v.optional(v.object({ revision: v.number(), count: v.number(), digest: v.number() })),
       }),
     }),

@@ -16,8 +16,6 @@ export interface HookEvent {
   /** 0 if the source has no revisions per key. */
   readonly modRevision: number;
   readonly createRevision?: number;
-  /** A guard has held it back, so it comes after events of later revisions. */
-  readonly isLate?: boolean;
   /** If it stands for several changes that were waiting: the first of them. */
   readonly first?: Pick<HookEvent, 'change' | 'modRevision'>;
 }
@@ -28,20 +26,17 @@ export function changeOfPut(value: string, previous: string | undefined): HookEv
   return previous === value ? 'unchanged' : 'changed';
 }
 
-/** Returns one event that stands for two of the same key: it leads from before the older one to after the newer one. */
-export function mergeEvents(older: HookEvent, newer: HookEvent): HookEvent {
-  const { previous } = older;
-  if (newer.type === 'delete') return { ...newer, previous };
-  const isKnown = previous !== undefined || (older.first ?? older).change === 'created';
-  return { ...newer, previous, change: isKnown ? changeOfPut(newer.value, previous) : undefined };
-}
-
-/** Like {@link mergeEvents}, for two events that are waiting. No checkpoint may pass the older one before the result. */
+/**
+ * Returns one event that stands for two of the same key: it leads from before the older one to after the newer one. No
+ * checkpoint may pass the older event before the result is delivered.
+ */
 export function coalesceEvents(older: HookEvent, newer: HookEvent): HookEvent {
+  const { previous } = older;
   const { change, modRevision } = older.first ?? older;
-  // The checkpoint has passed a late event already.
-  const first = { change, modRevision: older.isLate || modRevision === 0 ? newer.modRevision : modRevision };
-  return { ...mergeEvents(older, newer), first };
+  const first = { change, modRevision: modRevision || newer.modRevision };
+  if (newer.type === 'delete') return { ...newer, previous, first };
+  const isKnown = previous !== undefined || change === 'created';
+  return { ...newer, previous, first, change: isKnown ? changeOfPut(newer.value, previous) : undefined };
 }
 
 /** The event for `JSON.stringify`. As in a file of keys, text that isn't UTF-8 is in `NAME_base64` instead of `NAME`. */

@@ -159,7 +159,7 @@ export class HookFeed {
  * The changes that a snapshot reveals: against the known pairs if there are any, otherwise against the revision `since`,
  * which reveals neither deletions nor previous values.
  */
-function differences(
+export function differences(
   { pairs, revision, layers }: Snapshot,
   known: ReadonlyMap<string, Pair> | undefined,
   since: number,

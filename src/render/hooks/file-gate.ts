@@ -84,11 +84,6 @@ export class FileGate {
     return (this.#examined?.count ?? 0) + this.#later.count;
   }
 
-  /** Whether it holds events that a guard has released, which the checkpoint has passed already. */
-  get hasLateEvents(): boolean {
-    return [this.#examined, this.#later].some((part) => part?.events.some(({ isLate }) => isLate));
-  }
-
   get hasGap(): boolean {
     return (this.#examined?.gap ?? this.#later.gap) !== undefined;
   }
@@ -177,7 +172,8 @@ export class FileGate {
       await intake.catchUp(verdict.revision, signal);
       const seen = intake.checkpoint;
       if (seen?.origin !== checkpoint.origin || seen.revision < verdict.revision) return this.#setWaiting();
-      if (seen.guard?.held.length !== checkpoint.guard?.held.length) return this.#setWaiting();
+      // A gap may stand for changes up to the files' revision, so it has to be examined with the others.
+      if (this.#later.gap !== undefined) return this.#setWaiting();
       checkpoint = { ...checkpoint, revision: verdict.revision };
       if (!this.#include(verdict.revision)) break;
     }

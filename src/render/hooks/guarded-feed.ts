@@ -14,11 +14,11 @@ import {
 } from '../backends/index.js';
 import type { Hook } from '../confdir/index.js';
 import { hasHistory, LeaseGuard, populatedIn } from '../guards/index.js';
-import type { Checkpoint, GuardState } from './checkpoints.js';
+import { Blockage, type LossCause } from './blockage.js';
+import type { Checkpoint } from './checkpoints.js';
 import type { HookEvent } from './event.js';
-import { HookFeed } from './feed.js';
-import { type HeldChange, HeldChanges, type Hold } from './held-changes.js';
-import type { Gap, HookBatch } from './input.js';
+import { differences, HookFeed } from './feed.js';
+import { type HookBatch, hasWork } from './input.js';
 import { isHookKey } from './keys.js';
 import { type EmptiedEntry, emptiedEntries, type LossInput, lostEvents } from './losses.js';
 
@@ -27,24 +27,24 @@ const MAX_EXPIRY_WAIT_MS = 5_000;
 const DEFAULT_EXPIRY_WAIT_MS = 2_000;
 /** After an outage, how long the other owners of leases have to register again. */
 const RETURN_WAIT_MS = 10_000;
-/** With more held changes, `min_entries` holds no further ones: keys could come and go below the minimum without end. */
-const MAX_HELD_FOR_MINIMUM = 100_000;
+/** `min_entries` waits for no more deleted keys than this: keys could come and go below the minimum without end. */
+const MAX_MISSING_FOR_MINIMUM = 100_000;
 /** The only reader of the lease guard. */
 const READER = 'hook';
 
 /** What keeps changes from a hook. */
 export type HookBlock =
-  /** A lease has expired, and those of other keys may be about to. This ends by itself. */
+  /** A lease has expired, and those of other keys may be about to. The wait for them ends by itself. */
   | { readonly kind: 'expiring' }
-  /** `held` is the number of changes, and `count` that of the hook's keys, up to `min_entries`. */
-  | (Omit<Hold, 'path'> & {
+  /** `missing` is the number of keys that have yet to return, and `count` that of the hook's keys, up to `min_entries`. */
+  | (Omit<LossCause, 'path'> & {
       readonly paths: readonly string[];
-      readonly held: number;
+      readonly missing: number;
       readonly count: number;
     });
 
 export interface GuardedFeedOptions {
-  /** The current settings. Its keys never change. */
+  /** Returns the hook's current settings, in which `keys` never changes. */
   readonly hook: () => Hook;
   readonly start: Checkpoint | undefined;
   /** See `HookFeedOptions.declaredAt`. */
@@ -52,26 +52,27 @@ export interface GuardedFeedOptions {
   readonly source: Pick<Source, 'canResume' | 'history'>;
   readonly clock: Clock;
   readonly log: Log;
-  /** Called whenever the checkpoint has moved, possibly without events. */
+  /** Called for all events and gaps, also for those that a blocked hook doesn't get. */
+  readonly onChanges: (batch: HookBatch) => void;
+  /** Called with what the hook gets, whenever the checkpoint has changed, possibly without events. */
   readonly onBatch: (batch: HookBatch) => void;
   readonly onBlockChange: () => void;
 }
 
 /**
- * A {@link HookFeed} without the events that a hook mustn't get: puts that change nothing, and deletions that may be a loss
- * of keys. Such a deletion is held until its key is back, which cancels it, or until it is released. Changes of other keys
- * are delivered meanwhile. What is held is part of the checkpoint, so it survives a restart.
+ * A {@link HookFeed} that leaves out puts that change nothing, and blocks the hook while its keys seem lost. A blocked
+ * hook gets no events, and its checkpoint doesn't move. When the keys are back, or an operator accepts their loss, the
+ * hook resumes with a gap. The block is part of the checkpoint, so it survives a restart.
  */
 export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconnected'> {
   readonly #options: GuardedFeedOptions;
   readonly #feed: HookFeed;
   readonly #keys = new Mirror();
   readonly #leases: LeaseGuard;
-  readonly #held: HeldChanges;
-  /** Entries that have lost their keys without events to hold: while confetd was stopped, or with their store. */
+  /** Set while the hook is blocked. */
+  #blockage: Blockage | undefined;
+  /** Entries that have lost their keys without events: while confetd was stopped, or with their store. */
   #emptied: readonly EmptiedEntry[] = [];
-  /** A gap makes the command read the keys again, so it is held while they are lost. */
-  #gap: Gap | undefined;
   /** Expiries that wait for further ones. The checkpoint stays before them. */
   #expiring: { readonly events: HookEvent[]; readonly timer: Timer } | undefined;
   #returnTimer: Timer | undefined;
@@ -82,28 +83,34 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     const { start, declaredAt, source } = options;
     const hook = options.hook();
     this.#options = options;
-    this.#feed = new HookFeed({ keys: hook, start, declaredAt, canResume: source.canResume === true });
-    this.#held = new HeldChanges(start?.guard?.held.filter(({ event }) => isHookKey(hook, event.key)));
-    this.#gap = start?.guard?.gap && { cause: start.guard.gap, revision: start.revision };
+    const saved = start?.guard?.blockage;
+    this.#feed = new HookFeed({
+      keys: hook,
+      start: start && { ...start, ...saved?.received },
+      declaredAt,
+      canResume: source.canResume === true,
+    });
+    this.#blockage = start && saved && new Blockage(start, saved);
+    this.#blockage?.forgetKeys((key) => !isHookKey(hook, key));
     // A hook counts as a template that lists each directory of its keys.
     const dependencies = {
       directories: { has: (directory: string) => inSubtrees(hook.subtrees, directory) },
       patterns: [],
       isAffectedBy: (key: string) => isHookKey(hook, key),
     };
-    const outages = this.#held.all
-      .filter(({ hold }) => hold.kind === 'expired')
-      .map(
-        ({ hold: { origin, path }, event }) =>
-          [path, { origin, directory: path, pairs: [event], dests: new Set([READER]) }] as const,
-      );
-    this.#leases = new LeaseGuard(
-      () => [{ dest: READER, prefix: '', dependencies }],
-      [...new Map(outages).values()],
-    );
+    // The lease guard needs only one expired key to keep an outage going.
+    const outages = (this.#blockage?.losses ?? [])
+      .filter(({ kind }) => kind === 'expired')
+      .map(({ origin, path, keys }) => ({
+        origin,
+        directory: path,
+        pairs: keys.slice(-1).map((key) => ({ key, value: '', modRevision: 0 })),
+        dests: new Set([READER]),
+      }));
+    this.#leases = new LeaseGuard(() => [{ dest: READER, prefix: '', dependencies }], outages);
   }
 
-  /** Covers all batches so far; undefined before the first snapshot. */
+  /** Covers all batches that the hook has got; undefined before the first snapshot. */
   get checkpoint(): Checkpoint | undefined {
     return this.#checkpoint;
   }
@@ -114,17 +121,6 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
 
   get block(): HookBlock | undefined {
     return this.#block;
-  }
-
-  /**
-   * Whether a change of one of the keys is held; without keys, whether one of a revision from `since` on is. A gap that
-   * is held may stand for any change.
-   */
-  holds(keys: readonly string[], since: number): boolean {
-    if (this.#gap !== undefined && since <= this.#gap.revision) return true;
-    const names = new Set(keys.map(cleanKey));
-    if (names.size > 0) return this.#held.all.some(({ event }) => names.has(cleanKey(event.key)));
-    return since === 0 ? this.#isBlocked : this.#held.all.some(({ event }) => event.modRevision >= since);
   }
 
   resumeFrom(): Checkpoint | undefined {
@@ -141,7 +137,7 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     const isOwnMember = this.#options.source.history?.isOwnMember === true;
     // Either the member lags, or the store has lost its data.
     const isBehind = snapshot.revision < batch.revision;
-    const hasGap = isBehind || (batch.gap ?? this.#gap) !== undefined;
+    const hasGap = isBehind || batch.gap !== undefined || (this.#blockage?.gap ?? 'blocked') !== 'blocked';
     // Without a gap, the history of a store has shown each deletion.
     const input = this.#lossInput(
       ({ origin }) => hasHistory(origin) && (isOwnMember || (isFirst && !hasGap)),
@@ -151,10 +147,11 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     // A source that has restarted empty may already have got a few keys again.
     const lost = lostEvents(input, before, batch.events, (gone, remaining) => gone > remaining);
     // A member that lags has keys that have been deleted since.
-    const returned = isFirst && !isBehind ? this.#returnedIn(snapshot) : [];
-    const returnedKeys = new Set(returned.map(({ key }) => key));
-    const events = [...returned, ...batch.events.filter(({ key }) => !returnedKeys.has(key))];
-    this.#deliver({ ...batch, events }, lost);
+    if (isFirst && !isBehind) this.#restoreBlockage(snapshot);
+    // The previous process may have seen a change of any revision while the hook was blocked.
+    if (isFirst && this.#blockage !== undefined)
+      this.#options.onChanges({ ...batch, gap: { cause: this.#blockage.gap, revision: batch.revision } });
+    this.#deliver(batch, lost);
     if (saved?.isAccepted === true) this.accept();
   }
 
@@ -179,18 +176,18 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     );
   }
 
-  /** Delivers everything that is held. Returns false if the hook isn't blocked. */
+  /** Resumes the hook although keys are missing. Returns false if it isn't blocked. */
   accept(): boolean {
     if (!this.#isBlocked) return false;
     this.#emptied = [];
     this.#leases.accept(new Set([READER]));
-    this.#release(() => true);
+    this.#endLosses(() => true);
     return true;
   }
 
   /** Applies settings that have changed. */
   refresh(): void {
-    if (this.#isBlocked) this.#release(({ kind }) => kind === 'expired' && this.#mayBeEmptied);
+    if (this.#isBlocked) this.#endLosses(({ kind }) => kind === 'expired' && this.#mayBeEmptied);
   }
 
   close(): void {
@@ -199,7 +196,7 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
   }
 
   get #isBlocked(): boolean {
-    return this.#checkpoint !== undefined && this.#held.all.length + this.#emptied.length > 0;
+    return this.#checkpoint !== undefined && this.#blockage !== undefined;
   }
 
   get #mayBeEmptied(): boolean {
@@ -215,14 +212,21 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     };
   }
 
-  /** The puts of held keys that have come back while confetd was stopped. */
-  #returnedIn({ pairs }: Snapshot): readonly HookEvent[] {
-    const held = new Map(this.#held.all.map(({ event }) => [event.key, event]));
-    return pairs.flatMap(({ key, value, modRevision }) => {
-      const event = held.get(key);
-      const isBack = event !== undefined && (event.type === 'delete' || event.value !== value);
-      return isBack ? { type: 'put' as const, key, value, modRevision, isLate: true } : [];
-    });
+  /** Updates a saved blockage from the first snapshot: keys may have returned, and the sum of changes wasn't saved. */
+  #restoreBlockage(snapshot: Snapshot): void {
+    const blockage = this.#blockage;
+    if (blockage === undefined) return;
+    const { hook, source } = this.#options;
+    // A default in a lower layer isn't the return of a key.
+    const layerOf = ({ kind, origin }: LossCause): LayerKeys =>
+      this.#keys.layers.find((layer) => kind === 'vanished' && layer.origin === origin) ?? this.#keys;
+    const isBack = (key: string, cause: LossCause): boolean =>
+      layerOf(cause).get(cleanKey(key)) !== undefined;
+    blockage.forgetKeys(isBack);
+    if (source.canResume !== true || blockage.since.origin !== snapshot.origin) return;
+    const missing = new Set(blockage.losses.flatMap(({ keys }) => keys));
+    for (const put of differences(snapshot, undefined, blockage.since.revision))
+      if (isHookKey(hook(), put.key) && !missing.has(put.key)) blockage.add(put);
   }
 
   /**
@@ -242,7 +246,7 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
         ttlMs === undefined ? DEFAULT_EXPIRY_WAIT_MS : Math.min(ttlMs / 3 + 1_000, MAX_EXPIRY_WAIT_MS);
       this.#expiring = {
         events: [],
-        timer: this.#options.clock.schedule(waitMs, () => this.#release(() => false)),
+        timer: this.#options.clock.schedule(waitMs, () => this.#endLosses(() => false)),
       };
     }
     for (const event of events) this.#expiring.events.push(event);
@@ -250,67 +254,80 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     return true;
   }
 
-  #outageOf(key: string): Hold | undefined {
+  #outageOf(key: string): LossCause | undefined {
     const outage = this.#leases.outages.findLast(({ directory }) => inSubtree(directory, key));
     return outage && { kind: 'expired', path: outage.directory, origin: outage.origin };
   }
 
-  #release(isReleased: (hold: Hold) => boolean): void {
-    this.#deliver({ revision: this.#feed.checkpoint?.revision ?? 0, events: [] }, undefined, isReleased);
+  #endLosses(hasEnded: (cause: LossCause) => boolean): void {
+    this.#deliver({ revision: this.#feed.checkpoint?.revision ?? 0, events: [] }, undefined, hasEnded);
   }
 
-  /** Passes on a batch, except for what is to be held, together with the held changes that are released. */
+  /** Passes on a batch unless the hook is blocked. The batch may itself begin or end the block. */
   #deliver(
-    { revision, events: arrived, gap }: HookBatch,
-    lost?: ReadonlyMap<HookEvent, Hold>,
-    isReleased?: (hold: Hold) => boolean,
+    arrived: HookBatch,
+    lost?: ReadonlyMap<HookEvent, LossCause>,
+    hasEnded?: (cause: LossCause) => boolean,
   ): void {
-    const hook = this.#options.hook();
-    const events = this.#expiring?.events.concat(arrived) ?? arrived;
+    const { hook, onChanges, onBatch } = this.#options;
+    const { subtrees, onUnchanged } = hook();
+    const events = this.#expiring?.events.concat(arrived.events) ?? arrived.events;
     this.#expiring?.timer.cancel();
     this.#expiring = undefined;
-    // The keys of another store say nothing about those that the previous one had lost.
-    if (gap?.cause === 'replaced') this.#held.release(() => true);
-    const hasEnough = this.#countKeys() >= (hook.minEntries ?? 0);
-    const needsKeys = !hasEnough && this.#held.all.length < MAX_HELD_FOR_MINIMUM;
-    const holdOf = (event: HookEvent): Hold | undefined =>
-      lost?.get(event) ??
-      (mayBeExpiry(event) && !this.#mayBeEmptied ? this.#outageOf(event.key) : undefined) ??
-      (needsKeys && event.type === 'delete'
-        ? { kind: 'tooFew', path: '', origin: this.#keys.origin }
-        : undefined);
-    // Another host may have been told to deliver the deletion that a put cancels here.
-    const isKept = ({ type }: HookEvent): boolean => hook.once === 'cluster' && type === 'put';
-    const passed = events
-      .flatMap((event) => {
-        const hold = holdOf(event);
-        return this.#held.pass(event, hold) ?? (hold === undefined && isKept(event) ? event : []);
-      })
-      .filter(({ change }) => change !== 'unchanged' || hook.onUnchanged === 'run');
-    const released = this.#held.release(
-      (hold) => isReleased?.(hold) === true || (hasEnough && hold.kind === 'tooFew'),
-    );
-    const populated = populatedIn(this.#keys, hook.subtrees);
+    const populated = populatedIn(this.#keys, subtrees);
     this.#emptied = this.#emptied.filter(({ id }) => !populated.includes(id));
-    const cause = (gap ?? this.#gap)?.cause;
-    const isLost = this.#emptied.length + this.#held.holds.length > 0;
-    this.#gap = isLost ? (gap ?? this.#gap) : undefined;
-
-    const checkpoint = this.#feed.checkpoint;
-    this.#checkpoint = checkpoint && { ...checkpoint, guard: this.#state(populated) };
+    const blockage = this.#updateBlockage({ ...arrived, events }, lost, hasEnded);
+    const isLost = blockage !== undefined && blockage.missingCount + this.#emptied.length > 0;
+    this.#blockage = isLost ? blockage : undefined;
+    this.#checkpoint = this.#currentCheckpoint(populated);
     this.#awaitReturns();
-    const batch = { revision, events: released.length === 0 ? passed : [...released, ...passed] };
-    this.#options.onBatch(isLost || cause === undefined ? batch : { ...batch, gap: { cause, revision } });
+
+    const { revision } = arrived;
+    const batch =
+      blockage === undefined || isLost
+        ? {
+            ...arrived,
+            events: events.filter(({ change }) => change !== 'unchanged' || onUnchanged === 'run'),
+          }
+        : { revision, events: blockage.changes, gap: { cause: blockage.gap, revision } };
+    if (hasWork(batch)) onChanges(batch);
+    onBatch(isLost ? { revision, events: [] } : batch);
     this.#updateBlock();
   }
 
-  /** The owners of leases come back one by one. Those that haven't, some time after the first one, are gone. */
+  /** Adds a batch to the blockage, or begins one if the batch loses keys. Returns undefined if there is no blockage. */
+  #updateBlockage(
+    { events, gap }: HookBatch,
+    lost: ReadonlyMap<HookEvent, LossCause> | undefined,
+    hasEnded: ((cause: LossCause) => boolean) | undefined,
+  ): Blockage | undefined {
+    const hasEnough = this.#countKeys() >= (this.#options.hook().minEntries ?? 0);
+    const needsKeys = !hasEnough && (this.#blockage?.missingCount ?? 0) < MAX_MISSING_FOR_MINIMUM;
+    const tooFew: LossCause = { kind: 'tooFew', path: '', origin: this.#keys.origin };
+    const causes = events.map(
+      (event) =>
+        lost?.get(event) ??
+        (mayBeExpiry(event) && !this.#mayBeEmptied ? this.#outageOf(event.key) : undefined) ??
+        (needsKeys && event.type === 'delete' ? tooFew : undefined),
+    );
+    const since = this.#blockage?.since ?? this.#checkpoint ?? this.#options.start;
+    const isBlocked = this.#blockage !== undefined || this.#emptied.length > 0 || causes.some(Boolean);
+    if (since === undefined || !isBlocked) return undefined;
+    // The keys of another store say nothing about those that the previous one had lost.
+    const blockage = (gap?.cause === 'replaced' ? undefined : this.#blockage) ?? new Blockage(since);
+    blockage.gap = gap?.cause ?? blockage.gap;
+    for (const [index, event] of events.entries()) blockage.add(event, causes[index]);
+    blockage.endLosses((cause) => hasEnded?.(cause) === true || (hasEnough && cause.kind === 'tooFew'));
+    return blockage;
+  }
+
+  /** The owners of leases come back one by one. An owner that is still missing some time after the first is gone. */
   #awaitReturns(): void {
-    const isOverdue = ({ kind, path }: Hold): boolean => kind === 'expired' && !this.#outageOf(path);
-    if (this.#returnTimer !== undefined || !this.#held.holds.some(isOverdue)) return;
+    const isOverdue = ({ kind, path }: LossCause): boolean => kind === 'expired' && !this.#outageOf(path);
+    if (this.#returnTimer !== undefined || !this.#blockage?.losses.some(isOverdue)) return;
     this.#returnTimer = this.#options.clock.schedule(RETURN_WAIT_MS, () => {
       this.#returnTimer = undefined;
-      this.#release(isOverdue);
+      this.#endLosses(isOverdue);
     });
   }
 
@@ -323,17 +340,16 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     return count;
   }
 
-  #state(populated: readonly string[]): GuardState {
-    const { all } = this.#held;
-    const { sensitive } = this.#options.hook();
-    return {
+  #currentCheckpoint(populated: readonly string[]): Checkpoint | undefined {
+    const [checkpoint, blockage] = [this.#feed.checkpoint, this.#blockage];
+    if (checkpoint === undefined || blockage === undefined)
+      return checkpoint && { ...checkpoint, guard: { populated } };
+    const { origin, revision, subtrees } = checkpoint;
+    const guard = {
       populated: [...populated, ...this.#emptied.map(({ id }) => id)],
-      // Most checkpoints are never read.
-      get held() {
-        return sensitive ? withoutValues(all) : all;
-      },
-      gap: this.#gap?.cause,
+      blockage: { received: { origin, revision }, losses: blockage.losses, gap: blockage.gap },
     };
+    return { ...blockage.since, subtrees, guard };
   }
 
   #updateBlock(): void {
@@ -350,20 +366,13 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
   }
 
   #currentBlock(): HookBlock | undefined {
-    const holds = [...this.#emptied, ...this.#held.holds];
-    const [first] = holds;
+    const causes = [...this.#emptied, ...(this.#blockage?.losses ?? [])];
+    const [first] = causes;
     if (first === undefined) return this.#expiring && { kind: 'expiring' };
     const { kind, origin } = first;
-    const paths = [...new Set(holds.filter((hold) => hold.kind === kind).map(({ path }) => path || '/'))];
-    return { kind, origin, paths, held: this.#held.all.length, count: this.#countKeys() };
+    const paths = [...new Set(causes.filter((cause) => cause.kind === kind).map(({ path }) => path || '/'))];
+    return { kind, origin, paths, missing: this.#blockage?.missingCount ?? 0, count: this.#countKeys() };
   }
-}
-
-/** The values of a sensitive hook aren't written to the disk. */
-function withoutValues(held: readonly HeldChange[]): readonly HeldChange[] {
-  return held
-    .filter(({ event }) => event.type === 'delete')
-    .map(({ hold, event }) => ({ hold, event: { ...event, previous: undefined } }));
 }
 
 function mayBeExpiry({ type, change }: HookEvent): boolean {

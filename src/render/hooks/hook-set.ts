@@ -89,7 +89,7 @@ export class HookSet {
       .map(({ hook }) => hook.name);
   }
 
-  /** Delivers the changes that guards hold for a hook, or for all of them for ''. Returns their names. */
+  /** Resumes a hook whose keys seem lost, or all such hooks for ''. Returns their names. */
   accept(name: string): readonly string[] {
     return (this.#workers ?? [])
       .filter(({ hook, guard }) => (name === '' || hook.name === name) && guard?.accept())
@@ -118,11 +118,11 @@ export class HookSet {
       const reads = keys.length === 0 || keys.some((key) => isHookKey(worker.hook, key));
       const outcome = reads ? await worker.wait(revision, signal, from) : undefined;
       const report = worker.report();
-      if (worker.guard?.holds(keys, includesEarlier ? 0 : since)) return [{ outcome: 'failed', report }];
       if (outcome === undefined) return isStuck(report.state) ? [{ outcome: 'failedEarlier', report }] : [];
-      // The guard may have released the change since the wait ended, so that the hook has yet to run.
+      // A block may have begun or ended since the outcome was decided.
+      if (outcome !== 'aborted' && worker.outcome(revision, from) !== outcome)
+        return await outcomesOf(worker);
       const mayPass = outcome === 'delivered' || outcome === 'failedEarlier';
-      if (mayPass && worker.outcome(revision, from) !== outcome) return await outcomesOf(worker);
       if (mayPass && !includesEarlier && (await worker.hasMissed({ since, revision, keys }, signal)))
         return [{ outcome: signal.aborted ? 'aborted' : 'missed', report }];
       if (outcome === 'delivered' && !worker.hasEventsIn(since, revision))

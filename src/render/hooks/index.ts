@@ -10,7 +10,7 @@
  * one has delivered (`coordinator.ts`).
  *
  * Start with `worker.ts`, the loop that delivers the events of one hook. `intake.ts` and `feed.ts` get them from a source,
- * `guarded-feed.ts` holds back the deletions of keys that may have been lost, and `file-gate.ts` holds changes until files
+ * `guarded-feed.ts` blocks the hook while its keys seem lost, and `file-gate.ts` holds changes until files
  * are applied. `pacer.ts` says when to run, `split.ts` divides a batch into single changes, and `executor.ts` runs the
  * command or `webhook.ts`. `hook-set.ts` keeps one worker for each hook, and `input.ts` defines what a command gets.
  * `runner.ts` is the simpler loop of confetctl.

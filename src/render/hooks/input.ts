@@ -2,13 +2,15 @@ import { fitsEnvironmentVariable } from '../../lib/subprocess/index.js';
 import { hasLoneBytes } from '../../lib/text/index.js';
 import { eventJson, type HookEvent, v2Action } from './event.js';
 
+export const GAP_CAUSES = ['compacted', 'no_history', 'replaced', 'blocked'] as const;
+
 /** Changes may be missing from the events, up to and including `revision`. */
 export interface Gap {
   /**
    * `compacted`: the store has discarded that part of its history. `no_history`: the backend keeps none. `replaced`: the
-   * store is another one, or was restored from a backup.
+   * store is another one, or was restored from a backup. `blocked`: the hook was blocked while its keys seemed lost.
    */
-  readonly cause: 'compacted' | 'no_history' | 'replaced';
+  readonly cause: (typeof GAP_CAUSES)[number];
   readonly revision: number;
 }
 
@@ -46,19 +48,9 @@ export function concatInputs(older: HookInput, newer: HookInput): HookInput {
   };
 }
 
-/**
- * Returns the part of an input that comes after a revision; undefined if there is none. `delivered` has the newest
- * revision up to that one in which each key has changed.
- */
-export function inputAfter(
-  input: HookInput,
-  revision: number,
-  delivered: ReadonlyMap<string, number>,
-): HookInput | undefined {
-  // Another host may still hold what is late here. But it must not follow a later change of its key.
-  const events = input.events.filter(({ isLate, key, modRevision }) =>
-    isLate ? modRevision >= (delivered.get(key) ?? 0) : modRevision > revision,
-  );
+/** Returns the part of an input that comes after a revision; undefined if there is none. */
+export function inputAfter(input: HookInput, revision: number): HookInput | undefined {
+  const events = input.events.filter(({ modRevision }) => modRevision > revision);
   const gap = input.gap !== undefined && input.gap.revision > revision ? input.gap : undefined;
   const hasDropped = input.dropped > 0 && input.revision > revision;
   if (events.length === 0 && gap === undefined && !hasDropped) return undefined;

@@ -3,7 +3,7 @@ import type { Source, SourcePosition, SourceSubscription } from '../backends/ind
 import type { Hook } from '../confdir/index.js';
 import type { Checkpoint } from './checkpoints.js';
 import { GuardedFeed } from './guarded-feed.js';
-import { type HookBatch, hasWork } from './input.js';
+import type { HookBatch } from './input.js';
 
 /** Number of batches whose revisions are remembered separately. */
 const MAX_EVENT_RANGES = 1_024;
@@ -41,9 +41,19 @@ export class Intake {
     return this.#deps.source.canResume === true;
   }
 
-  /** Covers all batches so far; undefined before the first snapshot. */
+  /** Covers all batches that have been passed on; undefined before the first snapshot. */
   get checkpoint(): Checkpoint | undefined {
     return this.#feed?.checkpoint;
+  }
+
+  /** How far the source has been read. Only while the hook is blocked is that further than the checkpoint. */
+  get received(): SourcePosition | undefined {
+    return this.checkpoint?.guard?.blockage?.received ?? this.checkpoint;
+  }
+
+  /** Whether the hook gets no changes, because its keys seem lost. */
+  get isBlocked(): boolean {
+    return this.checkpoint?.guard?.blockage !== undefined;
   }
 
   /** See `HookFeed.startedAt`. */
@@ -57,7 +67,7 @@ export class Intake {
   }
 
   /** Undefined until it is open. */
-  get guard(): Pick<GuardedFeed, 'accept' | 'holds' | 'block' | 'refresh'> | undefined {
+  get guard(): Pick<GuardedFeed, 'accept' | 'block' | 'refresh'> | undefined {
     return this.#feed;
   }
 
@@ -73,7 +83,7 @@ export class Intake {
       ...this.#deps,
       start,
       declaredAt,
-      onBatch: (batch) => this.#onBatch(batch),
+      onChanges: (batch) => this.#addRange(batch),
       onBlockChange: onChange,
     });
     this.#feed = feed;
@@ -100,11 +110,6 @@ export class Intake {
   async close(): Promise<void> {
     await this.#subscription?.close();
     this.#feed?.close();
-  }
-
-  #onBatch(batch: HookBatch): void {
-    if (hasWork(batch)) this.#addRange(batch);
-    this.#deps.onBatch(batch);
   }
 
   #addRange({ events, gap, revision }: HookBatch): void {

@@ -1,10 +1,10 @@
 import { cleanKey, inSubtree, type LayerKeys, type Mirror } from '../backends/index.js';
 import { countKeys, entryIn, entryName, hasKeys } from '../guards/index.js';
+import type { LossCause } from './blockage.js';
 import type { HookEvent } from './event.js';
-import type { Hold } from './held-changes.js';
 
 /** An entry of `keys` in one layer that has no key any more. `id` is as in {@link entryIn}. */
-export interface EmptiedEntry extends Hold {
+export interface EmptiedEntry extends LossCause {
   readonly id: string;
 }
 
@@ -38,8 +38,8 @@ export function lostEvents(
   before: Mirror,
   events: readonly HookEvent[],
   isLoss: (gone: number, remaining: number) => boolean,
-): ReadonlyMap<HookEvent, Hold> {
-  const holds = new Map<HookEvent, Hold>();
+): ReadonlyMap<HookEvent, LossCause> {
+  const causes = new Map<HookEvent, LossCause>();
   for (const [index, layer] of keys.layers.entries()) {
     if (isTrusted(layer)) continue;
     const removed = events.filter(({ key }) => {
@@ -49,13 +49,13 @@ export function lostEvents(
     for (const subtree of removed.length === 0 ? [] : subtrees) {
       const gone = removed.filter(({ key }) => inSubtree(subtree, key));
       if (!isLoss(gone.length, countKeys(layer, [subtree], gone.length))) continue;
-      const hold = vanished(layer, subtree);
-      for (const event of gone) holds.set(event, hold);
+      const cause = vanished(layer, subtree);
+      for (const event of gone) causes.set(event, cause);
     }
   }
-  return holds;
+  return causes;
 }
 
-function vanished({ origin }: LayerKeys, subtree: string): Hold {
+function vanished({ origin }: LayerKeys, subtree: string): LossCause {
   return { kind: 'vanished', path: entryName(subtree), origin };
 }

@@ -62,7 +62,7 @@ export function isStuck({ is }: HookState): boolean {
 export interface HookReport {
   readonly hook: Hook;
   readonly state: HookState;
-  /** Set while a guard holds changes back, whatever the hook does with the others. */
+  /** Set while a guard keeps new changes from the hook. Runs for earlier changes continue. */
   readonly block?: HookBlock | undefined;
   /** All changes up to this revision have been delivered or skipped. */
   readonly deliveredRevision: number;

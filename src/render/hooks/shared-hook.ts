@@ -69,12 +69,13 @@ export class SharedHook {
   }
 
   /** Keeps the position of an idle hook ahead of compaction. */
-  publishLater(position: () => SourcePosition): void {
+  publishLater(position: () => SourcePosition | undefined): void {
     if (this.#state === 'closed') return;
     this.#idlePublish ??= this.#clock.schedule(IDLE_PUBLISH_MS, () => {
       this.#idlePublish = undefined;
+      const current = position();
       // A failure is harmless: the next run saves the position too.
-      this.publish(position()).catch(() => undefined);
+      if (current !== undefined) this.publish(current).catch(() => undefined);
     });
   }
 

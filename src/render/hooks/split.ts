@@ -40,13 +40,9 @@ export function splitDelivery(
     .slice(last + 1);
 }
 
-/** Whether the source would repeat the events, and the state of the guards is also true before the last one. */
+/** Whether the source would repeat the events after a restart. A blocked hook resumes reading after them. */
 function isReplayable({ events }: HookInput, { guard }: Checkpoint): boolean {
-  const first = events[0]?.modRevision ?? 0;
-  return (
-    events.every(({ modRevision, isLate }) => modRevision > 0 && !isLate) &&
-    (guard?.held ?? []).every(({ event }) => event.modRevision < first)
-  );
+  return guard?.blockage === undefined && events.every(({ modRevision }) => modRevision > 0);
 }
 
 /** The checkpoint after each event but the last. */

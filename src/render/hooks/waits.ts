@@ -10,9 +10,7 @@ export type WaitOutcome = 'delivered' | 'failed' | 'failedEarlier' | 'aborted';
 export interface WaitedHook {
   readonly checkpoint: Checkpoint | undefined;
   readonly activity: HookActivity;
-  /** Whether events are waiting that the checkpoint has passed already. */
-  readonly hasLateEvents: () => boolean;
-  /** Whether a gap is waiting. If a guard has held it, it stands for changes that the checkpoint has passed already. */
+  /** Whether a gap is waiting. Its revision may be the checkpoint's: layers beside the store change without a revision. */
   readonly hasGap: boolean;
   /** Set after a failed run: no change up to this revision is a reason to try again early. */
   readonly failedThrough: number | undefined;
@@ -73,7 +71,7 @@ export class HookWaits {
 
   #outcomeOfChanges(hook: WaitedHook, revision: number, since: number | undefined): WaitOutcome | undefined {
     const { intake, gate, retry } = this.#deps;
-    const { checkpoint: received, hasHistory, newestEventRevision } = intake;
+    const { received, hasHistory, newestEventRevision } = intake;
     const { checkpoint: own, activity, failedThrough } = hook;
     // During an outage, the store may have been restored, so that the revisions can't be compared.
     if (received === undefined || (hasHistory && intake.outage !== undefined)) return undefined;
@@ -81,8 +79,9 @@ export class HookWaits {
     const hasArrived = received.revision >= wanted;
     if (hasHistory && hasArrived && since !== undefined && !intake.hasEventsIn(since, revision))
       return failedThrough === undefined && gate.state.is !== 'Held' ? 'delivered' : 'failedEarlier';
+    if (hasArrived && intake.isBlocked) return 'failed';
     const hasPassed = own?.origin === received.origin && own.revision >= wanted;
-    if (hasPassed && activity.is !== 'Starting' && !hook.hasGap && !hook.hasLateEvents()) return 'delivered';
+    if (hasPassed && activity.is !== 'Starting' && !hook.hasGap) return 'delivered';
     if (!hasArrived) return undefined;
     const failed = hasHistory && newestEventRevision < revision ? 'failedEarlier' : 'failed';
     const needed = Math.min(wanted, newestEventRevision);

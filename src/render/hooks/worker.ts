@@ -103,7 +103,6 @@ export class HookWorker {
       hook: () => ({
         checkpoint: this.#checkpoint,
         activity: this.#activity,
-        hasLateEvents: () => this.#backlog.hasLateEvents || this.#gate.hasLateEvents,
         hasGap: this.#backlog.hasGap || this.#gate.hasGap,
         failedThrough: this.#failure?.through,
         isClosed: this.#closing.signal.aborted && this.#cancelRun === undefined,
@@ -339,7 +338,12 @@ export class HookWorker {
       this.#idleSave = undefined;
       void this.#deps.save();
     });
-    this.#shared?.publishLater(() => this.#checkpoint ?? checkpoint);
+    this.#shared?.publishLater(() => this.#publishable);
+  }
+
+  /** The checkpoint, unless the hook is blocked: its position may then be in a store that has been replaced. */
+  get #publishable(): Checkpoint | undefined {
+    return this.#checkpoint?.guard?.blockage === undefined ? this.#checkpoint : undefined;
   }
 
   /** Moves the checkpoint, and saves it here and in the cluster. */
@@ -355,9 +359,6 @@ export class HookWorker {
    */
   async #synchronize(shared: SharedHook): Promise<number> {
     const position = await shared.position();
-    // A change that a guard has released must not follow a later one of its key, which may not have arrived here.
-    if (position?.isForeign === false && this.#backlog.hasLateEvents)
-      await this.#intake.catchUp(position.revision, this.#closing.signal);
     const [seen, own] = [this.#intake.checkpoint, this.#checkpoint];
     if (seen === undefined || own === undefined) return 0;
     if (position?.origin === seen.origin) {
@@ -370,7 +371,7 @@ export class HookWorker {
       if (this.#backlog.count < count) this.#notify();
     }
     const isUnpublished = this.#activity.is === 'Uncoordinated' || position === undefined;
-    if (isUnpublished && own.origin === seen.origin) await shared.publish(own);
+    if (isUnpublished && this.#publishable?.origin === seen.origin) await shared.publish(own);
     return Math.max(...[own, position].map((known) => (known?.origin === seen.origin ? known.revision : 0)));
   }
 

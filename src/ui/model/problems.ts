@@ -116,7 +116,7 @@ export function problemAdvice(problem: Problem): string {
   if (reason.code === 'HookFailed')
     return `Its changes are kept. Correct its command on ${hostList}, or skip the changes that it fails on.`;
   if (dests.length === 0 && badge === 'blocked')
-    return `The hook's changes are kept. Run confetctl render status on ${hostList} to see how to release them.`;
+    return `The hook's changes are held back. Run confetctl render status on ${hostList} to see how to resume it.`;
   if (dests.length === 0)
     return `Correct the configuration on ${hostList}. Until then, the last valid version stays in use.`;
   if (reason.code === 'Modified')

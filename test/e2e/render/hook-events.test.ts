@@ -56,14 +56,17 @@ test('a truncated file blocks a hook, also after a restart, until its keys are b
       }),
     );
   writeFiles(cwd, { 'keys.yaml': '' });
-  await blocked('2 changes are held back');
+  await blocked('(2 missing)');
   await daemon.stop();
   await daemon.restart();
-  await blocked('2 changes are held back');
+  await blocked('(2 missing)');
   writeFiles(cwd, { 'keys.yaml': 'app: {a: one}' });
-  await blocked('1 change is held back');
+  await blocked('(1 missing)');
+  expect((await daemon.confetctl('put', '--wait', '/app/c', 'three')).code).toBe(1);
+  expect((await daemon.confetctl('put', '--wait', '/other', 'x')).code).toBe(0);
   expect(events()).toEqual([]);
-  expect((await daemon.confetctl('render', 'accept', 'h#1')).stdout).toContain('held back');
+  expect((await daemon.confetctl('render', 'accept', 'h#1')).stdout).toContain('resumes with a gap');
   expect((await daemon.confetctl('render', 'wait')).code).toBe(0);
-  expect(events()).toMatchObject([{ type: 'delete', key: '/app/b', previous: 'two' }]);
+  expect(events()).toMatchObject([{ key: '/app/a' }, { key: '/app/c' }]);
+  expect((await daemon.confetctl('render', 'status')).stdout).toContain('CONFETD_GAP=blocked');
 });

@@ -1,6 +1,8 @@
 import { Progress } from '../../../src/render/engine/status/progress.js';
 import { Backlog } from '../../../src/render/hooks/backlog.js';
 import { CheckpointFile } from '../../../src/render/hooks/checkpoints.js';
+import { FileGate } from '../../../src/render/hooks/file-gate.js';
+import type { HookBatch } from '../../../src/render/hooks/input.js';
 import { wrap } from '../wrap.js';
 import type { PlantedBug } from './planted-bug.js';
 
@@ -33,4 +35,23 @@ const ignoreFiles: PlantedBug = {
     wrap(Progress.prototype, 'verdict', () => () => Promise.resolve({ is: 'applied', revision: 0 })),
 };
 
-export const HOOK_BUGS: readonly PlantedBug[] = [dropFailedRun, forgetPosition, ignoreFiles];
+const resumeWithoutGap: PlantedBug = {
+  ...OF_HOOKS,
+  name: 'resume a blocked hook without a gap',
+  plant: () =>
+    wrap(
+      FileGate.prototype,
+      'add',
+      (add) =>
+        function (this: FileGate, batch: HookBatch) {
+          add.call(this, batch.gap?.cause === 'blocked' ? { ...batch, gap: undefined } : batch);
+        },
+    ),
+};
+
+export const HOOK_BUGS: readonly PlantedBug[] = [
+  dropFailedRun,
+  forgetPosition,
+  ignoreFiles,
+  resumeWithoutGap,
+];

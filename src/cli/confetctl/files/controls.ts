@@ -19,7 +19,7 @@ export const renderAccept = command({
     'For a FILE whose certificate was refused, accepts that content only.\n' +
     `Also drops the keys that a file keeps because all of their leases have expired together.\n${FILE_HELP}\n` +
     'For a HOOK such as notify#1, skips the changes of its first failed or refused run, or those that a file has rejected; later ones are delivered.\n' +
-    'For a HOOK that is blocked because keys are missing, delivers their deletions.',
+    'For a HOOK that is blocked because keys are missing, resumes it with a gap.',
   flags: {
     all: flag.boolean('every file and hook that is blocked because of its source'),
     fleet: flag.boolean('on all hosts, also on those that have no port; FILE must be a full path'),
@@ -41,7 +41,7 @@ export const renderAccept = command({
       const code = hook.status?.reason?.code;
       const isGuarded = code === Reason_Code.KEYS_MISSING || code === Reason_Code.TOO_FEW_KEYS;
       const result = isGuarded
-        ? 'now gets the changes that were held back'
+        ? 'is no longer held back, and resumes with a gap'
         : 'has skipped the changes that it was stuck on';
       await printEach(invocation, [hook.name], result);
       return;

@@ -74,7 +74,7 @@ export const DESCRIPTIONS: Readonly<Record<string, string>> = {
   'hook.keys':
     'The keys whose changes run the command, each with everything below it. An entry may be a pattern, such as `/sites/*/cert`.',
   'hook.min_entries':
-    'Holds back deletions while there are fewer keys than this. With 0, all keys may expire together.',
+    'Blocks the hook if a deletion leaves fewer keys than this. With 0, all keys may expire together.',
   'hook.on_unchanged': 'Whether a put of the value that a key already has runs the command.',
   'hook.prefix': 'Is prepended to `keys`.',
   'hook.command': 'The command. It gets the changes on standard input, one JSON object per line.',

@@ -50,12 +50,12 @@ export type GuardReason =
   | { readonly code: 'HookRefused'; readonly detail: string; readonly output: string }
   /** `until` is in Unix milliseconds. `all`: the pause is that of all files. */
   | { readonly code: 'Paused'; readonly until?: number | undefined; readonly all: boolean }
-  /** `min_entries`. `held` is set for a hook: the number of changes that are held back. */
+  /** `min_entries`. `missing` is set for a hook: the number of deleted keys that have yet to return. */
   | {
       readonly code: 'TooFewKeys';
       readonly count: number;
       readonly minimum: number;
-      readonly held?: number;
+      readonly missing?: number;
       readonly keys: readonly string[];
     }
   /** `refuse_empty` */
@@ -94,8 +94,8 @@ export interface MissingKeys {
    * keys being deleted. `expired`: the `for_each` item is gone because all of its leases have expired.
    */
   readonly kind: 'emptyStore' | 'onlyOwnKeys' | 'emptyEntry' | 'emptyList' | 'vanished' | 'expired';
-  /** Set for a hook: the number of changes that are held back. */
-  readonly held?: number;
+  /** Set for a hook: the number of keys that have yet to return; 0 if that is unknown. */
+  readonly missing?: number;
   /** The names concerned. */
   readonly keys: readonly string[];
 }
@@ -234,7 +234,7 @@ export type Warning =
   /** conf.d asks for something that is ignored, such as an owner that this host doesn't have. */
   | { readonly code: 'ConfigIgnored'; readonly detail: string }
   /** The last run of a hook was notified that changes may be missing from its input. */
-  | { readonly code: 'HookGap'; readonly gap: 'compacted' | 'no_history' | 'replaced' }
+  | { readonly code: 'HookGap'; readonly gap: 'compacted' | 'no_history' | 'replaced' | 'blocked' }
   /** The last run of a hook had a change whose key or value was only on standard input. */
   | { readonly code: 'HookValueOmitted'; readonly keys: readonly string[] }
   | HookLoop

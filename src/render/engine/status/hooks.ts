@@ -121,7 +121,7 @@ export function hookEvent({ hook: { name }, state }: HookReport, run: HookRun | 
   };
 }
 
-/** A block takes precedence over runs for other keys, unless they fail. */
+/** A block takes precedence over runs for earlier changes, unless they fail. */
 function reasonOfHook(report: HookReport): Reason | undefined {
   const { hook, block } = report;
   const own = reasonOf(report);
@@ -133,10 +133,10 @@ function reasonOfHook(report: HookReport): Reason | undefined {
 function reasonOfBlock(block: HookBlock, { minEntries = 0, subtrees, patterns }: HookReport['hook']): Reason {
   if (block.kind === 'expiring')
     return { code: 'HookWaiting', detail: 'a lease has ended, and others may follow' };
-  const { kind, paths, origin, held, count } = block;
+  const { kind, paths, origin, missing, count } = block;
   return kind === 'tooFew'
-    ? { code: 'TooFewKeys', count, minimum: minEntries, keys: patterns ?? subtrees, held }
-    : { code: 'KeysMissing', kind, keys: paths, backend: backendOf(origin), held };
+    ? { code: 'TooFewKeys', count, minimum: minEntries, keys: patterns ?? subtrees, missing }
+    : { code: 'KeysMissing', kind, keys: paths, backend: backendOf(origin), missing };
 }
 
 function reasonOf({ state, loopKey = '' }: HookReport): Reason | undefined {

@@ -1,5 +1,4 @@
 import { describeExit, type Exit } from '../../../lib/subprocess/index.js';
-import { plural } from '../../../lib/text/index.js';
 import type {
   CertificateProblem,
   KeyProblem,
@@ -44,7 +43,7 @@ export function describeReason(reason: Reason | Warning, dest: string): string {
       return `paused${end}: confetctl render resume${reason.all ? '' : ` ${dest}`} ends it`;
     }
     case 'TooFewKeys':
-      return `${reason.count} of at least ${reason.minimum} entries (min_entries) under ${reason.keys.join(', ') || '/'}: ${reason.held === undefined ? `${dest} is left as it is` : heldText(reason.held, dest)}`;
+      return `${reason.count} of at least ${reason.minimum} entries (min_entries) under ${reason.keys.join(', ') || '/'}: ${reason.missing === undefined ? `${dest} is left as it is` : heldText(reason.missing, dest)}`;
     case 'EmptyOutput':
       return `the text is empty (refuse_empty): ${dest} is left as it is`;
     case 'CertificateInvalid':
@@ -181,6 +180,7 @@ const GAP_CAUSES = {
   compacted: "the store's history was compacted",
   no_history: 'the backend keeps no history',
   replaced: "its saved revision doesn't belong to this store",
+  blocked: 'it was blocked while its keys seemed lost',
 };
 
 const NOT_RESTORED = "The previous one can't be restored: the log says why. This is tried again";
@@ -235,7 +235,7 @@ function certificateText(problem: CertificateProblem | KeyProblem): string {
 }
 
 function missingKeysText(
-  { kind, keys, backend, held }: Extract<Reason, { code: 'KeysMissing' }>,
+  { kind, keys, backend, missing }: Extract<Reason, { code: 'KeysMissing' }>,
   dest: string,
 ): string {
   const accept = acceptAdvice(dest, backend);
@@ -251,22 +251,21 @@ function missingKeysText(
     case 'emptyList':
       return unknown(`its template finds no valid key in ${keys.join(', ')}`, 'one in each list');
     case 'expired':
-      if (held !== undefined) return `${outageText(keys)}: ${heldText(held, dest)}`;
+      if (missing !== undefined) return `${outageText(keys)}: ${heldText(missing, dest)}`;
       return `${outageText(keys)}: ${dest} isn't removed. If they are gone for good, run confetctl render accept ${dest}`;
     case 'vanished': {
-      const kept = held === undefined ? `${dest} is kept until they are back` : heldText(held);
+      const kept = missing === undefined ? `${dest} is kept until they are back` : heldText(missing);
       return `its keys under ${keys.join(', ')} are gone, but weren't seen being deleted, so ${storeText(backend)} may have lost its data: ${kept}. If they were deleted on purpose, ${accept}`;
     }
   }
 }
 
-/** What a guard does for a hook. With its name, also how to end that. */
-function heldText(held: number, hook?: string): string {
-  const what =
-    held === 0 ? "it isn't told" : `${plural(held, 'change')} ${held === 1 ? 'is' : 'are'} held back`;
+/** Says that a hook is blocked while keys are missing. With the hook's name, also says how to end that. */
+function heldText(missing: number, hook?: string): string {
+  const count = missing === 0 ? '' : ` (${missing} missing)`;
   const advice =
     hook === undefined ? '' : `. If they are gone for good, run confetctl render accept '${hook}'`;
-  return `${what} until the keys are back${advice}`;
+  return `all of the hook's changes are held back until the keys return${count}${advice}`;
 }
 
 function deletedKeysText({ keys, backend }: Extract<Warning, { code: 'KeysDeleted' }>, dest: string): string {

@@ -108,9 +108,11 @@ export class HookCheck {
     this.#attempted ??= input;
     const last = new Map(this.#last);
     const earlier = new Set<string>();
+    // With one run for each change, the gap comes last. The changes that it covers count as missing until then.
+    const mayFollowBlock = this.#mayBlock && (gapRevision !== undefined || events.length === 1);
     for (const event of events) {
       this.#checkTruth(event);
-      this.#checkOrder(event, last.get(event.key), earlier);
+      this.#checkOrder(event, last.get(event.key), earlier, mayFollowBlock);
       if (this.hook.afterFiles) this.#checkFiles(event);
       last.set(event.key, event);
       earlier.add(idOf(event.key, event.modRevision));
@@ -197,24 +199,30 @@ export class HookCheck {
       );
     if (change === undefined && isFromSnapshot) return;
     const isPrevious =
-      this.hook.afterFiles || this.#mayHold ? before.includes(previous) : before.at(-1) === previous;
+      this.hook.afterFiles || this.#mayBlock ? before.includes(previous) : before.at(-1) === previous;
     const ofPut = previous === value ? 'unchanged' : 'changed';
     const expected = { delete: 'deleted', put: previous === undefined ? 'created' : ofPut }[type];
-    // A change that is merged with one from a snapshot has an unknown past, too.
-    const isUnknown = change === undefined && previous === undefined && this.#lostThrough > 0;
+    // A change that is merged with one from a snapshot has an unknown past, too, as has one of a block before a restart.
+    const isUnknown = change === undefined && previous === undefined && this.#mayBlock;
     this.#check('previous and change are true', isUnknown || (isPrevious && change === expected), detail);
     if (!this.hook.runsOnUnchanged && !this.hook.afterFiles)
       this.#check('a put that changes nothing runs no hook', change !== 'unchanged', detail);
   }
 
   /** `earlier` are the changes before it in the same run. */
-  #checkOrder(event: ReceivedEvent, last: ReceivedEvent | undefined, earlier: ReadonlySet<string>): void {
+  #checkOrder(
+    event: ReceivedEvent,
+    last: ReceivedEvent | undefined,
+    earlier: ReadonlySet<string>,
+    mayFollowBlock: boolean,
+  ): void {
     const { key, previous, modRevision } = event;
     const detail = `gets ${describeEvent(event)} after ${last ? describeEvent(last) : 'no other'}`;
     const passed = this.#missing(this.#lostThrough + 1, modRevision - 1, key).filter(
       (id) => !earlier.has(id),
     );
-    const isInOrder = modRevision > (last?.modRevision ?? 0) && (this.hook.afterFiles || passed.length === 0);
+    const mayPass = this.hook.afterFiles || mayFollowBlock;
+    const isInOrder = modRevision > (last?.modRevision ?? 0) && (mayPass || passed.length === 0);
     this.#check(
       'a hook gets the changes of a key in order',
       isInOrder,
@@ -251,14 +259,7 @@ export class HookCheck {
     const isDue = (key: string, revision: number): boolean => {
       const [value, previous] = [keys.value(key, revision), keys.value(key, revision - 1)];
       if (value === previous && !hook.runsOnUnchanged) return false;
-      if (hook.afterFiles && (this.#newest.get(key) ?? 0) > revision) return false;
-      if (!this.#mayHold || (value !== undefined && previous !== undefined)) return true;
-      // A key that returns cancels its held deletion, and with the value that it had, the hook doesn't run.
-      const own = keys.changes(0, keys.revision).filter((change) => change.key === key);
-      const at = own.findIndex((change) => change.revision === revision);
-      if (value === undefined) return at === own.length - 1;
-      const wasLost = (own[at - 1]?.revision ?? Number.POSITIVE_INFINITY) <= this.#lostThrough;
-      return !wasLost && keys.value(key, own[at - 2]?.revision ?? 0) !== value;
+      return !hook.afterFiles || (this.#newest.get(key) ?? 0) <= revision;
     };
     return keys
       .changes(Math.max(from, this.#floor + 1), to)
@@ -267,8 +268,8 @@ export class HookCheck {
       .map(({ key, revision }) => idOf(key, revision));
   }
 
-  /** Whether a guard may have held deletions back. */
-  get #mayHold(): boolean {
+  /** Whether a guard may have blocked the hook. */
+  get #mayBlock(): boolean {
     return (this.hook.minEntries ?? 0) > 0 || this.#lostThrough > 0;
   }
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { byteText } from '../../../../src/lib/text/byte-text.js';
-import { eventJson, type HookEvent, mergeEvents } from '../../../../src/render/hooks/event.js';
+import { coalesceEvents, eventJson, type HookEvent } from '../../../../src/render/hooks/event.js';
 import { hookEnvironment } from '../../../../src/render/hooks/input.js';
 import { put } from './events.js';
 
@@ -37,5 +37,6 @@ test.each<[Partial<HookEvent>, Partial<HookEvent>]>([
   [{}, { change: undefined, previous: undefined }],
 ])('a merged event begins where the older one does: %j', (older, merged) => {
   const newer: HookEvent = { ...put('/k', 2, 'c'), change: 'changed', previous: 'b' };
-  expect(mergeEvents({ ...put('/k', 1, 'b'), ...older }, newer)).toEqual({ ...newer, ...merged });
+  const first = { change: older.change, modRevision: 1 };
+  expect(coalesceEvents({ ...put('/k', 1, 'b'), ...older }, newer)).toEqual({ ...newer, ...merged, first });
 });

@@ -3,12 +3,9 @@ import { silentLog } from '../../../../src/lib/io/log.js';
 import { LayerStack } from '../../../../src/render/backends/layered/stack.js';
 import type { Change, ChangeBatch, Pair } from '../../../../src/render/backends/source.js';
 import type { Hook } from '../../../../src/render/confdir/types.js';
-import { Backlog } from '../../../../src/render/hooks/backlog.js';
 import type { Checkpoint } from '../../../../src/render/hooks/checkpoints.js';
 import { GuardedFeed } from '../../../../src/render/hooks/guarded-feed.js';
-import { HeldChanges } from '../../../../src/render/hooks/held-changes.js';
 import { VirtualClock } from '../../../sim/clock.js';
-import { put as putEvent } from './events.js';
 import { hook } from './rig.js';
 
 const pair = (name: string, value = 'v'): Pair => ({ key: `/a/${name}`, value, modRevision: 1 });
@@ -30,9 +27,10 @@ function setup(origin: string, pairs: readonly Pair[], settings: Partial<Hook> =
         ...(gap ? [gap.cause] : []),
         ...events.map(({ type, change = type, key, previous }) => `${change} ${key} ${previous ?? '-'}`),
       ),
+    onChanges: () => {},
     onBlockChange: () => {},
   });
-  let revision = start?.revision ?? 1;
+  let revision = (start?.guard?.blockage?.received ?? start)?.revision ?? 1;
   const apply = (changes: readonly Change[], more: Partial<ChangeBatch> = {}) =>
     feed.changes({ revision, changes, committedAtMs: undefined, ...more });
   const deletions = (names: readonly string[]): Change[] => {
@@ -72,25 +70,20 @@ test('a hook can ask for puts that change nothing', () => {
   expect(seen).toEqual(['unchanged /a/1 v']);
 });
 
-test('a cluster hook gets a key that returns, since another host may have delivered its deletion', () => {
-  const { seen, put, remove } = setup('c', [pair('1')], { once: 'cluster', minEntries: 1 });
-  remove('1');
-  put(pair('1'));
-  expect(seen).toEqual(['created /a/1 -']);
-});
-
 describe('a source that has lost its keys', () => {
   const pairs = THREE.map((name) => pair(name));
 
-  test('blocks the hook until each is back, and only differences are delivered', () => {
-    const { feed, seen, reconnect, put } = setup('redis:x', pairs);
+  test('blocks the whole hook until each is back, and then it gets a gap and the differences', () => {
+    const { feed, seen, reconnect, put, remove } = setup('redis:x', pairs);
     reconnect([pair('1')]);
-    expect(feed.block).toMatchObject({ kind: 'vanished', paths: ['/a'], held: 2 });
+    expect(feed.block).toMatchObject({ kind: 'vanished', paths: ['/a'], missing: 2 });
     put(pair('2'));
     put(pair('4'));
-    expect(feed.holds(['/a/3'], 1)).toBe(true);
+    put(pair('5'));
+    remove('5');
+    expect([seen, feed.block?.kind, feed.checkpoint?.revision]).toEqual([[], 'vanished', 1]);
     put(pair('3', 'w'));
-    expect([feed.block, seen]).toEqual([undefined, ['created /a/4 -', 'changed /a/3 v']]);
+    expect([feed.block, seen]).toEqual([undefined, ['blocked', 'created /a/4 -', 'changed /a/3 v']]);
   });
 
   test('differs from one that lacks a few', () => {
@@ -114,7 +107,21 @@ describe('a source that has lost its keys', () => {
     const { feed, seen } = first.restart([pair('1')]);
     expect(seen).toEqual([]);
     expect([feed.accept(), feed.accept()]).toEqual([true, false]);
-    expect(seen).toEqual(['no_history', 'delete /a/2 v', 'delete /a/3 v']);
+    expect(seen).toEqual(['no_history']);
+  });
+
+  test('doesn’t block it after a restart if the keys are back', () => {
+    const first = setup('redis:x', pairs);
+    first.reconnect([]);
+    const { feed, seen } = first.restart(pairs);
+    expect([seen, feed.block]).toEqual([['no_history'], undefined]);
+  });
+
+  test('has its deletions delivered when that is accepted', () => {
+    const { feed, seen, reconnect } = setup('redis:x', pairs);
+    reconnect([pair('1')]);
+    feed.accept();
+    expect([seen, feed.block]).toEqual([['blocked', 'delete /a/2 v', 'delete /a/3 v'], undefined]);
   });
 
   test('while confetd was stopped delays the gap until there is a key', () => {
@@ -124,10 +131,10 @@ describe('a source that has lost its keys', () => {
     expect([seen, feed.block]).toEqual([['no_history', 'created /a/1 -'], undefined]);
   });
 
-  test('leaves no value of a sensitive hook in its checkpoint', () => {
-    const { feed, reconnect } = setup('vault:x', [pair('1', 'hunter2')], { sensitive: true });
+  test('leaves no value in the checkpoint', () => {
+    const { feed, reconnect } = setup('vault:x', [pair('1', 'hunter2')]);
     reconnect([]);
-    expect(feed.checkpoint?.guard?.held).toHaveLength(1);
+    expect(feed.checkpoint?.guard?.blockage?.losses).toMatchObject([{ keys: ['/a/1'] }]);
     expect(JSON.stringify(feed.checkpoint)).not.toContain('hunter2');
   });
 
@@ -142,10 +149,10 @@ describe('a source that has lost its keys', () => {
     seen.length = 0;
     load(1);
     feed.snapshot(stack.snapshot());
-    expect(feed.block).toMatchObject({ origin: 'file:1', held: 2 });
+    expect(feed.block).toMatchObject({ origin: 'file:1', missing: 2 });
     load(1, pair('1'), pair('2'));
     feed.snapshot(stack.snapshot());
-    expect([seen, feed.block]).toEqual([[], undefined]);
+    expect([seen, feed.block]).toEqual([['blocked'], undefined]);
   });
 });
 
@@ -160,9 +167,12 @@ describe('leases', () => {
     return rig;
   }
 
-  test('that expire together are held, and those that don’t return with the others follow', async () => {
+  test('that expire together block the hook, also after a restart, until 10 s after the first is back', async () => {
     const first = await outage();
-    expect([first.seen, first.feed.block]).toMatchObject([[], { kind: 'expired', paths: ['/a'], held: 3 }]);
+    expect([first.seen, first.feed.block]).toMatchObject([
+      [],
+      { kind: 'expired', paths: ['/a'], missing: 3 },
+    ]);
     const { clock, feed, seen, put } = first.restart([]);
     await clock.advance(100_000);
     put(leased('1'));
@@ -170,7 +180,20 @@ describe('leases', () => {
     put(leased('2'));
     expect(seen).toEqual([]);
     await clock.advance(5_000);
-    expect([seen, feed.block]).toEqual([['expired /a/3 v'], undefined]);
+    expect([seen, feed.block]).toEqual([['blocked', 'created /a/1 -', 'created /a/2 -'], undefined]);
+  });
+
+  test('that don’t return with the others are delivered with the gap', async () => {
+    const { clock, seen, put } = await outage();
+    put(leased('1'));
+    await clock.advance(10_000);
+    expect(seen).toEqual(['blocked', 'expired /a/2 v', 'expired /a/3 v']);
+  });
+
+  test('that all return end the block at once', async () => {
+    const { seen, put } = await outage();
+    for (const name of THREE) put(leased(name));
+    expect(seen).toEqual(['blocked']);
   });
 
   test('that expire alone are delivered after a wait, which the checkpoint doesn’t pass', async () => {
@@ -202,7 +225,7 @@ test('min_entries also holds a gap, after which the command would find too few k
   expect(seen).toEqual(['compacted']);
 });
 
-test('min_entries holds deletions until there are enough keys', () => {
+test('min_entries blocks the hook until there are enough keys', () => {
   const { feed, seen, remove, put } = setup(
     'c',
     THREE.map((name) => pair(name)),
@@ -212,7 +235,7 @@ test('min_entries holds deletions until there are enough keys', () => {
   remove('2');
   expect([seen, feed.block]).toMatchObject([['deleted /a/1 v'], { kind: 'tooFew', count: 1 }]);
   put(pair('4'));
-  expect(seen.slice(1)).toEqual(['deleted /a/2 v', 'created /a/4 -']);
+  expect(seen.slice(1)).toEqual(['blocked', 'deleted /a/2 v', 'created /a/4 -']);
 });
 
 describe('a store that is replaced by an empty one delays the gap until there is a key', () => {
@@ -226,50 +249,7 @@ describe('a store that is replaced by an empty one delays the gap until there is
     feed.snapshot({ origin, revision: 1, pairs: [] });
     feed.newest(1);
     expect([seen, feed.block?.kind]).toEqual([[], 'vanished']);
-    // Any change may be among those that the gap stands for.
-    expect(feed.holds(['/a/other'], 1)).toBe(true);
     put(pair('2'));
     expect([seen, feed.block]).toEqual([['replaced', 'created /a/2 -'], undefined]);
-  });
-});
-
-test('a batch doesn’t read the changes that are held', () => {
-  let reads = 0;
-  const hold = { kind: 'vanished', path: '/a', origin: 'redis:x' } as const;
-  const held = Array.from({ length: 1_000 }, (_, index) => ({
-    event: { type: 'delete', key: `/a/${index}`, value: '', modRevision: 0 } as const,
-    get hold() {
-      reads++;
-      return hold;
-    },
-  }));
-  const changes = new HeldChanges(held);
-  reads = 0;
-  changes.pass(putEvent('/a/1', 2), undefined);
-  expect([changes.release(({ kind }) => kind === 'tooFew'), changes.holds]).toEqual([[], [hold]]);
-  expect(reads).toBeLessThan(5);
-});
-
-describe('the cluster’s position', () => {
-  const late = (key: string) => ({ ...putEvent(key, 2), isLate: true });
-  const checkpoint = { origin: 'c', revision: 9, subtrees: [] };
-  const remaining = (backlog: Backlog) => {
-    backlog.discardThrough(9);
-    return backlog.begin(checkpoint)?.input.events;
-  };
-
-  test('discards a released event only together with a later one of its key', () => {
-    const backlog = new Backlog();
-    backlog.add({ revision: 9, events: [putEvent('/a', 1), late('/a'), late('/b'), putEvent('/b', 9)] });
-    expect(remaining(backlog)).toEqual([late('/a')]);
-  });
-
-  test('does so too if a run with the released event has failed', () => {
-    const backlog = new Backlog();
-    backlog.add({ revision: 8, events: [late('/b')] });
-    backlog.begin(checkpoint);
-    backlog.rollBack();
-    backlog.add({ revision: 9, events: [putEvent('/b', 9)] });
-    expect(remaining(backlog)).toBeUndefined();
   });
 });

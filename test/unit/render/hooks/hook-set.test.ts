@@ -228,9 +228,9 @@ describe('an operator', () => {
   });
 });
 
-describe('a wait for what a guard has held', () => {
+describe('a wait for a hook that was blocked', () => {
   test.each([{ keys: ['/a/old'] }, {}, { includesEarlier: true }])(
-    'continues if the change is released just as the source returns: %j',
+    'continues if the block ends just as the source returns: %j',
     async (change) => {
       const { source, clock, host } = await setup(hook('a', ['/a'], { minEntries: 1 }));
       const revision = await source.put('/a/old', null);
@@ -241,7 +241,7 @@ describe('a wait for what a guard has held', () => {
       await clock.advance(0);
       source.notify((listener) => listener.connected('history'));
       await source.put('/a/new');
-      expect(await clock.until(waited)).toEqual([['delivered'], ['a: -/a/old /a/new']]);
+      expect(await clock.until(waited)).toEqual([['delivered'], ['a: (blocked) -/a/old /a/new']]);
     },
   );
 

@@ -21,11 +21,6 @@ test('no checkpoint passes a change before the event that has replaced it is del
   expect(checkpointsOf(created('/b', 5), created('/c', 7), merged)).toEqual([5, 5, 9]);
 });
 
-test('no checkpoint goes back to a change that a guard has held', () => {
-  const merged = coalesceEvents({ ...deleted('/a', 2), isLate: true }, created('/a', 9));
-  expect(checkpointsOf(created('/b', 7), merged)).toEqual([8, 9]);
-});
-
 test('a key that is created, deleted and created again while the hook waits is created', () => {
   const merged = [created('/a', 2), deleted('/a', 3), created('/a', 4)].reduce(coalesceEvents);
   expect(merged).toMatchObject({ change: 'created', previous: undefined });
