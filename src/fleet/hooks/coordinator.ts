@@ -18,16 +18,16 @@ export interface HookCoordinatorDeps extends QueueDeps {
   readonly log: Log;
 }
 
-/** Each failed attempt means that another host has saved a position. */
+/** The limit for attempts to save a position. Each failed one means that another host has saved a position. */
 const MAX_ADVANCE_ATTEMPTS = 10;
-/** After this, a release goes on in the background. */
+/** How long `unlock` waits for the release of a lock, which then continues in the background. */
 const RELEASE_TIMEOUT_MS = 1_000;
 
-/** This host's wait for one hook, or its lock. */
+/** What this host has for one hook: a wait, or the lock. */
 interface Claim {
   /** Aborted when the wait is over, or when this host must no longer rely on the lock. */
   readonly end: AbortController;
-  /** Undefined during a wait. */
+  /** The lock; undefined during a wait. */
   readonly slot?: Slot;
 }
 
@@ -83,7 +83,7 @@ export class StoreHookCoordinator implements HookCoordinator {
   async lock(id: string, { after, ...request }: LockRequest): Promise<HookLock> {
     const { limitMs } = request;
     const wait = this.#beginWait(id, after);
-    // Only a host that isn't in the queue notices a lock that nobody releases.
+    // Limit the wait, so that the caller starts over: only outside the queue does a host notice an abandoned lock.
     const timer = this.#deps.clock.schedule(limitMs + 2 * LOCK_TTL_SECONDS * 1_000, () => wait.end.abort());
     const attempt = {
       ...request,
@@ -128,7 +128,7 @@ export class StoreHookCoordinator implements HookCoordinator {
 
   /** Begins a wait that ends when the position passes `after`, at `unlock`, or at the first error of the store. */
   #beginWait(id: string, after: SourcePosition) {
-    // A renderer that has crashed leaves its claim behind.
+    // Drop any earlier claim, which a renderer that has crashed may have left behind.
     void this.unlock(id);
     const end = new AbortController();
     this.#claims.set(id, { end });
@@ -169,7 +169,7 @@ export class StoreHookCoordinator implements HookCoordinator {
     return { ...(record && { record }), isForeign, modRevision: entry?.modRevision ?? 0 };
   }
 
-  /** If so, hooks continue from the revisions of that store. */
+  /** Whether this store is the successor of the store `origin`, whose revisions then remain valid for hooks. */
   async #wasMovedHere(origin: string): Promise<boolean> {
     const { kvs } = await this.#deps.api.range(RangeRequest.fromPartial(singleKey(predecessorKey(origin))));
     return kvs.length > 0;

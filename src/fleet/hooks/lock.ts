@@ -26,7 +26,7 @@ export interface LockAttempt extends Omit<LockRequest, 'after'> {
   /** See `PositionRecord.host`. */
   readonly lastHost: string;
   readonly onIgnored: (record: IgnoredRecord) => void;
-  /** Must abort the attempt's signal. */
+  /** Called with an error of the store. Must abort the attempt's signal. */
   readonly onError: (error: unknown) => void;
 }
 
@@ -48,7 +48,7 @@ export async function awaitLock(
   if (holder !== undefined || signal.aborted) return holder;
   const request = {
     prefix,
-    // By name alone, hosts whose command keeps failing could keep a healthy one from ever having its turn.
+    // Hosts with fewer failures go first, or hosts whose command keeps failing could keep a healthy one from its turn.
     order: `${String(failures).padStart(6, '0')} ${host}`,
     value: host,
     parallel: 1,
@@ -99,7 +99,10 @@ async function awaitRelease(
   return newHolder;
 }
 
-/** Renews a lock until `release` aborts. Aborts it when the lock is lost or has lasted `limitMs`, even during a request. */
+/**
+ * Renews a lock until `release` aborts. Aborts `release` when the lock is lost or has lasted `limitMs`, even during a
+ * request.
+ */
 export async function keepLock(
   { lease, grantedAtMs }: Slot,
   limitMs: number,

@@ -19,7 +19,7 @@ export type PositionRecord = v.InferOutput<typeof PositionSchema>;
 export function parsePosition(entry: Entry): PositionRecord | IgnoredRecord {
   const record = parseRecord(PositionSchema, entry);
   if (record instanceof IgnoredRecord) return record;
-  // The revision that saved the position contains no event. Otherwise each save would call for another one.
+  // Count the revision that saved the position as delivered: it has no event, and each save would otherwise need another.
   return entry.modRevision === record.revision + 1 ? { ...record, revision: entry.modRevision } : record;
 }
 

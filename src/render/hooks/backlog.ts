@@ -9,8 +9,8 @@ export interface Delivery {
 }
 
 /**
- * The events that a hook has yet to process. Those of the first run that failed are kept apart from later ones, so that
- * an operator can skip them alone.
+ * The events that a hook has yet to process. The events of the first run that failed are kept apart from later ones, so
+ * that an operator can skip them alone.
  */
 export class Backlog {
   /** The events of the first run since the last success. */
@@ -27,7 +27,7 @@ export class Backlog {
 
   /** The number of changes. */
   get count(): number {
-    // A part without a change can only be the last.
+    // The part that only reports a gap is no change. It is delivered last, so it is first in `#parts`.
     const parts = this.#parts.length - (this.#parts[0]?.input.count === 0 ? 1 : 0);
     return (this.#oldest?.input.count ?? 0) + parts + (this.#included?.count ?? 0) + this.#queue.count;
   }
@@ -43,12 +43,12 @@ export class Backlog {
   }
 
   get hasGap(): boolean {
-    // Only the last part can have one.
+    // Of the parts, only the one that is delivered last can have a gap.
     const inputs = [this.#oldest?.input, this.#parts[0]?.input, this.#included, this.#queue];
     return inputs.some((input) => input?.gap !== undefined);
   }
 
-  /** Whether there are events that a run has begun with, or that were split off from those. */
+  /** Whether there are events that a run has begun with, or that remain of a delivery that was split. */
   get hasBegun(): boolean {
     return this.wasAttempted || this.#parts.length > 0;
   }
@@ -58,8 +58,8 @@ export class Backlog {
   }
 
   /**
-   * Begins a run with all events, which `checkpoint` must cover, or with the first part that `split` returns for them. It
-   * ends with `commit` or `rollBack`.
+   * Begins a run with all events, which `checkpoint` must cover, or with the first part that `split` returns for them.
+   * The caller ends the run with `commit` or `rollBack`.
    */
   begin(checkpoint: Checkpoint, split?: (delivery: Delivery) => readonly Delivery[]): Delivery | undefined {
     const isRetry = this.wasAttempted;

@@ -11,7 +11,7 @@ import { GAP_CAUSES } from './input.js';
 export interface Checkpoint extends SourcePosition {
   readonly subtrees: readonly string[];
   readonly guard?: GuardState | undefined;
-  /** It has also received these changes of the next revision. */
+  /** The changes of the next revision that the hook has received too. */
   readonly partial?: PartialRevision | undefined;
 }
 
@@ -54,7 +54,7 @@ export interface GuardState {
   readonly populated: readonly string[];
   /** Set while the hook is blocked. The checkpoint then stays at the position before the keys were lost. */
   readonly blockage?: SavedBlockage | undefined;
-  /** Set by `--accept-source`, not by the file. */
+  /** Set by `--accept-source`, which ends a block at the start. Never read from the file. */
   readonly isAccepted?: boolean;
 }
 
@@ -79,8 +79,8 @@ function digest(value: unknown): string {
 }
 
 /**
- * From the most reliable match to the least. The name alone comes last: it contains the hook's number in its file, which
- * changes when another hook is inserted above it.
+ * The fields by which a hook is matched with its predecessor, the most reliable first. The name alone comes last: it
+ * contains the hook's number in its file, which changes when another hook is inserted above it.
  */
 const MATCHES: readonly (readonly (keyof HookIdentity)[])[] = [
   ['name', 'command', 'keys'],

@@ -2,7 +2,7 @@ import { ConfetdError } from '../../lib/index.js';
 import type { SourcePosition } from '../backends/index.js';
 
 export interface SharedPosition extends SourcePosition {
-  /** It is of another cluster, or from before a restore, so it says nothing about this store's events. */
+  /** Whether the position is of another cluster or from before a restore, and so says nothing about this store's events. */
   readonly isForeign: boolean;
   /** The revision at which the first host has started the hook. No host runs it for changes up to there. */
   readonly startedAt: number;
@@ -13,9 +13,9 @@ export interface LockRequest {
   readonly after: SourcePosition;
   /** How long the lock lasts at most. */
   readonly limitMs: number;
-  /** This host's consecutive failed runs. Hosts with fewer go first. */
+  /** The number of consecutive failed runs on this host. Hosts with fewer go first. */
   readonly failures: number;
-  /** The host of the last result, if that was `held`. */
+  /** The holder that the previous call of `lock` has reported, if any. */
   readonly knownHolder: string | undefined;
 }
 
@@ -36,7 +36,7 @@ export interface HookCoordinator {
   advance(id: string, position: SourcePosition): Promise<void>;
   /** Resolves when the position has passed `after`, or at `unlock`. */
   advanced(id: string, after: SourcePosition): Promise<void>;
-  /** Waits for the lock. It ends with `unlock`, after `limitMs`, or when this host loses the store. */
+  /** Waits for the lock. The lock ends with `unlock`, after `limitMs`, or when this host loses the store. */
   lock(id: string, request: LockRequest): Promise<HookLock>;
   /** Resolves when this host no longer holds the lock, before another host can acquire it. */
   lockEnded(id: string): Promise<void>;

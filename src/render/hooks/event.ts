@@ -16,7 +16,7 @@ export interface HookEvent {
   /** 0 if the source has no revisions per key. */
   readonly modRevision: number;
   readonly createRevision?: number;
-  /** If it stands for several changes that were waiting: the first of them. */
+  /** Set if the event stands for several changes of its key: the first of them. */
   readonly first?: Pick<HookEvent, 'change' | 'modRevision'>;
 }
 

@@ -38,7 +38,7 @@ export class HookFeed {
   #unconfirmed = 0;
   /** The revision of `declaredAt`, or else of the store at the first snapshot. Keys that are new to the hook count only after it. */
   #startedAt = 0;
-  /** The checkpoint's revision at the last snapshot. If that was older, the source repeats the changes up to it. */
+  /** The checkpoint's revision at the last snapshot. If the snapshot was older, the source repeats the changes up to here. */
   #seenUntil = 0;
 
   constructor(options: HookFeedOptions) {

@@ -14,7 +14,7 @@ const POLL_BACKOFF: Backoff = { initialMs: 10, maxMs: 1_000 };
 export type FilesVerdict =
   /** `revision` is the newest one that any of them has been applied with, which may be later than the change. */
   | { readonly is: 'applied'; readonly revision: number }
-  /** This file has failed, or is blocked or paused. '' stands for an error in conf.d or a template. */
+  /** The file `by` has failed, or is blocked or paused. '' stands for an error in conf.d or a template. */
   | { readonly is: 'rejected'; readonly by: string }
   | { readonly is: 'pending' };
 
@@ -36,7 +36,7 @@ export type GateState =
       readonly by: string;
       /** The revision that the verdict is about; -1 if it may be out of date. */
       readonly through: number;
-      /** The first events that were rejected. Others may only be waiting for the same file. */
+      /** The first events that were rejected, which `skip` gives up. Later events may only be waiting for the same file. */
       readonly rejected: ReadonlySet<HookEvent>;
     };
 
@@ -74,7 +74,7 @@ export class FileGate {
     return this.#state;
   }
 
-  /** Covers all that has been released; undefined before the first snapshot. */
+  /** Covers all events that the gate has released; undefined before the first snapshot. */
   get checkpoint(): Checkpoint | undefined {
     return this.#checkpoint;
   }
@@ -101,7 +101,7 @@ export class FileGate {
     }
   }
 
-  /** Asks the files again now. */
+  /** Asks the files for a new verdict now, instead of after the backoff. */
   recheck(): void {
     if (this.#state.is === 'Held') this.#state = { ...this.#state, through: -1 };
     this.#wakeUp.abort();
@@ -159,16 +159,16 @@ export class FileGate {
       const keys = events.map(({ key }) => key);
       const asked = files.verdict(keys, hasRevisions ? checkpoint.revision : undefined);
       const verdict = await unlessAborted(asked, signal);
-      // A gap is nothing that a file could reject.
+      // A file can reject only changes, so a gap without events is released anyway.
       if (verdict?.is === 'rejected')
         return keys.length === 0 ? checkpoint : this.#setHeld(verdict.by, checkpoint.revision);
       if (verdict?.is !== 'applied' || !isInStep()) return this.#setWaiting();
-      // No file shows that an item has come and gone, so its deletion has to arrive here too.
+      // An item that was created and deleted again leaves no file. Wait for its deletion, which replaces the event.
       const isDeletedSince = (event: HookEvent): boolean =>
         !files.hasReceived(event) && files.hasReceived({ ...event, type: 'delete' });
       if (events.some(isDeletedSince)) return this.#setWaiting();
       if (!hasRevisions || verdict.revision <= checkpoint.revision) break;
-      // The files have gone on to a later revision, so they may have passed over a value.
+      // The files are at a later revision, and may have skipped a value. Include the changes up to that revision.
       await intake.catchUp(verdict.revision, signal);
       const seen = intake.checkpoint;
       if (seen?.origin !== checkpoint.origin || seen.revision < verdict.revision) return this.#setWaiting();
@@ -186,7 +186,7 @@ export class FileGate {
     if (queued === undefined) return false;
     const events = queued.events.filter(({ modRevision }) => modRevision <= revision);
     const later = queued.events.filter(({ modRevision }) => modRevision > revision);
-    // That changes are missing is said after all others.
+    // Deliver the gap notice with the last of the queued events.
     const rest =
       later.length === 0 ? undefined : { ...queued, events: later, count: queued.count - events.length };
     if (rest !== undefined) this.#later.requeue(rest);

@@ -135,10 +135,10 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     this.#leases.load(snapshot);
     const batch = this.#feed.snapshot(snapshot);
     const isOwnMember = this.#options.source.history?.isOwnMember === true;
-    // Either the member lags, or the store has lost its data.
+    // A snapshot is behind the checkpoint if the member lags, or if the store has lost its data.
     const isBehind = snapshot.revision < batch.revision;
     const hasGap = isBehind || batch.gap !== undefined || (this.#blockage?.gap ?? 'blocked') !== 'blocked';
-    // Without a gap, the history of a store has shown each deletion.
+    // A store is trusted if there is no gap, because its history has then shown each deletion.
     const input = this.#lossInput(
       ({ origin }) => hasHistory(origin) && (isOwnMember || (isFirst && !hasGap)),
     );
@@ -146,7 +146,7 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
       this.#emptied = emptiedEntries(input, saved?.populated ?? []);
     // A source that has restarted empty may already have got a few keys again.
     const lost = lostEvents(input, before, batch.events, (gone, remaining) => gone > remaining);
-    // A member that lags has keys that have been deleted since.
+    // A lagging member may still have keys that were deleted later, so its snapshot shows no return.
     if (isFirst && !isBehind) this.#restoreBlockage(snapshot);
     // The previous process may have seen a change of any revision while the hook was blocked.
     if (isFirst && this.#blockage !== undefined)
@@ -167,7 +167,7 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     this.#leases.apply(changes, this.#options.clock.wallMs());
     const batch = this.#feed.changes(changes);
     if (batch === undefined || this.#waitsForExpiries(batch, before)) return;
-    // A source that can only be listed may not notice that it was flushed.
+    // A source that can only be listed reports a flush like deletions, so only known deletions are trusted.
     const unexplained = batch.events.filter(({ key }) => changes.deletions?.get(key) !== 'deleted');
     const input = this.#lossInput(({ origin }) => !mayRemove || hasHistory(origin) || this.#mayBeEmptied);
     this.#deliver(

@@ -35,8 +35,8 @@ const LOST_CHECKPOINT: Checkpoint = { origin: '', revision: 0, subtrees: [] };
 /** What a caller that waits for a revision learns about a hook that it concerns. */
 export interface HookOutcome {
   /**
-   * `deliveredEarlier`: it reads the keys, but they already had their values. `missed`: it has started after the change,
-   * and never gets it.
+   * `deliveredEarlier`: the hook reads the keys, but they already had their values. `missed`: the hook has started after
+   * the change, and never gets it.
    */
   readonly outcome: WaitOutcome | 'deliveredEarlier' | 'missed';
   readonly report: HookReport;
@@ -110,7 +110,7 @@ export class HookSet {
     { keys = [], since = revision, includesEarlier = false }: AwaitedChange,
     signal: AbortSignal,
   ): Promise<readonly HookOutcome[]> {
-    // Each worker listens to the signal.
+    // Each worker adds a listener to the signal, so lift the limit above which Node.js warns.
     setMaxListeners(0, signal);
     const workers = await this.#mutex.run(async () => this.#workers ?? []);
     const from = keys.length > 0 || includesEarlier ? undefined : since;
@@ -133,7 +133,7 @@ export class HookSet {
     return (await Promise.all(workers.map(outcomesOf))).flat();
   }
 
-  /** Starts no new runs, and terminates the others after `graceMs`. Their events are delivered after the next start. */
+  /** Starts no new runs, and terminates running ones after `graceMs`. The next process delivers the remaining events. */
   close(graceMs = 0): Promise<void> {
     return this.#mutex.run(async () => {
       await Promise.all((this.#workers ?? []).map((worker) => worker.close(graceMs)));
@@ -186,7 +186,7 @@ export class HookSet {
   }
 
   async #save(): Promise<void> {
-    // Before the first configuration, this would erase the checkpoints of the previous process.
+    // Before the first configuration, saving would erase the checkpoints of the previous process.
     if (this.#workers === undefined) return;
     await this.#file.save(() =>
       (this.#workers ?? []).flatMap(({ hook, checkpoint }): HookRecord[] =>

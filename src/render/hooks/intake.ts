@@ -19,7 +19,7 @@ export interface IntakeDeps {
   readonly onChange: () => void;
 }
 
-/** The subscription of one hook. It knows how far the source has got, and which revisions had events. */
+/** The subscription of one hook, which tracks how far the source has been read, and which revisions had events. */
 export class Intake {
   readonly #deps: IntakeDeps;
   /** The revisions of the batches that had events or a gap, ascending. The first range may stand for many. */
@@ -36,7 +36,7 @@ export class Intake {
     return this.#feed !== undefined;
   }
 
-  /** If not, the revisions aren't those that others know, and don't outlive the process. */
+  /** Whether the source keeps a history. Without one, its revisions are valid only within this process. */
   get hasHistory(): boolean {
     return this.#deps.source.canResume === true;
   }
@@ -66,12 +66,12 @@ export class Intake {
     return this.#outage;
   }
 
-  /** Undefined until it is open. */
+  /** Undefined until the intake is open. */
   get guard(): Pick<GuardedFeed, 'accept' | 'block' | 'refresh'> | undefined {
     return this.#feed;
   }
 
-  /** 0 if there has been no event. */
+  /** The revision of the newest event or gap; 0 if there has been none. */
   get newestEventRevision(): number {
     return this.#eventRanges.at(-1)?.to ?? 0;
   }

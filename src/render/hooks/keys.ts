@@ -4,7 +4,7 @@ import type { Hook } from '../confdir/index.js';
 
 export type HookKeys = Pick<Hook, 'subtrees' | 'patterns'>;
 
-/** Whether a hook gets the changes of a key. It never gets confetd's own keys, among which is its own position. */
+/** Whether a hook gets the changes of a key. No hook gets confetd's own keys, which include the positions of hooks. */
 export function isHookKey({ subtrees, patterns }: HookKeys, key: string): boolean {
   const name = cleanKey(key);
   if (!inSubtrees(subtrees, name) || name.startsWith(RESERVED_DIRECTORY)) return false;

@@ -4,9 +4,12 @@ import type { Wait } from '../confdir/index.js';
 import { type Loop, loopEndsAtMs, nextLoopCount } from '../guards/index.js';
 import type { HookBatch } from './input.js';
 
-/** It starts lower than that of reloads: in any burst, all changes arrive during runs, and its end mustn't be late. */
+/**
+ * The delay for a hook that seems to trigger itself. The delay starts lower than for reloads, because any burst looks
+ * like a loop at first, and its last change mustn't be late.
+ */
 const LOOP_BACKOFF: Backoff = { initialMs: 16, maxMs: 60_000 };
-/** The count at which the delay has grown to 2 s. */
+/** A loop is reported from this count on, at which the delay has grown to 2 s. */
 const REPORTED_LOOP_COUNT = 11;
 const NO_LOOP: Loop = { beganAtMs: Number.NEGATIVE_INFINITY, endedAtMs: undefined, count: 0 };
 
@@ -48,14 +51,14 @@ export class Pacer {
     const count = nextLoopCount(this.#loop, [this.#changes]);
     const nowMs = this.#clock.monotonicMs();
     const { beganAtMs, endedAtMs = beganAtMs } = this.#loop;
-    // Changes of others can miss a pause that is shorter than the runs by chance.
+    // Report a loop only after a long pause without changes: unrelated changes can miss a short one by chance.
     const wasLongPause = nowMs - endedAtMs >= Math.min(endedAtMs - beganAtMs, LOOP_BACKOFF.maxMs);
     this.#isLooping = count >= REPORTED_LOOP_COUNT && (this.#isLooping || wasLongPause);
     this.#loop = { beganAtMs: nowMs, endedAtMs: undefined, count };
     this.#changes = undefined;
   }
 
-  /** Must be called at once, and before anybody learns of the run, so that their responses don't count as caused by it. */
+  /** Records the end of a run. Call this before the run is reported, or reactions to the report would count as a loop. */
   endRun(): void {
     this.#loop = { ...this.#loop, endedAtMs: this.#clock.monotonicMs() };
   }

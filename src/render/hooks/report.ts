@@ -7,7 +7,7 @@ import type { Gap } from './input.js';
 export interface RunResult {
   /** `refused`: the receiver has answered in such a way that a repetition wouldn't help. */
   readonly is: 'succeeded' | 'failed' | 'refused';
-  /** In words, such as `exit 1` or `HTTP 400 from https://example.com`. */
+  /** The result in words, such as `exit 1` or `HTTP 400 from https://example.com`. */
   readonly outcome: string;
   /** Undefined for a request. */
   readonly exit?: Exit;
@@ -22,7 +22,7 @@ export interface RunResult {
 export interface HookRun {
   /** The output of a sensitive hook is redacted. */
   readonly result: RunResult;
-  /** Unix milliseconds at its end. */
+  /** The end of the run, in Unix milliseconds. */
   readonly at: number;
   /** The newest revision of its input, and the number of changes. */
   readonly revision: number;
@@ -47,7 +47,7 @@ export type HookState =
   | { readonly is: 'Debouncing' | 'Looping' }
   /** `after_files`: the files that read the changes are being applied. */
   | { readonly is: 'AwaitingFiles' }
-  /** `after_files`: this file hasn't taken the changes. '' stands for an error in conf.d or a template. */
+  /** `after_files`: the file `by` hasn't taken the changes. '' stands for an error in conf.d or a template. */
   | { readonly is: 'Held'; readonly by: string }
   /** Lasts until a run succeeds. `retryAt` is in Unix milliseconds, and undefined during a retry. */
   | { readonly is: 'Failed'; readonly run: HookRun; readonly retryAt: number | undefined }

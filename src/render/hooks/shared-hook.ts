@@ -6,9 +6,9 @@ import type { HookCoordinator, SharedPosition } from './coordinator.js';
 
 /** How long a lock outlasts the hook's timeout: the time to terminate the command and to save the position. */
 const LOCK_MARGIN_MS = 30_000;
-/** For so long, the holder of a lock may begin further runs. */
+/** How long after acquiring the lock its holder may begin further runs. */
 const TURN_MS = LOCK_MARGIN_MS / 2;
-/** How often a position is published that has moved without a run. Each time creates a revision, which moves other hooks. */
+/** How often a position is published that has moved without a run. Rarely, since each write moves the other hooks' too. */
 const IDLE_PUBLISH_MS = 600_000;
 
 /** The name of a hook in the cluster. Hosts on which it has other keys don't share its events, nor its position. */
@@ -20,7 +20,7 @@ export interface TurnRequest {
   /** The events up to here are known to have been delivered. */
   readonly after: SourcePosition;
   readonly timeoutMs: number;
-  /** This host's consecutive failed runs. */
+  /** The number of consecutive failed runs on this host. */
   readonly failures: number;
   /** Called when another host has the lock. */
   readonly onHeld: (host: string) => void;
@@ -34,7 +34,7 @@ export interface Turn {
   readonly hasTime: () => boolean;
 }
 
-/** This host's part in a hook with `once = "cluster"`. The methods reject if the coordinator does. */
+/** The part that this host has in a hook with `once = "cluster"`. The methods reject if the coordinator does. */
 export class SharedHook {
   readonly #id: string;
   readonly #coordinator: HookCoordinator;
@@ -88,7 +88,7 @@ export class SharedHook {
     }
   }
 
-  /** Runs `task` with the lock, unless the position moves first, or this is closed. */
+  /** Runs `task` with the lock, unless the position moves first, or `close` is called. */
   async takeTurn(request: TurnRequest, task: (turn: Turn) => Promise<void>): Promise<void> {
     if (!(await this.#awaitLock(request))) return;
     const lost = new AbortController();

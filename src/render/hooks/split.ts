@@ -4,8 +4,8 @@ import type { Checkpoint, PartialRevision } from './checkpoints.js';
 import type { HookInput } from './input.js';
 
 /**
- * Splits a delivery into one for each change. If changes may be missing, a last one without events says so. Each has a
- * checkpoint of its own if the source can resume there. What `delivered` covers is left out.
+ * Splits a delivery into one for each change. If changes may be missing, a last one without events says so. Each
+ * has a checkpoint of its own if the source can resume there. The changes that `delivered` covers are left out.
  */
 export function splitDelivery(
   { input, checkpoint }: Delivery,
@@ -47,7 +47,7 @@ function isReplayable({ events }: HookInput, { guard }: Checkpoint): boolean {
 
 /** The checkpoint after each event but the last. */
 function checkpointsBetween({ events }: HookInput, last: Checkpoint): readonly Checkpoint[] {
-  // An event may be later than its revision: see `ChangeBatch`.
+  // No checkpoint may pass an undelivered event, and events aren't always in the order of revisions: see `ChangeBatch`.
   const oldestFrom = events.map((event) => (event.first ?? event).modRevision);
   for (let index = events.length - 2; index >= 0; index--)
     oldestFrom[index] = Math.min(oldestFrom[index] ?? 0, oldestFrom[index + 1] ?? 0);

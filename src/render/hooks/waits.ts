@@ -35,7 +35,7 @@ export class HookWaits {
 
   /**
    * Resolves when the changes up to `revision` have been delivered or can't be, or when the signal aborts. With `since`,
-   * it also does as soon as the revisions from that one on are known to have no event for the hook.
+   * also resolves as soon as the revisions from `since` on are known to have no event for the hook.
    */
   wait(revision: number, signal: AbortSignal, since?: number): Promise<WaitOutcome> {
     void this.#deps.intake.catchUp(revision, signal);
@@ -86,7 +86,7 @@ export class HookWaits {
     const failed = hasHistory && newestEventRevision < revision ? 'failedEarlier' : 'failed';
     const needed = Math.min(wanted, newestEventRevision);
     if (failedThrough !== undefined && failedThrough >= needed) return failed;
-    // The change may be the correction, so the caller needn't wait for a backoff.
+    // The awaited change may correct the failure, so retry now instead of after the backoff.
     if ((gate.checkpoint?.revision ?? 0) >= needed) {
       if (failedThrough !== undefined) retry();
     } else if (gate.state.is === 'Held') {

@@ -6,7 +6,7 @@ import { eventJson } from './event.js';
 import type { HookInput } from './input.js';
 import type { RunResult } from './report.js';
 
-/** As much of a response is read. */
+/** The number of bytes that are read of a response. */
 const EXCERPT_BYTES = 1_024;
 /** Shorter texts are no secrets, and would be found in any response. */
 const MIN_SECRET_LENGTH = 4;
@@ -21,7 +21,7 @@ export interface WebhookDeps {
 /** Posts the changes of one hook to its URL. */
 export class WebhookClient {
   readonly #deps: WebhookDeps;
-  /** The IDs of the events and gaps that have been sent, for their repetitions. */
+  /** The IDs of the events and gaps that have been sent, so that a repetition has the same ID. */
   readonly #ids = new WeakMap<object, string>();
   #sequence = 0;
 

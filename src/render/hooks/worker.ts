@@ -17,7 +17,7 @@ import { splitDelivery } from './split.js';
 import { HookWaits, type WaitOutcome } from './waits.js';
 
 const RETRY_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 60_000 };
-/** For requests to the coordinator while the store doesn't respond. */
+/** The backoff for requests to the coordinator while the store doesn't respond. */
 const STORE_BACKOFF: Backoff = { initialMs: 50, maxMs: 1_000 };
 /** How often a checkpoint is saved that has moved without a run, so that compaction doesn't overtake it. */
 const IDLE_SAVE_MS = 30_000;
@@ -72,9 +72,9 @@ export class HookWorker {
   #activity: HookActivity = { is: 'Starting' };
   #failure: FailedRuns | undefined;
   #idleSave: Timer | undefined;
-  /** Ends the current sleep of the main loop. */
+  /** Aborting this controller ends the current sleep of the main loop. */
   #wakeUp = new AbortController();
-  /** Terminates the current run. */
+  /** Aborting this controller terminates the current run. */
   #cancelRun: AbortController | undefined;
 
   /** `declaredAt`: see `HookFeedOptions`. */
@@ -184,7 +184,7 @@ export class HookWorker {
     return true;
   }
 
-  /** Whether it may have received an event of one of these revisions. */
+  /** Whether the hook may have received an event of one of these revisions. */
   hasEventsIn(from: number, to: number): boolean {
     return this.#intake.hasEventsIn(from, to);
   }
@@ -323,7 +323,7 @@ export class HookWorker {
       );
     if (hasWork(batch)) this.#wakeUp.abort();
     else this.#advanceIfIdle();
-    // The state has become `Debouncing`.
+    // Report that the state has become `Debouncing`.
     if (isEmpty && hasWork(batch) && this.#hook.wait !== undefined) this.#notify();
   }
 
@@ -355,7 +355,7 @@ export class HookWorker {
 
   /**
    * Discards what other hosts have delivered, and publishes the checkpoint if they would repeat or miss events. Returns
-   * the revision of the source up to which that is known.
+   * the revision up to which this host or another has delivered all events.
    */
   async #synchronize(shared: SharedHook): Promise<number> {
     const position = await shared.position();
@@ -381,7 +381,7 @@ export class HookWorker {
     return shared.takeTurn(request, async ({ lost, hasTime }) => {
       // The previous holder may have finished since the position was read.
       await this.#synchronize(shared);
-      // The position has only whole revisions, so another host would repeat the beginning of a transaction.
+      // Finish a split delivery in this turn: the position has only whole revisions, so another host would repeat part of it.
       do await this.#run(lost);
       while (this.#backlog.hasBegun && this.#failure === undefined && hasTime() && this.#mayRun(lost));
     });
