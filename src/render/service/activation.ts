@@ -1,19 +1,25 @@
+import { assert } from '../../lib/index.js';
 import { truncated } from '../../lib/text/index.js';
 import type { FileAddress } from './addresses.js';
-import { Attempt, type AttemptOptions, type AttemptState, isRunning } from './attempt.js';
+import { Attempt, type AttemptOptions, type Outcome } from './attempt.js';
 import { type Comparison, compareFiles } from './compare.js';
 import { type Action, timeOfCheck } from './decide.js';
-import type { StartupSettings } from './driver.js';
+import type { Driver, StartupSettings } from './driver.js';
+import { type HealthTask, monitorHealth } from './health.js';
 import { errorLines, reportsHostError } from './host-errors.js';
+import type { ServiceObserver } from './observer.js';
 import type { Plan } from './plan.js';
 import type { ProcessLookup } from './process/find.js';
+import type { SocketUnit } from './process/systemd.js';
 import { processKey } from './process/tree.js';
-import { STOPPING } from './proof/prove.js';
-import type { ProofStrategy } from './proof/strategy.js';
+import { describeObservationError, STOPPING } from './proof/prove.js';
+import { quoted } from './quotes.js';
 import { canRestart } from './reload.js';
 import { contentDigest, type ReplacedVersions } from './replaced-versions.js';
 import { type Load, loadingOf, loadKey, planLoads, planStart } from './roles.js';
-import type { Baseline } from './service.js';
+import type { Activation, Baseline, Effects, Next } from './service.js';
+import { withIgnoredPorts } from './socket-activation.js';
+import { isRunning, type ServiceState } from './state.js';
 import type { StepRecorder } from './steps.js';
 import type { FileChange, RestartRequired, ServiceResult, ServiceSpec, ServiceStep } from './types.js';
 
@@ -28,13 +34,20 @@ const UNKNOWN_SETTINGS =
 interface ActivationOptions
   extends Pick<
     AttemptOptions,
-    'spec' | 'host' | 'inspector' | 'state' | 'change' | 'lookup' | 'isInOtherContainer' | 'signal'
+    'spec' | 'host' | 'inspector' | 'state' | 'change' | 'steps' | 'lookup' | 'isInOtherContainer' | 'signal'
   > {
-  readonly strategyOf: (spec: ServiceSpec) => ProofStrategy;
+  /** The spec as conf.d gives it. `spec` is adjusted to the running service, and to its `sockets`. */
+  readonly configuredSpec: ServiceSpec;
+  readonly sockets: readonly SocketUnit[];
+  readonly driver: Driver;
+  readonly observer: ServiceObserver;
   readonly plan: Plan;
   readonly baseline: Baseline | undefined;
   readonly replaced: ReplacedVersions;
-  readonly steps: StepRecorder;
+  /** Reads what the service has logged since the activation began. */
+  readonly readLogTail: () => Promise<string>;
+  /** Releases the lock of the service. */
+  readonly release: () => void;
 }
 
 /** A file of the change, and what is known of whether the service runs with it. */
@@ -46,135 +59,210 @@ interface ChangedFile {
 }
 
 /**
- * Carries out the plan of one change or rollback: makes an {@link Attempt} for each distinct reload, compares the
- * service with each file, and restarts it if that is needed and allowed. Otherwise it reports the file as not in effect.
+ * The activation of a service with a recipe. It passes each operation to the current {@link Attempt}, and makes one
+ * attempt for each distinct reload. After the last one, it compares the service with each file, and asks for a restart if
+ * that is needed and allowed. Otherwise it reports the file as not in effect.
  */
-export class Activation {
-  readonly #options: ActivationOptions;
-  readonly #progress: AttemptState;
+export class RecipeActivation implements Activation {
+  readonly checksFirst: boolean;
+  readonly first: Next;
+  readonly #options: ActivationOptions & HealthTask;
   readonly #files: readonly ChangedFile[];
-  readonly #redact: (text: string) => string;
+  /** The loads for which no attempt has been made yet. */
+  readonly #remaining: Load[];
+  #load: Load;
+  #attempt: Attempt;
+  /** Whether the current attempt is the restart that follows reloads which haven't put all files into effect. */
+  #isLastResort = false;
+  /** The result of the attempts that have ended. */
+  #result: ServiceResult;
+  /** Set if an error has ended the activation. It takes the place of `#result`. */
+  #failure: ServiceResult | undefined;
 
   constructor(options: ActivationOptions) {
-    const { change, steps, plan } = options;
-    this.#options = options;
-    this.#progress = {
-      steps,
-      hasBegun: false,
-      baselineProbeError: undefined,
-      check: change.check,
-      checkMs: change.checkMs,
-    };
-    this.#redact = change.redact ?? ((text) => text);
+    const { change, state, steps, plan } = options;
+    const { action } = plan;
+    this.#options = { ...options, hasProbeFailedBefore: hasProbeFailedBefore(options) };
     this.#files = plan.files.map((file) => ({
       file,
       settings: plan.settings.get(file.dest) ?? SAME_SETTINGS,
     }));
+    if (change.purpose === 'change') state.wasRestarted = action.type === 'restart';
+    const [load, ...remaining] = loadsOf(options);
+    assert(load !== undefined, 'every change has a load');
+    this.#remaining = remaining;
+    this.#load = load;
+    this.#attempt = new Attempt(this.#attemptOptions(action, true), change.checkMs);
+    this.#result = { status: 'active', reason: '', output: '', notified: false, steps: steps.recorded };
+    this.checksFirst = timeOfCheck(action) === 'before';
+    const outcome = this.#attempt.begin();
+    // Only a service that isn't running, and won't be started, has a result at once.
+    if (typeof outcome !== 'string') this.#result = outcome;
+    this.first = typeof outcome === 'string' ? outcome : endOf(outcome);
+  }
+
+  update(): Promise<Next> {
+    return this.#advance(this.#attempt.update());
+  }
+
+  reload(): Promise<Next> {
+    return this.#advance(this.#attempt.reload());
+  }
+
+  restart(): Promise<Next> {
+    if (this.#isLastResort) this.#options.state.wasRestarted = true;
+    return this.#advance(this.#attempt.restart());
+  }
+
+  stopAndStart(): Promise<Next> {
+    return this.#advance(this.#attempt.stopAndStart());
+  }
+
+  start(): Promise<Next> {
+    return this.#advance(this.#attempt.start());
+  }
+
+  prove(): Promise<Next> {
+    return this.#advance(this.#attempt.prove());
+  }
+
+  async monitor(): Promise<void> {
+    this.#result = await monitorHealth(this.#options, this.#result).catch((error) => this.#fail(error));
+  }
+
+  setCheckMs(checkMs: number): void {
+    this.#attempt.checkMs = checkMs;
+  }
+
+  end(): Promise<ServiceResult> {
+    return this.#close(() => this.#finalResult());
+  }
+
+  cancel(): Promise<Effects> {
+    return this.#close(async () => {
+      const notified = (await this.#attempt.cancel()) || this.#result.notified;
+      return { output: await this.#withLog(this.#result.output), notified, steps: this.#steps };
+    });
   }
 
   get #steps(): readonly ServiceStep[] {
-    return this.#progress.steps.recorded;
+    return this.#options.steps.recorded;
   }
 
-  async run(): Promise<ServiceResult> {
-    const { spec, change, plan, state, signal } = this.#options;
-    const { action } = plan;
-    if (change.purpose === 'change') state.wasRestarted = action.type === 'restart';
-    const all = { spec, files: change.files };
-    const refusal = timeOfCheck(action) === 'before' ? await this.#attempt(all).check() : undefined;
-    if (refusal !== undefined) return refusal;
-    let result = this.#explainIncompatible(await this.#loadAll(action));
-    // The service may have been stopped before the reload that the check was to run beside.
-    if (result.status === 'stopped') result = (await this.#attempt(all).check()) ?? result;
-    if (isRunning(result)) await this.#compare();
-    else if (change.purpose === 'rollback') result = await this.#explainFailedProbe(result);
-    if (isRunning(result) && (await this.#shouldRestart())) {
-      // A runtime update may have needed no check.
-      const failure = await this.#attempt(all).check();
-      if (failure !== undefined) return merged(result, failure);
-      state.wasRestarted = true;
-      result = merged(result, await this.#attempt(this.#restart()).run(RESTART));
-      if (isRunning(result)) await this.#compare();
+  /** Waits for an operation of the current attempt, and returns what is needed next. */
+  async #advance(operation: Promise<Outcome>): Promise<Next> {
+    try {
+      return await this.#follow(await operation);
+    } catch (error) {
+      this.#fail(error);
+      return 'end';
     }
-    if (isRunning(result))
-      result = signal.aborted ? { ...result, status: 'unverified', reason: STOPPING } : this.#finish(result);
-    result = await this.#attempt(all).monitor(result);
-    const isFinal = result.status !== 'rejected' && !signal.aborted;
-    return isFinal ? { ...result, restartRequired: this.#findRestartRequired(result) } : result;
   }
 
-  /**
-   * Whether a reload has been rejected, with this output, for something other than the files. A service that has exited
-   * because of them isn't given them again, and neither is one whose probe has failed.
-   */
-  async mayHeal({ status, notified, output }: ServiceResult): Promise<boolean> {
-    const last = this.#steps.at(-1)?.type;
-    if (status !== 'rejected' || !notified || (last !== 'reload' && last !== 'proof')) return false;
-    return (errorLines(output).length === 0 || reportsHostError(output)) && this.#hasSurvived();
-  }
+  /** When an attempt has ended, goes on with the next load, or else with the comparison. Stops at the first failure. */
+  async #follow(outcome: Outcome): Promise<Next> {
+    if (typeof outcome === 'string') return outcome;
+    const { change, signal } = this.#options;
+    this.#result = this.#isLastResort ? merged(this.#result, outcome) : await this.#addLoad(outcome);
+    const load = isRunning(this.#result) ? this.#remaining.shift() : undefined;
+    if (load !== undefined) return this.#follow(this.#beginAttempt(load, RELOAD));
 
-  #loads({ type }: Action): readonly Load[] {
-    const { spec, change, lookup } = this.#options;
-    if (type === 'restart') return [this.#restart()];
-    return lookup.state === 'running' ? planLoads(spec, change.files) : [planStart(spec, change.files)];
-  }
-
-  #restart(): Load {
-    const { spec, files } = planStart(this.#options.spec, this.#options.change.files);
-    return { spec: { ...spec, reload: 'restart' }, files };
-  }
-
-  /** Stops at the first load that fails. */
-  async #loadAll(action: Action): Promise<ServiceResult> {
-    const loads = this.#loads(action);
-    let all: ServiceResult = {
-      status: 'active',
-      reason: '',
-      output: '',
-      notified: false,
-      steps: this.#steps,
-    };
-    for (const load of loads) {
-      const own = await this.#attempt(load, load === loads.at(-1)).run(load === loads[0] ? action : RELOAD);
-      const result = (await this.#isExpectedRejection(load, own))
-        ? { ...own, status: 'unverified' as const }
-        : own;
-      if (!isRunning(result)) return merged(all, result);
-      const status = all.status === 'active' ? result.status : all.status;
-      all = merged(all, {
-        ...result,
-        status,
-        reason: [all.reason, result.reason].filter(Boolean).join('; '),
-      });
+    if (isRunning(this.#result)) await this.#compare();
+    else if (change.purpose === 'rollback' && !this.#isLastResort)
+      this.#result = await this.#explainFailedProbe(this.#result);
+    if (!isRunning(this.#result)) return endOf(this.#result);
+    if (!this.#isLastResort && (await this.#shouldRestart())) {
+      this.#isLastResort = true;
+      return this.#follow(this.#beginAttempt(restartOf(this.#options), RESTART));
     }
-    return all;
+    this.#result = signal.aborted
+      ? { ...this.#result, status: 'unverified', reason: STOPPING }
+      : this.#judgeByComparison(this.#result);
+    return endOf(this.#result);
   }
 
-  #attempt(load: Load, isLast = true): Attempt {
-    const { strategyOf, change, plan, baseline, state } = this.#options;
-    const { hasBegun } = this.#progress;
+  /** Returns the result of the earlier loads together with that of the current one. */
+  async #addLoad(own: ServiceResult): Promise<ServiceResult> {
+    const all = this.#result;
+    const result = (await this.#isExpectedRejection(own)) ? { ...own, status: 'unverified' as const } : own;
+    if (!isRunning(result)) return this.#explainIncompatible(merged(all, result));
+    const status = all.status === 'active' ? result.status : all.status;
+    return merged(all, { ...result, status, reason: [all.reason, result.reason].filter(Boolean).join('; ') });
+  }
+
+  #beginAttempt(load: Load, action: Action): Outcome {
+    this.#load = load;
+    this.#attempt = new Attempt(this.#attemptOptions(action, false), this.#attempt.checkMs);
+    return this.#attempt.begin();
+  }
+
+  #attemptOptions(action: Action, isFirst: boolean): AttemptOptions {
+    const { driver, change, plan, baseline, state } = this.#options;
+    const load = this.#load;
     const lookup: ProcessLookup =
-      hasBegun && state.lastMain !== undefined
+      !isFirst && state.lastMain !== undefined
         ? { state: 'running', main: state.lastMain, hasPidFile: false }
         : this.#options.lookup;
     const own = new Set(load.files);
     const others = new Set(change.files.filter((file) => !own.has(file)).map(({ dest }) => dest));
     const ofLoad = (addresses: readonly FileAddress[]) => addresses.filter(({ dest }) => !others.has(dest));
     const { before, after } = plan.analysis.addresses;
-    return new Attempt({
+    return {
       ...this.#options,
       spec: load.spec,
-      strategy: strategyOf(load.spec),
+      strategy: driver.proofStrategy(load.spec),
+      action,
       preSwapPoll: baseline?.polls.get(loadKey(load.spec)),
-      preSwapProbe: baseline?.probe,
       addresses: { before: ofLoad(before), after: ofLoad(after) },
-      reloadCause: hasBegun ? undefined : plan.analysis.reloadCause,
+      reloadCause: plan.analysis.reloadCause,
       change: { ...change, files: load.files },
       lookup,
-      progress: this.#progress,
-      isLast,
+      isFirst,
+      isLast: this.#remaining.length === 0,
       isPartial: this.#isPartial(load),
-    });
+    };
+  }
+
+  #fail(error: unknown): ServiceResult {
+    this.#failure = unobservable(error, this.#options.steps, this.#options.state);
+    return this.#failure;
+  }
+
+  /** Computes the last result, unless an error has ended the activation, and releases the service. */
+  async #close<Result>(conclude: () => Promise<Result>): Promise<Result | ServiceResult> {
+    const result = this.#failure ?? (await conclude().catch((error) => this.#fail(error)));
+    this.#options.release();
+    return result;
+  }
+
+  async #finalResult(): Promise<ServiceResult> {
+    const { spec, configuredSpec, change, sockets, state, observer, signal } = this.#options;
+    const isFinal = this.#result.status !== 'rejected' && !signal.aborted;
+    const restarts = isFinal && { restartRequired: this.#findRestartRequired(this.#result) };
+    const result = withIgnoredPorts({ ...this.#result, ...restarts }, configuredSpec, change.files, sockets);
+    if (state.lastMain !== undefined && isRunning(result))
+      await observer.recordActivation(spec, state.lastMain, signal);
+    // A service answers a runtime update itself, and reading its log would take longer than the update.
+    if (result.status === 'active' && this.#steps.every(({ type, ok }) => type === 'update' && ok))
+      return result;
+    const logged = { ...result, output: await this.#withLog(result.output) };
+    return (await this.#mayHeal(logged)) ? { ...logged, mayHeal: true } : logged;
+  }
+
+  /** Adds what the service has logged to what it has answered. A service may log its answer too. */
+  async #withLog(output: string): Promise<string> {
+    const [answer, log] = [output.trimEnd(), await this.#options.readLogTail()];
+    return log.includes(answer) ? log : `${answer}\n${log}`.trimEnd();
+  }
+
+  /**
+   * Whether a reload has been rejected, with this output, for something other than the files. A service that has exited
+   * because of the files isn't given them again, and neither is one whose probe has failed.
+   */
+  async #mayHeal({ status, notified, output }: ServiceResult): Promise<boolean> {
+    const last = this.#steps.at(-1)?.type;
+    if (status !== 'rejected' || !notified || (last !== 'reload' && last !== 'proof')) return false;
+    return (errorLines(output).length === 0 || reportsHostError(output)) && this.#hasSurvived();
   }
 
   /** Whether a reload has to leave out settings of its files. */
@@ -194,22 +282,18 @@ export class Activation {
     if (found === undefined || !isOfReload || change.purpose !== 'change') return result;
     const advice =
       'set allow_restart = true in its service, or stop the service and run `confetctl render retry`';
-    const reason = `${result.reason}. Only a restart can change this setting${this.#quote(found.settings)}. To apply it, ${advice}`;
+    const reason = `${result.reason}. Only a restart can change this setting${quoteOf(found.settings)}. To apply it, ${advice}`;
     return { ...result, reason };
   }
 
-  #quote({ example }: StartupSettings): string {
-    return example && `: ${this.#redact(truncated(example, MAX_QUOTE_LENGTH))}`;
-  }
-
-  /** Some services log an error at a reload for a setting that takes a restart. That is no fault of the file. */
-  async #isExpectedRejection(load: Load, { status, notified }: ServiceResult): Promise<boolean> {
+  /** Some services log an error at a reload for a setting that takes a restart. The file isn't at fault then. */
+  async #isExpectedRejection({ status, notified }: ServiceResult): Promise<boolean> {
+    if (this.#options.driver.rejectsAsWhole === true) return false;
     const isOfReload = status === 'rejected' && notified && this.#steps.at(-1)?.type !== 'probe';
-    // nginx ignores such a setting silently, and loads nothing of the files that it rejects.
-    return isOfReload && load.spec.driver !== 'nginx' && this.#isPartial(load) && this.#hasSurvived();
+    return isOfReload && this.#isPartial(this.#load) && this.#hasSurvived();
   }
 
-  /** The restored files aren't the cause of a probe that still fails if the service hasn't taken them. */
+  /** If the probe still fails after a rollback, the restored files aren't at fault unless the service has loaded them. */
   async #explainFailedProbe(result: ServiceResult): Promise<ServiceResult> {
     if (this.#steps.at(-1)?.type !== 'probe' || !(await this.#hasSurvived())) return result;
     await this.#compare();
@@ -239,7 +323,7 @@ export class Activation {
       .filter(({ settings }) => this.#hasStarted || settings.state !== 'different')
       .flatMap(({ file }) => replaced.comparisonFor(spec, file) ?? []);
     if (requests.length === 0 || signal.aborted) return;
-    await this.#progress.steps.record('compare', async () => {
+    await this.#options.steps.record('compare', async () => {
       const answers = await compareFiles(requests, { spec, host, inspector, main: state.lastMain }, signal);
       for (const changed of this.#files) changed.comparison = answers.get(changed.file.dest);
       const problem = this.#first('different') ?? this.#first('unknown');
@@ -247,10 +331,10 @@ export class Activation {
     });
   }
 
-  /** The redacted detail of the first comparison with this result. */
+  /** The quoted detail of the first comparison with this result. */
   #first(state: Comparison['state']): string | undefined {
     const found = this.#files.find(({ comparison }) => comparison?.state === state)?.comparison;
-    return found && this.#redact(found.detail);
+    return found && quoted(found.detail);
   }
 
   async #shouldRestart(): Promise<boolean> {
@@ -270,17 +354,16 @@ export class Activation {
     comparison,
   }: ChangedFile): Pick<RestartRequired, 'cause' | 'reason'> | undefined {
     const { spec, replaced } = this.#options;
-    if (comparison?.state === 'different')
-      return { cause: 'comparison', reason: this.#redact(comparison.detail) };
+    if (comparison?.state === 'different') return { cause: 'comparison', reason: quoted(comparison.detail) };
     if (this.#hasStarted) return undefined;
     if (settings.state === 'different')
-      return { cause: 'settings', reason: OTHER_SETTINGS + this.#quote(settings) };
+      return { cause: 'settings', reason: OTHER_SETTINGS + quoteOf(settings) };
     const isOpen = comparison?.state === 'unknown' || replaced.lacksPreviousVersions(spec, file);
     return isOpen && file.restartRequired?.cause === 'comparison' ? file.restartRequired : undefined;
   }
 
   /** Corrects the result of the proof by that of the comparison. */
-  #finish(result: ServiceResult): ServiceResult {
+  #judgeByComparison(result: ServiceResult): ServiceResult {
     const [difference, unknown] = [this.#first('different'), this.#first('unknown')];
     // A restart is the last resort, so nothing would ever put this file into effect.
     if (difference !== undefined && this.#hasStarted && this.#options.change.purpose === 'change')
@@ -335,4 +418,44 @@ export class Activation {
 /** The later result, with what the service has seen and said during the earlier one. */
 function merged(earlier: ServiceResult, later: ServiceResult): ServiceResult {
   return { ...later, output: earlier.output + later.output, notified: earlier.notified || later.notified };
+}
+
+/** What follows the result of the last attempt. An unverified change is monitored too: its health is all that is known. */
+function endOf(result: ServiceResult): Next {
+  if (isRunning(result)) return 'monitor';
+  return result.status === 'stopped' ? 'stopped' : 'end';
+}
+
+function loadsOf(options: ActivationOptions): readonly Load[] {
+  const { spec, change, lookup, plan } = options;
+  if (plan.action.type === 'restart') return [restartOf(options)];
+  return lookup.state === 'running' ? planLoads(spec, change.files) : [planStart(spec, change.files)];
+}
+
+function restartOf(options: ActivationOptions): Load {
+  const { spec, files } = planStart(options.spec, options.change.files);
+  return { spec: { ...spec, reload: 'restart' }, files };
+}
+
+/** The probe from before the swap counts only for a service that ran steadily then, and with the previous files. */
+function hasProbeFailedBefore({ baseline, change, lookup, plan: { action } }: ActivationOptions): boolean {
+  const ranSteadily = lookup.state === 'running' && !(action.type === 'restart' && action.isCrashLooping);
+  const isNewChange = change.purpose === 'change' && change.isResumed !== true;
+  return ranSteadily && isNewChange && baseline?.probe?.ok === false;
+}
+
+function quoteOf({ example }: StartupSettings): string {
+  return example && `: ${quoted(truncated(example, MAX_QUOTE_LENGTH))}`;
+}
+
+/**
+ * The result of an activation that an error has ended. Nothing shows that the service runs with the files, so they are
+ * rolled back, or their reload stays due.
+ */
+export function unobservable(error: unknown, steps: StepRecorder, state: ServiceState): ServiceResult {
+  const reason = `it can't be observed: ${describeObservationError(error)}`;
+  const notified = steps.hasActed;
+  // A restart may have been cut short, so the next activation starts the service if it finds no process.
+  state.hasCrashed ||= notified;
+  return { status: 'rejected', reason, output: '', notified, mayHeal: true, steps: steps.recorded };
 }

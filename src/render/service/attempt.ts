@@ -1,24 +1,32 @@
 import { assert, formatSeconds } from '../../lib/index.js';
-import { sleep, unlessAborted, withDeadline } from '../../lib/io/index.js';
-import { commandText } from '../../lib/subprocess/index.js';
+import { unlessAborted, withDeadline } from '../../lib/io/index.js';
 import { addedAddresses } from './addresses.js';
 import type { StartInspector } from './check/inspector.js';
 import { type Action, decideWithoutProcess, isDisabledByOperator } from './decide.js';
 import type { Analysis } from './driver.js';
-import type { Host, ProcessInfo } from './host.js';
+import { confirmByProbe, type HealthTask } from './health.js';
+import type { LaunchedCommand, ProcessInfo } from './host.js';
 import { isShortage } from './host-errors.js';
-import { type OldWorkers, seesWorkers } from './old-workers.js';
 import { pollUntil } from './poll.js';
-import { BASELINE_ATTEMPTS, type ProbeResult, probe } from './probe.js';
-import { findMainProcess, findUnitProcess, type NotRunning, type ProcessLookup } from './process/find.js';
+import { findUnitProcess, type NotRunning, type ProcessLookup } from './process/find.js';
 import { describeUnresponsiveSystemd, findUnit, resetStartLimit, type Unit } from './process/systemd.js';
 import { processKey } from './process/tree.js';
-import { describeObservationError, prove, STOPPING } from './proof/prove.js';
+import { describeObservationError, type ProofResult, prove, STOPPING } from './proof/prove.js';
 import type { ProofPoll, ProofStrategy } from './proof/strategy.js';
+import { quoted } from './quotes.js';
 import { type ReloadResult, reload, reloadByCommand } from './reload.js';
+import type { Operation } from './service.js';
 import { type StartTask, startService } from './start.js';
-import type { StepRecorder, StepResult } from './steps.js';
-import type { ServiceChange, ServiceResult, ServiceSpec } from './types.js';
+import {
+  describeStopped,
+  findAgain,
+  findCurrent,
+  isNotRunning,
+  isRunning,
+  rejectedOrStopped,
+} from './state.js';
+import type { StepResult } from './steps.js';
+import type { ServiceResult } from './types.js';
 
 /**
  * The proof verifies that a service has loaded its new files. Its timeout is at least BASE_PROOF_MS plus
@@ -26,52 +34,16 @@ import type { ServiceChange, ServiceResult, ServiceSpec } from './types.js';
  */
 const BASE_PROOF_MS = 1_000;
 const CHECK_TIME_FACTOR = 3;
-const HEALTH_CHECK_INTERVAL_MS = 1_000;
 /** Extra time for a rollback. After a failed reload, some services are unresponsive for a while: nginx for 2.5 s. */
 const RECOVERY_MS = 3_000;
+/** A start that is older than this is assumed not to count toward systemd's start limit, whose default period is 10 s. */
+const START_LIMIT_PERIOD_MS = 3_600_000;
 
-const CHECK_FAILED = 'the files fail their check';
-
-/** The state of a service that is carried from one change to the next. */
-export interface ServiceState {
-  /** The main process when it was last seen. */
-  lastMain: ProcessInfo | undefined;
-  pidBeforeChange?: number;
-  /** Whether the service exited because of a change, although it appears to have been stopped on purpose. */
-  hasCrashed: boolean;
-  /** Whether the last change needed a restart, in which case its rollback needs one too. */
-  wasRestarted: boolean;
-  /** Ports that were in use before the last change, on the host or in the container of the service. */
-  portsBeforeChange: ReadonlySet<number>;
-  readonly oldWorkers: OldWorkers;
-  /**
-   * Whether the last reload was verified and kept the main process. If not, `oldWorkers` doesn't show what reloads cost:
-   * a reload_cmd that restarts the service leaves no workers behind.
-   */
-  reloadsInPlace: boolean;
-}
-
-/** What the attempts of one change have in common. */
-export interface AttemptState {
-  readonly steps: StepRecorder;
-  /** Whether an attempt has been made, so that the service is no longer as it was before the change. */
-  hasBegun: boolean;
-  /** Why the probe failed before the change, if it did. */
-  baselineProbeError: string | undefined;
-  /** `ServiceChange.check`, until it has run; and how long the check took. */
-  check: ServiceChange['check'];
-  checkMs: number;
-}
-
-export interface AttemptOptions {
-  readonly spec: ServiceSpec;
-  readonly host: Host;
+export interface AttemptOptions extends HealthTask {
   readonly inspector: StartInspector;
   readonly strategy: ProofStrategy;
-  /** Modified by the attempt. */
-  readonly state: ServiceState;
-  readonly change: ServiceChange;
-  /** The service as it was found after the swap. */
+  readonly action: Action;
+  /** The service as it was last found. */
   readonly lookup: ProcessLookup;
   /** See `Analysis`. The addresses are those of this attempt's files. */
   readonly addresses: Analysis['addresses'];
@@ -82,155 +54,231 @@ export interface AttemptOptions {
    * by itself.
    */
   readonly preSwapPoll: ProofPoll | undefined;
-  /** The result of the probe before the files were replaced, if it has run. */
-  readonly preSwapProbe: ProbeResult | undefined;
-  /** Modified by the attempt. */
-  readonly progress: AttemptState;
+  /** Whether this is the first attempt of its change, so that the service is still as it was before. */
+  readonly isFirst: boolean;
   /** Whether no other reload follows. Only then can the probe be expected to succeed. */
   readonly isLast: boolean;
   /** Whether the files have settings that this reload can't apply, possibly their addresses. */
   readonly isPartial: boolean;
-  readonly signal: AbortSignal;
+}
+
+/** The operation that an attempt needs next, or its result if it has ended. */
+export type Outcome = Operation | ServiceResult;
+
+/** A reload or a start that has happened, and hasn't been proved yet. */
+interface Unproved {
+  readonly main: ProcessInfo;
+  readonly poll: ProofPoll;
+  /** The output of the reload or start command. */
+  readonly output: string;
+  readonly launched?: LaunchedCommand | undefined;
 }
 
 /**
- * One attempt to activate the files that are in place: finds the service, then updates, reloads or starts it, runs the
- * proof and the probe, and monitors its health.
+ * One update, reload, restart or start of a service, with its proof and its probe. A change takes several attempts if
+ * its files have roles that are loaded in different ways. The public methods are the operations of `Activation`.
  */
 export class Attempt {
+  /** How long the check of the files took. The timeouts grow with it. */
+  checkMs: number;
   readonly #options: AttemptOptions;
-  readonly #steps: StepRecorder;
-  readonly #progress: AttemptState;
+  /** Set by an operation for the one that it names as the next. */
+  #toStop: { readonly main: ProcessInfo; readonly poll: ProofPoll } | undefined;
+  #toStart: { readonly lookup: NotRunning; readonly exitCause: string | undefined } | undefined;
+  #toProve: Unproved | undefined;
   #childrenBeforeReload: readonly ProcessInfo[] = [];
-  readonly #redact: (text: string) => string;
+  #hasTriedUpdate = false;
+  /** The process that a rollback has reloaded, until the result of that reload is known. */
+  #rolledBack: ProcessInfo | undefined;
 
-  constructor(options: AttemptOptions) {
-    const { change, progress } = options;
+  constructor(options: AttemptOptions, checkMs: number) {
     this.#options = options;
-    this.#redact = change.redact ?? ((text) => text);
-    this.#steps = progress.steps;
-    this.#progress = progress;
+    this.checkMs = checkMs;
+  }
+
+  /** Returns what the planned action begins with. Doesn't act on the service. */
+  begin(): Outcome {
+    const { spec, action, lookup } = this.#options;
+    if (action.type === 'none' || action.type === 'start') return this.#withoutProcess(action);
+    if (lookup.state === 'oneshot') return 'reload';
+    if (action.type === 'update') return 'update';
+    return spec.reload === 'restart' ? 'restart' : 'reload';
+  }
+
+  async update(): Promise<Outcome> {
+    const { action } = this.#options;
+    assert(action.type === 'update', 'only a planned update can be run');
+    const failure = await this.#getReady(this.#main);
+    if (failure !== undefined) return failure;
+    this.#hasTriedUpdate = true;
+    const update = await this.#recordUpdate((deadline) => action.update.run(deadline));
+    return update?.ok ? this.#probe(this.#result('active', update.text, { notified: true })) : 'reload';
+  }
+
+  async reload(): Promise<Outcome> {
+    const { lookup } = this.#options;
+    if (lookup.state === 'oneshot') return this.#reloadUnit(lookup.unit);
+    const failure = this.#hasTriedUpdate ? undefined : await this.#getReady(this.#main);
+    return failure ?? this.#conclude(await this.#reload(this.#main));
+  }
+
+  async restart(): Promise<Outcome> {
+    const { state } = this.#options;
+    const main = this.#main;
+    if (this.#isCrashLooping) {
+      state.lastMain = main;
+      return this.#conclude(await this.#restart(main, await this.#captureStartBaseline()));
+    }
+    const failure = await this.#getReady(main);
+    return failure ?? this.#conclude(await this.#restart(main, await this.#captureBaseline(main)));
+  }
+
+  async stopAndStart(): Promise<Outcome> {
+    assert(this.#toStop !== undefined, 'only a restart stops a service');
+    const { main, poll } = this.#toStop;
+    const stopped = await this.#send(main);
+    return this.#conclude(
+      await (stopped.ok ? this.#startAgain(main, poll, undefined) : this.#explainFailure(main, stopped)),
+    );
+  }
+
+  async start(): Promise<Outcome> {
+    assert(this.#toStart !== undefined, 'only a service without a process is started');
+    const poll = await this.#captureStartBaseline();
+    return this.#conclude(await this.#start(poll, this.#toStart.lookup, this.#options.signal));
+  }
+
+  /** Runs the proof and then the probe. */
+  async prove(): Promise<Outcome> {
+    const { signal } = this.#options;
+    const unproved = this.#toProve;
+    assert(unproved !== undefined, 'a proof follows a reload or a start');
+    try {
+      const { proof, result: proved } = await this.#runProof(unproved);
+      const result =
+        proof.main === undefined || proved.status === 'rejected' || signal.aborted
+          ? proved
+          : await this.#probe(await this.#correct(proved, proof.main));
+      const output = (await unproved.launched?.poll())?.output ?? result.output;
+      return await this.#conclude({ ...result, output });
+    } finally {
+      await unproved.launched?.close();
+    }
+  }
+
+  /**
+   * Gives the attempt up, after waiting for the end of a reload that is under way. Resolves with whether the attempt may
+   * have changed the service.
+   */
+  async cancel(): Promise<boolean> {
+    if (this.#toProve === undefined) return this.#hasTriedUpdate;
+    const { main, isRejectedOutright } = (await this.#runProof(this.#toProve)).proof;
+    // A service is unchanged if it has said that it rejects the files, and has kept its workers. The rejection alone may
+    // be that of somebody else's reload, which has followed ours during the check.
+    return !(main !== undefined && isRejectedOutright === true && (await this.#hasKeptWorkers(main)));
+  }
+
+  get #main(): ProcessInfo {
+    const { lookup } = this.#options;
+    assert(lookup.state === 'running', `a service that is ${lookup.state} has no process to change`);
+    return lookup.main;
+  }
+
+  get #isCrashLooping(): boolean {
+    const { action } = this.#options;
+    return action.type === 'restart' && action.isCrashLooping;
   }
 
   /** Timeout of the proof. */
   get #timeoutMs(): number {
     const { spec, change } = this.#options;
     return (
-      Math.max(spec.proofTimeoutMs, BASE_PROOF_MS + CHECK_TIME_FACTOR * this.#progress.checkMs) +
+      Math.max(spec.proofTimeoutMs, BASE_PROOF_MS + CHECK_TIME_FACTOR * this.checkMs) +
       (change.purpose === 'rollback' ? RECOVERY_MS : 0)
     );
   }
 
-  async run(action: Action): Promise<ServiceResult> {
-    const result = await this.#apply(action);
-    this.#progress.hasBegun = true;
-    return result;
-  }
-
-  /** Runs the deferred check, if there is one that hasn't run. Resolves with undefined unless it fails. */
-  async check(): Promise<ServiceResult | undefined> {
-    const { clock } = this.#options.host;
-    const { check } = this.#progress;
-    if (check === undefined) return undefined;
-    this.#progress.check = undefined;
-    const startMs = clock.monotonicMs();
-    const hasPassed = await check();
-    this.#progress.checkMs = clock.monotonicMs() - startMs;
-    return hasPassed ? undefined : this.#result('rejected', CHECK_FAILED);
-  }
-
-  /** Follows the service's health for as long as the change asks, after the last attempt has ended with `result`. */
-  async monitor(result: ServiceResult): Promise<ServiceResult> {
-    const { purpose, healthyForMs = 0 } = this.#options.change;
-    // An unverified change is monitored too: its health is all that is known about it.
-    const isMonitored = isRunning(result) && purpose === 'change' && healthyForMs > 0;
-    return isMonitored ? this.#monitorHealth(result, healthyForMs) : result;
-  }
-
-  /** Checks the service's health for `forMs`, and returns the first failure, or else `result`. */
-  async #monitorHealth(result: ServiceResult, forMs: number): Promise<ServiceResult> {
-    const { host, signal } = this.#options;
-    const untilMs = host.clock.monotonicMs() + forMs;
-    let unhealthy: ServiceResult | undefined;
-    await this.#steps.record('health', async () => {
-      while (unhealthy === undefined && !signal.aborted && host.clock.monotonicMs() < untilMs) {
-        await sleep(
-          host.clock,
-          Math.min(HEALTH_CHECK_INTERVAL_MS, untilMs - host.clock.monotonicMs()),
-          signal,
-        );
-        if (!signal.aborted) unhealthy = await this.#checkHealth(result);
-      }
-      const text = unhealthy?.reason ?? `healthy for ${formatSeconds(forMs)}`;
-      return { ok: unhealthy === undefined, text };
-    });
-    if (signal.aborted) return { ...result, status: 'unverified', reason: STOPPING };
-    return unhealthy ?? result;
-  }
-
-  async #checkHealth(result: ServiceResult): Promise<ServiceResult | undefined> {
-    const { spec, host, state, signal } = this.#options;
-    if (state.lastMain !== undefined) {
-      const current = await this.#findAgain(state.lastMain);
-      if (isNotRunning(current))
-        return this.#rejectedOrStopped(current, { ...result, reason: 'it has exited' }, true);
+  /** Completes a result with what the earlier operations of the attempt have found and done. */
+  async #conclude(outcome: Outcome): Promise<Outcome> {
+    if (typeof outcome === 'string') return outcome;
+    const killed = await this.#findKilledByRollback(outcome);
+    if (killed !== undefined) return this.#recover(killed, 'it was reloaded during its start');
+    let { reason } = outcome;
+    const exitCause = this.#toStart?.exitCause;
+    if (exitCause !== undefined) {
+      const summary = isRunning(outcome) ? ' and was started again' : ', and starting it again failed';
+      reason = `it had exited (${exitCause})${summary}: ${reason}`;
     }
-    if (spec.probe === undefined || this.#progress.baselineProbeError !== undefined) return undefined;
-    const probed = await probe(spec.probe, host, signal);
-    return probed.ok || signal.aborted ? undefined : probeFailed(result, probed);
-  }
-
-  async #apply(action: Action): Promise<ServiceResult> {
-    const { lookup, state, signal } = this.#options;
-    if (action.type === 'none')
-      return action.lookup.state === 'unknown'
-        ? this.#result('rejected', action.lookup.reason)
-        : this.#result('stopped', describeStopped(action.lookup));
-    if (action.type === 'start')
-      return action.lookup.state === 'stopped' && action.lookup.unit?.sockets !== undefined
-        ? this.#start(await this.#captureStartBaseline(), action.lookup, signal)
-        : this.#recover(action.lookup, action.lookup.reason);
-    if (lookup.state === 'oneshot') return this.#reloadUnit(lookup.unit);
-    assert(lookup.state === 'running', `a service that is ${lookup.state} can't get a ${action.type}`);
-    state.lastMain = lookup.main;
-    if (action.type !== 'restart' || !action.isCrashLooping) return this.#change(lookup.main, action);
-    const result = await this.#reload(lookup.main, await this.#captureStartBaseline());
-    return { ...result, reason: `it was in a crash loop, which takes a restart: ${result.reason}` };
-  }
-
-  /** Updates, reloads or restarts a running service. */
-  async #change(main: ProcessInfo, action: Action): Promise<ServiceResult> {
-    const { spec, change, state, reloadCause } = this.#options;
-    state.hasCrashed = false;
-    if (!(await this.#waitForOtherReload(main))) {
-      if (this.#options.signal.aborted) return this.#result('unverified', STOPPING);
-      // That reload may have read the new files.
-      const reason = `another reload didn't finish within ${formatSeconds(spec.reloadTimeoutMs)}`;
-      return this.#result('rejected', reason, { notified: true, mayHeal: true });
-    }
-    if (change.purpose === 'rollback') return this.#rollBack(main);
-    if (!this.#progress.hasBegun) await this.#recordBaseline(main);
-    if (action.type !== 'update') {
-      if (action.type === 'reload' && reloadCause !== undefined)
-        this.#steps.add('update', { ok: false, text: `it takes a reload: ${this.#redact(reloadCause)}` });
-      return this.#reload(main);
-    }
-    const update = await this.#recordUpdate((deadline) => action.update.run(deadline));
-    if (update?.ok) return this.#probe(this.#result('active', update.text, { notified: true }));
-    // An incomplete update may have changed the process, so a rollback has to reload it even if this reload isn't sent.
-    return { ...((await this.check()) ?? (await this.#reload(main))), notified: true };
+    if (this.#isCrashLooping) reason = `it was in a crash loop, which takes a restart: ${reason}`;
+    // An incomplete update may have changed the process, so a rollback has to reload it even if no reload was sent.
+    return { ...outcome, reason, notified: outcome.notified || this.#hasTriedUpdate };
   }
 
   /**
-   * Resolves with whether no reload is under way any more. One that is may have read the previous files, and its end
-   * would pass for the proof of this change. Every later one reads the files that are in place.
+   * If a change has made the service crash, systemd may be in the middle of restarting it when the rollback reloads it.
+   * The signal then kills the new process, and the unit appears to be stopped on purpose. Returns the lookup in that case.
+   */
+  async #findKilledByRollback({ status }: ServiceResult): Promise<NotRunning | undefined> {
+    const reloaded = this.#rolledBack;
+    this.#rolledBack = undefined;
+    if (status !== 'stopped' || reloaded === undefined) return undefined;
+    if (reloaded.pid === this.#options.state.pidBeforeChange) return undefined;
+    const current = await findCurrent(this.#options);
+    return current.state === 'stopped' && current.unit !== undefined ? current : undefined;
+  }
+
+  #withoutProcess({ type, lookup }: Extract<Action, { type: 'none' | 'start' }>): Outcome {
+    if (lookup.state === 'unknown') return this.#result('rejected', lookup.reason);
+    if (type === 'none') return this.#result('stopped', describeStopped(lookup));
+    const isOnDemand = lookup.state === 'stopped' && lookup.unit?.sockets !== undefined;
+    if (!isOnDemand) return this.#recover(lookup, lookup.reason);
+    this.#toStart = { lookup, exitCause: undefined };
+    return 'start';
+  }
+
+  /** Asks for the start of a service that has crashed, unless the operator has disabled its unit. */
+  #recover(lookup: NotRunning, exitCause: string): Outcome {
+    if (lookup.unit !== undefined && isDisabledByOperator(lookup.unit, this.#options.change))
+      return this.#result('stopped', describeStopped(lookup));
+    this.#toStart = { lookup, exitCause };
+    return 'start';
+  }
+
+  /**
+   * Waits until a running service can be changed, and records how it is before the change. Returns a result only if the
+   * attempt can't go on.
+   */
+  async #getReady(main: ProcessInfo): Promise<ServiceResult | undefined> {
+    const { spec, change, state, steps, action, reloadCause, isFirst, signal } = this.#options;
+    state.lastMain = main;
+    state.hasCrashed = false;
+    if (!(await this.#waitForOtherReload(main))) {
+      if (signal.aborted) return this.#result('unverified', STOPPING);
+      // The service counts as notified, because the other reload may have read the new files.
+      const reason = `another reload didn't finish within ${formatSeconds(spec.reloadTimeoutMs)}`;
+      return this.#result('rejected', reason, { notified: true, mayHeal: true });
+    }
+    if (change.purpose === 'rollback') this.#rolledBack = main;
+    else if (isFirst) {
+      await this.#recordPorts(main);
+      state.pidBeforeChange = main.pid;
+      if (action.type === 'reload' && reloadCause !== undefined)
+        steps.add('update', { ok: false, text: `it takes a reload: ${quoted(reloadCause)}` });
+    }
+    return undefined;
+  }
+
+  /**
+   * Resolves with whether no reload is under way any more. A reload that began before the swap may have read the previous
+   * files, and its end would pass for the proof of this change. Every later reload reads the files that are in place.
    */
   async #waitForOtherReload(main: ProcessInfo): Promise<boolean> {
     const { spec, host, strategy, signal } = this.#options;
-    // An exit code is about confetd's own command.
+    // An exit code is about confetd's own command, so no other reload can pass for it.
     if (typeof spec.reload !== 'object' || spec.proof.type === 'exit') return true;
-    // Most services show a reload only by being busy. One that is always busy has finished it by the proof's timeout.
-    if (spec.proof.type !== 'haproxy')
+    // Most services show a reload only by being busy. A service that is always busy has finished its reload by the
+    // proof's timeout.
+    if (strategy.seesEveryReload !== true)
       await pollUntil(
         async () => !(await host.processes.isBusy(main.pid)),
         this.#timeoutMs,
@@ -239,43 +287,6 @@ export class Attempt {
       );
     const isIdle = async (): Promise<boolean> => (await strategy.isReloading?.(main)) !== true;
     return pollUntil(isIdle, spec.reloadTimeoutMs, host.clock, signal);
-  }
-
-  /** Runs a runtime update as a step. Resolves with undefined if it had nothing to do. */
-  #recordUpdate(
-    update: (deadline: AbortSignal) => Promise<StepResult | undefined> | undefined,
-  ): Promise<StepResult | undefined> {
-    return this.#steps.record('update', async () => {
-      const finished = await this.#withTimeout(async (deadline) => ({ result: await update(deadline) }));
-      if (finished === undefined) {
-        const timeout = `changing the running process didn't finish within ${formatSeconds(this.#timeoutMs)}`;
-        return { ok: false, text: this.#options.signal.aborted ? STOPPING : timeout };
-      }
-      const { result } = finished;
-      return result?.ok === false ? { ok: false, text: this.#redact(result.text) } : result;
-    });
-  }
-
-  /** Corrects what a service has kept from before, although it has loaded the files. */
-  async #correct(result: ServiceResult, main: ProcessInfo): Promise<ServiceResult> {
-    const { strategy } = this.#options;
-    if (strategy.correct === undefined || result.status !== 'active') return result;
-    const update = await this.#recordUpdate((deadline) => strategy.correct?.(main, deadline));
-    if (update === undefined) return result;
-    return {
-      ...result,
-      status: update.ok ? 'active' : 'unverified',
-      reason: `${result.reason}; ${update.text}`,
-    };
-  }
-
-  /** Records how the service was before the change. */
-  async #recordBaseline(main: ProcessInfo): Promise<void> {
-    const { change, state, preSwapProbe } = this.#options;
-    await this.#recordPorts(main);
-    state.pidBeforeChange = main.pid;
-    if (preSwapProbe?.ok === false && change.isResumed !== true)
-      this.#progress.baselineProbeError = preSwapProbe.text;
   }
 
   /**
@@ -292,109 +303,115 @@ export class Attempt {
       state.portsBeforeChange = new Set((await host.sockets.listeners(main.pid)).map(({ port }) => port));
   }
 
-  /**
-   * Reloads the previous files. If the change made the service crash, systemd may be in the middle of restarting it.
-   * The reload signal then kills the new process and the unit appears to be stopped on purpose, so it is started here.
-   */
-  async #rollBack(main: ProcessInfo): Promise<ServiceResult> {
-    const result = await this.#reload(main);
-    if (result.status !== 'stopped' || main.pid === this.#options.state.pidBeforeChange) return result;
-    const current = await this.#find();
-    if (current.state !== 'stopped' || current.unit === undefined) return result;
-    return this.#recover(current, 'it was reloaded during its start');
+  /** Runs a runtime update as a step. Resolves with undefined if the update had nothing to do. */
+  #recordUpdate(
+    update: (deadline: AbortSignal) => Promise<StepResult | undefined> | undefined,
+  ): Promise<StepResult | undefined> {
+    const { steps, signal } = this.#options;
+    return steps.record('update', async () => {
+      const finished = await this.#withTimeout(async (deadline) => ({ result: await update(deadline) }));
+      if (finished === undefined) {
+        const timeout = `changing the running process didn't finish within ${formatSeconds(this.#timeoutMs)}`;
+        return { ok: false, text: signal.aborted ? STOPPING : timeout };
+      }
+      const { result } = finished;
+      return result?.ok === false ? { ok: false, text: quoted(result.text) } : result;
+    });
   }
 
-  async #reload(main: ProcessInfo, baseline = this.#options.preSwapPoll): Promise<ServiceResult> {
-    const { spec, host, change, state, signal } = this.#options;
-    // This precedes the baseline of the proof, because it also clears the unit's NRestarts.
-    await this.#resetStartLimitForCommand();
-    const poll = baseline ?? (await this.#captureBaseline(main));
-    if (signal.aborted) return this.#result('unverified', STOPPING);
-    if (poll === undefined) {
-      const reason = `it didn't respond within ${formatSeconds(this.#timeoutMs)}, so it wasn't reloaded`;
-      return this.#result('rejected', reason);
-    }
-    const unit = spec.reload === 'restart' ? await findUnit(spec, host, signal) : undefined;
+  async #reload(main: ProcessInfo): Promise<Outcome> {
+    const { preSwapPoll, signal } = this.#options;
+    // The reset precedes the baseline of the proof, because it also clears the unit's NRestarts.
+    await this.#resetStartLimitForCommand(main);
+    const poll = preSwapPoll ?? (await this.#captureBaseline(main));
+    if (poll === undefined || signal.aborted) return this.#notSent();
+    const sent = await this.#send(main);
+    if (!sent.ok) return this.#explainFailure(main, sent);
+    this.#toProve = { main, poll, output: sent.output };
+    return 'prove';
+  }
+
+  /**
+   * Lets a reload command restart the unit, as any command may: beyond systemd's start limit, a restart stops the service
+   * without starting it. Each start makes a new main process, so one reset for each young process is enough.
+   */
+  async #resetStartLimitForCommand(main: ProcessInfo): Promise<void> {
+    const { spec, host, state, signal } = this.#options;
+    if (typeof spec.reload !== 'object' || !('command' in spec.reload) || spec.unit === undefined) return;
+    if (state.startLimitResetFor === processKey(main)) return;
+    const isYoung = (await host.processes.ageMs(main)) < START_LIMIT_PERIOD_MS;
+    const unit = isYoung ? await findUnit(spec, host, signal) : undefined;
+    if (unit !== undefined) await resetStartLimit(unit, host, signal);
+    state.startLimitResetFor = processKey(main);
+  }
+
+  async #restart(main: ProcessInfo, poll: ProofPoll | undefined): Promise<Outcome> {
+    const { spec, host, signal } = this.#options;
+    if (poll === undefined || signal.aborted) return this.#notSent();
+    const unit = await findUnit(spec, host, signal);
     if (unit?.state === 'unknown') return this.#result('rejected', describeUnresponsiveSystemd(unit));
     if (unit?.disabledAs === 'masked') {
       const reason = `it has to be restarted, but ${unit.name} is masked: unmask or stop it`;
       return this.#result('rejected', reason);
     }
-    // A restart can't be aborted, because nothing else would start the service.
-    const restart = () => this.#start(poll, { unit, exitedPid: main.pid }, new AbortController().signal);
     // systemd stops its units itself, and so does the supervisor of the command.
-    if (unit !== undefined || (spec.reload === 'restart' && spec.isSupervised === true)) return restart();
-    if (spec.reload === 'restart') await change.recordRestart?.();
-    if (seesWorkers(spec)) this.#childrenBeforeReload = await host.processes.children(main.pid);
-    const { ok, text, output, notified } = await this.#steps.record('reload', () => this.#sendReload(main));
-    if (ok) return spec.reload === 'restart' ? restart() : this.#prove(poll, main, output);
-    if (signal.aborted) return this.#result('unverified', STOPPING, { output, notified });
-    const current = await this.#findAgain(main);
-    if (!isNotRunning(current)) return this.#result('rejected', text, { output, notified });
-    if (!notified) {
-      const action = decideWithoutProcess(current, state.hasCrashed || change.isRestarting === true);
-      return (await this.check()) ?? this.#apply(action);
-    }
-    return this.#rejectedOrStopped(
-      current,
-      this.#result('rejected', `${text}, and it has exited`, { output, notified }),
+    if (unit !== undefined || spec.isSupervised === true) return this.#startAgain(main, poll, unit);
+    this.#toStop = { main, poll };
+    return 'stopAndStart';
+  }
+
+  /** The result if confetd is stopping, or if the service hasn't answered the query for the baseline of the proof. */
+  #notSent(): ServiceResult {
+    if (this.#options.signal.aborted) return this.#result('unverified', STOPPING);
+    const reason = `it didn't respond within ${formatSeconds(this.#timeoutMs)}, so it wasn't reloaded`;
+    return this.#result('rejected', reason);
+  }
+
+  /** Sends the reload as a step, or stops a service that has to be restarted. */
+  async #send(main: ProcessInfo): Promise<ReloadResult> {
+    const { host, strategy, steps, signal } = this.#options;
+    if (strategy.seesWorkers === true) this.#childrenBeforeReload = await host.processes.children(main.pid);
+    return steps.record(
+      'reload',
+      async () => (await this.#reloadByStrategy(main)) ?? reload(this.#options, main, signal),
     );
   }
 
-  /** Prefers the strategy's way of reloading to a signal, which has no result. */
-  async #sendReload(main: ProcessInfo): Promise<ReloadResult> {
+  /** Uses the strategy's way of reloading in place of a signal, which has no result. Undefined if there is no such way. */
+  async #reloadByStrategy(main: ProcessInfo): Promise<ReloadResult | undefined> {
     const { spec, host, strategy, signal } = this.#options;
-    if (strategy.reload !== undefined && typeof spec.reload === 'object' && 'signal' in spec.reload) {
-      const text = `its reload didn't finish within ${formatSeconds(spec.reloadTimeoutMs)}`;
-      const result = await withDeadline(host.clock, spec.reloadTimeoutMs, signal, async (deadline) => {
-        const answer = await strategy.reload?.(main, deadline);
-        return answer ?? (deadline.aborted ? { ok: false, text, output: '', notified: true } : undefined);
-      });
-      if (result !== undefined) return result;
-    }
-    return reload(this.#options, main, signal);
+    const isBySignal = typeof spec.reload === 'object' && 'signal' in spec.reload;
+    if (strategy.reload === undefined || !isBySignal) return undefined;
+    const text = `its reload didn't finish within ${formatSeconds(spec.reloadTimeoutMs)}`;
+    return withDeadline(host.clock, spec.reloadTimeoutMs, signal, async (deadline) => {
+      const answer = await strategy.reload?.(main, deadline);
+      return answer ?? (deadline.aborted ? { ok: false, text, output: '', notified: true } : undefined);
+    });
   }
 
-  /**
-   * Lets a reload command restart the unit. Beyond systemd's start limit, a restart stops the service without starting
-   * it.
-   */
-  async #resetStartLimitForCommand(): Promise<void> {
-    const { spec, host, change, signal } = this.#options;
-    if (typeof spec.reload !== 'object' || !('command' in spec.reload)) return;
-    const command = commandText(spec.reload.command);
-    // A script may restart the unit too, which matters when the rejected files have used up the limit.
-    const mayRestart =
-      command.includes('restart') || (change.purpose === 'rollback' && !command.includes('reload'));
-    const unit = mayRestart ? await findUnit(spec, host, signal) : undefined;
-    if (unit !== undefined) await resetStartLimit(unit, host, signal);
+  /** Finds out why a reload or a stop has failed. A service that had exited before it may have to be started instead. */
+  async #explainFailure(main: ProcessInfo, { text, output, notified }: ReloadResult): Promise<Outcome> {
+    const { change, state, signal } = this.#options;
+    if (signal.aborted) return this.#result('unverified', STOPPING, { output, notified });
+    const current = await findAgain(this.#options, main);
+    if (!isNotRunning(current)) return this.#result('rejected', text, { output, notified });
+    if (!notified)
+      return this.#withoutProcess(
+        decideWithoutProcess(current, state.hasCrashed || change.isRestarting === true),
+      );
+    const result = this.#result('rejected', `${text}, and it has exited`, { output, notified });
+    return rejectedOrStopped(state, current, result);
   }
 
-  /**
-   * Classifies a failure: either the service rejected its files, or it was stopped on purpose in the meantime.
-   *
-   * `hadPidFile` is true if the service had a PID file after it had loaded the files; the file's removal then indicates
-   * a clean stop. During a reload it indicates nothing, because some services, such as sshd, also remove their PID file
-   * when they exit on a bad configuration.
-   */
-  #rejectedOrStopped(lookup: ProcessLookup, result: ServiceResult, hadPidFile = false): ServiceResult {
-    const { state } = this.#options;
-    const appearsStopped = lookup.state === 'stopped';
-    if (appearsStopped && (lookup.unit === undefined ? hadPidFile : lookup.unit.state === 'inactive'))
-      return { ...result, status: 'stopped', reason: describeStopped(lookup) };
-    state.hasCrashed = appearsStopped;
-    return { ...result, status: 'rejected' };
-  }
-
-  /** Reloads a unit that has no process. Its state is the only proof. */
+  /** Reloads a unit that has no process. The state of the unit is the only proof. */
   async #reloadUnit(unit: Unit): Promise<ServiceResult> {
-    const { spec, host, signal } = this.#options;
+    const { spec, host, steps, signal } = this.#options;
     const { name } = unit;
     await resetStartLimit(unit, host, signal);
     const { reload: method } = spec;
     const restart = { command: ['systemctl', 'restart', '--', name] };
     const command = typeof method === 'object' && 'command' in method ? method : restart;
-    const { ok, text, output, notified } = await this.#steps.record('reload', () =>
+    const { ok, text, output, notified } = await steps.record('reload', () =>
       reloadByCommand(command, this.#options, undefined, signal),
     );
     if (signal.aborted) return this.#result('unverified', STOPPING, { output, notified });
@@ -410,23 +427,17 @@ export class Attempt {
     return this.#probe(this.#result('active', `${name} is active`, { output, notified }));
   }
 
-  /** Starts a service that has crashed, unless the operator has disabled its unit. */
-  async #recover(lookup: NotRunning, cause: string): Promise<ServiceResult> {
-    if (lookup.unit !== undefined && isDisabledByOperator(lookup.unit, this.#options.change))
-      return this.#result('stopped', describeStopped(lookup));
-    const result = await this.#start(await this.#captureStartBaseline(), lookup, this.#options.signal);
-    const summary = isRunning(result) ? ' and was started again' : ', and starting it again failed';
-    return { ...result, reason: `it had exited (${cause})${summary}: ${result.reason}` };
+  /** The start of a restart. It can't be aborted, because nothing else would start the service. */
+  #startAgain(main: ProcessInfo, poll: ProofPoll, unit: Unit | undefined): Promise<Outcome> {
+    return this.#start(poll, { unit, exitedPid: main.pid }, new AbortController().signal);
   }
 
-  /** Starts a service that isn't running. */
   async #start(
     poll: ProofPoll,
     { unit, exitedPid }: Pick<StartTask, 'unit' | 'exitedPid'>,
     signal: AbortSignal,
-  ): Promise<ServiceResult> {
-    const { spec, host, inspector, state, change, isInOtherContainer } = this.#options;
-    const find = () => this.#find().then(mainProcess);
+  ): Promise<Outcome> {
+    const { spec, host, inspector, state, change, steps, isInOtherContainer } = this.#options;
     const task = {
       spec,
       host,
@@ -436,102 +447,80 @@ export class Attempt {
       exitedPid,
       isInOtherContainer,
       addresses: this.#options.addresses.after,
-      find,
+      find: () => findCurrent(this.#options).then(mainProcess),
     };
-    const started = await this.#steps.record('start', () => startService(task, signal));
+    const started = await steps.record('start', () => startService(task, signal));
     const { ok, main, launched, text: reason, output } = started;
     if (started.isDenied === true) return this.#result('rejected', reason, { output });
-    if (ok && main === undefined)
-      return this.#probe(this.#result('active', reason, { output, notified: true }));
-    if (main === undefined) {
-      if (signal.aborted) return this.#result('unverified', STOPPING, { output, notified: true });
-      state.hasCrashed = (await this.#find()).state === 'stopped';
-      // A new file isn't rolled back merely because confetd has no way to start the service.
-      const canStart =
-        unit !== undefined ||
-        spec.isSupervised === true ||
-        (spec.startCmd !== undefined && !isInOtherContainer);
-      const status = change.purpose === 'rollback' || canStart ? 'rejected' : 'stopped';
-      return this.#result(status, reason, { output, notified: true });
+    if (main !== undefined) {
+      state.lastMain = main;
+      this.#toProve = { main, poll, output, launched };
+      return 'prove';
     }
-    state.lastMain = main;
-    try {
-      const result = await this.#prove(poll, main, output);
-      return { ...result, output: (await launched?.poll())?.output ?? result.output };
-    } finally {
-      await launched?.close();
-    }
+    if (ok) return this.#probe(this.#result('active', reason, { output, notified: true }));
+    if (signal.aborted) return this.#result('unverified', STOPPING, { output, notified: true });
+    state.hasCrashed = (await findCurrent(this.#options)).state === 'stopped';
+    // A new file isn't rolled back merely because confetd has no way to start the service.
+    const canStart =
+      unit !== undefined ||
+      spec.isSupervised === true ||
+      (spec.startCmd !== undefined && !isInOtherContainer);
+    const status = change.purpose === 'rollback' || canStart ? 'rejected' : 'stopped';
+    return this.#result(status, reason, { output, notified: true });
   }
 
-  /** Runs the proof and then the probe. `output` is that of the reload or start command. */
-  async #prove(poll: ProofPoll, reloaded: ProcessInfo, output: string): Promise<ServiceResult> {
-    const { spec, host, state, change, addresses, signal } = this.#options;
-    // A deferred check runs while the service reads the same files.
-    const refusal = await this.check();
+  /** Runs the proof as a step, and records in the state of the service what it has shown. */
+  async #runProof(unproved: Unproved): Promise<{ proof: ProofResult; result: ServiceResult }> {
+    const { spec, host, state, change, steps, addresses, isPartial, signal } = this.#options;
+    this.#toProve = undefined;
+    const expected =
+      change.purpose === 'change'
+        ? addedAddresses(addresses)
+        : addresses.after.filter(({ port }) => state.portsBeforeChange.has(port));
     const task = {
       host,
-      poll,
-      find: (lastMain: ProcessInfo) => this.#findAgain(lastMain).then(mainProcess),
-      addresses: this.#options.isPartial
-        ? []
-        : change.purpose === 'change'
-          ? addedAddresses(addresses)
-          : addresses.after.filter(({ port }) => state.portsBeforeChange.has(port)),
+      poll: unproved.poll,
+      find: (lastMain: ProcessInfo) => findAgain(this.#options, lastMain).then(mainProcess),
+      addresses: isPartial ? [] : expected,
       timeoutMs: this.#timeoutMs,
       healthyForMs: spec.healthyForMs,
-      redact: this.#redact,
     };
-    const proof = await this.#steps.record('proof', async () => {
-      const result = await prove(task, reloaded, signal);
+    const proof = await steps.record('proof', async () => {
+      const result = await prove(task, unproved.main, signal);
       return { ...result, ok: result.status !== 'rejected', text: result.reason };
     });
     const { status, reason, main } = proof;
     if (status === 'active') state.oldWorkers.recordReload(this.#childrenBeforeReload);
     state.reloadsInPlace = status === 'active' && main?.pid === state.pidBeforeChange;
-    const result = this.#result(status, reason, { output: `${output}${proof.output}`, notified: true });
-    if (main === undefined) return this.#rejectedOrStopped(await this.#find(), result);
+    const result = this.#result(status, reason, { output: unproved.output + proof.output, notified: true });
+    if (main === undefined)
+      return { proof, result: rejectedOrStopped(state, await findCurrent(this.#options), result) };
     state.lastMain = main;
-    if (refusal !== undefined) {
-      // If it has said that it rejects the files and has kept its workers, their rollback needs no reload. The
-      // rejection alone may be that of somebody else's reload, which has followed ours during the check.
-      const isUnchanged = proof.isRejectedOutright === true && (await this.#hasKeptWorkers(main));
-      return { ...refusal, notified: !isUnchanged };
-    }
-    if (status === 'rejected' || signal.aborted) return result;
-    return this.#probe(await this.#correct(result, main));
+    return { proof, result };
+  }
+
+  /** Corrects what a service has kept from before, although it has loaded the files. */
+  async #correct(result: ServiceResult, main: ProcessInfo): Promise<ServiceResult> {
+    const { strategy } = this.#options;
+    if (strategy.correct === undefined || result.status !== 'active') return result;
+    const update = await this.#recordUpdate((deadline) => strategy.correct?.(main, deadline));
+    if (update === undefined) return result;
+    return {
+      ...result,
+      status: update.ok ? 'active' : 'unverified',
+      reason: `${result.reason}; ${update.text}`,
+    };
   }
 
   async #hasKeptWorkers({ pid }: ProcessInfo): Promise<boolean> {
-    const { spec, host } = this.#options;
-    if (!seesWorkers(spec)) return false;
+    const { strategy, host } = this.#options;
+    if (strategy.seesWorkers !== true) return false;
     const old = new Set(this.#childrenBeforeReload.map(processKey));
     return (await host.processes.children(pid)).every((child) => old.has(processKey(child)));
   }
 
   async #probe(result: ServiceResult): Promise<ServiceResult> {
-    const { spec, host, state, signal } = this.#options;
-    if (spec.probe === undefined || !this.#options.isLast) return result;
-    const before = await this.#find();
-    const { probe: probeSpec } = spec;
-    const attempts = this.#progress.baselineProbeError === undefined ? undefined : BASELINE_ATTEMPTS;
-    const { ok, text, output } = await this.#steps.record('probe', () =>
-      probe(probeSpec, host, signal, attempts),
-    );
-    if (ok) return result;
-    if (signal.aborted) return { ...result, status: 'unverified', reason: STOPPING };
-    const current = state.lastMain === undefined ? before : await this.#findAgain(state.lastMain);
-    if (this.#progress.baselineProbeError !== undefined && !isNotRunning(current)) {
-      if (this.#options.change.requiresProbe === true)
-        return { ...probeFailed(result, { text, output }), mayHeal: true };
-      // The new files aren't the cause, but nothing shows that the service is healthy with them.
-      const reason = `${result.reason}, but the probe fails as it did before: ${text}`;
-      return { ...result, status: 'unverified', reason };
-    }
-    return this.#rejectedOrStopped(
-      current,
-      probeFailed(result, { text, output }),
-      before.state === 'running' && before.hasPidFile,
-    );
+    return this.#options.isLast ? confirmByProbe(this.#options, result) : result;
   }
 
   /**
@@ -553,9 +542,10 @@ export class Attempt {
   }
 
   async #captureStartBaseline(): Promise<ProofPoll> {
+    const { strategy, change } = this.#options;
     try {
       const poll = await this.#withTimeout((deadline) =>
-        this.#options.strategy.captureBaseline(undefined, deadline, this.#options.change),
+        strategy.captureBaseline(undefined, deadline, change),
       );
       return poll ?? unverifiablePoll('no response');
     } catch (error) {
@@ -568,7 +558,7 @@ export class Attempt {
     reason: string,
     seen?: Partial<Pick<ServiceResult, 'output' | 'notified' | 'mayHeal'>>,
   ): ServiceResult {
-    return { status, reason, output: '', notified: false, steps: this.#steps.recorded, ...seen };
+    return { status, reason, output: '', notified: false, steps: this.#options.steps.recorded, ...seen };
   }
 
   /** Resolves with undefined if the call exceeds the timeout of the proof. */
@@ -578,44 +568,10 @@ export class Attempt {
       unlessAborted(Promise.resolve(call(deadline)), deadline),
     );
   }
-
-  #find(): Promise<ProcessLookup> {
-    const { spec, host, state, signal } = this.#options;
-    return findMainProcess(spec, host, state.lastMain, signal);
-  }
-
-  /** Returns `lastMain` if it still runs, and otherwise looks for the process that has replaced it. */
-  async #findAgain(lastMain: ProcessInfo): Promise<ProcessLookup> {
-    const same = await this.#options.host.processes.find(lastMain.pid);
-    return same?.started === lastMain.started
-      ? { state: 'running', main: same, hasPidFile: false }
-      : this.#find();
-  }
-}
-
-export function isRunning({ status }: ServiceResult): boolean {
-  return status === 'active' || status === 'unverified';
 }
 
 function mainProcess(lookup: ProcessLookup): ProcessInfo | undefined {
   return lookup.state === 'running' ? lookup.main : undefined;
-}
-
-function isNotRunning(lookup: ProcessLookup): lookup is NotRunning {
-  return lookup.state === 'crashed' || lookup.state === 'stopped';
-}
-
-function probeFailed(result: ServiceResult, { text, output }: Omit<ProbeResult, 'ok'>): ServiceResult {
-  const reason = `the probe failed: ${text}`;
-  return { ...result, status: 'rejected', reason, output: result.output + output };
-}
-
-/**
- * Uses the past tense, because the status shows this reason until the next change, even if the service has been started
- * since.
- */
-function describeStopped({ reason }: NotRunning): string {
-  return `it wasn't running when the file changed: ${reason}`;
 }
 
 function unverifiablePoll(cause: string): ProofPoll {

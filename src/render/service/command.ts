@@ -9,7 +9,8 @@ import {
 } from '../../lib/subprocess/index.js';
 import { hideSecrets } from './check/secrets.js';
 import type { Service } from './service.js';
-import type { CheckContext } from './types.js';
+import { singleStep } from './single-step.js';
+import type { CheckContext, ServiceChange, ServiceResult } from './types.js';
 
 /** The files that a check, verify or reload command is run for. */
 export interface CommandFiles {
@@ -51,18 +52,17 @@ export async function runForFiles(
 
 /** A `reload_cmd` as a service. Its exit code is the only proof, and nothing else is known about what it reloads. */
 export function commandService(run: RunCommand, command: CommandSpec, timeoutMs: number): Service {
+  async function reload({ files, revision = 0 }: ServiceChange, signal: AbortSignal): Promise<ServiceResult> {
+    const target = { dests: files.map(({ dest }) => dest), revision };
+    const { ok, exit, output, durationMs } = await runForFiles(run, command, target, { timeoutMs, signal });
+    const reason = describeExit(exit);
+    const steps = [{ type: 'reload', ok, text: reason, durationMs }] as const;
+    return { status: ok ? 'active' : 'rejected', reason, output, notified: true, steps, exit };
+  }
+
   return {
     health: async () => ({ status: 'unknown', reason: "a reload_cmd doesn't show whether its service runs" }),
     prepare: async () => ({ method: 'reload', pressure: undefined, conflicts: new Map() }),
-    async apply({ files, revision = 0 }, signal) {
-      const target = { dests: files.map(({ dest }) => dest), revision };
-      const { ok, exit, output, durationMs } = await runForFiles(run, command, target, {
-        timeoutMs,
-        signal,
-      });
-      const reason = describeExit(exit);
-      const steps = [{ type: 'reload', ok, text: reason, durationMs }] as const;
-      return { status: ok ? 'active' : 'rejected', reason, output, notified: true, steps, exit };
-    },
+    begin: async (change, signal) => singleStep(() => reload(change, signal)),
   };
 }

@@ -1,4 +1,4 @@
-/** Decides how a service gets to the files of a change. */
+/** Decides whether a change takes a runtime update, a reload, a restart or a start of its service. */
 import type { RuntimeUpdate, StartupSettings } from './driver.js';
 import type { NotRunning, ProcessLookup } from './process/find.js';
 import type { Unit } from './process/systemd.js';
@@ -6,11 +6,11 @@ import type { ServiceChange } from './types.js';
 
 export interface ServiceFacts {
   readonly lookup: ProcessLookup;
-  /** Whether it keeps crashing, and confetd is able to restart it. */
+  /** Whether the service keeps crashing, and confetd is able to restart it. */
   readonly isCrashLooping: boolean;
-  /** Whether a change has made it exit, or confetd has stopped it for a restart. */
+  /** Whether a change has made the service exit, or confetd has stopped it for a restart. It is then meant to run. */
   readonly shouldRun: boolean;
-  /** Whether this rolls back a change that has restarted it. */
+  /** Whether this is the rollback of a change that has restarted the service. */
   readonly undoesRestart: boolean;
   /** Whether the recipe knows no other way than a restart for one of the files. */
   readonly hasRestartRole: boolean;
@@ -27,7 +27,7 @@ export type Action =
   | { readonly type: 'reload'; readonly isSafe: boolean }
   | { readonly type: 'restart'; readonly isCrashLooping: boolean }
   | { readonly type: 'start'; readonly lookup: NotRunning }
-  /** It was stopped on purpose, or systemd doesn't say whether it runs. */
+  /** Do nothing: the service was stopped on purpose, or systemd doesn't say whether it runs. */
   | { readonly type: 'none'; readonly lookup: Exclude<ProcessLookup, { state: 'running' | 'oneshot' }> };
 
 export function decide(facts: ServiceFacts): Action {
@@ -39,18 +39,21 @@ export function decide(facts: ServiceFacts): Action {
     case 'stopped':
       return decideWithoutProcess(lookup, facts.shouldRun);
     default:
-      // The process of a crash loop will exit because of the files that it was started with. After a reload, that would
-      // be attributed to the new ones, which are probably the correction.
+      // The process of a crash loop will exit because of the files that it was started with. After a reload, that exit
+      // would be attributed to the new files, which are probably the correction.
       if (isCrashLooping || needsRestart(facts)) return { type: 'restart', isCrashLooping };
       return update ? { type: 'update', update } : { type: 'reload', isSafe: facts.isReloadSafe };
   }
 }
 
 /**
- * Starts a service that has crashed, but not one that was stopped on purpose. One with a socket unit is started too:
- * otherwise its first client would find out whether the files are valid, when it is too late for a rollback.
+ * Starts a service that has crashed, but not one that was stopped on purpose. A service with a socket unit is started
+ * too: otherwise its first client would find out whether the files are valid, when it is too late for a rollback.
  */
-export function decideWithoutProcess(lookup: NotRunning, shouldRun: boolean): Action {
+export function decideWithoutProcess(
+  lookup: NotRunning,
+  shouldRun: boolean,
+): Extract<Action, { type: 'start' | 'none' }> {
   const starts = lookup.state === 'crashed' || shouldRun || lookup.unit?.sockets !== undefined;
   return { type: starts ? 'start' : 'none', lookup };
 }

@@ -12,6 +12,11 @@ import type { FileChange, KeyPair, ServiceSpec, ServiceWarning } from './types.j
  */
 export interface Driver {
   /**
+   * Whether an error at a reload means that the service has loaded none of the files. Other services may log an error for
+   * a setting that takes a restart, and load the rest.
+   */
+  readonly rejectsAsWhole?: boolean;
+  /**
    * Returns the spec with the paths that the configuration on disk and the command line state, in place of the recipe's
    * defaults. `main` is the main process that was last seen. Called before each lookup of the process, also
    * concurrently, so it has to be cheap. Never rejects.

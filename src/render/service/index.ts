@@ -3,11 +3,12 @@
  * (src/assets/recipes/NAME.toml) describe.
  *
  * For each change, a service is found (`process/`), and its driver reads the files (`driver.ts`). `decide.ts` chooses a
- * runtime update, a reload, a restart or a start. That is verified by the service's proof, which shows that it has loaded
- * the files (`proof/`), and by its health probe if it has one. Calls
- * for one service are serialized, never reject, and are bounded by timeouts. A service that has crashed is started
- * again; one that was stopped on purpose stays stopped. This module never writes the files: the engine swaps them, and
- * rolls them back if the result is `rejected`. A file that takes a restart which isn't allowed stays, as not in effect.
+ * runtime update, a reload, a restart or a start. The service's proof then shows that it has loaded the files (`proof/`),
+ * and its probe, if it has one, that it is healthy. These are the operations of an `Activation`, which the caller puts in
+ * order: this module never calls back. Calls for one service are serialized, never reject, and are bounded by timeouts.
+ * A service that has crashed is started again; one that was stopped on purpose stays stopped. This module never writes the
+ * files: the caller swaps them, and rolls them back if the result is `rejected`. A file that takes a restart which isn't
+ * allowed stays, as not in effect.
  *
  * Start with `service.ts` and `types.ts`, then read `services.ts`, `plan.ts`, `activation.ts` and `attempt.ts` for a change, and `observer.ts` for
  * the time between changes. They reach the operating system through `host.ts`, which `linux/` implements. `check/` finds
@@ -29,9 +30,10 @@ export { linuxProcesses } from './linux/processes.js';
 export { probe } from './probe.js';
 export { PROBE_ADDRESSES } from './probe-address.js';
 export { findMainProcess, type ProcessLookup } from './process/find.js';
+export { redactRestarts, redactResult } from './quotes.js';
 export { findMatches } from './regex-search.js';
 export { loadingOf } from './roles.js';
-export type { Preparation, Service, Services } from './service.js';
+export type { Activation, Preparation, Service, Services } from './service.js';
 export { createServices } from './services.js';
 export type { SupervisedProgram } from './supervisor/program.js';
 export { EXEC_DEFAULTS, type ExecSettings, supervisedSpec } from './supervisor/settings.js';

@@ -1,7 +1,6 @@
 import type { StartInspector } from './check/inspector.js';
 import { CrashLoopDetector } from './crash-loop.js';
 import type { Host, ProcessInfo } from './host.js';
-import { seesWorkers } from './old-workers.js';
 import { findMainProcess, type NotRunning, type ProcessLookup } from './process/find.js';
 import { findOwningUnit, findUnit } from './process/systemd.js';
 import { processKey } from './process/tree.js';
@@ -64,15 +63,23 @@ export class ServiceObserver {
     return lookup;
   }
 
-  /** Like {@link observe}, but without a PID file, it saves the query to systemd while the same process runs. */
-  async health(spec: ServiceSpec, lastMain: ProcessInfo | undefined, signal: AbortSignal): Promise<Health> {
+  /**
+   * Like {@link observe}, but for a service without a PID file, it saves the query to systemd while the same process runs.
+   * `seesWorkers` is that of the service's `ProofStrategy`.
+   */
+  async health(
+    spec: ServiceSpec,
+    lastMain: ProcessInfo | undefined,
+    seesWorkers: boolean,
+    signal: AbortSignal,
+  ): Promise<Health> {
     const { current } = this.#crashes;
     if (spec.pidFile === undefined && current !== undefined && (await this.#isAlive(current)))
-      return this.#runningHealth(spec, current);
+      return this.#runningHealth(current, seesWorkers);
     const lookup = await this.observe(spec, lastMain, signal);
     switch (lookup.state) {
       case 'running':
-        return this.#runningHealth(spec, lookup.main);
+        return this.#runningHealth(lookup.main, seesWorkers);
       case 'oneshot':
         return this.#crashLoopHealth() ?? { status: 'running', reason: `${lookup.unit.name} is active` };
       case 'unknown':
@@ -88,8 +95,8 @@ export class ServiceObserver {
     this.#crashes.reset();
   }
 
-  async #runningHealth(spec: ServiceSpec, main: ProcessInfo): Promise<Health> {
-    const children = seesWorkers(spec) ? await this.#host.processes.children(main.pid) : [];
+  async #runningHealth(main: ProcessInfo, seesWorkers: boolean): Promise<Health> {
+    const children = seesWorkers ? await this.#host.processes.children(main.pid) : [];
     // Old workers exit at any time after a reload, so only the newest one counts.
     const [newest] = children
       .filter(({ program }) => program === main.program)

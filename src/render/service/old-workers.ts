@@ -1,14 +1,9 @@
 import type { Processes, ProcessInfo } from './host.js';
 import { processKey } from './process/tree.js';
-import type { ServiceSpec } from './types.js';
 
 /** The pressure is 1 at this many generations of old workers, or when they use this share of the memory. */
 const MAX_GENERATIONS = 16;
 const MAX_MEMORY_SHARE = 0.25;
-
-export function seesWorkers({ proof }: ServiceSpec): boolean {
-  return proof.type === 'workers' || proof.type === 'haproxy';
-}
 
 /**
  * The workers that reloads have replaced, but that keep running until their last connection closes. They are remembered

@@ -5,14 +5,17 @@ import { processKey } from './process/tree.js';
 import { loadKey, planLoads } from './roles.js';
 import type { FileChange, ServiceChange, ServiceSpec } from './types.js';
 
-/** What is to be done about one change. `prepare` makes it, and `apply` follows it unless the facts have changed. */
+/** What is to be done about one change. `prepare` makes a plan, and `begin` reuses it unless the facts have changed. */
 export interface Plan {
-  /** The main process for which it holds; '' if there is none. */
+  /** Identifies the main process for which the plan holds; '' if there is none. */
   readonly process: string;
-  /** Without the `restartRequired` of another process, which is obsolete: this one has read the file when it started. */
+  /**
+   * The files of the change. A `restartRequired` that names another process is dropped, because the current process has
+   * read the file when it started.
+   */
   readonly files: readonly FileChange[];
   readonly analysis: Analysis;
-  /** By destination. */
+  /** By destination, how the settings that the service reads only at a start compare with those that it runs with. */
   readonly settings: ReadonlyMap<string, StartupSettings>;
   readonly action: Action;
 }
@@ -29,7 +32,7 @@ export interface ObservedService {
 
 type PlannedChange = Pick<ServiceChange, 'files' | 'purpose' | 'isResumed' | 'isRestarting'>;
 
-/** The analysis of an `earlier` plan is reused if it is for the same files and the same process. */
+/** Plans a change. The analysis of an `earlier` plan is reused if it is for the same files and the same process. */
 export async function planChange(
   driver: Driver,
   service: ObservedService,
@@ -59,7 +62,8 @@ export async function planChange(
     }),
   );
   const loads = planLoads(spec, files);
-  // The driver knows nothing of the roles that a recipe loads in another way.
+  // The driver's analysis covers only the recipe's main way of reloading. A role with another way rules out a runtime
+  // update, and a reload before the check.
   const isPlain = mayUpdate && loads.every((load) => loadKey(load.spec) === loadKey(spec));
   const action = decide({
     lookup,
@@ -70,10 +74,11 @@ export async function planChange(
     restartable: files.flatMap(
       ({ dest, allowsRestart }) => (allowsRestart && settings.get(dest)?.state) || [],
     ),
-    // The caller observes the base of an update only if one was planned before the swap.
+    // An update is valid only for the configuration that it was computed from. The caller makes sure that the service
+    // still runs with that configuration, but only if the plan from before the swap had an update too.
     update:
       isPlain && (earlier === undefined || earlier.action.type === 'update') ? analysis.update : undefined,
-    // A reload_cmd may do anything, such as a restart.
+    // Only a signal is safe before the check, because a reload_cmd may do anything, such as a restart.
     isReloadSafe:
       isPlain && analysis.isReloadSafe === true && typeof spec.reload === 'object' && 'signal' in spec.reload,
   });

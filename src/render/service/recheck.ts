@@ -1,5 +1,6 @@
 import { type ComparedService, compareFiles } from './compare.js';
 import { processKey } from './process/tree.js';
+import { quoted } from './quotes.js';
 import type { ReplacedVersions } from './replaced-versions.js';
 import type { RecheckRequest, RestartRequired } from './types.js';
 
@@ -14,7 +15,7 @@ export async function recheck(
   task: RecheckTask,
   signal: AbortSignal,
 ): Promise<ReadonlyMap<string, RestartRequired>> {
-  const { spec, replaced, files, main, mayHaveReloaded, redact } = task;
+  const { spec, replaced, files, main, mayHaveReloaded } = task;
   const process = main === undefined ? '' : processKey(main);
   const requests = files.flatMap((file) => {
     const request = replaced.comparisonFor(spec, file);
@@ -33,7 +34,7 @@ export async function recheck(
     const hasRestarted = restartRequired.process !== process;
     if (signal.aborted || (!hasRestarted && answer?.state !== 'same')) remaining.set(dest, restartRequired);
     else if (answer?.state === 'different') {
-      const reason = `even after its restart: ${redact(answer.detail)}`;
+      const reason = `even after its restart: ${quoted(answer.detail)}`;
       remaining.set(dest, { ...restartRequired, process, cause: 'comparison', reason, settings: '' });
     } else replaced.delete(dest);
   }

@@ -47,7 +47,7 @@ export async function canRestart(
   if (spec.isSupervised === true) return true;
   const unit = await findUnit(spec, host, signal);
   if (unit !== undefined) return unit.disabledAs !== 'masked';
-  // The search for a service that is restarted doesn't guess.
+  // With `reload: 'restart'`, the lookup finds only a process that is certain to be the service.
   const lookup = await findMainProcess({ ...spec, reload: 'restart' }, host, undefined, signal);
   return lookup.state === 'running' && (spec.startCmd !== undefined || hasSupervisor(main, host));
 }
@@ -119,7 +119,7 @@ async function runReload(
   };
 }
 
-/** Waits for the process to handle the signal first: one that is still starting would be terminated by it. */
+/** Sends a signal once the process has a handler for it. The signal would terminate a process that is still starting. */
 export async function sendSignal(
   main: ProcessInfo,
   name: NodeJS.Signals,
@@ -145,7 +145,8 @@ export async function sendSignal(
 }
 
 /**
- * Stops a service, provided that it can be started again. This can't be aborted, because nothing else would start it.
+ * Stops a service, provided that it can be started again. The stop can't be aborted, because nothing else would start
+ * the service.
  */
 async function stop(main: ProcessInfo, spec: ServiceSpec, host: Host): Promise<ReloadResult> {
   if (spec.startCmd === undefined && !(await hasSupervisor(main, host))) {
@@ -157,7 +158,7 @@ async function stop(main: ProcessInfo, spec: ServiceSpec, host: Host): Promise<R
     return signalled(main, 'SIGTERM');
   } catch (error) {
     if (systemCode(error) === 'EPERM') return notSignalled(main, 'SIGTERM', spec, error);
-    // It has got the signal, so it mustn't pass for a service that somebody else has stopped.
+    // The process has got the signal. Without `notified`, it would pass for a service that somebody else has stopped.
     const { text } = signalled(main, 'SIGTERM');
     return {
       ok: false,

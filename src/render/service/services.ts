@@ -1,8 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { Mutex, type ServerAddress } from '../../lib/index.js';
 import { unlessAborted, withDeadline } from '../../lib/io/index.js';
-import { Activation } from './activation.js';
-import { isRunning, type ServiceState } from './attempt.js';
+import { RecipeActivation, unobservable } from './activation.js';
 import { UNIT_USER, WORKER_USER } from './check/context.js';
 import { StartInspector } from './check/inspector.js';
 import { findConflicts } from './conflicts.js';
@@ -14,19 +13,20 @@ import { type CreateDriver, createDriver } from './drivers.js';
 import type { Host, ProcessInfo } from './host.js';
 import { markLogEnd } from './log-tail.js';
 import { ServiceObserver } from './observer.js';
-import { OldWorkers, seesWorkers } from './old-workers.js';
+import { OldWorkers } from './old-workers.js';
 import { type ObservedService, planChange } from './plan.js';
 import { BASELINE_ATTEMPTS, probe } from './probe.js';
 import type { ProcessLookup } from './process/find.js';
 import type { SocketUnit } from './process/systemd.js';
-import { describeObservationError } from './proof/prove.js';
 import type { ProofPoll } from './proof/strategy.js';
 import { recheck } from './recheck.js';
 import { canRestart } from './reload.js';
 import { ReplacedVersions } from './replaced-versions.js';
 import { loadKey, planLoads } from './roles.js';
-import type { Preparation, Service, Services } from './service.js';
-import { findSocketUnits, withIgnoredPorts, withSocketUnits } from './socket-activation.js';
+import type { Activation, Preparation, Service, Services } from './service.js';
+import { singleStep } from './single-step.js';
+import { findSocketUnits, withSocketUnits } from './socket-activation.js';
+import type { ServiceState } from './state.js';
 import { StepRecorder } from './steps.js';
 import { SupervisedService } from './supervisor/service.js';
 import { SUPERVISED_COMMAND } from './supervisor/settings.js';
@@ -39,7 +39,6 @@ import type {
   RecheckRequest,
   RestartRequired,
   ServiceChange,
-  ServiceResult,
   ServiceSpec,
   ServiceWarning,
   WarningSource,
@@ -48,7 +47,7 @@ import { applyWithoutProc, isStoppedWithoutProc, NO_PROC } from './without-proc/
 
 /** Timeout for inspecting a service without changing it. */
 const INSPECT_TIMEOUT_MS = 5_000;
-/** Counting the connections of a busy host takes longer. */
+/** Timeout for examining a drain, which counts the connections of a host that may be busy. */
 const DRAIN_TIMEOUT_MS = 30_000;
 
 const PLAIN_RELOAD: Preparation = { method: 'reload', pressure: undefined, conflicts: new Map() };
@@ -77,7 +76,7 @@ export function createServices(host: Host, driverOf: CreateDriver = createDriver
   };
 }
 
-/** A {@link Service} on a {@link Host}. It keeps the state between changes; {@link Activation} applies each of them. */
+/** A {@link Service} on a {@link Host}. It keeps the state between changes, each of which is a {@link RecipeActivation}. */
 class ManagedService implements Service {
   readonly #host: Host;
   readonly #observer: ServiceObserver;
@@ -89,11 +88,11 @@ class ManagedService implements Service {
   #driver: Driver;
   readonly #replaced = new ReplacedVersions();
   readonly #drains: DrainObserver;
-  /** Bounds the cost of many drains at a time. */
+  /** Drains are examined one at a time, which bounds their cost. */
   readonly #drainMutex = new Mutex();
   /** Whether `recheck` has been called since the last change. */
   #isRechecked = false;
-  #isApplying = false;
+  #isActivating = false;
 
   constructor(spec: ServiceSpec, host: Host, locks: ServiceLocks, driverOf: CreateDriver) {
     this.#host = host;
@@ -126,16 +125,17 @@ class ManagedService implements Service {
 
   async health(): Promise<Health> {
     const state = this.#state;
-    const wasApplying = this.#isApplying;
+    const wasActivating = this.#isActivating;
     const health = await this.#inspect<Health>(async (signal) =>
       (await this.#host.processes.visible())
-        ? this.#observer.health(await this.#locate(), state.lastMain, signal)
+        ? this.#observer.health(await this.#locate(), state.lastMain, this.#seesWorkers, signal)
         : { status: 'unknown', reason: NO_PROC },
     );
     if (health === undefined) return { status: 'unknown', reason: "its process can't be looked up" };
     if (health.status === 'running') return health;
     // confetd may be restarting the service itself, and the result of the change will tell more.
-    if (wasApplying || this.#isApplying) return { status: 'unknown', reason: 'a change is being applied' };
+    if (wasActivating || this.#isActivating)
+      return { status: 'unknown', reason: 'a change is being applied' };
     return health.status === 'stopped' && state.hasCrashed ? { ...health, status: 'crashed' } : health;
   }
 
@@ -155,7 +155,7 @@ class ManagedService implements Service {
     const files = contents.map((content) => ({ ...content, before: undefined }));
     const pairs = await this.#inspect(async (signal) => {
       const spec = await this.#locate();
-      // Looking the process up could run systemctl.
+      // Only a process that is already known is used, because a lookup could run systemctl.
       const { lastMain } = this.#state;
       const isAlive =
         lastMain && (await this.#host.processes.find(lastMain.pid))?.started === lastMain.started;
@@ -184,7 +184,7 @@ class ManagedService implements Service {
   }
 
   prepare(files: readonly FileChange[]): Promise<Preparation> {
-    return this.#locks.run(this.#spec, async () => {
+    return this.#locks.of(this.#spec).run(async () => {
       const { baseline, ...prepared } =
         (await this.#inspect((signal) => this.#prepare(files, signal))) ?? PLAIN_RELOAD;
       const check = prepared.staysStopped || prepared.plan?.process === '' ? undefined : this.#spec.probe;
@@ -194,15 +194,43 @@ class ManagedService implements Service {
     });
   }
 
-  apply(change: ServiceChange, signal: AbortSignal, preparation?: Preparation): Promise<ServiceResult> {
-    return this.#locks.run(this.#spec, async () => {
-      this.#isApplying = true;
-      const apply = () => this.#apply(change, preparation, signal);
-      const result = await (this.#observer.isSupervised ? this.#locks.supervised.run(apply) : apply());
-      this.#isApplying = false;
-      this.#isRechecked = false;
-      return result;
-    });
+  async begin(change: ServiceChange, signal: AbortSignal, preparation?: Preparation): Promise<Activation> {
+    const release = await this.#lockForActivation();
+    const steps = new StepRecorder(this.#host.clock);
+    const fail = async (error: unknown) => unobservable(error, steps, this.#state);
+    const task = { host: this.#host, inspector: this.#inspector, steps, change, signal };
+    try {
+      if (!(await this.#host.processes.visible())) {
+        const located = await this.#locateWithoutProc();
+        const preSwapProbe = preparation?.baseline?.probe;
+        return singleStep(() => applyWithoutProc({ ...task, ...located, preSwapProbe }).catch(fail), release);
+      }
+      const driver = this.#driver;
+      const service = await this.#observe(signal);
+      const { spec, lookup, sockets } = service;
+      const plan = await withDeadline(this.#host.clock, INSPECT_TIMEOUT_MS, signal, (deadline) =>
+        planChange(driver, service, change, preparation?.plan, deadline),
+      );
+      return new RecipeActivation({
+        ...task,
+        spec,
+        configuredSpec: this.#spec,
+        lookup,
+        sockets,
+        driver,
+        observer: this.#observer,
+        replaced: this.#replaced,
+        state: this.#state,
+        plan,
+        baseline: preparation?.baseline,
+        isInOtherContainer: this.#observer.isInOtherContainer,
+        readLogTail: await markLogEnd(spec, this.#host),
+        release,
+      });
+    } catch (error) {
+      // The service won't see the files, so they need no check.
+      return { ...singleStep(() => fail(error), release), checksFirst: false };
+    }
   }
 
   readWarnings(output: string, source: WarningSource): readonly ServiceWarning[] | undefined {
@@ -220,12 +248,12 @@ class ManagedService implements Service {
       const change = { spec: this.#observer.withUnit(located), files, main, mayUpdate: false };
       return (await this.#driver.analyze(change, signal)).unused ?? new Set();
     };
-    return this.#locks.run(this.#spec, () => this.#inspect(analyze));
+    return this.#locks.of(this.#spec).run(() => this.#inspect(analyze));
   }
 
   recheck(request: RecheckRequest, signal: AbortSignal): Promise<ReadonlyMap<string, RestartRequired>> {
     const unchanged = new Map(request.files.map(({ dest, restartRequired }) => [dest, restartRequired]));
-    return this.#locks.run(this.#spec, async () => {
+    return this.#locks.of(this.#spec).run(async () => {
       const [spec, host, replaced] = [await this.#locate(), this.#host, this.#replaced];
       const lookup = await this.#inspect((deadline) =>
         this.#observer.observe(spec, this.#state.lastMain, deadline),
@@ -237,6 +265,10 @@ class ManagedService implements Service {
       const service = { spec: this.#observer.withUnit(spec), host, inspector: this.#inspector, main };
       return recheck({ ...request, ...service, replaced, mayHaveReloaded }, signal).catch(() => unchanged);
     });
+  }
+
+  get #seesWorkers(): boolean {
+    return this.#driver.proofStrategy(this.#spec).seesWorkers === true;
   }
 
   #locate(): Promise<ServiceSpec> {
@@ -276,7 +308,7 @@ class ManagedService implements Service {
     const plan = await planChange(this.#driver, service, { files, purpose: 'change' }, undefined, signal);
     const { action, analysis } = plan;
     const main = lookup.state === 'running' ? lookup.main : undefined;
-    // Each of these can fail by itself, as for lack of permission, and must not hide the results of the others.
+    // Each of the three queries can fail, as for lack of permission, and must not hide the results of the others.
     const [conflicts, pressure, polls] = await Promise.all([
       findConflicts(spec, lookup, analysis, { host: this.#host, inspector: this.#inspector }),
       main && this.#pressure(main).catch(() => undefined),
@@ -313,71 +345,21 @@ class ManagedService implements Service {
 
   async #pressure(main: ProcessInfo): Promise<number | undefined> {
     const { oldWorkers, reloadsInPlace } = this.#state;
-    const isKnown = seesWorkers(this.#spec) && this.#spec.reload !== 'restart' && reloadsInPlace;
+    const isKnown = this.#seesWorkers && this.#spec.reload !== 'restart' && reloadsInPlace;
     return isKnown ? oldWorkers.pressure(main) : undefined;
   }
 
-  async #apply(
-    change: ServiceChange,
-    preparation: Preparation | undefined,
-    signal: AbortSignal,
-  ): Promise<ServiceResult> {
-    const [host, state, driver] = [this.#host, this.#state, this.#driver];
-    const steps = new StepRecorder(host.clock);
-    try {
-      if (!(await host.processes.visible())) {
-        const preSwapProbe = preparation?.baseline?.probe;
-        const inspector = this.#inspector;
-        return await applyWithoutProc({
-          ...(await this.#locateWithoutProc()),
-          host,
-          inspector,
-          steps,
-          change,
-          preSwapProbe,
-          signal,
-        });
-      }
-      const service = await this.#observe(signal);
-      const { spec, lookup, sockets } = service;
-      const plan = await withDeadline(host.clock, INSPECT_TIMEOUT_MS, signal, (deadline) =>
-        planChange(driver, service, change, preparation?.plan, deadline),
-      );
-      const activation = new Activation({
-        spec,
-        host,
-        inspector: this.#inspector,
-        strategyOf: (load) => driver.proofStrategy(load),
-        replaced: this.#replaced,
-        steps,
-        state,
-        change,
-        plan,
-        baseline: preparation?.baseline,
-        lookup,
-        isInOtherContainer: this.#observer.isInOtherContainer,
-        signal,
-      });
-      const readLogTail = await markLogEnd(spec, host);
-      const result = withIgnoredPorts(await activation.run(), this.#spec, change.files, sockets);
-      if (state.lastMain !== undefined && isRunning(result))
-        await this.#observer.recordActivation(spec, state.lastMain, signal);
-      // HAProxy answers a command itself, and reading the journal would take longer than the update.
-      if (result.status === 'active' && steps.recorded.every(({ type, ok }) => type === 'update' && ok))
-        return result;
-      const [answer, log] = [result.output.trimEnd(), await readLogTail()];
-      // A service may log what it answers to a reload.
-      const output = log.includes(answer) ? log : `${answer}\n${log}`.trimEnd();
-      const logged = { ...result, output };
-      return (await activation.mayHeal(logged)) ? { ...logged, mayHeal: true } : logged;
-    } catch (error) {
-      const reason = `it can't be observed: ${describeObservationError(error)}`;
-      // Nothing shows that it runs with the files, so they are rolled back, or their reload stays due.
-      const notified = steps.hasActed;
-      // A restart may have been cut short, so the next attempt starts the service if it finds none.
-      state.hasCrashed ||= notified;
-      return { status: 'rejected', reason, output: '', notified, mayHeal: true, steps: steps.recorded };
-    }
+  /** Waits until nothing else is using the service. Returns the function that releases it again. */
+  async #lockForActivation(): Promise<() => void> {
+    const unlock = await this.#locks.of(this.#spec).lock();
+    this.#isActivating = true;
+    const unlockSupervised = this.#observer.isSupervised ? await this.#locks.supervised.lock() : undefined;
+    return () => {
+      this.#isActivating = false;
+      this.#isRechecked = false;
+      unlockSupervised?.();
+      unlock();
+    };
   }
 
   /** If the configured log file is missing or empty, returns the file to which the service writes its standard error. */
@@ -397,18 +379,18 @@ class ManagedService implements Service {
 }
 
 /**
- * One mutex for each running program. It isn't keyed by the ID, because two recipes can share a program, as `dnsmasq`
+ * One mutex for each running program. The key isn't the service's ID, because two recipes can share a program, as `dnsmasq`
  * and `dnsmasq-hosts` do.
  */
 class ServiceLocks {
-  /** Also held for the services that the supervised command runs, since a restart of that ends all of them. */
+  /** Also held for the services that the supervised command runs, because a restart of the command ends all of them. */
   readonly supervised = new Mutex();
   readonly #mutexes = new Map<string, Mutex>();
 
-  run<T>({ pidFile, unit, id }: ServiceSpec, task: () => Promise<T>): Promise<T> {
+  of({ pidFile, unit, id }: ServiceSpec): Mutex {
     const key = pidFile ?? unit ?? id;
     const mutex = this.#mutexes.get(key) ?? new Mutex();
     this.#mutexes.set(key, mutex);
-    return mutex.run(task);
+    return mutex;
   }
 }

@@ -38,7 +38,7 @@ export interface ServiceSpec {
    * PID file, it belongs to another instance.
    */
   readonly isUnitAssumed?: boolean;
-  /** Whether it is the supervised command, or runs below that. Restarting the command is then the only way to start it. */
+  /** Whether the service is the supervised command or its descendant. Only a restart of the command can then start it. */
   readonly isSupervised?: boolean;
   /** The file to which the service writes its errors. */
   readonly logFile: string | undefined;
@@ -93,8 +93,9 @@ export interface ServiceSpec {
 export interface ReloadCommand {
   readonly command: CommandSpec;
   /**
-   * If true, it has the account and the variables of a check. If false, it keeps confetd's account, and drops it itself
-   * with `$CONFETD_AS_SERVICE` where it parses a file. Undefined for a command that reads none of the service's files.
+   * If true, the command runs with the account and the variables of a check. If false, it runs with confetd's account,
+   * and switches to the service's with `$CONFETD_AS_SERVICE` where it parses a file. Undefined for a command that reads
+   * none of the service's files.
    */
   readonly asService?: boolean;
 }
@@ -164,7 +165,7 @@ export interface FileChange {
   readonly role?: string | undefined;
   /** Whether the service may be restarted if a reload doesn't put this file into effect. */
   readonly allowsRestart?: boolean | undefined;
-  /** Also undefined if it isn't known, as after a restart. */
+  /** The previous content. Also undefined if it isn't known, as after a restart of confetd. */
   readonly before: Buffer | undefined;
   readonly after: Buffer | undefined;
   /** Whether `before` is undefined because there was no file. */
@@ -176,7 +177,7 @@ export interface FileChange {
    * stands for an earlier change. Undefined counts as 0.
    */
   readonly atomicSet?: number | undefined;
-  /** Set if the version before this one wasn't in effect. */
+  /** Set if the previous version of the file wasn't in effect, because it takes a restart. */
   readonly restartRequired?: RestartRequired | undefined;
 }
 
@@ -187,23 +188,23 @@ export interface KeyPair {
   /** Undefined if it isn't known, or isn't a file. */
   readonly certificate: string | undefined;
   readonly key: string | undefined;
-  /** They are read for each handshake, and not by the service's own check. */
+  /** Whether the service reads the two files for each handshake, so that its own check doesn't examine them. */
   readonly isReadLate?: boolean;
-  /** The account that reads them then, if it is known. */
+  /** The account that reads the files for a handshake, if it is known. */
   readonly reader?: { readonly name: string; readonly uid: number; readonly groups: readonly number[] };
 }
 
 /** A file is in place, but the service doesn't run with all of it until it is restarted. The caller keeps this on disk. */
 export interface RestartRequired {
-  /** What has shown it: `restartFor` or `compareCmd`. */
+  /** What has shown that a restart is required: `restartFor` or `compareCmd`. */
   readonly cause: 'settings' | 'comparison';
-  /** A message for the operator, already redacted. */
+  /** A message for the operator. The caller redacts its quotes before it saves it: see `quotes.ts`. */
   readonly reason: string;
-  /** That of the file, which may have been removed. */
+  /** The role of the file. It is saved here because the file may be removed from conf.d. */
   readonly role: string;
   /** Identifies the main process that doesn't run with the file. */
   readonly process: string;
-  /** Digests of what it does run with: the matches of `restartFor`, and the last version in effect. '' if unknown. */
+  /** Digests of what that process runs with: the matches of `restartFor`, and the last version in effect. '' if unknown. */
   readonly settings: string;
   readonly content: string;
 }
@@ -211,8 +212,6 @@ export interface RestartRequired {
 /** A request to find out whether files have come into effect. */
 export interface RecheckRequest {
   readonly files: readonly (FileChange & { readonly restartRequired: RestartRequired })[];
-  /** See `ServiceChange`. */
-  readonly redact: (text: string) => string;
 }
 
 /** A request to activate files, that is, to make a service load them. */
@@ -241,24 +240,13 @@ export interface ServiceChange {
   /** How long the check of the files took. Larger configurations need more time for the reload as well. */
   readonly checkMs: number;
   /**
-   * Runs the `deferrableCheck` on the files in place, if that was left out because of `Preparation.defersCheck`.
-   * Resolves with whether they have passed. It is called once, unless the files fail first or a runtime update succeeds.
+   * Whether the caller has a record of a `stopAndStart` that never finished: confetd exited during a restart, and nothing
+   * else will start the service.
    */
-  readonly check?: (() => Promise<boolean>) | undefined;
-  /**
-   * Records on disk that confetd is about to stop the service, to start it again with the new files. Never rejects. The
-   * record is deleted when `apply` resolves.
-   */
-  readonly recordRestart?: () => Promise<void>;
-  /** Whether such a record exists: confetd exited during a restart, and nothing else will start the service. */
   readonly isRestarting?: boolean;
-  /**
-   * Redacts the parts of reasons and steps that quote the service or its files. The caller must redact `output` itself.
-   */
-  readonly redact?: (text: string) => string;
 }
 
-/** What a service did with a change. */
+/** What a service did with a change. Its messages have marked quotes, which the caller redacts: see `quotes.ts`. */
 export interface ServiceResult {
   /**
    * - `active`: the service runs with the files.
@@ -320,7 +308,7 @@ export interface ServiceWarning {
   readonly text: string;
   /** The file that it names, if any. */
   readonly path: string | undefined;
-  /** The same in each run, also if the line has moved or a copy of the file was checked. */
+  /** Identifies the warning. It is the same in each run, also if the line has moved or a copy of the file was checked. */
   readonly fingerprint: string;
 }
 

@@ -6,12 +6,8 @@ import { processList } from '../../../src/render/service/haproxy/command-socket.
 import { linuxHost } from '../../../src/render/service/linux/host.js';
 import type { Preparation, Service } from '../../../src/render/service/service.js';
 import { createServices } from '../../../src/render/service/services.js';
-import type {
-  FileChange,
-  ServiceChange,
-  ServiceResult,
-  ServiceSpec,
-} from '../../../src/render/service/types.js';
+import type { FileChange, ServiceResult, ServiceSpec } from '../../../src/render/service/types.js';
+import { activate, type TestChange } from '../../support/activate.js';
 import { Child } from '../../support/child.js';
 import { eventually, scratch, writeFiles } from '../../support/daemon.js';
 import type { Program } from './programs.js';
@@ -81,10 +77,10 @@ export class Instance {
   /** Replaces the files, and lets confetd activate them. */
   apply(
     files: Files,
-    purpose: ServiceChange['purpose'] = 'change',
-    check?: ServiceChange['check'],
+    purpose: TestChange['purpose'] = 'change',
+    check?: TestChange['check'],
   ): Promise<ServiceResult> {
-    return this.#service.apply({ files: this.#write(files), purpose, checkMs: 20, check }, forever);
+    return activate(this.#service, { files: this.#write(files), purpose, checkMs: 20, check }, forever);
   }
 
   /** Replaces the files, and reloads HAProxy without confetd. */

@@ -11,6 +11,7 @@ import type { Service } from '../../../src/render/service/service.js';
 import { createServices } from '../../../src/render/service/services.js';
 import type { ServiceResult, ServiceSpec } from '../../../src/render/service/types.js';
 import { Prng } from '../../../src/store/raft/prng.js';
+import { activate } from '../../support/activate.js';
 import { Child } from '../../support/child.js';
 import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
 import { NIGHTLY, SEED } from '../../support/nightly.js';
@@ -106,11 +107,11 @@ ${servers.map(([name, at, options = '']) => `    server ${name} 127.0.0.1:${port
     const before = readFileSync(file);
     writeFileSync(file, text);
     const files = [{ dest: file, before, after: Buffer.from(text) }];
-    const result = await service.apply({ files, purpose: 'change', checkMs: 20 }, forever);
+    const result = await activate(service, { files, purpose: 'change', checkMs: 20 }, forever);
     if (result.status !== 'rejected') return [result, undefined];
     writeFileSync(file, before);
     const restored = [{ dest: file, before, after: before }];
-    return [result, await service.apply({ files: restored, purpose: 'rollback', checkMs: 20 }, forever)];
+    return [result, await activate(service, { files: restored, purpose: 'rollback', checkMs: 20 }, forever)];
   }
 
   const stepNames = ({ steps }: ServiceResult): readonly string[] =>

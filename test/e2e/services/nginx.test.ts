@@ -9,6 +9,7 @@ import { linuxHost } from '../../../src/render/service/linux/host.js';
 import type { Service, Services } from '../../../src/render/service/service.js';
 import { createServices } from '../../../src/render/service/services.js';
 import type { ServiceResult, ServiceSpec } from '../../../src/render/service/types.js';
+import { activate } from '../../support/activate.js';
 import { claimPort, eventually, scratch } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
 
@@ -83,11 +84,11 @@ http {
     const before = readFileSync(file);
     writeFileSync(file, text);
     const files = [{ dest: file, before, after: Buffer.from(text) }];
-    const result = await service.apply({ files, purpose: 'change', checkMs: 20 }, forever);
+    const result = await activate(service, { files, purpose: 'change', checkMs: 20 }, forever);
     if (result.status !== 'rejected') return [result, undefined];
     writeFileSync(file, before);
     const restored = [{ dest: file, before, after: before }];
-    return [result, await service.apply({ files: restored, purpose: 'rollback', checkMs: 20 }, forever)];
+    return [result, await activate(service, { files: restored, purpose: 'rollback', checkMs: 20 }, forever)];
   }
 
   test('a valid file is loaded by new workers under the same master', async () => {
@@ -202,10 +203,10 @@ http {
     service = services({ ...spec, reload: { command: ['sleep', '1000'] }, reloadTimeoutMs: 200 });
     const before = readFileSync(file);
     const files = [{ dest: file, before, after: before }];
-    const result = await service.apply({ files, purpose: 'change', checkMs: 20 }, forever);
+    const result = await activate(service, { files, purpose: 'change', checkMs: 20 }, forever);
     expect(result).toMatchObject({ status: 'rejected', reason: 'sleep 1000: timed out after 200ms' });
     service = services(spec);
-    expect(await service.apply({ files, purpose: 'rollback', checkMs: 20 }, forever)).toMatchObject({
+    expect(await activate(service, { files, purpose: 'rollback', checkMs: 20 }, forever)).toMatchObject({
       status: 'active',
     });
   });

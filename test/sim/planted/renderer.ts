@@ -10,6 +10,8 @@ import { Renderer } from '../../../src/render/engine/renderer.js';
 import { Waits } from '../../../src/render/engine/status/waits.js';
 import { ServiceObserver } from '../../../src/render/service/observer.js';
 import type { Service, Services } from '../../../src/render/service/service.js';
+import { singleStep } from '../../../src/render/service/single-step.js';
+import { forwarding } from '../renderer/activation.js';
 import { codeOf } from '../renderer/check/answer-check.js';
 import type { DepsWrapper } from '../renderer/host.js';
 import { wrap } from '../wrap.js';
@@ -63,13 +65,13 @@ const skipDirectorySync: PlantedBug = {
   plant: () => wrap(FileWriter.prototype, 'sync', () => () => Promise.resolve()),
 };
 
-/** Replaces `Service.apply`. */
-function withApply(decorate: (apply: Service['apply']) => Service['apply']): DepsWrapper {
+/** Replaces `Service.begin`. */
+function withBegin(decorate: (begin: Service['begin']) => Service['begin']): DepsWrapper {
   return (deps) => {
     const decorated = new WeakSet<Service>();
     const services: Services = (spec) => {
       const service = deps.services(spec);
-      if (!decorated.has(service)) service.apply = decorate(service.apply.bind(service));
+      if (!decorated.has(service)) service.begin = decorate(service.begin.bind(service));
       decorated.add(service);
       return service;
     };
@@ -81,32 +83,37 @@ function withApply(decorate: (apply: Service['apply']) => Service['apply']): Dep
 const skipReloadAfterRollback: PlantedBug = {
   ...OF_RENDERER,
   name: 'roll back without a reload',
-  wrapDeps: withApply(
-    (apply) =>
+  wrapDeps: withBegin(
+    (begin) =>
       async (change, ...rest) =>
         change.purpose === 'rollback'
-          ? { status: 'active', reason: '', output: '', notified: false, steps: [] }
-          : apply(change, ...rest),
+          ? singleStep(async () => ({ status: 'active', reason: '', output: '', notified: false, steps: [] }))
+          : begin(change, ...rest),
   ),
 };
 
 const acceptErrorBeforeReload: PlantedBug = {
   ...OF_RENDERER,
   name: 'take an error before the signal for a reload without proof',
-  wrapDeps: withApply((apply) => async (change, ...rest) => {
-    const result = await apply(change, ...rest);
-    const hasThrown = result.mayHeal === true && !result.notified;
-    return hasThrown ? { ...result, status: 'unverified', notified: true } : result;
+  wrapDeps: withBegin((begin) => async (change, ...rest) => {
+    const activation = await begin(change, ...rest);
+    return forwarding(activation, {
+      async end() {
+        const result = await activation.end();
+        const hasThrown = result.mayHeal === true && !result.notified;
+        return hasThrown ? { ...result, status: 'unverified', notified: true } : result;
+      },
+    });
   }),
 };
 
 const forgetRestart: PlantedBug = {
   ...OF_RENDERER,
   name: 'forget a restart that was interrupted',
-  wrapDeps: withApply(
-    (apply) =>
+  wrapDeps: withBegin(
+    (begin) =>
       (change, ...rest) =>
-        apply({ ...change, isRestarting: false }, ...rest),
+        begin({ ...change, isRestarting: false }, ...rest),
   ),
 };
 

@@ -85,6 +85,7 @@ export function simulatedDriver(
       const { logFile = '' } = spec;
       const strategy = createProofStrategy(spec, host, inspector);
       return {
+        seesWorkers: strategy.seesWorkers,
         isReloading: ({ pid }) => host.processes.defers(pid, 'SIGHUP'),
         async captureBaseline(main, signal, change) {
           if (service.fault === 'blind') throw new Error('there is no proof');

@@ -1,10 +1,14 @@
+import { messageOf } from '../../../lib/index.js';
 import { type Clock, sleep } from '../../../lib/io/index.js';
 import { commandText, commandTitle, type RunCommand, substituteDest } from '../../../lib/subprocess/index.js';
 import type { Resource } from '../../confdir/index.js';
 import {
+  type Activation,
   commandService,
   type FileChange,
   type Preparation,
+  redactRestarts,
+  redactResult,
   type Service,
   type ServiceChange,
   type ServiceResult,
@@ -44,15 +48,29 @@ export interface LoadedFile extends FileChange {
   readonly restoreOnFailure: boolean;
 }
 
-export interface ActivationRequest<Refusal> extends Pick<ServiceChange, 'requiresProbe'> {
+/** What {@link runActivation} does between the operations of a service. */
+export interface ActivationSteps<Refusal> {
+  /**
+   * Runs the recipe's check on the files in place, if it was left out because of `Preparation.defersCheck`. Resolves with
+   * undefined if the files pass, and otherwise with the caller's description of the failure.
+   */
   readonly check?: (() => Promise<Refusal | undefined>) | undefined;
+  /** Records on disk that confetd is about to stop the service, so that its next process would start it. Never rejects. */
+  readonly onRestart: () => Promise<void>;
+}
+
+/** What has become of the deferred check. `unchecked`: the activation has ended without needing it. */
+export type Verdict<Refusal> = 'passed' | 'unchecked' | { readonly refusal: Refusal };
+
+export interface ActivationRequest<Refusal>
+  extends ActivationSteps<Refusal>,
+    Pick<ServiceChange, 'requiresProbe'> {
   readonly preparation?: Preparation | undefined;
   readonly reloader: Reloader;
   readonly files: readonly LoadedFile[];
   /** See `ServiceChange`. */
   readonly purpose: 'change' | 'rollback';
   readonly isResumed: boolean;
-  readonly onRestart: () => Promise<void>;
 }
 
 export interface ActivatorDeps {
@@ -64,6 +82,78 @@ export interface ActivatorDeps {
   /** Aborted when confetd begins to stop, and when running reloads have to end too. */
   readonly stopping: AbortSignal;
   readonly stopped: AbortSignal;
+}
+
+/**
+ * Puts the operations of a service in order. Resolves with false as soon as the files fail their deferred check, which
+ * `passesCheck` runs only the first time.
+ */
+async function operate(
+  activation: Activation,
+  passesCheck: () => Promise<boolean>,
+  onRestart: () => Promise<void>,
+): Promise<boolean> {
+  let next = activation.first;
+  // The check comes first if the service would be harmed by invalid files.
+  if (activation.checksFirst && !(await passesCheck())) return false;
+  if (next === 'update') {
+    next = await activation.update();
+    // A runtime update needs no check, but the reload that follows a failed one does.
+    if (next === 'reload' && !(await passesCheck())) return false;
+  }
+  // There is one round for each reload that the files take, and one more if only a restart puts them into effect.
+  while (next !== 'monitor' && next !== 'stopped' && next !== 'end') {
+    if (next === 'reload') next = await activation.reload();
+    // A service that is started with invalid files stays down.
+    if ((next === 'restart' || next === 'start') && !(await passesCheck())) return false;
+    if (next === 'restart') next = await activation.restart();
+    if (next === 'stopAndStart') {
+      await onRestart();
+      next = await activation.stopAndStart();
+    }
+    if (next === 'start') next = await activation.start();
+    if (next === 'prove') {
+      // The check runs beside the reload: the service is reading the same files now.
+      if (!(await passesCheck())) return false;
+      next = await activation.prove();
+    }
+  }
+  if (next === 'monitor') await activation.monitor();
+  // A stopped service hasn't judged the files, so the check has to.
+  return next !== 'stopped' || passesCheck();
+}
+
+/**
+ * Takes an activation through its operations, and ends it. If the deferred check refuses the files, the
+ * result is `rejected`, whatever the service has made of the files. Its quotes aren't redacted yet.
+ */
+export async function runActivation<Refusal>(
+  activation: Activation,
+  { check, onRestart }: ActivationSteps<Refusal>,
+  clock: Clock,
+): Promise<{ readonly result: ServiceResult; readonly verdict: Verdict<Refusal> }> {
+  let verdict: Verdict<Refusal> = check === undefined ? 'passed' : 'unchecked';
+  const passesCheck = async (): Promise<boolean> => {
+    if (verdict === 'passed') return true;
+    const startMs = clock.monotonicMs();
+    const refusal = await check?.();
+    verdict = refusal === undefined ? 'passed' : { refusal };
+    activation.setCheckMs(clock.monotonicMs() - startMs);
+    return refusal === undefined;
+  };
+  const cancel = async (reason: string): Promise<ServiceResult> => {
+    const { output, notified, steps } = await activation.cancel();
+    return { status: 'rejected', reason, output, notified, steps };
+  };
+  let isRefused: boolean;
+  try {
+    isRefused = !(await operate(activation, passesCheck, onRestart));
+  } catch (error) {
+    // Only the check can throw. The service has to be released all the same.
+    const result = await cancel(`the files can't be checked: ${messageOf(error)}`);
+    return { result: { ...result, mayHeal: true }, verdict };
+  }
+  return { result: await (isRefused ? cancel('the files fail their check') : activation.end()), verdict };
 }
 
 /** Has services load their files. */
@@ -88,21 +178,16 @@ export class Activator {
 
   async activate<Refusal>(
     request: ActivationRequest<Refusal>,
-  ): Promise<{ readonly reload: Reload; readonly verdict: 'passed' | 'unchecked' | Refusal }> {
-    let verdict: 'passed' | 'unchecked' | Refusal = request.check ? 'unchecked' : 'passed';
-    const check =
-      request.check &&
-      (async () => {
-        verdict = (await request.check?.()) ?? 'passed';
-        return verdict === 'passed';
-      });
+  ): Promise<{ readonly reload: Reload; readonly verdict: Verdict<Refusal> }> {
     const { clock, sensitivity, listener, stopping } = this.#deps;
     const { reloader, files, purpose } = request;
     const beganAtMs = clock.monotonicMs();
-    const result = await this.#apply(request, check);
+    const resources = files.map(({ file }) => file.resource);
+    const redact = sensitivity.outputRedactor(resources);
+    const { result: unredacted, verdict } = await this.#run(request);
+    const result = redactResult(unredacted, redact);
     const durationMs = clock.monotonicMs() - beganAtMs;
     if (result.exit?.type === 'killed') await sleep(clock, STOP_FOLLOWS_MS, stopping);
-    const resources = files.map(({ file }) => file.resource);
     const hasReloaded = result.steps.some(({ type }) => type === 'reload' || type === 'start');
     const warnings =
       hasReloaded && result.status === 'active' && findWarnings(reloader.service, result.output, 'reload');
@@ -141,8 +226,9 @@ export class Activator {
       before: undefined,
       after: undefined,
     }));
-    const request = { files, redact: sensitivity.outputRedactor(resources) };
-    const remaining = await this.reloaderOf(resources)?.service.recheck?.(request, stopping);
+    const redact = sensitivity.outputRedactor(resources);
+    const answer = await this.reloaderOf(resources)?.service.recheck?.({ files }, stopping);
+    const remaining = answer && redactRestarts(answer, redact);
     // A change may have brought newer knowledge meanwhile.
     return asked
       .filter(
@@ -152,9 +238,9 @@ export class Activator {
       .map(({ dest }) => ({ dest, type: 'Rechecked', restartRequired: remaining?.get(dest) }));
   }
 
-  #apply(request: ActivationRequest<unknown>, check: ServiceChange['check']): Promise<ServiceResult> {
-    const { reloader, files, purpose, isResumed, preparation, onRestart } = request;
-    const { sensitivity, stopped } = this.#deps;
+  #run<Refusal>(request: ActivationRequest<Refusal>): ReturnType<typeof runActivation<Refusal>> {
+    const { reloader, files, purpose, isResumed, preparation } = request;
+    const { clock, stopped } = this.#deps;
     const managed = files.map(({ file }) => file);
     const records = managed.map(({ record }) => record.value);
     const change = {
@@ -167,16 +253,13 @@ export class Activator {
       purpose,
       isResumed,
       requiresProbe: request.requiresProbe,
-      check,
       revision: max(files.map(({ revision }) => revision)),
       healthyForMs: max(managed.map(({ resource }) => resource.rollout?.healthyForMs)),
       checkMs: max(records.flatMap(({ check, verify }) => [check?.durationMs, verify?.durationMs])),
       isRestarting: managed.some(({ outdated }) => outdated?.isRestarting),
-      recordRestart: onRestart,
-      redact: sensitivity.outputRedactor(managed.map(({ resource }) => resource)),
     };
-    return whileRunning('reload', managed, this.#deps, () =>
-      reloader.service.apply(change, stopped, preparation),
+    return whileRunning('reload', managed, this.#deps, async () =>
+      runActivation(await reloader.service.begin(change, stopped, preparation), request, clock),
     );
   }
 

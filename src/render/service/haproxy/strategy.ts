@@ -26,6 +26,9 @@ export function haproxyStrategy({
     (await connector.connect(main, signal).catch(() => undefined))?.master;
 
   return {
+    seesWorkers: true,
+    seesEveryReload: true,
+
     async captureBaseline(main, signal) {
       // Draining servers stay behind in the old worker.
       await draining.pause();

@@ -37,7 +37,7 @@ type Versions = Readonly<Record<'before' | 'after', Configuration>>;
 export function nginxDriver(host: Host, inspector: StartInspector): Driver {
   const cache = new FileCache(host);
   const instance = new Instance(host, cache);
-  /** Has all directives, and stays empty until a server is drained. */
+  /** Unlike `cache`, it keeps all directives of a file. Only drains need those, so it stays empty until the first one. */
   const fullCache = new FileCache(host, /^/);
 
   async function analyze(change: AnalyzedChange, signal: AbortSignal): Promise<Analysis> {
@@ -62,7 +62,7 @@ export function nginxDriver(host: Host, inspector: StartInspector): Driver {
       startupSettings(file, 'before', file.restartRequired?.settings ?? '').state === 'same';
     return {
       addresses: { before: addressesOf(before), after: addressesOf(after) },
-      // nginx's check binds the addresses, and a reload that can't does no harm.
+      // Addresses that the host lacks need no test here: nginx's check binds them, and a reload that can't does no harm.
       localAddresses: [],
       pidFile: findMovedPidFile(versions, invocation),
       unused: invocation.isCertain && after.isComplete ? await findUnused(files, after, snapshot) : new Set(),
@@ -71,7 +71,7 @@ export function nginxDriver(host: Host, inspector: StartInspector): Driver {
     };
   }
 
-  /** Undefined unless confetd is root, and the workers aren't. */
+  /** Returns the account of nginx's workers. Undefined unless confetd runs as root, and the workers don't. */
   async function findWorkers(spec: ServiceSpec): Promise<KeyPair['reader']> {
     const name = await instance.workerUser(spec);
     const account = name === undefined ? undefined : await namedAccount(name, host);
@@ -93,6 +93,7 @@ export function nginxDriver(host: Host, inspector: StartInspector): Driver {
   }
 
   return {
+    rejectsAsWhole: true,
     routing,
     async keyPairs({ spec, files, main }, signal) {
       const { config } = await instance.invocation(spec, main);
@@ -114,7 +115,10 @@ export function nginxDriver(host: Host, inspector: StartInspector): Driver {
   };
 }
 
-/** During an upgrade of the binary, the workers of the old master accept requests until it is told to stop them. */
+/**
+ * Describes the old master process, if its workers still accept requests. During an upgrade of the binary, they do so
+ * until that master is told to stop them.
+ */
 async function findOldMaster(main: ProcessInfo, { processes }: Host): Promise<string | undefined> {
   if ((await processes.find(main.parent))?.program !== main.program) return undefined;
   for (const { pid } of await processes.children(main.parent))
@@ -123,7 +127,7 @@ async function findOldMaster(main: ProcessInfo, { processes }: Host): Promise<st
   return undefined;
 }
 
-/** Whether a change leaves all directives alone that confetd uses, as one of an upstream or a certificate does. */
+/** Whether a change keeps all directives that confetd uses, as a new upstream server or a new certificate does. */
 async function keepsDirectives(
   files: readonly FileChange[],
   { included, hasAllChanges }: Configuration,
@@ -161,7 +165,10 @@ function findMovedPidFile({ before, after }: Versions, invocation: Invocation): 
   return isMoved ? { dest, path } : undefined;
 }
 
-/** nginx also reads pages and scripts, without including them. So a file counts only if it is clearly a configuration. */
+/**
+ * Finds the files that nginx doesn't include. It reads pages and scripts without including them, so a file is reported only
+ * if it is clearly a configuration file.
+ */
 async function findUnused(
   files: readonly FileChange[],
   { included }: Configuration,

@@ -3,12 +3,13 @@ import { type Clock, sleep, unlessAborted, withDeadline } from '../../../lib/io/
 import type { Address } from '../addresses.js';
 import type { Host, ProcessInfo } from '../host.js';
 import { isShortage } from '../host-errors.js';
+import { quoted } from '../quotes.js';
 import type { ServiceResult } from '../types.js';
 import type { PollResult, ProofPoll } from './strategy.js';
 
 const MIN_POLL_INTERVAL_MS = 10;
 const MAX_POLL_INTERVAL_MS = 200;
-/** The interval as a share of the time since the reload, and thus how late its end is detected at most. */
+/** The interval between polls, as a share of the time since the reload. The end of a reload is seen at most that late. */
 const POLL_INTERVAL_SHARE = 0.2;
 const LAST_POLL_TIMEOUT_MS = 500;
 
@@ -31,11 +32,9 @@ interface ProofTask {
   readonly timeoutMs: number;
   /** See ServiceSpec.healthyForMs. */
   readonly healthyForMs: number;
-  /** See ServiceChange.redact. */
-  readonly redact: (text: string) => string;
 }
 
-interface ProofResult extends Pick<ServiceResult, 'status' | 'reason' | 'output'> {
+export interface ProofResult extends Pick<ServiceResult, 'status' | 'reason' | 'output'> {
   /** The main process after the proof; undefined if the service has exited. */
   readonly main: ProcessInfo | undefined;
   /** Whether the service has said that it rejects the files, without ever having seemed to load them. */
@@ -53,7 +52,7 @@ export async function prove(task: ProofTask, main: ProcessInfo, signal: AbortSig
   const pollFor = (ms: number): Promise<PollResult> =>
     withDeadline(clock, ms, signal, async (deadline) => {
       const { quote, ...polled } = await pollUntilFinal(task, monitor, deadline);
-      return quote === undefined ? polled : { ...polled, reason: `${polled.reason} ${task.redact(quote)}` };
+      return quote === undefined ? polled : { ...polled, reason: `${polled.reason} ${quoted(quote)}` };
     });
   let result: PollResult;
   let waitedMs = 0;
@@ -175,7 +174,7 @@ class LivenessMonitor {
     return true;
   }
 
-  /** Keeps checking until `endMs`, and beyond that while it is unclear whether the service has exited. */
+  /** Keeps checking the service until `endMs`, and beyond that while it is unclear whether it has exited. */
   async checkUntil(endMs: number, signal: AbortSignal): Promise<void> {
     let running = await this.check();
     while ((!running || this.#clock.monotonicMs() < endMs) && !this.hasExited && !signal.aborted) {

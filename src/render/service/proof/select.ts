@@ -21,8 +21,9 @@ export function createProofStrategy(spec: ServiceSpec, host: Host, inspector: St
       return queryStrategy(proof, host, (main) => inspector.commandContext(spec, main));
     case 'log':
       return logStrategy(proof, spec, host);
-    case 'haproxy':
-      return unverifiableStrategy("a role can have HAProxy's proof only if its recipe has it too");
+    default:
+      // Any other proof belongs to a driver, which creates the strategy itself.
+      return unverifiableStrategy(`a role can have the proof "${proof.type}" only if its recipe has it too`);
   }
 }
 

@@ -9,6 +9,10 @@ import type { ServiceChange } from '../types.js';
  * with the error's message as the reason, unless that error is a shortage: see `isShortage`.
  */
 export interface ProofStrategy {
+  /** Whether a reload replaces the workers of the service, which are children of its main process. */
+  readonly seesWorkers?: boolean | undefined;
+  /** Whether `isReloading` misses no reload. If it may, a change also waits until the main process is no longer busy. */
+  readonly seesEveryReload?: boolean;
   /**
    * Called immediately before the reload. Records the state that the returned poll compares with, after waiting until
    * the service is ready for a reload. `main` is undefined if the service is about to be started.
@@ -47,7 +51,7 @@ export interface PollResult {
   readonly isLoading?: boolean;
   /** The observation, such as `2 new workers` or `no new workers`. The caller appends the elapsed time. */
   readonly reason: string;
-  /** Text from the service or its files. It is redacted if necessary, and appended to the reason. */
+  /** Text from the service or its files. The caller appends it to the reason, marked as a quote. */
   readonly quote?: string;
   /** Details for the operator that aren't in the service's log file. */
   readonly output?: string;

@@ -13,6 +13,8 @@ export function workersStrategy(title: string, host: Host): ProofStrategy {
     return children.filter((_child, index) => pattern.test(titles[index] ?? ''));
   };
   return {
+    seesWorkers: true,
+
     // nginx blocks its signals except while it waits for them, so also while a reload waits for a port or for DNS.
     isReloading: (main) => host.processes.defers(main.pid, 'SIGHUP'),
 

@@ -5,7 +5,8 @@ import { pollUntil } from '../poll.js';
 import { runsProgram } from '../process/search.js';
 import { describeObservationError, STOPPING } from '../proof/prove.js';
 import { type ReloadResult, sendSignal } from '../reload.js';
-import type { Preparation, Service } from '../service.js';
+import type { Activation, Preparation, Service } from '../service.js';
+import { singleStep } from '../single-step.js';
 import { StepRecorder } from '../steps.js';
 import type { Health, ServiceChange, ServiceResult, ServiceSpec } from '../types.js';
 import { supervisedProcesses } from './processes.js';
@@ -57,7 +58,11 @@ export class SupervisedService implements Service {
     };
   }
 
-  apply(_change: ServiceChange, signal: AbortSignal): Promise<ServiceResult> {
+  async begin(_change: ServiceChange, signal: AbortSignal): Promise<Activation> {
+    return singleStep(() => this.#reload(signal));
+  }
+
+  #reload(signal: AbortSignal): Promise<ServiceResult> {
     return this.#deps.exclusively(async () => {
       const steps = new StepRecorder(this.#deps.host.clock);
       const verdict = await this.#apply(steps, signal).catch(

@@ -10,6 +10,7 @@ import { linuxHost } from '../../../../src/render/service/linux/host.js';
 import type { Service } from '../../../../src/render/service/service.js';
 import { createServices } from '../../../../src/render/service/services.js';
 import type { ServiceResult } from '../../../../src/render/service/types.js';
+import { activate } from '../../../support/activate.js';
 import { claimPort, eventually, scratch, writeFiles } from '../../../support/daemon.js';
 import { queryHttp } from '../query.js';
 import { UnitManager } from './unit-manager.js';
@@ -71,7 +72,8 @@ async function change(service: Service, text: string): Promise<ServiceResult> {
   const before = readFileSync(file);
   const after = Buffer.from(text);
   writeFileSync(file, after);
-  const result = await service.apply(
+  const result = await activate(
+    service,
     { files: [{ dest: file, before, after }], purpose: 'change', checkMs: 0 },
     signal,
   );
@@ -79,7 +81,7 @@ async function change(service: Service, text: string): Promise<ServiceResult> {
   writeFileSync(file, before);
   const files = [{ dest: file, before: after, after: before }];
   if (result.notified) {
-    const restored = await service.apply({ files, purpose: 'rollback', checkMs: 0 }, signal);
+    const restored = await activate(service, { files, purpose: 'rollback', checkMs: 0 }, signal);
     expect(restored, restored.reason).toMatchObject({ status: 'active' });
   }
   return result;
@@ -141,7 +143,7 @@ test('a unit is started again if the reload of a rollback kills it while systemd
   await eventually(() => expect(existsSync(slow)).toBe(false));
   const files = [{ dest: file, before: readFileSync(file), after: Buffer.from(config()) }];
   writeFileSync(file, config());
-  expect(await service.apply({ files, purpose: 'rollback', checkMs: 0 }, signal)).toMatchObject({
+  expect(await activate(service, { files, purpose: 'rollback', checkMs: 0 }, signal)).toMatchObject({
     status: 'active',
   });
   await expectServes(1);

@@ -87,9 +87,9 @@ it('a restart that had begun when confetd was killed is completed by the next st
   const service = new SimulatedService();
   const told: (boolean | undefined)[] = [];
   const apply = service.apply.bind(service);
-  service.apply = async (change, signal) => {
+  service.isRestartedFor = () => true;
+  service.apply = (change, signal) => {
     told.push(change.isRestarting);
-    await change.recordRestart?.();
     return apply(change, signal);
   };
   for (const name of ['x', 'y']) files.put(`/c/templates/${name}.hbs`, '$/a');
@@ -113,14 +113,15 @@ it('a restart that has failed after the stop is completed by the next start', as
   const apply = service.apply.bind(service);
   for (const name of ['x', 'y']) files.put(`/c/templates/${name}.hbs`, '$/a');
   const rig = await rigOf(files, source, service).start(...RESOURCES);
-  service.apply = async ({ purpose, recordRestart }) => {
+  service.isRestartedFor = ({ purpose }) => purpose === 'change';
+  service.apply = async ({ purpose }) => {
     const notified = purpose === 'change';
-    if (notified) await recordRestart?.();
     return { status: 'rejected', reason: 'too many open files', output: '', notified, steps: [] };
   };
   await rig.put({ '/a': 'new' });
   await rig.renderer.shutdown();
   const told: (boolean | undefined)[] = [];
+  service.isRestartedFor = () => false;
   service.apply = (change, signal) => {
     told.push(change.isRestarting);
     return apply(change, signal);

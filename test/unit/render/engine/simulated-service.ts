@@ -1,5 +1,6 @@
 import { basename } from 'node:path';
-import type { Preparation, Service } from '../../../../src/render/service/service.js';
+import type { Activation, Preparation, Service } from '../../../../src/render/service/service.js';
+import { singleStep } from '../../../../src/render/service/single-step.js';
 import type {
   FileChange,
   Health,
@@ -71,6 +72,8 @@ export class SimulatedService implements Service {
   /** Called with the files that it has taken. */
   onTaken: (dests: readonly string[]) => void = () => {};
   needsReload?: (files: readonly FileChange[]) => Promise<boolean>;
+  /** Whether confetd has to stop and start it for a change. */
+  isRestartedFor: (change: ServiceChange) => boolean = () => false;
   pressure: number | undefined;
   /** When it runs a deferred check. With `never`, its runtime updates succeed. */
   checks: 'first' | 'beside' | 'never' = 'first';
@@ -110,10 +113,18 @@ export class SimulatedService implements Service {
     return { method, triesUpdate: method === 'runtime', pressure, conflicts, defersCheck, staysStopped };
   }
 
+  async begin(change: ServiceChange, signal: AbortSignal): Promise<Activation> {
+    const activation = singleStep(() => this.apply(change, signal));
+    const restart = this.isRestartedFor(change) && {
+      first: 'stopAndStart' as const,
+      stopAndStart: activation.reload,
+    };
+    return { ...activation, checksFirst: this.checks === 'beside', ...restart };
+  }
+
+  /** Loads the files. Tests replace this method to observe a change, or to give it another result. */
   async apply(change: ServiceChange, signal: AbortSignal): Promise<ServiceResult> {
-    const { files, purpose, isResumed, check } = change;
-    if (this.checks === 'beside' && (await check?.()) === false)
-      return { status: 'rejected', reason: 'it has refused them', output: '', notified: false, steps: [] };
+    const { files, purpose, isResumed } = change;
     if (++this.calls > 1) throw new Error('two calls at a time');
     await this.#files?.step('apply', purpose);
     const contents = this.#read();

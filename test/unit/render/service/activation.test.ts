@@ -1,12 +1,13 @@
 import { beforeEach, describe, expect, test } from 'vitest';
+import { redactRestarts } from '../../../../src/render/service/quotes.js';
 import type { Preparation } from '../../../../src/render/service/service.js';
 import type {
   FileChange,
   Loading,
   RestartRequired,
-  ServiceChange,
   ServiceResult,
 } from '../../../../src/render/service/types.js';
+import { activate, type TestChange } from '../../../support/activate.js';
 import { CONFIG, webSpec } from './fake-web-server.js';
 import { forgetServices, host, newHost, services, setSpec, spec, web } from './service-fixture.js';
 
@@ -40,11 +41,11 @@ function write(dest: string, text: string | undefined, more: Partial<FileChange>
 
 async function apply(
   files: readonly FileChange[],
-  more: Partial<ServiceChange> = {},
+  more: Partial<TestChange> = {},
   preparation?: Preparation,
 ): Promise<ServiceResult> {
   const result = await host.finish(
-    services(spec).apply({ files, purpose: 'change', checkMs: 0, ...more }, signal, preparation),
+    activate(services(spec), { files, purpose: 'change', checkMs: 0, ...more }, signal, preparation),
   );
   if (result.restartRequired !== undefined) restartRequired = new Map(result.restartRequired);
   return result;
@@ -58,8 +59,8 @@ async function recheck(): Promise<void> {
     after: undefined,
     restartRequired: one,
   }));
-  const request = { files, redact: (text: string) => text };
-  restartRequired = new Map(await host.finish(Promise.resolve(services(spec).recheck?.(request, signal))));
+  const remaining = await host.finish(Promise.resolve(services(spec).recheck?.({ files }, signal)));
+  restartRequired = new Map(redactRestarts(remaining ?? new Map(), (quote) => quote));
 }
 
 function restartByHand(): void {
@@ -314,7 +315,7 @@ describe('an error in the log', () => {
   const LOG = webSpec.logFile ?? '';
   const log = (text: string): void => void host.texts.set(LOG, `${host.texts.get(LOG)}${text}`);
   /** Reloads a service that logs these lines. */
-  async function statusAfter(lines: string, more: Partial<ServiceChange> = {}): Promise<string> {
+  async function statusAfter(lines: string, more: Partial<TestChange> = {}): Promise<string> {
     host.commands.set('reload', () => {
       log(lines);
       return {};

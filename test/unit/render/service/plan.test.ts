@@ -2,19 +2,14 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import type { Analysis } from '../../../../src/render/service/driver.js';
 import { recipeDriver } from '../../../../src/render/service/recipe-driver.js';
 import { createServices } from '../../../../src/render/service/services.js';
-import type { ServiceChange } from '../../../../src/render/service/types.js';
+import { activate, type TestChange } from '../../../support/activate.js';
 import { CONFIG } from './fake-web-server.js';
 import { filesWith, host, newHost, setSpec, spec, steps, web } from './service-fixture.js';
 
 beforeEach(newHost);
 
 /** Prepares and applies a change with a driver that adds `more` to its analysis. `calls` is what has happened. */
-async function change(
-  text: string,
-  more: Partial<Analysis>,
-  passes = true,
-  other: Partial<ServiceChange> = {},
-) {
+async function change(text: string, more: Partial<Analysis>, passes = true, other: Partial<TestChange> = {}) {
   const calls: string[] = [];
   const service = createServices(host, (_spec, _host, inspector) => {
     const driver = recipeDriver(host, inspector);
@@ -37,11 +32,12 @@ async function change(
   const request = {
     purpose: 'change',
     checkMs: 0,
+    clock: host.clock,
     ...other,
     files,
     ...(preparation.defersCheck && { check }),
   } as const;
-  const result = await host.finish(service.apply(request, new AbortController().signal, preparation));
+  const result = await host.finish(activate(service, request, new AbortController().signal, preparation));
   return { calls, result };
 }
 
@@ -95,7 +91,7 @@ describe('the plan of a change', () => {
     const preparation = await host.finish(service.prepare([...files, other]));
     host.texts.set(CONFIG, 'second');
     const request = { files, purpose: 'change', checkMs: 0 } as const;
-    await host.finish(service.apply(request, new AbortController().signal, preparation));
+    await host.finish(activate(service, request, new AbortController().signal, preparation));
     expect(web.loaded).toBe('second');
   });
 
@@ -122,14 +118,14 @@ describe('the plan of a change', () => {
         return {
           ...driver,
           analyze: async (...args) => ({ ...(await driver.analyze(...args)), isReloadSafe: true }),
-          proofStrategy: () => ({ captureBaseline: async () => rejection }),
+          proofStrategy: () => ({ seesWorkers: true, captureBaseline: async () => rejection }),
         };
       })(spec);
       const files = filesWith(text);
       host.texts.set(CONFIG, text);
       const check = () => new Promise<boolean>((resolve) => host.clock.schedule(100, () => resolve(false)));
       const request = { files, purpose: 'change', checkMs: 0, check } as const;
-      const result = await host.finish(service.apply(request, new AbortController().signal));
+      const result = await host.finish(activate(service, request, new AbortController().signal));
       expect(result).toMatchObject({ status: 'rejected', notified });
     },
   );

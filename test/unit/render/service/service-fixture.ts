@@ -1,5 +1,6 @@
 import { createServices } from '../../../../src/render/service/services.js';
-import type { ServiceChange, ServiceResult, ServiceSpec } from '../../../../src/render/service/types.js';
+import type { ServiceResult, ServiceSpec } from '../../../../src/render/service/types.js';
+import { activate, type TestChange } from '../../../support/activate.js';
 import { CONFIG, FakeWebServer, webSpec } from './fake-web-server.js';
 import { SimulatedHost } from './simulated-host.js';
 
@@ -30,23 +31,19 @@ export const filesWith = (text: string) => [
   { dest: CONFIG, before: Buffer.from(host.texts.get(CONFIG) ?? ''), after: Buffer.from(text) },
 ];
 
-export function apply(
-  text: string,
-  more: Partial<ServiceChange> = {},
-  signal = new AbortController().signal,
-) {
+export function apply(text: string, more: Partial<TestChange> = {}, signal = new AbortController().signal) {
   const files = filesWith(text);
   host.texts.set(CONFIG, text);
-  return host.finish(services(spec).apply({ files, purpose: 'change', checkMs: 0, ...more }, signal));
+  return host.finish(activate(services(spec), { files, purpose: 'change', checkMs: 0, ...more }, signal));
 }
 
 /** Like {@link apply}, but prepares the change before it replaces the file, as the engine does. */
-export async function prepareAndApply(text: string, more: Partial<ServiceChange> = {}) {
+export async function prepareAndApply(text: string, more: Partial<TestChange> = {}) {
   const files = filesWith(text);
   const preparation = await host.finish(services(spec).prepare(files));
   host.texts.set(CONFIG, text);
   const change = { files, purpose: 'change', checkMs: 0, ...more } as const;
-  return host.finish(services(spec).apply(change, new AbortController().signal, preparation));
+  return host.finish(activate(services(spec), change, new AbortController().signal, preparation));
 }
 
 export const steps = ({ steps }: ServiceResult) =>

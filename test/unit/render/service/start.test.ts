@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { systemError } from '../../../../src/lib/errors.js';
+import { activate } from '../../../support/activate.js';
 import { CONFIG, webSpec } from './fake-web-server.js';
 import {
   apply,
@@ -208,12 +209,12 @@ test('a service that reads its file only at the start is restarted', async () =>
 test('a service that confetd has stopped for a restart is started by the next confetd', async () => {
   setSpec({ ...webSpec, reload: 'restart' });
   const recorded: (string | undefined)[] = [];
-  const recordRestart = () => {
+  const onRestart = () => {
     recorded.push(host.texts.get('/run/web.pid'));
     return Promise.resolve();
   };
   const old = web.main?.pid;
-  await apply('second', { recordRestart });
+  await apply('second', { onRestart });
   expect(recorded).toEqual([`${old}`]);
 
   web.main?.onSignal('SIGTERM');
@@ -269,7 +270,7 @@ test('a crashed service is started once, even if two recipes describe it', async
   const other = { ...webSpec, name: 'web-hosts', id: 'web-hosts' };
   const change = { files: filesWith('first'), purpose: 'change', checkMs: 0 } as const;
   const { signal } = new AbortController();
-  const calls = [webSpec, other].map((instance) => services(instance).apply(change, signal));
+  const calls = [webSpec, other].map((instance) => activate(services(instance), change, signal));
   const results = await host.finish(Promise.all(calls));
   expect(results.map(({ status }) => status)).toEqual(['active', 'active']);
   expect(host.ran).toEqual([`web -c ${CONFIG}`]);

@@ -1,7 +1,13 @@
 /** Has the service load files, and records what it has loaded: the changes of a batch, or files that are already in place. */
 import { isDeepStrictEqual } from 'node:util';
 import type { ServiceSpec } from '../../../service/index.js';
-import { type ActivationRequest, type LoadedFile, type Reloader, titleOf } from '../../commands/activator.js';
+import {
+  type ActivationRequest,
+  type LoadedFile,
+  type Reloader,
+  titleOf,
+  type Verdict,
+} from '../../commands/activator.js';
 import type { RecordUpdate } from '../../core/record.js';
 import { keptWhileStopped } from '../../core/rejection.js';
 import { failureOfChange, type Reload } from '../../core/reload.js';
@@ -129,7 +135,7 @@ async function activateChanges(
   const { reload, verdict } = await activate(request, batch, group, due, base);
   // A file that nothing has examined must not stay in place until the next process starts.
   if (verdict === 'unchecked') return { reload, refusal: reload.isInterrupted ? TRY_AGAIN : undefined };
-  return { reload, refusal: verdict === 'passed' ? undefined : verdict };
+  return { reload, refusal: verdict === 'passed' ? undefined : verdict.refusal };
 }
 
 /** Returns undefined if the files fail their checks, so that the service isn't reloaded. */
@@ -172,7 +178,7 @@ async function activate(
   { members, records, service, activator, disk }: LoadParts,
   due: readonly ManagedFile[],
   baseGeneration: string | undefined,
-): Promise<{ readonly reload: Reload; readonly verdict: 'passed' | 'unchecked' | BatchFailure }> {
+): Promise<{ readonly reload: Reload; readonly verdict: Verdict<BatchFailure> }> {
   const { reloader, files } = request;
   const named = new Set(files.map(({ file }) => file));
   const observed = [...named, ...alsoLoaded(members, reloader.spec).filter((file) => !named.has(file))];

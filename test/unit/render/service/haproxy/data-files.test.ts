@@ -6,6 +6,7 @@ import type { ProcessInfo } from '../../../../../src/render/service/host.js';
 import { createServices } from '../../../../../src/render/service/services.js';
 import type { FileChange } from '../../../../../src/render/service/types.js';
 import { issueKeyPair, type KeyPair } from '../../../../e2e/services/tls.js';
+import { activate } from '../../../../support/activate.js';
 import { SimulatedHost, systemError } from '../simulated-host.js';
 import { DriverRig, haproxySpec, STATS as SOCKET } from './driver-rig.js';
 
@@ -180,7 +181,7 @@ describe('maps', () => {
     host.texts.set('/run/haproxy.pid', `${main.pid}`);
     const service = createServices(host)(haproxySpec);
     const result = await host.finish(
-      service.apply({ files: [change()], purpose: 'change', checkMs: 0 }, forever),
+      activate(service, { files: [change()], purpose: 'change', checkMs: 0 }, forever),
     );
     expect(result).toMatchObject({ status: 'rejected', notified: true });
     expect(result.steps[0]).toMatchObject({

@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { createServices } from '../../../../../src/render/service/services.js';
 import type { FileChange } from '../../../../../src/render/service/types.js';
+import { activate } from '../../../../support/activate.js';
 import { SimulatedHost, type SimulatedProcess, systemError } from '../simulated-host.js';
 import { DriverRig, haproxySpec, STATS } from './driver-rig.js';
 import { FakeHaproxy } from './fake-haproxy.js';
@@ -103,7 +104,7 @@ describe('an update', () => {
       return isHanging ? new Promise(() => {}) : haproxy.request(path, text);
     };
     const service = createServices(host)(haproxySpec);
-    const result = service.apply({ files: heavier(), purpose: 'change', checkMs: 0 }, forever);
+    const result = activate(service, { files: heavier(), purpose: 'change', checkMs: 0 }, forever);
     expect(await host.finish(result)).toMatchObject({
       status: 'rejected',
       notified: true,

@@ -2,6 +2,7 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { unlessAborted } from '../../../../../src/lib/io/index.js';
 import type { PollResult } from '../../../../../src/render/service/proof/strategy.js';
 import { createServices } from '../../../../../src/render/service/services.js';
+import { activate } from '../../../../support/activate.js';
 import { SimulatedHost, type SimulatedProcess, systemError } from '../simulated-host.js';
 import { DriverRig, haproxySpec } from './driver-rig.js';
 
@@ -127,7 +128,7 @@ describe('a change', () => {
     const files = [
       { dest: 'haproxy.cfg', before: Buffer.from('global\n'), after: Buffer.from('defaults\n') },
     ];
-    return host.finish(service.apply({ files, purpose: 'change', checkMs: 0 }, forever));
+    return host.finish(activate(service, { files, purpose: 'change', checkMs: 0 }, forever));
   }
 
   test('is rejected with the alerts in the answer to reload', async () => {

@@ -218,7 +218,7 @@ describe('the proof', () => {
         host.start('nginx', { parent: master.pid, title: 'nginx: worker process' }),
       );
     const task = { host, poll, find: async () => master, addresses: [], timeoutMs: 3_000, healthyForMs: 0 };
-    const { status, reason } = await host.finish(prove({ ...task, redact: (text) => text }, master, forever));
+    const { status, reason } = await host.finish(prove(task, master, forever));
     return `${status}: ${reason}`;
   }
   const own = (pid: number): string => `[emerg] ${pid}#0: bind() failed`;

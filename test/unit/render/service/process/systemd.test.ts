@@ -74,18 +74,40 @@ test('a running service whose unit is masked is reloaded, but not stopped for a 
   expect([web.loaded, actions()]).toEqual(['second', []]);
 });
 
-test.each([
-  ['change', 'systemctl restart web', [RESET]],
-  ['rollback', 'systemctl restart web', [RESET]],
-  ['rollback', 'web-script', [RESET]],
-  ['change', 'web-script', []],
-  ['rollback', 'systemctl reload web', []],
-] as const)('the start limit before a %s by %s', async (purpose, command, before) => {
-  setUnit('LoadState=loaded ActiveState=active');
-  setSpec({ ...spec, reload: { command }, proof: { type: 'exit' } });
-  host.commands.set(command, () => ({}));
-  await apply('second', { purpose });
-  expect(actions()).toEqual([...before, command]);
+describe("systemd's start limit", () => {
+  const COMMAND = 'web-script';
+
+  beforeEach(() => {
+    setUnit('LoadState=loaded ActiveState=active');
+    setSpec({ ...spec, reload: { command: COMMAND }, proof: { type: 'exit' } });
+    host.commands.set(COMMAND, () => ({}));
+  });
+
+  test.each(['change', 'rollback'] as const)(
+    'is reset before each %s by a command that restarts the service, whatever its text',
+    async (purpose) => {
+      host.commands.set(COMMAND, () => {
+        web.crash();
+        web.start();
+        return {};
+      });
+      await apply('second', { purpose });
+      await apply('third', { purpose });
+      expect(actions()).toEqual([RESET, COMMAND, RESET, COMMAND]);
+    },
+  );
+
+  test('is reset only once for a process that its reloads keep', async () => {
+    await apply('second');
+    await apply('third');
+    expect(actions()).toEqual([RESET, COMMAND, COMMAND]);
+  });
+
+  test("isn't reset for a process that was started long ago", async () => {
+    await host.finish(new Promise<void>((resolve) => host.clock.schedule(3_600_000, resolve)));
+    await apply('second');
+    expect(actions()).toEqual([COMMAND]);
+  });
 });
 
 test.each([

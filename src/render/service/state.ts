@@ -1,0 +1,81 @@
+/** What confetd remembers of a service from one change to the next, and the lookups of its process that use that. */
+import type { Host, ProcessInfo } from './host.js';
+import type { OldWorkers } from './old-workers.js';
+import { findMainProcess, type NotRunning, type ProcessLookup } from './process/find.js';
+import type { ServiceResult, ServiceSpec } from './types.js';
+
+export interface ServiceState {
+  /** The main process when it was last seen. */
+  lastMain: ProcessInfo | undefined;
+  pidBeforeChange?: number;
+  /** Whether the service exited because of a change, although it appears to have been stopped on purpose. */
+  hasCrashed: boolean;
+  /** Whether the last change needed a restart, in which case its rollback needs one too. */
+  wasRestarted: boolean;
+  /** Ports that were in use before the last change, on the host or in the container of the service. */
+  portsBeforeChange: ReadonlySet<number>;
+  readonly oldWorkers: OldWorkers;
+  /**
+   * Whether the last reload was verified and kept the main process. If not, `oldWorkers` doesn't show what reloads cost:
+   * a reload_cmd that restarts the service leaves no workers behind.
+   */
+  reloadsInPlace: boolean;
+  /** Identifies the main process during whose life confetd has last reset systemd's start limit for a reload command. */
+  startLimitResetFor?: string;
+}
+
+export interface TrackedService {
+  readonly spec: ServiceSpec;
+  readonly host: Host;
+  readonly state: ServiceState;
+  readonly signal: AbortSignal;
+}
+
+export function findCurrent({ spec, host, state, signal }: TrackedService): Promise<ProcessLookup> {
+  return findMainProcess(spec, host, state.lastMain, signal);
+}
+
+/** Returns `lastMain` if it still runs, and otherwise looks for the process that has replaced it. */
+export async function findAgain(service: TrackedService, lastMain: ProcessInfo): Promise<ProcessLookup> {
+  const same = await service.host.processes.find(lastMain.pid);
+  return same?.started === lastMain.started
+    ? { state: 'running', main: same, hasPidFile: false }
+    : findCurrent(service);
+}
+
+/**
+ * Classifies a failure: either the service rejected its files, or it was stopped on purpose in the meantime. Remembers
+ * in `state` whether the files have made it exit.
+ *
+ * `hadPidFile` is true if the service had a PID file after it had loaded the files; the file's removal then indicates
+ * a clean stop. During a reload it indicates nothing, because some services, such as sshd, also remove their PID file
+ * when they exit on a bad configuration.
+ */
+export function rejectedOrStopped(
+  state: ServiceState,
+  lookup: ProcessLookup,
+  result: ServiceResult,
+  hadPidFile = false,
+): ServiceResult {
+  const appearsStopped = lookup.state === 'stopped';
+  if (appearsStopped && (lookup.unit === undefined ? hadPidFile : lookup.unit.state === 'inactive'))
+    return { ...result, status: 'stopped', reason: describeStopped(lookup) };
+  state.hasCrashed = appearsStopped;
+  return { ...result, status: 'rejected' };
+}
+
+export function isRunning({ status }: ServiceResult): boolean {
+  return status === 'active' || status === 'unverified';
+}
+
+export function isNotRunning(lookup: ProcessLookup): lookup is NotRunning {
+  return lookup.state === 'crashed' || lookup.state === 'stopped';
+}
+
+/**
+ * Uses the past tense, because the status shows this reason until the next change, even if the service has been started
+ * since.
+ */
+export function describeStopped({ reason }: NotRunning): string {
+  return `it wasn't running when the file changed: ${reason}`;
+}
