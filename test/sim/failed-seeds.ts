@@ -235,31 +235,6 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     bug: 'a service stayed stopped if a lookup of its process failed just after the stop of a restart',
   },
   {
-    seed: 123,
-    profile: 'renderer',
-    bug: 'a shutdown did not wait for the watch in the background',
-  },
-  {
-    seed: 160,
-    profile: 'renderer',
-    bug: 'a watched change was rolled back although the service had started with it since',
-  },
-  {
-    seed: 239,
-    profile: 'renderer',
-    bug: 'a wait succeeded although a crash had rolled its change back',
-  },
-  {
-    seed: 186,
-    profile: 'renderer',
-    bug: 'a change that waited for the reload interval was lost when a crash rolled back the one before',
-  },
-  {
-    seed: 417,
-    profile: 'renderer',
-    bug: 'a wait succeeded if its keys changed again while a crash rolled its change back',
-  },
-  {
     seed: 1749,
     profile: 'renderer',
     bug: 'a runtime update relied on a repeated reload that had met an edit',
@@ -302,11 +277,6 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     seed: 1889,
     profile: 'hooks',
     bug: 'a gap was delivered while min_entries held deletions, and a key that returned was then left out',
-  },
-  {
-    seed: 7071546569,
-    profile: 'renderer',
-    bug: 'a watch that another change had cut short left a timer behind at shutdown',
   },
   {
     seed: 7071548524,

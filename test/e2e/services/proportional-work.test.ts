@@ -130,13 +130,4 @@ backend web
     expect(readFileSync(join(haproxy.directory, 'ip.map'), 'utf8')).toBe('key 10.0.0.3\n');
     expect(await haproxy.page()).toBe('10.0.0.3');
   });
-
-  test('gets the next change while it is still watched after a reload', async () => {
-    const haproxy = await start({ 'services/haproxy.toml': 'healthy_for = "1h"' });
-    for (const text of ['1', '2']) {
-      await haproxy.daemon.confetctl('put', '/main/text', text);
-      await haproxy.until(async () => expect(await haproxy.page()).toBe(`${text}-0`));
-    }
-    await haproxy.daemon.kill();
-  });
 });

@@ -155,7 +155,7 @@ export class Nemesis {
     }
   }
 
-  /** The next change comes while the service is watched. */
+  /** Puts a value that crashes a service soon after its reload, and another change that may come during `healthy_for`. */
   #putLateCrash(): void {
     const { services, clock } = this.#world;
     const files = services.flatMap((service) => service.files());

@@ -14,4 +14,8 @@ describe('the recipes of the package', () => {
     expect(unexplained).toEqual([]);
     expect(recipe.title).not.toBe('');
   });
+
+  it.each(['haproxy', 'nginx'])('%s, whose proof sees new workers, delays no change', (name) => {
+    expect(shippedRecipes.read(name)).toMatchObject({ healthyForMs: 0 });
+  });
 });
