@@ -104,10 +104,12 @@ export class Renderer {
     if (this.#stopping.signal.aborted) return;
     if (await group.checkHealth()) this.#parts.reporter.onHealthChanged(group);
   });
-  /** It reads files, so it is kept apart from {@link #checkService}, which a mount that hangs must not delay. */
-  readonly #recheckFiles = coalesced(async (group: ReloadGroup) => {
+  /** These two read files, so they are kept apart from {@link #checkService}, which a mount that hangs must not delay. */
+  readonly #recheckInclusion = coalesced(async (group: ReloadGroup) => {
+    if (!this.#stopping.signal.aborted) await group.recheckInclusion();
+  });
+  readonly #recheckRestartRequired = coalesced(async (group: ReloadGroup) => {
     if (this.#stopping.signal.aborted) return;
-    await group.recheckInclusion();
     for (const file of await group.recheckRestartRequired()) {
       this.#parts.reporter.onInEffect(file);
       this.#forgetIfPruned(file);
@@ -162,7 +164,10 @@ export class Renderer {
       templates: this.#templates,
       saved: stateDirectory === undefined ? undefined : this.#saved,
       emit: (event) => reporter.emit(event),
-      onUpdate: (update, range) => this.#controller.update(update, range),
+      onUpdate: (update, range) => {
+        const marks = this.#controller.update(update, range);
+        if (range !== undefined) this.#progress.onItemsChanged(range, marks);
+      },
       onLoaded: () => this.#onLoaded(),
     });
     this.#progress = new Progress({
@@ -203,10 +208,10 @@ export class Renderer {
   /** The files, for hooks that run after them. */
   get forHooks(): HookFiles {
     return {
-      verdict: async (keys, revision) => {
+      verdict: async (keys, revisions) => {
         const done = new AbortController();
-        if (revision !== undefined) void this.#feed.catchUp(revision, done.signal);
-        return await this.#progress.verdict(keys, revision).finally(() => done.abort());
+        if (revisions !== undefined) void this.#feed.catchUp(revisions.to, done.signal);
+        return await this.#progress.verdict(keys, revisions).finally(() => done.abort());
       },
       hasReceived: ({ type, key, value }) => {
         const name = cleanKey(key);
@@ -263,13 +268,8 @@ export class Renderer {
   }
 
   /** Asks all services whether they run, so that later responses are true now. */
-  async checkHealth(): Promise<void> {
-    if (!this.#policy.runsCommands) return;
-    const checks = [...this.#controller.serviceGroups].map(async (group) => {
-      await this.#checkService(group);
-      await this.#recheckFiles(group);
-    });
-    await withTimeout(this.#deps.clock, HEALTH_TIMEOUT_MS, Promise.all(checks));
+  checkHealth(): Promise<void> {
+    return this.#checkServices(this.#controller.serviceGroups, (group) => this.#recheckInclusion(group));
   }
 
   status(): RenderStatusResponse {
@@ -324,6 +324,7 @@ export class Renderer {
   /**
    * Resolves when the files that a change affects, or with `includesEarlier` all files up to `revision`, have been applied
    * or have failed, or after `timeoutMs`. Configuration errors count as failures if their files may read one of its keys.
+   * Only these files and their services are examined for edits, crashes and other people's reloads.
    * With `reveal`, the problems aren't redacted. The notices may concern other changes, and always are.
    */
   async wait(
@@ -334,7 +335,10 @@ export class Renderer {
   ): Promise<RenderWaitResponse> {
     const done = new AbortController();
     void this.#feed.catchUp(revision, done.signal);
-    const waited = await this.#progress.wait({ ...options, revision, timeoutMs }).finally(() => done.abort());
+    const examine = (files: readonly ManagedFile[]): Promise<void> => this.#examine(files);
+    const waited = await this.#progress
+      .wait({ ...options, revision, timeoutMs, examine })
+      .finally(() => done.abort());
     return reveal ? { ...waited, problems: this.#redactions.reveal(waited.problems) } : waited;
   }
 
@@ -429,6 +433,35 @@ export class Renderer {
     this.#progress.close();
   }
 
+  /** Like {@link checkDrift} and {@link checkHealth}, but only for some files and their services. */
+  async #examine(files: readonly ManagedFile[]): Promise<void> {
+    const byGroup = new Map<ReloadGroup, ManagedFile[]>();
+    for (const file of files) {
+      const group = file.resource.service && this.#controller.groupOf(file);
+      if (group === undefined) continue;
+      const members = byGroup.get(group) ?? [];
+      byGroup.set(group, members);
+      members.push(file);
+    }
+    await Promise.all([
+      scan(files, this.#deps),
+      this.#checkServices(byGroup.keys(), (group) => group.recheckInclusion(byGroup.get(group) ?? [])),
+    ]);
+  }
+
+  async #checkServices(
+    groups: Iterable<ReloadGroup>,
+    recheckInclusion: (group: ReloadGroup) => Promise<void>,
+  ): Promise<void> {
+    if (!this.#policy.runsCommands) return;
+    const checks = [...groups].map(async (group) => {
+      await this.#checkService(group);
+      await recheckInclusion(group);
+      await this.#recheckRestartRequired(group);
+    });
+    await withTimeout(this.#deps.clock, HEALTH_TIMEOUT_MS, Promise.all(checks));
+  }
+
   #onKeyEvent(event: KeyEvent): void {
     const { reporter } = this.#parts;
     const { log } = this.#deps;
@@ -454,9 +487,8 @@ export class Renderer {
       );
     } else {
       this.#snapshot = undefined;
-      this.#progress.onCommitted(event);
       this.#loader.onKeysChanged(event);
-      this.#controller.onKeysChanged(event);
+      this.#progress.onCommitted(event, this.#controller.onKeysChanged(event));
       this.#progress.update();
     }
   }

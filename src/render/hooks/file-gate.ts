@@ -21,10 +21,13 @@ export type FilesVerdict =
 /** The files of this host, as a hook with `after_files` sees them. */
 export interface HookFiles {
   /**
-   * Waits as `put --wait` does, but only for files, and for a few seconds. Without a revision, it waits for the newest
-   * keys that the files have. Never rejects.
+   * Waits as `put --wait` does, but only for files, and for a few seconds. `revisions` are those in which the keys have
+   * changed. Without any, it waits for the newest keys that the files have. Never rejects.
    */
-  verdict(keys: readonly string[], revision: number | undefined): Promise<FilesVerdict>;
+  verdict(
+    keys: readonly string[],
+    revisions: { readonly from: number; readonly to: number } | undefined,
+  ): Promise<FilesVerdict>;
   /** Whether the keys of the files are as this event has left them, or no file can read its key. */
   hasReceived(event: Pick<HookEvent, 'type' | 'key' | 'value'>): boolean;
 }
@@ -157,7 +160,11 @@ export class FileGate {
       const isInStep = (): boolean => hasRevisions || events.every((event) => files.hasReceived(event));
       if (!isInStep()) return this.#setWaiting();
       const keys = events.map(({ key }) => key);
-      const asked = files.verdict(keys, hasRevisions ? checkpoint.revision : undefined);
+      const from = events.reduce(
+        (first, { modRevision }) => Math.min(first, modRevision),
+        checkpoint.revision,
+      );
+      const asked = files.verdict(keys, hasRevisions ? { from, to: checkpoint.revision } : undefined);
       const verdict = await unlessAborted(asked, signal);
       // A file can reject only changes, so a gap without events is released anyway.
       if (verdict?.is === 'rejected')

@@ -182,7 +182,7 @@ export class RenderingHost {
     const reporter = new HostReporter({ name, version: 'sim', ttlMs: REPORT_TTL_MS }, { ...ports, status });
     const handlers = requestHandlers({
       status,
-      wait: (...args) => renderer.checkHealth().then(() => renderer.wait(...args)),
+      wait: (...args) => renderer.wait(...args),
       accept: (dest) => renderer.accept(dest),
     });
     const wait: Handlers['wait'] = async (request, revision, signal) => {

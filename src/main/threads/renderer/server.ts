@@ -96,7 +96,8 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
       const loadedAt = options.includesEarlier
         ? await withDeadline(clock, timeoutMs, undefined, (signal) => current.catchUpWithDisk(signal))
         : await withDeadline(clock, timeoutMs, undefined, (signal) => current.loadNoticedChange(signal));
-      const { renderer, hooks } = await refreshedSession();
+      // The renderer examines the files that the wait concerns, and no others.
+      const { renderer, hooks } = current;
       const remainingMs = Math.max(1, deadlineMs - clock.monotonicMs());
       const [files, outcomes] = await Promise.all([
         renderer.wait(

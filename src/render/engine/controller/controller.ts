@@ -4,13 +4,13 @@ import type { DefinitionUpdate } from '../config/definitions.js';
 import { RETRY_BACKOFF } from '../core/retries.js';
 import { LOOKUP_RETRY_MS } from '../desired/file-renderer.js';
 import { hasSameKeys } from '../desired/visible-keys.js';
-import { type Definition, isRedefined } from '../file/definition.js';
+import { type Definition, decidingSubtrees, isRedefined, itemKeyOf } from '../file/definition.js';
 import type { Dirty, Trigger } from '../file/dirty.js';
 import type { FileSet } from '../file/file-set.js';
-import type { ManagedFile } from '../file/managed-file.js';
+import type { ManagedFile, Mark } from '../file/managed-file.js';
 import type { KeysChanged, Range } from '../keys/changes.js';
 import { KeyIndex } from '../keys/key-index.js';
-import { selectorOf } from '../keys/selector.js';
+import { selectorOfSubtrees } from '../keys/selector.js';
 import type { FileReport, GroupReport, Schedule } from '../status/reports.js';
 import { groupKeyOf } from './members.js';
 import { ReloadGroup, type ReloadGroupDeps } from './reload-group.js';
@@ -50,7 +50,7 @@ export class Controller {
   readonly #groupOf = new Map<ManagedFile, ReloadGroup>();
   /** New definitions, or undefined for a removal, that wait until the group of their file is idle. */
   readonly #redefinitions = new Map<ReloadGroup, Map<ManagedFile, Definition | undefined>>();
-  /** Those files, by the keys that their new definitions can see. Callers that wait for such a key wait for them. */
+  /** The files in `#redefinitions`, by the keys that their new definitions may read. */
   readonly #awaitingRedefinition = new KeyIndex<ManagedFile>();
   readonly #running = new Map<ReloadGroup, Promise<void>>();
   /** Groups between the start of a reconcile and the recording of its results. */
@@ -101,10 +101,9 @@ export class Controller {
     };
   }
 
-  /** The definition that a file gets once its group is idle; undefined if it keeps its own. */
-  nextDefinitionOf(file: ManagedFile): Definition | undefined {
-    const group = this.#groupOf.get(file);
-    return group && this.#redefinitions.get(group)?.get(file);
+  /** The files that get a new definition once their group is idle, and may read one of these keys with it. */
+  awaitingRedefinition(names: ReadonlySet<string>): Iterable<ManagedFile> {
+    return this.#awaitingRedefinition.lookup(names).keys();
   }
 
   /** Whether a file's item is gone, and nothing is left to do for the file. */
@@ -122,8 +121,8 @@ export class Controller {
     }
   }
 
-  /** Adds, redefines and removes files. Callers that wait for a revision in `range` wait for them too. */
-  update(update: DefinitionUpdate, range: Range | undefined): void {
+  /** Adds, redefines and removes files, and marks them dirty for the revisions in `range`. Returns the marks of items. */
+  update(update: DefinitionUpdate, range: Range | undefined): readonly Mark[] {
     const known = new Set(update.changed.flatMap(({ resource }) => this.files.get(resource.dest) ?? []));
     const files = this.define(update);
     this.markDirty(
@@ -131,6 +130,10 @@ export class Controller {
       { trigger: 'configuration', range },
       this.#seemingCurrent(files.filter((file) => !known.has(file))),
     );
+    return update.changed.flatMap(({ resource }) => {
+      const [file, item] = [this.files.get(resource.dest), itemKeyOf(resource)];
+      return file === undefined || item === undefined ? [] : { file, item };
+    });
   }
 
   /** Like {@link update}, but returns the changed files instead of marking them dirty. */
@@ -141,7 +144,7 @@ export class Controller {
       this.#redefinitions.set(group, (this.#redefinitions.get(group) ?? new Map()).set(file, definition));
       touched.add(group);
       if (definition === undefined) this.#awaitingRedefinition.delete(file);
-      else this.#awaitingRedefinition.set(file, selectorOf(definition.resource, undefined));
+      else this.#awaitingRedefinition.set(file, selectorOfSubtrees(decidingSubtrees(definition.resource)));
     };
     for (const dest of removed) {
       const file = this.files.get(dest);
@@ -170,19 +173,27 @@ export class Controller {
     this.#start(group);
   }
 
-  /** From a change to its render there is no timer, unless `wait` is set. */
-  onKeysChanged(keys: KeysChanged): void {
+  /**
+   * Marks the files dirty that may depend on changed keys, and returns those that are known to read them. From a change to
+   * its render there is no timer, unless `wait` is set.
+   */
+  onKeysChanged(keys: KeysChanged): readonly Mark[] {
     const { names, range, isOtherHistory } = keys;
     if (names === undefined) {
       if (isOtherHistory) for (const file of this.files) file.onOtherHistory();
       this.markDirty([...this.files], { trigger: 'keys', range }, this.#seemingCurrent([...this.files]));
-      return;
+      return [];
     }
     const now: ManagedFile[] = [];
+    const marks: Mark[] = [];
     for (const [file, candidates] of this.files.candidates(names)) {
-      const isAffected = file.onKeysChanged(keys, candidates);
+      const relevant = file.onKeysChanged(keys, candidates);
+      const isAffected = relevant.length > 0;
+      // A file that is new, or is being evaluated, becomes dirty for all of its `keys`, but only as a precaution.
+      const read = file.finished === undefined ? [] : relevant.filter((name) => file.reads(name));
+      if (read.length > 0) marks.push({ file, names: read });
       const { wait } = file.resource;
-      if (isAffected) this.files.updatePending(file);
+      if (isAffected) this.files.refresh(file);
       if (isAffected && wait !== undefined && file.finished !== undefined) {
         // The files of a [[group]] change together, so they wait as one.
         const grouped = this.#groupOf.get(file)?.members.groupedWith(file);
@@ -194,7 +205,8 @@ export class Controller {
       } else if (isAffected || file.awaitsRevision) now.push(file);
     }
     this.markDirty(now, {});
-    this.markDirty([...this.#awaitingRedefinition.lookup(names).keys()], { range });
+    this.markDirty([...this.awaitingRedefinition(names)], { range });
+    return marks;
   }
 
   /** If there are many files, those of them that are `expected` to be up to date are only scanned, and delay no others. */
@@ -210,7 +222,7 @@ export class Controller {
       // It was removed while it waited.
       if (group === undefined) continue;
       file.markDirty(dirty);
-      this.files.updatePending(file);
+      this.files.refresh(file);
       if (scanned.has(file)) group.queue.scan(file);
       else group.queue.add(file);
       this.#start(group, areMany);
@@ -369,7 +381,7 @@ export class Controller {
     for (const one of report.files) {
       const { file, change, ...outcome } = one;
       file.finish(outcome, change?.desired.content);
-      this.files.updatePending(file);
+      this.files.refresh(file);
       const delayMs = outcome.result.type === 'deferred' ? undefined : this.#retryDelayMs(one, jitter);
       if (delayMs !== undefined)
         this.#timers.set(file, clock.monotonicMs() + delayMs, {
@@ -377,6 +389,11 @@ export class Controller {
           files: [file],
           trigger: 'retry',
         });
+    }
+    // A reload also decides about files that the reconcile hasn't evaluated.
+    for (const dest of report.reloads.flatMap(({ dests }) => dests)) {
+      const file = this.files.get(dest);
+      if (file !== undefined) this.files.refresh(file);
     }
     group.rollout.report(report.files, report.revision);
     listener.onReconciled(

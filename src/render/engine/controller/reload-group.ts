@@ -303,10 +303,10 @@ export class ReloadGroup {
     return files.filter((file) => file.restartRequired === undefined);
   }
 
-  /** Finds out again which files the service includes, if it has a new generation. Starts no check. */
-  async recheckInclusion(): Promise<void> {
+  /** Finds out again whether the service includes these files, or by default all, if it has a new generation. Starts no check. */
+  async recheckInclusion(files?: readonly ManagedFile[]): Promise<void> {
     const state = this.#state;
-    const inclusion = this.isIdle ? await this.#findings.readInclusion() : undefined;
+    const inclusion = this.isIdle ? await this.#findings.readInclusion(files) : undefined;
     // A reconcile that has begun meanwhile may have replaced the files that were read.
     if (inclusion !== undefined && state === this.#state) this.#findings.setInclusion(inclusion);
   }

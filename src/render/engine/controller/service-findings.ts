@@ -16,6 +16,8 @@ type Deps = Pick<GroupParts, 'checker' | 'disk' | 'policy' | 'listener' | 'sensi
 /** Which of the `files` the service didn't include in a generation. `unused` is undefined if that couldn't be found out. */
 export interface Inclusion {
   readonly generation: string;
+  /** Whether `files` are all files of the group. */
+  readonly isComplete: boolean;
   readonly files: readonly ManagedFile[];
   readonly unused: ReadonlySet<string> | undefined;
 }
@@ -35,8 +37,9 @@ export class ServiceFindings {
   readonly #warned = new Set<ManagedFile>();
   /** The generation for which the inclusion is known to hold. */
   #inclusionFor: string | undefined;
-  /** The service in whose configuration each file was last looked for. */
+  /** The service in whose configuration each file was last looked for, and its generation at that time. */
   readonly #lookedFor = new WeakMap<ManagedFile, string>();
+  readonly #lookedForIn = new WeakMap<ManagedFile, string>();
 
   constructor(members: Members, service: GroupService, deps: Deps) {
     this.#members = members;
@@ -86,16 +89,21 @@ export class ServiceFindings {
     if (unknown.length > 0 && !isScanning) this.#setUnused(unknown, await this.#findUnused(unknown));
   }
 
-  /** Reads the service's configuration, unless the inclusion is known for its present generation. Starts no check. */
-  async readInclusion(): Promise<Inclusion | undefined> {
+  /**
+   * Reads the service's configuration for the files whose inclusion isn't known in its present generation: those of `some`,
+   * or by default all. Returns undefined if there are none. Starts no check.
+   */
+  async readInclusion(some?: readonly ManagedFile[]): Promise<Inclusion | undefined> {
     const { generation } = this.#service;
     if (generation === this.#inclusionFor) return undefined;
-    const files = [...this.#members].filter(({ record }) => record.value.applied !== undefined);
-    return { generation, files, unused: await this.#findUnused(files) };
+    const unknown = some?.filter((file) => this.#lookedForIn.get(file) !== generation);
+    if (unknown?.length === 0) return undefined;
+    const files = (unknown ?? [...this.#members]).filter(({ record }) => record.value.applied !== undefined);
+    return { generation, isComplete: some === undefined, files, unused: await this.#findUnused(files) };
   }
 
-  setInclusion({ generation, files, unused }: Inclusion): void {
-    this.#inclusionFor = generation;
+  setInclusion({ generation, isComplete, files, unused }: Inclusion): void {
+    if (isComplete) this.#inclusionFor = generation;
     this.#setUnused(files, unused);
   }
 
@@ -171,6 +179,7 @@ export class ServiceFindings {
     const { service, absent } = file.resource;
     if (service === undefined) this.#lookedFor.delete(file);
     else this.#lookedFor.set(file, service.id);
+    this.#lookedForIn.set(file, this.#service.generation);
     const { listener } = this.#deps;
     if (file.isUnused && isIncluded && service !== undefined && !absent) listener.onIncluded(file);
     const warning =

@@ -22,6 +22,17 @@ export function scopeOf({ src, prefix, subtrees }: Resource): string {
   return JSON.stringify([src, prefix, subtrees]);
 }
 
+/** The key of the `for_each` item that a file belongs to; undefined if it has none. */
+export function itemKeyOf({ prefix, item }: Resource): string | undefined {
+  return item && prefix + item.key;
+}
+
+/** The subtrees that decide what becomes of a file. The file of a deleted item isn't rendered, so only that item does. */
+export function decidingSubtrees(resource: Resource): readonly string[] {
+  const item = itemKeyOf(resource);
+  return resource.absent && item !== undefined ? [item] : resource.subtrees;
+}
+
 /** The mode and owner that a resource asks for. */
 export function attributesOf({ mode, uid, gid, owner, group }: Resource): string {
   return [mode?.toString(8), owner ?? uid, group ?? gid].join(':');

@@ -1,5 +1,6 @@
 import { ConfetdError } from '../../../lib/index.js';
 import { filesNamed, truncatedList } from '../../../lib/text/index.js';
+import type { Warning } from '../core/reasons.js';
 import type { KeysChanged } from '../keys/changes.js';
 import { KeyIndex } from '../keys/key-index.js';
 import { selectorOf } from '../keys/selector.js';
@@ -19,6 +20,8 @@ export class FileSet {
   /** Files that see every change: they are being evaluated, or wait for the source to catch up. */
   readonly #unindexed = new Set<ManagedFile>();
   readonly #pending = new PendingRevisions<ManagedFile>();
+  readonly #behind = new Set<ManagedFile>();
+  readonly #withKeyWarnings = new Set<ManagedFile>();
   readonly #reportingDrift = new Set<ManagedFile>();
 
   [Symbol.iterator](): Iterator<ManagedFile> {
@@ -32,6 +35,16 @@ export class FileSet {
   /** The first revision that a file hasn't applied yet; Infinity if there is none. */
   get oldestPendingRevision(): number {
     return this.#pending.oldest;
+  }
+
+  /** At least the files that have a pending revision, or whose last reconcile or reload has left them behind their keys. */
+  get behind(): ReadonlySet<ManagedFile> {
+    return this.#behind;
+  }
+
+  /** At least the files whose last reconcile has skipped keys, or has retained expired ones. */
+  get withKeyWarnings(): ReadonlySet<ManagedFile> {
+    return this.#withKeyWarnings;
   }
 
   /** The files with `on_drift = "report"`. */
@@ -58,8 +71,8 @@ export class FileSet {
 
   delete(file: ManagedFile): void {
     this.#byDest.delete(file.dest);
-    for (const index of [this.#byKey, this.#unindexed, this.#pending, this.#reportingDrift])
-      index.delete(file);
+    for (const index of [this.#byKey, this.#unindexed, this.#pending]) index.delete(file);
+    for (const files of [this.#behind, this.#withKeyWarnings, this.#reportingDrift]) files.delete(file);
   }
 
   /** What the file depends on is unknown until {@link endEvaluation}. */
@@ -73,9 +86,22 @@ export class FileSet {
     else this.#unindexed.delete(file);
   }
 
-  /** Must be called after the pending revision of a file has changed. */
-  updatePending(file: ManagedFile): void {
-    this.#pending.set(file, file.pendingRevision ?? Number.POSITIVE_INFINITY);
+  /** Must be called after a file has been marked dirty, reconciled or reloaded. */
+  refresh(file: ManagedFile): void {
+    const { pendingRevision, warnings } = file;
+    const include = (files: Set<ManagedFile>, isIncluded: boolean): unknown =>
+      isIncluded ? files.add(file) : files.delete(file);
+    this.#pending.set(file, pendingRevision ?? Number.POSITIVE_INFINITY);
+    include(
+      this.#behind,
+      (pendingRevision ?? file.reason ?? file.outdated ?? file.restartRequired) !== undefined,
+    );
+    include(this.#withKeyWarnings, warnings.some(isKeyWarning));
+  }
+
+  /** Sorts files, including removed ones, in the order in which they were added. */
+  inOrder(files: Iterable<ManagedFile>): readonly ManagedFile[] {
+    return [...files].sort((a, b) => this.#compare(a, b));
   }
 
   /** The files that changed keys may affect, in order, each with the names that may matter to it. */
@@ -84,7 +110,7 @@ export class FileSet {
   ): readonly (readonly [ManagedFile, ReadonlySet<string>])[] {
     const found: Map<ManagedFile, ReadonlySet<string>> = this.#byKey.lookup(names);
     for (const file of this.#unindexed) found.set(file, names);
-    return [...found].sort(([a], [b]) => (this.#order.get(a) ?? 0) - (this.#order.get(b) ?? 0));
+    return [...found].sort(([a], [b]) => this.#compare(a, b));
   }
 
   /**
@@ -107,6 +133,14 @@ export class FileSet {
     const known = all.length === 0 ? ': conf.d declares none' : `; there are: ${list(all)}`;
     throw new ConfetdError('not_found', `no resource has dest ${dest}${known}`);
   }
+
+  #compare(a: ManagedFile, b: ManagedFile): number {
+    return (this.#order.get(a) ?? 0) - (this.#order.get(b) ?? 0);
+  }
+}
+
+export function isKeyWarning({ code }: Warning): boolean {
+  return code === 'KeysSkipped' || code === 'KeysRetained';
 }
 
 function list(files: readonly ManagedFile[]): string {

@@ -18,7 +18,7 @@ import { LookupGuard, type LookupGuardDeps } from '../desired/lookup-guard.js';
 import { sha256 } from '../disk/observe.js';
 import type { ReadonlyRecord } from '../disk/records.js';
 import type { KeysChanged } from '../keys/changes.js';
-import { type Definition, scopeOf } from './definition.js';
+import { type Definition, decidingSubtrees, scopeOf } from './definition.js';
 import { Destination } from './destination.js';
 import { type Dirty, dirtyFrom, merge } from './dirty.js';
 import { FileHistory } from './history.js';
@@ -51,6 +51,11 @@ export interface FileOutcome {
   /** A file exists, and is the last valid one, so a service may start with it. */
   readonly isUsable: boolean;
 }
+
+/** Says that a file was marked dirty because of keys that it reads, or because its `for_each` item has changed. */
+export type Mark =
+  | { readonly file: ManagedFile; readonly names: readonly string[] }
+  | { readonly file: ManagedFile; readonly item: string };
 
 /**
  * A destination that confetd keeps up to date. Only the reload group that it belongs to works on it. It keeps no status:
@@ -85,14 +90,11 @@ export class ManagedFile {
   #finished: FileOutcome | undefined;
   #written: FileOutcome | undefined;
   #appliedContent: Buffer | undefined;
-  #appliedLookups: Dependencies | undefined;
-  #firstRevision: number | undefined;
   #matchedRevision = 0;
   #changedRevision = 0;
   /** Which keys may change the result of the last evaluation. Until one ends, all that the resource can see may. */
   #dependsOn: 'lookups' | 'subtrees' | 'revision' = 'subtrees';
-  /** What {@link relevantLookups} was before the running evaluation; undefined if none runs. */
-  #lookupsBefore: Dependencies | undefined;
+  #lastRead: Dependencies | undefined;
   /** Its keys or its template have changed since the last render, so the next one may look up other keys. */
   #hasStaleLookups = false;
   readonly #warnings = new Map<WarningTopic, Warning>();
@@ -175,11 +177,6 @@ export class ManagedFile {
     return this.#taken?.dirty.range?.from ?? this.#dirty?.range?.from;
   }
 
-  /** The revision at which it became one of the files. */
-  get firstRevision(): number {
-    return this.#firstRevision ?? 0;
-  }
-
   /** The newest revision that it is known to have matched before it became dirty; 0 if there is none in this process. */
   get matchedRevision(): number {
     return this.#matchedRevision;
@@ -200,17 +197,15 @@ export class ManagedFile {
     return this.#dependsOn === 'subtrees' ? undefined : this.renderer.dependencies;
   }
 
-  /** Like {@link relevantLookups}, but those of the last evaluation stay until the next one has ended. */
-  get lastLookups(): Dependencies | undefined {
-    return this.#lookupsBefore ?? this.relevantLookups;
+  /**
+   * What the last evaluation has read. Undefined if there has been none, if it couldn't render the file, or if the file is
+   * blocked for lack of keys, so that any of its `keys` may release it.
+   */
+  get lastRead(): Dependencies | undefined {
+    return this.#lastRead;
   }
 
-  /** The lookups that the file on disk was made with, if a later render has left it behind; undefined if none has. */
-  get appliedLookups(): Dependencies | undefined {
-    return this.reason === undefined ? undefined : this.#appliedLookups;
-  }
-
-  /** Whether the next render may look up other keys than {@link lastLookups}. */
+  /** Whether the next render may look up other keys than {@link lastRead}. */
   get hasStaleLookups(): boolean {
     return this.#hasStaleLookups;
   }
@@ -262,6 +257,11 @@ export class ManagedFile {
     return [...this.#warnings.values()];
   }
 
+  /** Whether the file has read a key. If it couldn't be rendered, it counts as reading all of its `keys`. */
+  reads(name: string): boolean {
+    return this.#lastRead?.isAffectedBy(name) ?? inSubtrees(decidingSubtrees(this.resource), name);
+  }
+
   /** Must be called between two reconciles, so that each sees one version. */
   redefine(definition: Definition): void {
     this.#definition = definition;
@@ -279,22 +279,21 @@ export class ManagedFile {
 
   markDirty(dirty: Dirty): void {
     this.#dirty = merge(this.#dirty ?? {}, dirty);
-    this.#firstRevision ??= dirty.range?.to;
     if (dirty.range !== undefined && dirty.request === undefined) this.#hasStaleLookups = true;
   }
 
-  /** Marks the file dirty if it depends on one of the changed keys, and returns whether it does. */
-  onKeysChanged(keys: KeysChanged, candidates: Iterable<string>): boolean {
+  /** Marks the file dirty if it depends on one of the changed keys, and returns those keys. */
+  onKeysChanged(keys: KeysChanged, candidates: Iterable<string>): readonly string[] {
     const lookups = this.relevantLookups;
     const names = [...candidates].filter(
       (name) => lookups?.isAffectedBy(name) ?? inSubtrees(this.resource.subtrees, name),
     );
-    if (names.length === 0) return false;
+    if (names.length === 0) return names;
     const isCurrent =
       this.#finished !== undefined && this.reason === undefined && this.pendingRevision === undefined;
     if (isCurrent) this.#matchedRevision = keys.range.from - 1;
     this.markDirty(dirtyFrom(keys, names));
-    return true;
+    return names;
   }
 
   /** Forgets the revisions that it has seen, which can't be compared with those of a restored store or another one. */
@@ -321,16 +320,14 @@ export class ManagedFile {
     this.#changedRevision = dirty.cause?.keys[0]?.revision ?? this.#changedRevision;
     this.#taken = { dirty: { ...dirty, trigger }, differs: false };
     this.#dirty = undefined;
-    this.#lookupsBefore = this.relevantLookups;
     this.#dependsOn = 'subtrees';
     this.sharedUnit = undefined;
     return this.#taken.dirty;
   }
 
-  /** `reason` is what has ended the evaluation, if anything has. */
-  onEvaluated(reason: Reason | undefined, differs: boolean): void {
+  /** `reason` is what has ended the evaluation, if anything has. `content` is what the template has yielded, if it has. */
+  onEvaluated(reason: Reason | undefined, content: Buffer | undefined, differs: boolean): void {
     const code = reason?.code;
-    this.#lookupsBefore = undefined;
     if (this.#taken !== undefined) this.#taken = { ...this.#taken, differs };
     if (code === 'Paused') {
       this.onSkipped();
@@ -340,11 +337,13 @@ export class ManagedFile {
     if (code === 'SourceBehind' || code === 'SourceChanged' || code === 'SourceCorrupt')
       this.#dependsOn = 'revision';
     else this.#dependsOn = code === 'TooFewKeys' || code === 'KeysMissing' ? 'subtrees' : 'lookups';
+    this.#lastRead = content && this.relevantLookups;
   }
 
   /** Takes the place of an evaluation, if the template hasn't been run. */
   onSkipped(): void {
     this.#dependsOn = this.#hasStaleLookups ? 'subtrees' : 'lookups';
+    if (this.#hasStaleLookups) this.#lastRead = undefined;
   }
 
   /** Ends a reconcile. If it has deferred the file, what it had taken is left to the next one. */
@@ -353,7 +352,6 @@ export class ManagedFile {
     if (result.type === 'deferred' && this.#taken !== undefined)
       this.#dirty = merge(this.#taken.dirty, this.#dirty ?? {});
     this.#taken = undefined;
-    this.#lookupsBefore = undefined;
     // A file that has only been recovered has yet to be compared with its keys.
     if (dirty === undefined && (result.type === 'deferred' || !('reason' in result))) return;
     this.#latest = outcome;
@@ -361,7 +359,6 @@ export class ManagedFile {
     this.#finished = outcome;
     if ('reason' in result) return;
     this.#matchedRevision = revision;
-    this.#appliedLookups = this.renderer.dependencies;
     this.guard.onUpToDate(revision);
     if (swappedAtMs === undefined) return;
     this.#written = outcome;

@@ -29,7 +29,7 @@ export function selectorOf({ prefix, subtrees }: Visible, lookups: Dependencies 
   };
 }
 
-function selectorOfSubtrees(subtrees: readonly Subtree[]): Selector {
+export function selectorOfSubtrees(subtrees: readonly Subtree[]): Selector {
   return {
     keys: subtrees.filter((subtree) => textPrefix(subtree) === undefined),
     prefixes: subtrees.map((subtree) => textPrefix(subtree) ?? `${subtree}/`),

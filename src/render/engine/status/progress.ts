@@ -9,9 +9,12 @@ import type { FilesVerdict } from '../../hooks/index.js';
 import { type ConfigError, concerns } from '../config/config-errors.js';
 import { skippedItem } from '../config/items.js';
 import type { Loader } from '../config/loader.js';
+import type { ReloadGroup } from '../controller/reload-group.js';
+import type { Warning } from '../core/reasons.js';
 import { reasonOfFile, stateOf } from '../core/status.js';
-import type { ManagedFile } from '../file/managed-file.js';
-import type { KeysChanged } from '../keys/changes.js';
+import { isKeyWarning } from '../file/file-set.js';
+import type { ManagedFile, Mark } from '../file/managed-file.js';
+import type { KeysChanged, Range } from '../keys/changes.js';
 import type { KeyFeed } from '../keys/feed.js';
 import type { RenderOptions } from '../options.js';
 import type { Sensitivity } from '../sensitive/sensitivity.js';
@@ -32,7 +35,9 @@ export interface ProgressDeps {
     Loader,
     'generation' | 'errors' | 'warnings' | 'parents' | 'pendingRevision' | 'isEmpty' | 'isCurrent'
   >;
-  readonly controller: WaitedFiles;
+  readonly controller: WaitedFiles & {
+    readonly serviceGroups: Iterable<Pick<ReloadGroup, 'health' | 'members'>>;
+  };
   readonly sensitivity: Pick<Sensitivity, 'isSensitive'>;
   readonly reporter: Pick<Reporter, 'emit' | 'meters'>;
   readonly options: Pick<RenderOptions, 'syncOnly'>;
@@ -42,6 +47,16 @@ export interface ProgressDeps {
 const MAX_SKIPPED = 100;
 /** After this, a hook that waits for files asks again, with its newer changes. */
 const VERDICT_TIMEOUT_MS = 5_000;
+
+/** The warnings that a wait reports only for the files that it concerns. */
+const OF_CHANGE: ReadonlySet<Warning['code']> = new Set([
+  'EditOverwritten',
+  'Unverified',
+  'CertificateProblem',
+  'CertificateNamesLost',
+  'LookupUnanswered',
+  'NotIncluded',
+]);
 
 /** Follows how far a daemon has got, and answers those who ask for its status or wait for a revision. */
 export class Progress {
@@ -63,21 +78,23 @@ export class Progress {
     this.#milestones = new Milestones((event) => deps.reporter.emit(event));
   }
 
-  /** Records a commit, whose effect callers may wait for from now on. */
-  onCommitted(keys: KeysChanged): void {
+  /** Records a commit with the files that it has marked dirty. Callers may wait for its effect from now on. */
+  onCommitted(keys: KeysChanged, marks: readonly Mark[]): void {
     const { range, names } = keys;
     if (names === undefined || names.size > 0) {
       if (this.#pendingRevision === undefined) this.#deps.reporter.emit({ type: 'pending' });
       this.#pendingRevision = this.#changedRevision = range.to;
     }
-    this.#waits.onCommitted(keys);
+    this.#waits.onCommitted(keys, marks);
+  }
+
+  /** See {@link Waits.onItemsChanged}. */
+  onItemsChanged(range: Range, marks: readonly Mark[]): void {
+    this.#waits.onItemsChanged(range, marks);
   }
 
   onReconciled(files: readonly FileReport[]): void {
-    for (const { file, swappedAtMs } of files) {
-      if (swappedAtMs !== undefined) this.#milestones.onWritten();
-      if (file.resource.absent) this.#waits.onRemoved(file);
-    }
+    for (const { swappedAtMs } of files) if (swappedAtMs !== undefined) this.#milestones.onWritten();
   }
 
   /** Called when something may have been processed. Notifies callers that wait for a revision, or for all files. */
@@ -137,9 +154,10 @@ export class Progress {
   }
 
   /** See `HookFiles.verdict`. Without a revision of its own, a change may share one with others that were applied. */
-  async verdict(keys: readonly string[], revision: number | undefined): Promise<FilesVerdict> {
+  async verdict(keys: readonly string[], revisions: Range | undefined): Promise<FilesVerdict> {
     if (!this.#areFilesKnown) return { is: 'pending' };
-    const request = { keys, revision: revision ?? this.#deps.mirror.revision, timeoutMs: VERDICT_TIMEOUT_MS };
+    const revision = revisions?.to ?? this.#deps.mirror.revision;
+    const request = { keys, revision, since: revisions?.from ?? revision, timeoutMs: VERDICT_TIMEOUT_MS };
     const report = await this.#waits.wait(request).catch(() => undefined);
     if (report === undefined) return { is: 'pending' };
     const affected = [...report.affected];
@@ -152,7 +170,7 @@ export class Progress {
     const problems = report.problems.filter(({ dest }) => !forgotten.has(dest));
     const problem =
       this.#respond({ ...report, problems }, request).problems[0] ??
-      (revision === undefined ? affected.find(isBehind) : undefined);
+      (revisions === undefined ? affected.find(isBehind) : undefined);
     if (problem !== undefined) return { is: 'rejected', by: problem.dest };
     if (report.timedOut) return { is: 'pending' };
     return {
@@ -179,7 +197,8 @@ export class Progress {
       dest: '',
       warning: { code: 'ConfigIgnored', detail: message },
     });
-    const files = [...this.#deps.controller.files];
+    const files =
+      request.includesEarlier === true ? [...this.#deps.controller.files] : this.#noteworthy(affected);
     const skipped = request.includesEarlier === true ? [] : this.#skippedOf(report, request.revision);
     const skipping = new Set(skipped.map(({ dest }) => dest));
     const failures = [...problems, ...skipped, ...loader.errors.filter(mayRead).map(invalid)];
@@ -195,6 +214,16 @@ export class Progress {
     // What has failed on a key may well read it.
     const unread = failures.length > 0 ? { unread: false, unreadKeys: [] } : {};
     return { ...progress, ...unread, hooks: [], ...encodeProblems(failures, notices) };
+  }
+
+  /** The files that a change concerns, and those of the others that are already known to have a problem. */
+  #noteworthy(affected: ReadonlySet<ManagedFile>): readonly ManagedFile[] {
+    const { files, serviceGroups } = this.#deps.controller;
+    const crashed = [...serviceGroups].flatMap(({ health, members }) =>
+      health?.status === 'crashed' ? [...members] : [],
+    );
+    const managed = [...affected].filter((file) => files.has(file));
+    return files.inOrder(new Set([...managed, ...files.behind, ...files.withKeyWarnings, ...crashed]));
   }
 
   /** Whether the controller has all files that conf.d and the keys ask for. */
@@ -262,15 +291,8 @@ export class Progress {
     const schedule = controller.scheduleOf(file);
     const reason = reasonOfFile(factsOf(file, schedule));
     const warnings = [
-      ...file.warnings.filter(({ code }) =>
-        code === 'EditOverwritten' ||
-        code === 'Unverified' ||
-        code === 'CertificateProblem' ||
-        code === 'CertificateNamesLost' ||
-        code === 'LookupUnanswered' ||
-        code === 'NotIncluded'
-          ? isAffected
-          : isRead && (code === 'KeysSkipped' || code === 'KeysRetained'),
+      ...file.warnings.filter((warning) =>
+        OF_CHANGE.has(warning.code) ? isAffected : isRead && isKeyWarning(warning),
       ),
       ...(isAffected ? changeWarnings(file, schedule.health, options.syncOnly) : []),
     ];

@@ -200,9 +200,10 @@ describe('a mount that has just begun to hang', () => {
     const revision = await rig.put({ '/a': '2' });
     const { reloads } = rig.service;
     const respond = hang(rig, '/out/x');
+    const waiting = rig.wait(revision, 1);
     await checkDriftUntilTimeout(rig);
     expect(rig.statuses().map(({ state }) => state)).toEqual(['failed', 'up_to_date']);
-    expect((await rig.wait(revision, 1)).errors).toEqual([expect.stringContaining("doesn't respond")]);
+    expect((await waiting).errors).toEqual([expect.stringContaining("doesn't respond")]);
     respond();
     await runTasks(rig);
     expect(rig.status('x').state).toBe('up_to_date');

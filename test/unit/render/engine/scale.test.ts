@@ -1,6 +1,6 @@
 import { Session } from 'node:inspector/promises';
 import { resolve } from 'node:path';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import type { Resource } from '../../../../src/render/confdir/types.js';
 import { MAX_ITEMS } from '../../../../src/render/engine/config/expansion.js';
 import type { Template } from '../../../../src/render/template/types.js';
@@ -70,8 +70,39 @@ it.each([
   },
 );
 
+/** The work for a change and its wait, and for the question of a hook with `after_files`. */
+async function costOfWaits(items: number, more: Partial<Resource>) {
+  const rig = await start(items, more);
+  await rig.put({ '/sites/s50/port': '80' });
+  const keys = ['/sites/s7/port'];
+  const operations = (['version', 'read', 'resolve', 'list'] as const).map((name) =>
+    vi.spyOn(rig.files, name),
+  );
+  const steps = rig.files.steps;
+  const calls = await countCalls(async () => {
+    rig.clock.wallOffsetMs += 1_000;
+    const revision = await rig.put({ '/sites/s7/port': '81' });
+    expect(await rig.wait(revision, 1_000, { keys })).toMatchObject({
+      files: [{ dest: '/out/s7' }],
+      errors: [],
+    });
+    const verdict = await rig.renderer.forHooks.verdict(keys, { from: revision, to: revision });
+    expect(verdict).toEqual({ is: 'applied', revision });
+  });
+  return { calls, operations: [rig.files.steps - steps, ...operations.map(({ mock }) => mock.calls.length)] };
+}
+
+it('a wait makes as many file operations beside 5,000 files as beside 100, and hardly more calls', async () => {
+  const more = { reloadCmd: 'reload' };
+  const [few, many] = [await costOfWaits(100, more), await costOfWaits(5_000, more)];
+  expect(many.operations).toEqual(few.operations);
+  expect(many.calls).toBeLessThan(few.calls + 2_500);
+});
+
 it('one item too many is reported once, and the other files still follow their keys', async () => {
   const rig = await start(MAX_ITEMS, { reloadCmd: 'reload' });
+  // A file that can't be rendered would fail the waits for all of its `keys`.
+  await rig.put({ '/sites/s50/port': '80' });
   const logged = rig.lines.length;
   const revision = await rig.put({ '/sites/site/port': '1' });
   await rig.put({ '/sites/second/port': '1' });

@@ -11,7 +11,7 @@ it.each([
   const keys = { known: 1, isConnected: isAnswered };
   const waits = new Waits(
     clock,
-    { files: new FileSet(), scheduleOf: () => expect.unreachable(), nextDefinitionOf: () => undefined },
+    { files: new FileSet(), scheduleOf: () => expect.unreachable(), awaitingRedefinition: () => [] },
     { knownRevision: () => keys.known, hasArrived: () => keys.isConnected },
   );
   const report = waits.wait({ revision: 2, timeoutMs: 1_000 });
@@ -25,7 +25,7 @@ it.each([
 it('a wait that begins after the shutdown is answered at once', async () => {
   const waits = new Waits(
     new Rig().clock,
-    { files: new FileSet(), scheduleOf: () => expect.unreachable(), nextDefinitionOf: () => undefined },
+    { files: new FileSet(), scheduleOf: () => expect.unreachable(), awaitingRedefinition: () => [] },
     { knownRevision: () => 1, hasArrived: () => false },
   );
   waits.close();
