@@ -15,7 +15,7 @@ const UNIT = 'test/unit/**/*.test.ts';
 const EXHAUSTIVE = [
   'test/unit/**/{*crash,*fuzz,chaos,malformed,store-model}.test.ts',
   'test/unit/store/member/{durability,interrupted-start,long-entries,directory/state-directory}.test.ts',
-  'test/unit/{render/engine/groups,render/engine/scale,store/mvcc/backend/lmdb-file,store/mvcc/backend/full-disk,lib/fs/directory-lock}.test.ts',
+  'test/unit/{render/scenarios/applying/group-tables,render/scenarios/status/scale,store/mvcc/backend/lmdb-file,store/mvcc/backend/full-disk,lib/fs/directory-lock}.test.ts',
 ];
 
 /** Unit tests that take seconds, because of large inputs, many keys to generate or many files to sync. */
@@ -24,7 +24,8 @@ const LARGE = [
   'fleet/rollout/{rollouts,slot-coordinator}',
   'config/{confd,etcd}-flag-table',
   'render/confdir/{resolve,problems,schema/schema,toml/positions}',
-  'render/engine/{converge,for-each,loops,config/expansion,controller/{backlog,controller}}',
+  'render/{desired/definitions/expansion,reconcile/controller}',
+  'render/scenarios/{applying/convergence,configuration/for-each,reloads/loops}',
   'render/template/{engines/*/limits,functions/validation}',
   'server/{malformed-input,authorization/client-certificates,methods/txn-conflicts}',
   'store/auth/simple-tokens',
@@ -51,7 +52,7 @@ const NOT_QUICK = [...EXHAUSTIVE, ...LARGE, ...REAL_TIME];
 
 /** The files that take longest. */
 const SLOW = [
-  '/test/unit/render/engine/service-crash.test.ts',
+  '/test/unit/render/scenarios/crashes/service-crash.test.ts',
   '/test/e2e/samples.test.ts',
   '/test/e2e/cluster/',
   '/test/e2e/daemon/package.test.ts',

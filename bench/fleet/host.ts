@@ -13,11 +13,11 @@ import { NodeClock, NodeRandom } from '../../src/lib/node/index.js';
 import type { RangeResponse } from '../../src/proto/generated/etcd_rpc.js';
 import type { RenderStatusResponse } from '../../src/proto/generated/render.js';
 import { EtcdV3Source } from '../../src/render/backends/etcdv3/source.js';
-import { Renderer } from '../../src/render/engine/renderer.js';
+import { Renderer } from '../../src/render/daemon.js';
 import { HookSet } from '../../src/render/hooks/hook-set.js';
-import { Rig, resource } from '../../test/unit/render/engine/rig.js';
-import { SPEC } from '../../test/unit/render/engine/simulated-service.js';
 import { hook } from '../../test/unit/render/hooks/rig.js';
+import { Rig, resource } from '../../test/unit/render/scenarios/support/rig.js';
+import { SPEC } from '../../test/unit/render/scenarios/support/simulated-service.js';
 import { sleep } from '../timeout.js';
 import { connect } from './etcd.js';
 

@@ -1,6 +1,6 @@
 import type { Clock } from '../../src/lib/io/index.js';
 import { NodeClock } from '../../src/lib/node/clock.js';
-import { type ActivationSteps, runActivation } from '../../src/render/engine/commands/activator.js';
+import { type ActivationSteps, runActivation } from '../../src/render/reconcile/commands/activator.js';
 import { redactResult } from '../../src/render/service/quotes.js';
 import type { Preparation, Service } from '../../src/render/service/service.js';
 import type { ServiceChange, ServiceResult } from '../../src/render/service/types.js';

@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { NodeDisk } from '../../../src/lib/fs/disk.js';
 import { Mirror } from '../../../src/render/backends/mirror.js';
-import { MirrorView } from '../../../src/render/engine/keys/view.js';
+import { MirrorView } from '../../../src/render/desired/keys/view.js';
 import { GoTemplateEngine } from '../../../src/render/template/engines/gotemplate/engine.js';
 import { HandlebarsEngine } from '../../../src/render/template/engines/handlebars/engine.js';
 import type { Template } from '../../../src/render/template/types.js';

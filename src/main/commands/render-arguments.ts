@@ -6,7 +6,7 @@ import { blockingDisk } from '../../lib/fs/index.js';
 import { ConfetdError } from '../../lib/index.js';
 import { byteText } from '../../lib/text/index.js';
 import { type Resource, readsStandardInput, resourcesFromArguments } from '../../render/confdir/index.js';
-import { type RenderDeps, Templates, TextDisk } from '../../render/engine/index.js';
+import { type RenderDeps, Templates, TextDisk } from '../../render/index.js';
 import type { TemplateDisk } from '../../render/template/index.js';
 
 /** That of a template file. */

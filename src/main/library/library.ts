@@ -15,7 +15,7 @@ import {
   MirrorView,
   type RenderDeps,
   TextDisk,
-} from '../../render/engine/index.js';
+} from '../../render/index.js';
 import { validateConfdir } from '../../render/preview/index.js';
 import { type Helpers, renderWithLookups, type TemplateDisk } from '../../render/template/index.js';
 import { renderDeps } from '../adapters/render-deps.js';

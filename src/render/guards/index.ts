@@ -3,7 +3,7 @@
  * triggers itself (`loop.ts`). Nothing here has I/O or a clock.
  *
  * `lost-keys.ts` examines the entries of `keys` in each layer, and `lease-guard.ts` detects leases that expire together.
- * What follows from a loss is decided in `engine/desired/key-guard.ts` for a file, and in `hooks/guarded-feed.ts` for a hook.
+ * What follows from a loss is decided in `desired/key-guard.ts` for a file, and in `hooks/guarded-feed.ts` for a hook.
  */
 
 export { type KeyReaders, LeaseGuard, type Outage } from './lease-guard.js';

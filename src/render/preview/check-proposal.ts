@@ -15,7 +15,8 @@ import {
   type Subtree,
 } from '../backends/index.js';
 import type { Resource } from '../confdir/index.js';
-import { type Redact, type RenderOptions, sharingGroups } from '../engine/index.js';
+import { type Redact, sharingGroups } from '../desired/index.js';
+import type { RenderOptions } from '../model/index.js';
 import type { Verdict } from './checks.js';
 import { byDest, type Previewer, type PreviewFile, problemOf } from './previewer.js';
 import {

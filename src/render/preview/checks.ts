@@ -1,19 +1,18 @@
 import { messageOf } from '../../lib/index.js';
 import { type CommandResult, describeExit } from '../../lib/subprocess/index.js';
 import { checkUserOf, inRole, type Resource } from '../confdir/index.js';
+import { type Redact, sharingGroups } from '../desired/index.js';
+import { describeReason } from '../model/index.js';
 import {
   checkFailure,
-  describeReason,
   type FileInPlace,
   firstPosition,
   lastLines,
   missingProgram,
-  type PreviewFile,
-  type Redact,
-  type RenderDeps,
-  sharingGroups,
   verifyCommands,
-} from '../engine/index.js';
+} from '../reconcile/index.js';
+import type { RenderDeps } from '../wiring.js';
+import type { PreviewFile } from './dry-run.js';
 import { findNewWarnings, type PassedCheck } from './new-warnings.js';
 import type { Sandbox, SandboxCommand, SandboxFile, SandboxResult } from './sandbox/types.js';
 

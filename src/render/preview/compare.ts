@@ -1,14 +1,7 @@
 import { cleanKey } from '../backends/index.js';
-import {
-  type DiffOptions,
-  describeReason,
-  type Observed,
-  octal,
-  type Reason,
-  redactedDiff,
-  unifiedDiff,
-  WHOLE,
-} from '../engine/index.js';
+import { type Observed, octal } from '../disk/index.js';
+import { describeReason, type Reason } from '../model/index.js';
+import { type DiffOptions, redactedDiff, unifiedDiff, WHOLE } from '../status/index.js';
 import type { KeyChange } from './key-changes.js';
 import { type PreviewFile, problemOf } from './previewer.js';
 

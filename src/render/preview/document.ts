@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import type { Problem, Resource } from '../confdir/index.js';
-import { stateOf } from '../engine/index.js';
+import { stateOf } from '../model/index.js';
 import { type Difference, explainProblem } from './compare.js';
 import type { KeyChange } from './key-changes.js';
 import { locateReason } from './locate-error.js';

@@ -1,7 +1,7 @@
 /**
  * Dry runs: `confetd render`, `confetd validate`, and the preview of a change before it is put.
  *
- * Files are rendered by the engine's own code, so a preview shows what the daemon would write, but through a read-only
+ * Files are rendered by the daemon's own code (`dry-run.ts`), so a preview shows what the daemon would write, but through a read-only
  * file system (`read-only-files.ts`): no destination or state is modified, and no service is reloaded. Check
  * commands run only on request (`checks.ts`), in `sandbox/`, which writes destinations only on a host that is declared
  * disposable.
@@ -11,6 +11,7 @@
  */
 
 export { checkProposedKeys, type OutdatedFile } from './check-proposal.js';
+export { DryRun } from './dry-run.js';
 export { requireHistory } from './key-changes.js';
 export { Keyless } from './keyless.js';
 export { printDocument, withoutPosition } from './output.js';

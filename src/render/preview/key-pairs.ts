@@ -1,4 +1,6 @@
-import { checkPairs, describeReason, mayHavePairs, PemParser, type RenderDeps } from '../engine/index.js';
+import { checkPairs, mayHavePairs, PemParser } from '../desired/index.js';
+import { describeReason } from '../model/index.js';
+import type { RenderDeps } from '../wiring.js';
 import { type CheckRequest, type ProposedFile, type Verdict, withOwners } from './checks.js';
 
 /** Returns a failure for each certificate or key that the daemon would refuse because of its other half. */

@@ -1,7 +1,7 @@
 import { ConfetdError } from '../../lib/index.js';
 import type { Snapshot, Source } from '../backends/index.js';
-import type { RenderDeps } from '../engine/index.js';
 import type { KeyView, RenderContext, RenderResult, Template } from '../template/index.js';
+import type { RenderDeps } from '../wiring.js';
 
 const NO_KEYS: Snapshot = { origin: 'none', revision: 0, pairs: [] };
 /** The members of a `KeyView` that don't come from the store. */

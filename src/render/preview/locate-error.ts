@@ -1,7 +1,7 @@
 import { basename, isAbsolute } from 'node:path';
 import type { ErrorPosition } from '../../lib/index.js';
 import type { Problem, Resource } from '../confdir/index.js';
-import type { Reason } from '../engine/index.js';
+import type { Reason } from '../model/index.js';
 
 type Place = Pick<Resource, 'position' | 'srcPath'>;
 

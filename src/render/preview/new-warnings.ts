@@ -1,5 +1,7 @@
 import type { Resource } from '../confdir/index.js';
-import { causesOf, findWarnings, isParse, MAX_NEW_WARNINGS, type RenderDeps } from '../engine/index.js';
+import { causesOf, MAX_NEW_WARNINGS } from '../model/index.js';
+import { findWarnings, isParse } from '../reconcile/index.js';
+import type { RenderDeps } from '../wiring.js';
 import type { SandboxCommand, SandboxResult } from './sandbox/types.js';
 
 interface CheckedFile {

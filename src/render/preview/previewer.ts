@@ -2,16 +2,11 @@ import { join } from 'node:path';
 import { mapConcurrently } from '../../lib/index.js';
 import type { Snapshot } from '../backends/index.js';
 import { type Problem, type Resource, reservedDirectories } from '../confdir/index.js';
-import {
-  type Activity,
-  DryRun,
-  type Expanded,
-  type PreviewFile,
-  type Reason,
-  type RenderDeps,
-  Templates,
-} from '../engine/index.js';
+import { type Expanded, Templates } from '../desired/index.js';
+import type { Activity, Reason } from '../model/index.js';
+import type { RenderDeps } from '../wiring.js';
 import { type CheckRequest, checkFiles, type Verdict } from './checks.js';
+import { DryRun, type PreviewFile } from './dry-run.js';
 import { checkKeyPairs } from './key-pairs.js';
 import { problemAt } from './locate-error.js';
 import { readOnly } from './read-only-files.js';

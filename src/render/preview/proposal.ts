@@ -13,7 +13,9 @@ import {
   withStoreChanges,
 } from '../backends/index.js';
 import type { Resource } from '../confdir/index.js';
-import { encodeReason, type Reason, skippedItem, skippedOfChange, unifiedDiff } from '../engine/index.js';
+import { skippedItem, skippedOfChange } from '../desired/index.js';
+import type { Reason } from '../model/index.js';
+import { encodeReason, unifiedDiff } from '../status/index.js';
 import { byDest, type Previewer, type PreviewFile } from './previewer.js';
 
 /** A key with its proposed value, which is undefined if the key would be deleted. */

@@ -1,4 +1,4 @@
-import { stateOf } from '../engine/index.js';
+import { stateOf } from '../model/index.js';
 import { compareRevisions, compareWithDisk, type Difference, explainProblem } from './compare.js';
 
 // The work and the output of `confetd render`. Its flags are in main/commands/render.ts.

@@ -16,7 +16,9 @@ import {
   type Resource,
   requireDefinitions,
 } from '../confdir/index.js';
-import { describeReason, discard, type RenderFiles } from '../engine/index.js';
+import { discard } from '../desired/index.js';
+import type { RenderFiles } from '../disk/index.js';
+import { describeReason } from '../model/index.js';
 import type { Verdict } from './checks.js';
 import { documentHeader, documentProblems, type FileDocument, fileDocument } from './document.js';
 import { locateReason } from './locate-error.js';

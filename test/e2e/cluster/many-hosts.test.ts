@@ -11,8 +11,8 @@ import { NodeClock } from '../../../src/lib/node/clock.js';
 import { Prng } from '../../../src/store/raft/prng.js';
 import { VirtualClock } from '../../sim/clock.js';
 import { Daemon, eventually } from '../../support/daemon.js';
-import { Rig, resource, sourceOf } from '../../unit/render/engine/rig.js';
-import { SPEC } from '../../unit/render/engine/simulated-service.js';
+import { Rig, resource, sourceOf } from '../../unit/render/scenarios/support/rig.js';
+import { SPEC } from '../../unit/render/scenarios/support/simulated-service.js';
 
 const HOSTS = 50;
 const FILES = 200;

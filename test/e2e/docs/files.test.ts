@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { reasonNames, STATES, stateText } from '../../../src/proto/render-status.js';
-import type { Reason } from '../../../src/render/engine/core/reasons.js';
-import { stateOf } from '../../../src/render/engine/core/status.js';
+import type { Reason } from '../../../src/render/model/reasons.js';
+import { stateOf } from '../../../src/render/model/status.js';
 
 const page = readFileSync('docs/reference/states.md', 'utf8');
 

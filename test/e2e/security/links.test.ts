@@ -19,7 +19,7 @@ import { dirname, join } from 'node:path';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { silentLog } from '../../../src/lib/io/log.js';
 import { NodeClock } from '../../../src/lib/node/clock.js';
-import { NodeRenderFiles } from '../../../src/render/engine/disk/node-files.js';
+import { NodeRenderFiles } from '../../../src/render/disk/node-files.js';
 import { linuxHost } from '../../../src/render/service/linux/host.js';
 import { nodeResolver } from '../../../src/render/template/resolver.js';
 import { Child } from '../../support/child.js';

@@ -1,7 +1,7 @@
 import { sleep } from '../../../src/lib/io/clock.js';
 import type { RequestOp } from '../../../src/proto/generated/etcd_rpc.js';
 import type { Prng } from '../../../src/store/raft/prng.js';
-import type { MemoryFiles } from '../../unit/render/engine/memory-files.js';
+import type { MemoryFiles } from '../../unit/render/scenarios/support/memory-files.js';
 import { RolloutCheck } from '../check/rollout-check.js';
 import { WaitCheck } from '../check/wait-check.js';
 import { deleteOp, deleteRequest, putOp, putRequest } from '../clients/requests.js';

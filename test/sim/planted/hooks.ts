@@ -1,8 +1,8 @@
-import { Progress } from '../../../src/render/engine/status/progress.js';
 import { Backlog } from '../../../src/render/hooks/backlog.js';
 import { CheckpointFile } from '../../../src/render/hooks/checkpoints.js';
 import { FileGate } from '../../../src/render/hooks/file-gate.js';
 import type { HookBatch } from '../../../src/render/hooks/input.js';
+import { Progress } from '../../../src/render/status/progress.js';
 import { wrap } from '../wrap.js';
 import type { PlantedBug } from './planted-bug.js';
 

@@ -1,16 +1,16 @@
 import { isRecord } from '../../../src/lib/text/index.js';
-import { Checker } from '../../../src/render/engine/commands/checker.js';
-import { Pacing } from '../../../src/render/engine/controller/pacing.js';
-import { ReloadGroup } from '../../../src/render/engine/controller/reload-group.js';
-import { Transaction } from '../../../src/render/engine/controller/transaction.js';
-import { FileWriter } from '../../../src/render/engine/disk/file-writer.js';
-import { Journals } from '../../../src/render/engine/disk/journal.js';
-import { StoredRecord } from '../../../src/render/engine/disk/records.js';
-import { Renderer } from '../../../src/render/engine/renderer.js';
-import { Waits } from '../../../src/render/engine/status/waits.js';
+import { Renderer } from '../../../src/render/daemon.js';
+import { FileWriter } from '../../../src/render/disk/file-writer.js';
+import { Journals } from '../../../src/render/disk/journal.js';
+import { StoredRecord } from '../../../src/render/disk/records.js';
+import { Checker } from '../../../src/render/reconcile/commands/checker.js';
+import { Pacing } from '../../../src/render/reconcile/pacing.js';
+import { ReloadGroup } from '../../../src/render/reconcile/reload-group.js';
+import { Transaction } from '../../../src/render/reconcile/transaction.js';
 import { ServiceObserver } from '../../../src/render/service/observer.js';
 import type { Service, Services } from '../../../src/render/service/service.js';
 import { singleStep } from '../../../src/render/service/single-step.js';
+import { Waits } from '../../../src/render/status/waits.js';
 import { forwarding } from '../renderer/activation.js';
 import { codeOf } from '../renderer/check/answer-check.js';
 import type { DepsWrapper } from '../renderer/host.js';
@@ -123,7 +123,7 @@ const skipWatchAfterReload: PlantedBug = {
   wrapDeps: (deps) => ({ ...deps, services: (spec) => deps.services({ ...spec, healthyForMs: 0 }) }),
 };
 
-/** Without rule 2 of `core/retries.ts`, a certificate and its key block each other. */
+/** Without rule 2 of `rules/retries.ts`, a certificate and its key block each other. */
 const skipCombinedAttempt: PlantedBug = {
   ...OF_RENDERER,
   name: 'never try failed files together',

@@ -1,5 +1,5 @@
 import { RenderWaitResponse } from '../../../src/proto/generated/render.js';
-import { Renderer } from '../../../src/render/engine/renderer.js';
+import { Renderer } from '../../../src/render/daemon.js';
 import { wrap } from '../wrap.js';
 import type { PlantedBug } from './planted-bug.js';
 

@@ -1,6 +1,6 @@
 import { basename, dirname } from 'node:path';
 import { systemError } from '../../../src/lib/errors.js';
-import type { Attributes, FileNow } from '../../../src/render/engine/disk/files.js';
+import type { Attributes, FileNow } from '../../../src/render/disk/files.js';
 import type { Dice } from './dice.js';
 import type { World } from './world.js';
 

@@ -1,6 +1,6 @@
 import { dirname } from 'node:path';
 import { systemCode, systemError } from '../../../src/lib/errors.js';
-import type { Attributes, FileNow, RenderFiles } from '../../../src/render/engine/disk/files.js';
+import type { Attributes, FileNow, RenderFiles } from '../../../src/render/disk/files.js';
 import type { Dice } from './dice.js';
 import type { Disk } from './disk.js';
 import type { Process } from './process.js';

@@ -1,9 +1,4 @@
-import type {
-  RolloutReport,
-  RolloutSlots,
-  SlotDecision,
-  SlotRequest,
-} from '../../../src/render/engine/index.js';
+import type { RolloutReport, RolloutSlots, SlotDecision, SlotRequest } from '../../../src/render/index.js';
 import type { Dice } from './dice.js';
 import type { Process } from './process.js';
 import type { World } from './world.js';

@@ -7,8 +7,9 @@ import {
   hasSrcPlaceholder,
   type RunCommand,
 } from '../../../lib/subprocess/index.js';
-import { missingProgram, type RenderDeps } from '../../engine/index.js';
+import { missingProgram } from '../../reconcile/index.js';
 import { runForFiles } from '../../service/index.js';
+import type { RenderDeps } from '../../wiring.js';
 import { CopyTree, pathsIn } from './copy-tree.js';
 import { wasDenied, wasNotExecutable } from './privileges.js';
 import { ReadWatch } from './reads.js';

@@ -1,7 +1,8 @@
 import { dirname } from 'node:path';
 import { messageOf } from '../../../lib/index.js';
-import type { RenderDeps, RenderFiles } from '../../engine/index.js';
+import type { RenderFiles } from '../../disk/index.js';
 import { runForFiles } from '../../service/index.js';
+import type { RenderDeps } from '../../wiring.js';
 import { lacksCapability, wasDenied } from './privileges.js';
 import { ReadWatch, showsReads } from './reads.js';
 import { OUT_OF_TIME, type SandboxCommand, type SandboxFile, type SandboxResult } from './types.js';

@@ -1,7 +1,8 @@
 import { basename, dirname, join } from 'node:path';
 import { helperCommand, helperVariables, systemCode } from '../../../lib/index.js';
 import { describeExit } from '../../../lib/subprocess/index.js';
-import type { RenderDeps, RenderFiles } from '../../engine/index.js';
+import type { RenderFiles } from '../../disk/index.js';
+import type { RenderDeps } from '../../wiring.js';
 import {
   type HelperFile,
   type HelperJob,

@@ -5,7 +5,7 @@ import type {
   ResourceStatus,
 } from '../../../../src/proto/generated/render.js';
 import { type ReasonName, reasonName, stateName } from '../../../../src/proto/render-status.js';
-import type { OnceResult, RenderEvent } from '../../../../src/render/engine/index.js';
+import type { OnceResult, RenderEvent } from '../../../../src/render/index.js';
 import { SHARED_KEY } from '../content.js';
 import type { Daemon } from '../host.js';
 import type { ManagedFile, Text } from '../managed-file.js';

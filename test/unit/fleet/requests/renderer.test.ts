@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest';
 import { requestHandlers } from '../../../../src/fleet/requests/handlers.js';
 import type { FleetRequest } from '../../../../src/fleet/requests/records.js';
-import { Rig, resource, sourceOf } from '../../render/engine/rig.js';
+import { Rig, resource, sourceOf } from '../../render/scenarios/support/rig.js';
 
 async function started(more: Parameters<typeof resource>[1] = {}): Promise<Rig> {
   const rig = new Rig({ source: sourceOf({ '/v': 'old' }, 100) }).template('x', '$/v');

@@ -6,9 +6,9 @@ import { CompactionRequest, RangeRequest } from '../../../../src/proto/generated
 import { deleteOp, putOp } from '../../../../src/proto/operations.js';
 import type { History } from '../../../../src/render/backends/source.js';
 import type { Resource } from '../../../../src/render/confdir/types.js';
-import { renderOnce } from '../../../../src/render/engine/onetime.js';
-import { ManualSource, Rig, resource } from '../../render/engine/rig.js';
-import { SPEC } from '../../render/engine/simulated-service.js';
+import { renderOnce } from '../../../../src/render/once.js';
+import { ManualSource, Rig, resource } from '../../render/scenarios/support/rig.js';
+import { SPEC } from '../../render/scenarios/support/simulated-service.js';
 import { bytes } from '../../store/member/single-member.js';
 import { fleetStore } from '../support.js';
 import { control, coordinator, readRollout } from './support.js';

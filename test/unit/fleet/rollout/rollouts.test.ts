@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { blankRecord, ROLLOUTS_PREFIX } from '../../../../src/fleet/rollout/record.js';
 import { watchedSubtrees } from '../../../../src/render/confdir/index.js';
-import { resource } from '../../render/engine/rig.js';
+import { resource } from '../../render/scenarios/support/rig.js';
 import { HEALTHY_FOR_MS, renderingFleet, WEB } from './rendering-fleet.js';
 
 const ABC = ['a', 'b', 'c'];

@@ -4,7 +4,7 @@ import type { FleetApi } from '../../../../src/fleet/records/api.js';
 import { ConfetdError } from '../../../../src/lib/errors.js';
 import { sleep } from '../../../../src/lib/io/clock.js';
 import { silentLog } from '../../../../src/lib/io/log.js';
-import type { SlotOutcome, SlotRequest } from '../../../../src/render/engine/controller/rollout-slots.js';
+import type { SlotOutcome, SlotRequest } from '../../../../src/render/reconcile/rollout/rollout-slots.js';
 import { put } from '../../store/member/single-member.js';
 import { fleetStore } from '../support.js';
 import { LIMIT_MS, REPORT, REQUEST } from './slot-request.js';

@@ -9,7 +9,7 @@ import { type Clock, sleep } from '../../../../src/lib/io/clock.js';
 import { type Log, silentLog } from '../../../../src/lib/io/log.js';
 import { RangeRequest } from '../../../../src/proto/generated/etcd_rpc.js';
 import { modifiedAt, putOp } from '../../../../src/proto/operations.js';
-import type { SlotRequest } from '../../../../src/render/engine/controller/rollout-slots.js';
+import type { SlotRequest } from '../../../../src/render/reconcile/rollout/rollout-slots.js';
 import { Prng } from '../../../../src/store/raft/prng.js';
 
 export interface Process {

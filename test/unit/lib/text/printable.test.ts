@@ -27,7 +27,7 @@ test('only the files that filter messages write to the standard streams', () => 
       /process\.std(out|err)\.write|console\.(log|warn)\(/.test(readFileSync(`src/${path}`, 'utf8')),
     );
   expect(writers.sort(), 'use writeStdout and writeStderr of lib/log/stdio.ts').toEqual([
-    // For the colored output of render/engine/status/terminal.ts, which filters its events.
+    // For the colored output of render/status/terminal.ts, which filters its events.
     'cli/status-lines.ts',
     'lib/log/stdio.ts',
     // For runConfetctl, which filters the messages of all commands.

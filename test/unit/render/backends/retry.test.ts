@@ -5,7 +5,7 @@ import { ConfetdError } from '../../../../src/lib/errors.js';
 import { openSource } from '../../../../src/render/backends/registry.js';
 import { isUnreachable, withRetries } from '../../../../src/render/backends/retry.js';
 import { ManualClock } from '../../../support/clocks.js';
-import { ManualSource } from '../engine/rig.js';
+import { ManualSource } from '../scenarios/support/rig.js';
 import { deps as networkPorts } from './deps.js';
 
 /** Returns a source whose first loads fail, and the number of loads so far. */

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Mirror } from '../../../../src/render/backends/mirror.js';
 import type { Change, Pair } from '../../../../src/render/backends/source.js';
-import { MirrorView } from '../../../../src/render/engine/keys/view.js';
+import { MirrorView } from '../../../../src/render/desired/keys/view.js';
 import { type KeyReader, LeaseGuard } from '../../../../src/render/guards/lease-guard.js';
 
 /** `expire` and `delete` come from a source that reports the author, `vanish` from one that doesn't. */

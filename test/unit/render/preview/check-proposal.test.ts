@@ -8,7 +8,7 @@ import type { Resource } from '../../../../src/render/confdir/types.js';
 import { type CheckProposalDeps, checkProposedKeys } from '../../../../src/render/preview/check-proposal.js';
 import { Previewer } from '../../../../src/render/preview/previewer.js';
 import type { Sandbox, SandboxFile } from '../../../../src/render/preview/sandbox/types.js';
-import { Rig, resource, sourceOf } from '../engine/rig.js';
+import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
 
 /** Each command fails, quoting all files, if its first file contains `bad`. */
 function setUp(resources: readonly Resource[], deps: Partial<CheckProposalDeps> = {}) {

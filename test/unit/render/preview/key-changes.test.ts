@@ -5,7 +5,7 @@ import {
   requireHistory,
   withDeletionRevisions,
 } from '../../../../src/render/preview/key-changes.js';
-import { sourceOf } from '../engine/rig.js';
+import { sourceOf } from '../scenarios/support/rig.js';
 
 const snapshot = (revision: number, pairs: Readonly<Record<string, number>>): Snapshot => ({
   origin: 'c',

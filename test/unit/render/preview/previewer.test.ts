@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import type { Resource } from '../../../../src/render/confdir/types.js';
-import type { Activity } from '../../../../src/render/engine/status/events.js';
-import { describeReason } from '../../../../src/render/engine/status/messages.js';
+import type { Activity } from '../../../../src/render/model/events.js';
+import { describeReason } from '../../../../src/render/model/messages.js';
 import { compareRevisions, compareWithDisk } from '../../../../src/render/preview/compare.js';
 import { Previewer, type PreviewFile } from '../../../../src/render/preview/previewer.js';
 import { readOnly } from '../../../../src/render/preview/read-only-files.js';
-import { MemoryFiles } from '../engine/memory-files.js';
-import { Rig, resource, sourceOf } from '../engine/rig.js';
+import { MemoryFiles } from '../scenarios/support/memory-files.js';
+import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
 
 interface Setup {
   readonly stateDirectory?: string;

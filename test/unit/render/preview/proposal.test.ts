@@ -3,7 +3,7 @@ import { PreviewedFile_Effect as Effect } from '../../../../src/proto/generated/
 import type { Resource } from '../../../../src/render/confdir/types.js';
 import { Previewer } from '../../../../src/render/preview/previewer.js';
 import { type ProposedKey, previewProposedKeys } from '../../../../src/render/preview/proposal.js';
-import { Rig, resource, sourceOf } from '../engine/rig.js';
+import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
 
 const KEYS = { '/web/a': '1', '/web/b': '2', '/db': '3' };
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { selectResources } from '../../../../src/render/preview/selection.js';
-import { resource } from '../engine/rig.js';
+import { resource } from '../scenarios/support/rig.js';
 
 const item = resource('sites[/a]', {
   dest: '/out/a',

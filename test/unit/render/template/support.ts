@@ -1,6 +1,6 @@
 import type { Disk, DiskFile } from '../../../../src/lib/io/disk.js';
 import { Mirror } from '../../../../src/render/backends/mirror.js';
-import { MirrorView } from '../../../../src/render/engine/keys/view.js';
+import { MirrorView } from '../../../../src/render/desired/keys/view.js';
 import { HandlebarsEngine } from '../../../../src/render/template/engines/handlebars/engine.js';
 import type { LookupCache } from '../../../../src/render/template/lookups.js';
 import type { RenderContext, Template } from '../../../../src/render/template/types.js';

@@ -12,14 +12,14 @@ import { RendererConnection } from '../../../../../src/main/threads/renderer/con
 import type { RendererSettings } from '../../../../../src/main/threads/renderer/protocol.js';
 import { serveRenderer } from '../../../../../src/main/threads/renderer/server.js';
 import { Status_State } from '../../../../../src/proto/generated/render.js';
-import { hostAccounts } from '../../../../../src/render/engine/disk/accounts.js';
-import { NodeRenderFiles } from '../../../../../src/render/engine/disk/node-files.js';
-import type { RenderEvent } from '../../../../../src/render/engine/status/events.js';
+import { hostAccounts } from '../../../../../src/render/disk/accounts.js';
+import { NodeRenderFiles } from '../../../../../src/render/disk/node-files.js';
 import { HookSet } from '../../../../../src/render/hooks/hook-set.js';
+import type { RenderEvent } from '../../../../../src/render/model/events.js';
 import { HandlebarsEngine } from '../../../../../src/render/template/engines/handlebars/engine.js';
 import { nodeResolver } from '../../../../../src/render/template/resolver.js';
 import { FeedStore } from '../../../render/backends/embedded/feed-store.js';
-import { summarizeWait } from '../../../render/engine/summaries.js';
+import { summarizeWait } from '../../../render/scenarios/support/summaries.js';
 
 const clock = new NodeClock();
 let directory: string;

@@ -6,7 +6,7 @@ import type { Change, Source, SourceListener } from '../../../../../src/render/b
 import { HookFeed } from '../../../../../src/render/hooks/feed.js';
 import type { HookBatch } from '../../../../../src/render/hooks/input.js';
 import { withKeys } from '../../../../../src/render/preview/proposal.js';
-import { type ManualSource, sourceOf } from '../../engine/rig.js';
+import { type ManualSource, sourceOf } from '../../scenarios/support/rig.js';
 
 const { signal } = new AbortController();
 

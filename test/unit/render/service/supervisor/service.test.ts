@@ -6,7 +6,7 @@ import { createServices } from '../../../../../src/render/service/services.js';
 import type { ProgramState } from '../../../../../src/render/service/supervisor/program.js';
 import { EXEC_DEFAULTS, type ExecSettings } from '../../../../../src/render/service/supervisor/settings.js';
 import { ManualClock } from '../../../../support/clocks.js';
-import { Rig, resource, sourceOf } from '../../engine/rig.js';
+import { Rig, resource, sourceOf } from '../../scenarios/support/rig.js';
 
 const DEFAULTS = { minReloadIntervalMs: undefined };
 

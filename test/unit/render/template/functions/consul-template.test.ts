@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { MirrorView } from '../../../../../src/render/engine/keys/view.js';
+import type { MirrorView } from '../../../../../src/render/desired/keys/view.js';
 import { Float64, KeyValue, newMap, type Value } from '../../../../../src/render/template/values.js';
 import { render as renderGo } from '../engines/gotemplate/support.js';
 import { render as renderHbs } from '../support.js';

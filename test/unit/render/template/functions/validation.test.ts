@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { Mirror } from '../../../../../src/render/backends/mirror.js';
-import { MirrorView } from '../../../../../src/render/engine/keys/view.js';
+import { MirrorView } from '../../../../../src/render/desired/keys/view.js';
 import type { RenderResult } from '../../../../../src/render/template/types.js';
 import { compile as compileGo } from '../engines/gotemplate/support.js';
 import { compile as compileHandlebars, renderContext } from '../support.js';

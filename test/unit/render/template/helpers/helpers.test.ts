@@ -6,7 +6,7 @@ import { silentLog } from '../../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../../src/lib/node/clock.js';
 import { renderDeps } from '../../../../../src/main/adapters/render-deps.js';
 import { render, validate } from '../../../../../src/main/library/library.js';
-import { Templates } from '../../../../../src/render/engine/config/templates.js';
+import { Templates } from '../../../../../src/render/desired/definitions/templates.js';
 import { renderContext } from '../support.js';
 
 const clock = new NodeClock();

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { silentLog } from '../../../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../../../src/lib/node/clock.js';
 import { renderDeps } from '../../../../../../src/main/adapters/render-deps.js';
-import { Templates } from '../../../../../../src/render/engine/config/templates.js';
+import { Templates } from '../../../../../../src/render/desired/definitions/templates.js';
 import { renderContext } from '../../support.js';
 
 let directory: string;

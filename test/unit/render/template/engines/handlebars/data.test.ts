@@ -1,5 +1,5 @@
 import { describe, expect, test, vi } from 'vitest';
-import { selectorOf } from '../../../../../../src/render/engine/keys/selector.js';
+import { selectorOf } from '../../../../../../src/render/desired/keys/selector.js';
 import {
   compile,
   compileError,

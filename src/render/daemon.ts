@@ -1,0 +1,696 @@
+import { ConfetdError, coalesced, mapConcurrently, messageOf } from '../lib/index.js';
+import { withTimeout } from '../lib/io/index.js';
+import type { RenderStatusResponse, RenderWaitResponse } from '../proto/generated/render.js';
+import { cleanKey, Mirror, type Source } from './backends/index.js';
+import {
+  type Generation,
+  NO_DEFINITIONS,
+  QUIET_PERIOD_MS,
+  type ReservedDirectory,
+  type TemplateSpec,
+  templateId,
+} from './confdir/index.js';
+import {
+  type ConfdCopy,
+  type KeyEvent,
+  KeyFeed,
+  KeyRetention,
+  type KeySnapshot,
+  Loader,
+  type ManagedFile,
+  originsOf,
+  type Range,
+  Redactions,
+  refusedContent,
+  SavedConfiguration,
+  scan,
+  Templates,
+  type Trigger,
+} from './desired/index.js';
+import type { HookFiles } from './hooks/index.js';
+import { type Policy, type RenderEvent, type RenderOptions, stateOf } from './model/index.js';
+import {
+  type Controller,
+  type FileReport,
+  factsOf,
+  groupKeyOf,
+  problemOfFilesInPlace,
+  type ReloadGroup,
+  TimerQueue,
+} from './reconcile/index.js';
+import {
+  awaitsReloads,
+  type DrainQuery,
+  type HostDrainState,
+  observeDrain,
+  Progress,
+  type RenderSummary,
+  readFileTexts,
+  summaryText,
+  type WaitOptions,
+  why,
+} from './status/index.js';
+import { type Assembly, assemble, type RenderDeps } from './wiring.js';
+
+export interface RendererSettings {
+  /** CONFDIR/templates. */
+  readonly templates: string;
+  /** Undefined if nothing outlives the process. */
+  readonly stateDirectory: string | undefined;
+  /** Directories where no file may be whose name comes from a key. */
+  readonly reserved?: readonly ReservedDirectory[];
+  /** Milliseconds between two resyncs; 0 disables them. */
+  readonly intervalMs: number;
+  /** If false, a changed template is loaded only with the next generation, not before it is rendered. */
+  readonly watchFiles?: boolean;
+  readonly options?: Partial<RenderOptions>;
+  /** How long a supervised command waits for the keys, before it may start with the files in place. Undefined without one. */
+  readonly keysTimeoutMs?: number | undefined;
+  /** Called for each event. Must not throw. */
+  readonly onEvent?: (event: RenderEvent) => void;
+}
+
+/**
+ * How often services are asked whether they run or were reloaded, and files with `on_drift = "report"` whether they were edited. There is
+ * no timer without either. The exit of another parent's process causes no event, and neither does an edit on a network mount.
+ */
+const POLL_INTERVAL_MS = 5_000;
+/** A service that doesn't answer must not delay the status. Its answer counts once it arrives. */
+const HEALTH_TIMEOUT_MS = 1_000;
+/** Maximum random deviation from the interval of resyncs, so that hosts that started together don't resync together. */
+const JITTER = 0.1;
+/** Number of templates compiled in one iteration of the event loop, and of records written at the same time. */
+const CONCURRENCY = 16;
+/** The keys of the renderer's own timers. */
+const TIMERS = { resync: {}, poll: {}, templates: {}, pauses: {}, keys: {} };
+
+/**
+ * The renderer of a daemon. It connects the sources of change to the controller: the keys, conf.d, timers and the
+ * operator. Each only marks files dirty, and the controller does the rest.
+ */
+export class Renderer {
+  readonly #deps: RenderDeps;
+  readonly #settings: RendererSettings;
+  readonly #stopping = new AbortController();
+  readonly #stopped = new AbortController();
+  readonly #mirror = new Mirror();
+  readonly #redactions: Redactions;
+  readonly #templates: Templates;
+  readonly #policy: Policy;
+  readonly #parts: Assembly;
+  readonly #retention: KeyRetention;
+  readonly #feed: KeyFeed;
+  readonly #saved: SavedConfiguration;
+  readonly #loader: Loader;
+  readonly #controller: Controller;
+  readonly #progress: Progress;
+  readonly #timers: TimerQueue<() => void>;
+  #snapshot: KeySnapshot | undefined;
+  /** The generation whose keys the feed follows. */
+  #followed: Generation | undefined;
+  readonly #checkService = coalesced(async (group: ReloadGroup) => {
+    if (this.#stopping.signal.aborted) return;
+    if (await group.checkHealth()) this.#parts.reporter.onHealthChanged(group);
+  });
+  /** These two read files, so they are kept apart from {@link #checkService}, which a mount that hangs must not delay. */
+  readonly #recheckInclusion = coalesced(async (group: ReloadGroup) => {
+    if (!this.#stopping.signal.aborted) await group.recheckInclusion();
+  });
+  readonly #recheckRestartRequired = coalesced(async (group: ReloadGroup) => {
+    if (this.#stopping.signal.aborted) return;
+    for (const file of await group.recheckRestartRequired()) {
+      this.#parts.reporter.onInEffect(file);
+      this.#forgetIfPruned(file);
+    }
+  });
+  #poll: Promise<unknown> | undefined;
+
+  constructor(source: Source, deps: RenderDeps, settings: RendererSettings) {
+    const { clock, random, log } = deps;
+    const { stateDirectory, options, reserved = [], onEvent } = settings;
+    const mirror = this.#mirror;
+    const stopping = this.#stopping.signal;
+    const covers = (subtrees: readonly string[]): boolean => this.#feed.covers(subtrees);
+    this.#deps = deps;
+    this.#settings = settings;
+    this.#policy = daemonPolicy(options?.syncOnly === true);
+    this.#timers = new TimerQueue(clock, (tasks) => {
+      for (const task of tasks) task();
+    });
+    this.#redactions = new Redactions(random);
+    this.#templates = new Templates(settings.templates, deps);
+    this.#parts = assemble(deps, {
+      ...{ policy: this.#policy, options, stateDirectory, reserved, mirror, onEvent, stopping },
+      templates: this.#templates,
+      history: source.history,
+      registeredKeys: () => new Set(this.#loader.generation?.registers.map(({ key }) => key)),
+      redactions: this.#redactions,
+      stopped: this.#stopped.signal,
+    });
+    const { directory, definitions, expansion, journals, sensitivity, reporter } = this.#parts;
+    this.#retention = new KeyRetention({
+      clock,
+      log,
+      readers: (dests) =>
+        (dests === undefined ? [...this.#controller.files] : this.#filesAt(dests)).flatMap(
+          ({ resource: { dest, prefix }, renderer: { dependencies } }) =>
+            dependencies === undefined ? [] : { dest, prefix, dependencies },
+        ),
+      onChange: (dests) => this.#controller.markDirty(this.#filesAt(dests), { trigger: 'keys' }),
+    });
+    this.#feed = new KeyFeed(source, mirror, this.#retention, clock, (event) => this.#onKeyEvent(event));
+    this.#controller = this.#parts.createController({
+      covers,
+      snapshot: () => this.#currentKeys(),
+      beforeReconcile: (group) => this.#refreshTemplates(group),
+      pendingItems: (group) => this.#pendingItems(group),
+      onReconciled: (outcomes, reloaded) => this.#onReconciled(outcomes, reloaded),
+    });
+    this.#saved = new SavedConfiguration(directory, settings.templates, log);
+    this.#loader = new Loader({
+      ...{ definitions, expansion, journals, mirror, covers, clock, log, stopping },
+      templates: this.#templates,
+      saved: stateDirectory === undefined ? undefined : this.#saved,
+      emit: (event) => reporter.emit(event),
+      onUpdate: (update, range) => {
+        const marks = this.#controller.update(update, range);
+        if (range !== undefined) this.#progress.onItemsChanged(range, marks);
+      },
+      onLoaded: () => this.#onLoaded(),
+    });
+    this.#progress = new Progress({
+      ...{ clock, mirror, sensitivity, reporter },
+      options: this.#parts.options,
+      feed: this.#feed,
+      loader: this.#loader,
+      controller: this.#controller,
+    });
+    deps.slots?.onAvailable((rollout) => this.#onSlotAvailable(rollout));
+  }
+
+  /**
+   * Locks and loads the state directory, and schedules resyncs. Rendering begins once there is a generation and a snapshot.
+   * Resolves with the files of conf.d that were in use before the restart.
+   */
+  async start(): Promise<readonly ConfdCopy[]> {
+    const { locks, directory, journals, pauses } = this.#parts;
+    await directory.open(locks);
+    await journals.load();
+    await pauses.load();
+    await this.#retention.open(directory);
+    this.#scheduleEndOfPause();
+    const { files, templates } = await this.#saved.load();
+    this.#templates.restore(templates);
+    this.#scheduleResync();
+    const { keysTimeoutMs } = this.#settings;
+    if (keysTimeoutMs !== undefined)
+      this.#after('keys', keysTimeoutMs, () => void this.#completeWithoutKeys());
+    return files;
+  }
+
+  /** The revision of the newest keys that have arrived. */
+  get revision(): number {
+    return this.#mirror.revision;
+  }
+
+  /** The files, for hooks that run after them. */
+  get forHooks(): HookFiles {
+    return {
+      verdict: async (keys, revisions) => {
+        const done = new AbortController();
+        if (revisions !== undefined) void this.#feed.catchUp(revisions.to, done.signal);
+        return await this.#progress.verdict(keys, revisions).finally(() => done.abort());
+      },
+      hasReceived: ({ type, key, value }) => {
+        const name = cleanKey(key);
+        return (
+          !this.#feed.covers([name]) || this.#mirror.get(name)?.value === (type === 'put' ? value : undefined)
+        );
+      },
+    };
+  }
+
+  /** Returns the IDs of the templates that can't be rendered in any version, with the reason. */
+  async templateErrors(specs: readonly TemplateSpec[]): Promise<ReadonlyMap<string, string>> {
+    const errors = new Map<string, string>();
+    const byId = new Map(specs.map((spec) => [templateId(spec), spec]));
+    for (const [index, [id, spec]] of [...byId].entries()) {
+      // Templates are read synchronously, so renders must be able to run in between.
+      if (index % CONCURRENCY === CONCURRENCY - 1) await this.#deps.clock.yield();
+      const { template, error } = await this.#templates.usable(spec);
+      if (template === undefined && error !== undefined) errors.set(id, error);
+    }
+    return errors;
+  }
+
+  /**
+   * Applies a generation, and reports its errors. If a template has an error, its last valid version stays in use (for
+   * files of conf.d, see `resolveGeneration` in confdir/). The file of a removed resource stays; a renamed resource
+   * keeps its record. A group that is busy gets its new definitions afterwards, which this doesn't wait for.
+   */
+  setGeneration(generation: Generation): Promise<void> {
+    return this.#loader.load(generation);
+  }
+
+  /** Compares every destination now. Resolves once that has ended. */
+  async resync(): Promise<void> {
+    const files = [...this.#controller.files];
+    this.#controller.markDirty(files, { trigger: 'resync' }, files);
+    await this.idle();
+  }
+
+  /** Resolves once nothing is being loaded or reconciled. */
+  async idle(): Promise<void> {
+    while (!this.#loader.isIdle || !this.#controller.isIdle || this.#poll !== undefined)
+      await Promise.all([this.#loader.idle(), this.#controller.idle(), this.#poll]);
+  }
+
+  /** Resolves once the running reconciles of all services have ended. Later ones aren't waited for. */
+  async endOfReloads(): Promise<void> {
+    await Promise.all([...this.#controller.serviceGroups].map((group) => group.exclusively(async () => {})));
+  }
+
+  /** Looks at all destinations, so that later responses take edits into account. It repairs none: see {@link resync}. */
+  checkDrift(): Promise<void> {
+    return scan([...this.#controller.files], this.#deps);
+  }
+
+  /** Asks all services whether they run, so that later responses are true now. */
+  checkHealth(): Promise<void> {
+    return this.#checkServices(this.#controller.serviceGroups, (group) => this.#recheckInclusion(group));
+  }
+
+  status(): RenderStatusResponse {
+    const sensitiveSubtrees = this.#parts.sensitivity.subtrees(this.#loader.generation ?? NO_DEFINITIONS);
+    return { ...this.#progress.status(), sensitiveSubtrees };
+  }
+
+  origins(): ReturnType<typeof originsOf> {
+    return originsOf(
+      [...this.#controller.files],
+      this.#loader.generation?.resources ?? [],
+      this.#parts.sensitivity,
+    );
+  }
+
+  /** `status` is the renderer's own, with the hooks added. */
+  summary(status: RenderStatusResponse): RenderSummary {
+    const controller = this.#controller;
+    const nowMs = this.#deps.clock.monotonicMs();
+    return {
+      text: summaryText(status),
+      awaitsKeys: !status.filesKnown,
+      awaitsReloads: awaitsReloads([...controller.files], (file) => controller.groupOf(file), nowMs),
+    };
+  }
+
+  /**
+   * Explains what a destination, or the only file of a resource, is rendered from; with `reveal`, including all that is
+   * sensitive, except for the `texts` of the file and its templates. Fails like `FileSet.find`.
+   */
+  async why(
+    dest: string,
+    resource: string,
+    limit: number,
+    reveal = false,
+    texts = false,
+  ): ReturnType<typeof why> {
+    const file = this.#controller.files.find(dest, resource);
+    const explained = await why(
+      file,
+      this.#progress.statusOf(file),
+      { limit, reveal },
+      this.#currentKeys().keys,
+      this.#deps,
+    );
+    return {
+      ...(reveal ? this.#redactions.reveal(explained) : explained),
+      ...(texts && (await readFileTexts(file, explained, this.#deps.files))),
+    };
+  }
+
+  /**
+   * Resolves when the files that a change affects, or with `includesEarlier` all files up to `revision`, have been applied
+   * or have failed, or after `timeoutMs`. Configuration errors count as failures if their files may read one of its keys.
+   * Only these files and their services are examined for edits, crashes and other people's reloads.
+   * With `reveal`, the problems aren't redacted. The notices may concern other changes, and always are.
+   */
+  async wait(
+    revision: number,
+    timeoutMs: number,
+    options: WaitOptions = {},
+    reveal = false,
+  ): Promise<RenderWaitResponse> {
+    const done = new AbortController();
+    void this.#feed.catchUp(revision, done.signal);
+    const examine = (files: readonly ManagedFile[]): Promise<void> => this.#examine(files);
+    const waited = await this.#progress
+      .wait({ ...options, revision, timeoutMs, examine })
+      .finally(() => done.abort());
+    return reveal ? { ...waited, problems: this.#redactions.reveal(waited.problems) } : waited;
+  }
+
+  /** Observes once whether this host's load balancers are done with some servers. Call it after a `wait` for their removal. */
+  drainState(query: DrainQuery): Promise<HostDrainState> {
+    const { files, serviceGroups } = this.#controller;
+    const { syncOnly } = this.#parts.options;
+    return observeDrain(query, { files, serviceGroups, services: this.#deps.services, syncOnly });
+  }
+
+  /**
+   * Pauses a destination, or all if `dest` is '', for `forMs` milliseconds; 0 means until it is resumed. Survives
+   * restarts. Fails with `not_found` or `data_dir`, and nothing is paused then.
+   */
+  async pause(dest: string, forMs: number): Promise<void> {
+    const files = this.#named(dest);
+    await this.#parts.pauses.pause(dest, forMs);
+    this.#scheduleEndOfPause();
+    this.#controller.markDirty(files, { trigger: 'pause' });
+  }
+
+  /** Resumes a destination, or all if `dest` is '', and catches up. Fails with `not_found` if it isn't paused, or with `data_dir`. */
+  async resume(dest: string): Promise<void> {
+    this.#named(dest);
+    const { pauses } = this.#parts;
+    if (!pauses.has(dest))
+      throw new ConfetdError('not_found', `${dest === '' ? 'nothing is' : `${dest} is not`} paused`);
+    await pauses.resume(dest);
+    this.#onResumed();
+  }
+
+  /**
+   * Accepts the source for a destination, or for all if `dest` is '', even if it is behind the revision that the file
+   * was made from, has none of its keys, or has lost all of its leased ones. For one destination, it also accepts a
+   * certificate that was refused, and tries the new files again if their rollback can't be written. Returns the destinations that a guard had protected. Fails with `not_found`.
+   */
+  async accept(dest: string): Promise<readonly string[]> {
+    const retaining = this.#retention.dests;
+    const isGuarded = (file: ManagedFile): boolean =>
+      file.awaitsRevision || file.reason?.code === 'KeysMissing' || retaining.has(file.dest);
+    const files = this.#named(dest).filter(
+      (file) => dest !== '' || (isGuarded(file) && refusedContent(file.reason) === undefined),
+    );
+    const guarded = files.filter(isGuarded).map((file) => file.dest);
+    const refused = files
+      .filter((file) => refusedContent(file.reason) !== undefined)
+      .map((file) => file.dest);
+    await mapConcurrently(files, CONCURRENCY, async (file) =>
+      this.#controller.groupOf(file)?.accept(file, dest !== ''),
+    );
+    this.#retention.accept(dest === '' ? retaining : new Set(guarded));
+    this.#tryAgain(files, 'accept');
+    await Promise.all([
+      this.#retention.idle(),
+      mapConcurrently(files, CONCURRENCY, ({ record }) => record.save()),
+    ]).catch((cause: unknown) => {
+      const message = `the keys are accepted, but only until confetd restarts: ${messageOf(cause)}`;
+      throw new ConfetdError('data_dir', message, { cause });
+    });
+    return [...new Set([...guarded, ...refused])];
+  }
+
+  /**
+   * Tries a destination again now, or all that have failed if `dest` is '', even if the service has rejected the same
+   * contents, or is stopped. A destination that is named is reloaded in any case. A service that has crashed is started. Returns the destinations that are tried. Fails with `not_found`.
+   */
+  retry(dest: string): readonly string[] {
+    const controller = this.#controller;
+    const needsReload = (file: ManagedFile): boolean => {
+      const { crash, dueReload } = factsOf(file, controller.scheduleOf(file));
+      return dest !== '' || (crash ?? dueReload ?? file.restartRequired) !== undefined;
+    };
+    const files = this.#named(dest).filter((file) => needsReload(file) || stateOf(file.reason) === 'Failed');
+    for (const file of files.filter(needsReload)) controller.groupOf(file)?.requestReload(file);
+    this.#tryAgain(files, 'retry');
+    return files.map((file) => file.dest);
+  }
+
+  /**
+   * Starts no more reconciles, drops changes that haven't been swapped, and ends checks. Reloads that are running or
+   * due after a swap get `reloadTimeoutMs` to end. Those that are interrupted stay due for the next start.
+   */
+  async shutdown(reloadTimeoutMs = 10_000): Promise<void> {
+    this.#stopping.abort();
+    this.#controller.close();
+    this.#timers.close();
+    const timer = this.#deps.clock.schedule(reloadTimeoutMs, () => this.#stopped.abort());
+    await this.#feed.close();
+    await this.idle();
+    await Promise.all([this.#retention.idle(), this.#parts.pauses.idle()]);
+    timer.cancel();
+    this.#progress.close();
+  }
+
+  /** Like {@link checkDrift} and {@link checkHealth}, but only for some files and their services. */
+  async #examine(files: readonly ManagedFile[]): Promise<void> {
+    const byGroup = new Map<ReloadGroup, ManagedFile[]>();
+    for (const file of files) {
+      const group = file.resource.service && this.#controller.groupOf(file);
+      if (group === undefined) continue;
+      const members = byGroup.get(group) ?? [];
+      byGroup.set(group, members);
+      members.push(file);
+    }
+    await Promise.all([
+      scan(files, this.#deps),
+      this.#checkServices(byGroup.keys(), (group) => group.recheckInclusion(byGroup.get(group) ?? [])),
+    ]);
+  }
+
+  async #checkServices(
+    groups: Iterable<ReloadGroup>,
+    recheckInclusion: (group: ReloadGroup) => Promise<void>,
+  ): Promise<void> {
+    if (!this.#policy.runsCommands) return;
+    const checks = [...groups].map(async (group) => {
+      await this.#checkService(group);
+      await recheckInclusion(group);
+      await this.#recheckRestartRequired(group);
+    });
+    await withTimeout(this.#deps.clock, HEALTH_TIMEOUT_MS, Promise.all(checks));
+  }
+
+  #onKeyEvent(event: KeyEvent): void {
+    const { reporter } = this.#parts;
+    const { log } = this.#deps;
+    const { source } = this.#feed.state.fields;
+    if (event.type === 'lost') {
+      const { reason } = event;
+      // confd's log format omits the fields, so the message includes the reason.
+      log.warn({ source, reason }, `the source is lost, files stay as they are: ${reason}`);
+      reporter.emit({ type: 'source lost', source, reason });
+    } else if (event.type === 'back') {
+      const { revision } = this.#mirror;
+      log.info({ source, where: event.where, revision }, 'the source is back');
+      reporter.emit({ type: 'source back', source, revision });
+      this.#progress.update();
+    } else if (event.type === 'corruption') {
+      this.#snapshot = undefined;
+      this.#controller.markDirty([...this.#controller.files], { trigger: 'resume', request: 'resume' });
+    } else if (event.type === 'newest') {
+      this.#snapshot = undefined;
+      this.#controller.markDirty(
+        [...this.#controller.files].filter(({ awaitsRevision }) => awaitsRevision),
+        { trigger: 'keys' },
+      );
+    } else {
+      this.#snapshot = undefined;
+      this.#loader.onKeysChanged(event);
+      this.#progress.onCommitted(event, this.#controller.onKeysChanged(event));
+      this.#progress.update();
+    }
+  }
+
+  /** Lets a supervised command start with the last good files if no keys have arrived. Tries again until one of both happens. */
+  async #completeWithoutKeys(reported?: string): Promise<void> {
+    const { reporter, expansion, locks, writer, records, checker } = this.#parts;
+    const { log, files } = this.#deps;
+    const deps = { locks, writer, records, checker, files, policy: this.#policy };
+    const isNeeded = (): boolean =>
+      !this.#feed.loaded && !this.#loader.isEmpty && !this.#stopping.signal.aborted;
+    if (!isNeeded()) return;
+    await this.idle();
+    const problem =
+      this.#loader.generation === undefined
+        ? "conf.d hasn't been loaded"
+        : await problemOfFilesInPlace(this.#controller, expansion.parents, deps);
+    if (!isNeeded()) return;
+    const { source } = this.#feed.state.fields;
+    const cause = `no keys have arrived from the source (${source}) within --timeout`;
+    if (problem === undefined) {
+      log.warn({ source }, `${cause}: the supervised command starts with the last good files`);
+      reporter.emit({ type: 'complete', revision: 0 });
+      return;
+    }
+    if (problem !== reported)
+      log.warn({ source }, `${cause}, and the supervised command waits for them: ${problem}`);
+    this.#after('keys', POLL_INTERVAL_MS, () => void this.#completeWithoutKeys(problem));
+  }
+
+  #currentKeys(): KeySnapshot {
+    const { outages } = this.#retention;
+    if (this.#snapshot?.outages !== outages) this.#snapshot = { keys: this.#mirror.clone(), outages };
+    return this.#snapshot;
+  }
+
+  #onLoaded(): void {
+    const { generation } = this.#loader;
+    if (generation !== this.#followed && generation !== undefined) {
+      this.#followed = generation;
+      this.#feed.follow(generation.resources.flatMap(({ subtrees }) => subtrees));
+    }
+    this.#retention.accept(this.#loader.undeclared(this.#retention.dests));
+    this.#schedulePoll();
+    this.#progress.update();
+  }
+
+  /** No file is rendered from an old template. */
+  async #refreshTemplates(group: ReloadGroup): Promise<void> {
+    // File system events miss some changes, such as a link on the way to a template that is switched.
+    const ids = new Set(group.candidates.map(({ resource }) => templateId(resource)));
+    const changed =
+      this.#settings.watchFiles === false
+        ? undefined
+        : await this.#templates.changedFiles(ids).catch(() => undefined);
+    if (changed !== undefined && changed.size > 0) await this.#loadChangedTemplates();
+  }
+
+  /**
+   * No file is rendered for an item that is gone, or without the new items of its group, and none is removed for an item
+   * that is back.
+   */
+  #pendingItems(group: ReloadGroup): Promise<void> | undefined {
+    if (this.#loader.pendingRevision === undefined) return undefined;
+    const hasItemChanged = ({ resource: { absent, prefix, item } }: ManagedFile): boolean =>
+      item !== undefined && absent === this.#mirror.hasSubtree(prefix + item.key);
+    const dependsOnItems =
+      group.candidates.some(hasItemChanged) ||
+      this.#parts.expansion.parents.some((resource) => groupKeyOf(resource) === group.key);
+    return dependsOnItems ? this.#loader.idle() : undefined;
+  }
+
+  async #loadChangedTemplates(): Promise<void> {
+    if (!(await this.#loader.loadChangedTemplates()))
+      this.#after('templates', QUIET_PERIOD_MS, () => void this.#loadChangedTemplates());
+  }
+
+  #onReconciled(files: readonly FileReport[], reloaded: readonly string[]): void {
+    this.#progress.onReconciled(files);
+    const finished = files.filter(({ result }) => result.type !== 'deferred').map(({ file }) => file);
+    // Files that lose their expired keys after a render need another one, which callers wait for as well.
+    const changed = this.#retention.recheck(finished.map(({ dest }) => dest));
+    this.#controller.markDirty(this.#filesAt(changed), { range: this.#now() });
+    for (const file of new Set([...finished, ...this.#filesAt(reloaded)])) this.#forgetIfPruned(file);
+    this.#schedulePoll();
+    this.#progress.update();
+  }
+
+  #forgetIfPruned(file: ManagedFile): void {
+    const isPruned = (): boolean => this.#controller.isPruned(file);
+    if (isPruned()) this.#loader.prune(file.dest, isPruned);
+  }
+
+  #onSlotAvailable(rollout: string): void {
+    const waiting = [...this.#controller.serviceGroups].flatMap(({ rollout: { settings, waitingFiles } }) =>
+      settings?.name === rollout ? waitingFiles : [],
+    );
+    this.#controller.markDirty(waiting, { trigger: 'retry' });
+  }
+
+  #onResumed(): void {
+    this.#scheduleEndOfPause();
+    // A service may have rejected files because of a paused one.
+    const files = [...this.#controller.files];
+    this.#controller.markDirty(files, { trigger: 'resume', request: 'resume', range: this.#now() });
+  }
+
+  /** Until their next reconcile has ended, the files are pending, also for callers that wait. */
+  #tryAgain(files: readonly ManagedFile[], trigger: Trigger): void {
+    this.#controller.markDirty(files, {
+      trigger,
+      request: 'retry',
+      isForced: trigger === 'retry',
+      range: this.#now(),
+    });
+  }
+
+  #scheduleResync(): void {
+    const { intervalMs } = this.#settings;
+    if (intervalMs === 0) return;
+    this.#after('resync', intervalMs * (1 + (this.#deps.random.float() * 2 - 1) * JITTER), () => {
+      this.#scheduleResync();
+      void this.resync();
+    });
+  }
+
+  #schedulePoll(): void {
+    const { files, polledGroups } = this.#controller;
+    const isNeeded = files.reportingDrift.size + polledGroups.size > 0;
+    if (!isNeeded || this.#timers.dueAtMs(TIMERS.poll) !== undefined) return;
+    this.#after('poll', POLL_INTERVAL_MS, () => {
+      this.#schedulePoll();
+      this.#poll ??= Promise.all([
+        this.#pollEdits(),
+        this.checkHealth().then(() => this.#controller.poll()),
+      ]).finally(() => {
+        this.#poll = undefined;
+      });
+    });
+  }
+
+  /** Reconciles the files with `on_drift = "report"` whose last result doesn't say what is on disk. */
+  async #pollEdits(): Promise<void> {
+    const controller = this.#controller;
+    const files = [...controller.files.reportingDrift];
+    await scan(files, this.#deps);
+    const isStale = (file: ManagedFile): boolean => {
+      const { result, edit } = factsOf(file, controller.scheduleOf(file));
+      return (
+        !file.isDirty &&
+        (result === undefined ? edit !== undefined : result.code === 'Modified' && edit === undefined)
+      );
+    };
+    controller.markDirty(files.filter(isStale), { trigger: 'resync', range: this.#now() });
+  }
+
+  #scheduleEndOfPause(): void {
+    const { pauses } = this.#parts;
+    const delayMs = pauses.nextExpiryMs;
+    if (delayMs === undefined) this.#timers.cancel(TIMERS.pauses);
+    else
+      this.#after('pauses', delayMs, () =>
+        pauses.expire() ? this.#onResumed() : this.#scheduleEndOfPause(),
+      );
+  }
+
+  #after(timer: keyof typeof TIMERS, delayMs: number, task: () => void): void {
+    this.#timers.set(TIMERS[timer], this.#deps.clock.monotonicMs() + delayMs, task);
+  }
+
+  /** The newest revision, as a range. */
+  #now(): Range {
+    return { from: this.#mirror.revision, to: this.#mirror.revision };
+  }
+
+  #filesAt(dests: Iterable<string>): readonly ManagedFile[] {
+    return [...dests].flatMap((dest) => this.#controller.files.get(dest) ?? []);
+  }
+
+  /** '' stands for all destinations. Fails with `not_found`. */
+  #named(dest: string): readonly ManagedFile[] {
+    return dest === '' ? [...this.#controller.files] : [this.#controller.files.find(dest)];
+  }
+}
+
+function daemonPolicy(syncOnly: boolean): Policy {
+  return {
+    runsCommands: !syncOnly,
+    retries: true,
+    limitsReloadRate: true,
+    scansInSlices: true,
+    joinsRollouts: !syncOnly,
+    distrustsEmptyStore: true,
+    isDryRun: false,
+    logsLikeConfd: false,
+  };
+}

@@ -1,0 +1,107 @@
+/** Reads certificates and private keys from files in PEM format. */
+import { createPrivateKey, createPublicKey, type KeyObject, X509Certificate } from 'node:crypto';
+import { Mutex } from '../../../lib/index.js';
+import type { Clock } from '../../../lib/io/index.js';
+import { alternativeNames } from '../../../lib/net/index.js';
+
+/** A file with more certificates is a collection of authorities, and not the chain of a server. */
+const MAX_CHAIN = 10;
+const BEGIN = /^-----BEGIN ((?:TRUSTED )?CERTIFICATE|(?:[A-Z]+ )?PRIVATE KEY)-----/gm;
+
+export interface Certificate {
+  /** Unix milliseconds. */
+  readonly validFromMs: number;
+  readonly validToMs: number;
+  /** Its host names in lower case, and its IP addresses. Without any, its common name. */
+  readonly names: readonly string[];
+  readonly isAuthority: boolean;
+  readonly isSelfIssued: boolean;
+  /** The positions of the other certificates of the file that it names as its issuer. */
+  readonly issuers: readonly number[];
+  readonly publicKey: KeyObject;
+}
+
+/** What is known of a file. What can't be parsed here is unknown, because the service may be able to. */
+export interface Pem {
+  /** In the order of the file, without repetitions. Empty if there are none, or if they are unknown. */
+  readonly certificates: readonly Certificate[];
+  /** The public half of its private key. Undefined unless it has exactly one, and that isn't encrypted. */
+  readonly key: KeyObject | undefined;
+}
+
+/** Takes about 0.3 ms for each certificate, and 1 ms for a key. */
+export function parsePem(content: Buffer): Pem {
+  // OpenSSL skips a byte order mark.
+  const text = content.toString('latin1').replace(/^\xef\xbb\xbf/, '');
+  const starts = [...text.matchAll(BEGIN)];
+  const blocks = starts.map(({ index, 1: label = '' }, at) => ({
+    isKey: label.endsWith('KEY'),
+    text: text.slice(index, starts[at + 1]?.index),
+  }));
+  const certificates = blocks.filter(({ isKey }) => !isKey).map((block) => block.text);
+  const [key, ...otherKeys] = blocks.filter(({ isKey }) => isKey).map((block) => block.text);
+  // With several keys, it isn't known which certificates belong together.
+  if (otherKeys.length > 0) return { certificates: [], key: undefined };
+  return {
+    certificates: certificates.length > MAX_CHAIN ? [] : parseCertificates(certificates),
+    key: key === undefined ? undefined : parseKey(key),
+  };
+}
+
+/** Parses one file in each turn of the event loop, however many callers there are. */
+export class PemParser {
+  readonly #clock: Clock;
+  readonly #mutex = new Mutex();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  parse(content: Buffer): Promise<Pem> {
+    return this.#mutex.run(async () => {
+      await this.#clock.yield();
+      return parsePem(content);
+    });
+  }
+}
+
+function parseCertificates(blocks: readonly string[]): readonly Certificate[] {
+  try {
+    const parsed = blocks.map((block) => new X509Certificate(block));
+    const all = [...new Map(parsed.map((one) => [one.fingerprint256, one])).values()];
+    return all.map((one) => ({
+      validFromMs: parseDate(one.validFrom),
+      validToMs: parseDate(one.validTo),
+      names: namesOf(one),
+      isAuthority: one.ca,
+      isSelfIssued: one.subject === one.issuer,
+      issuers: all.flatMap((other, at) => (other !== one && one.checkIssued(other) ? at : [])),
+      publicKey: one.publicKey,
+    }));
+  } catch {
+    return [];
+  }
+}
+
+function parseDate(text: string): number {
+  const ms = Date.parse(text);
+  if (Number.isNaN(ms)) throw new RangeError('the certificate has an invalid date');
+  return ms;
+}
+
+function parseKey(block: string): KeyObject | undefined {
+  try {
+    // Without a passphrase, OpenSSL might ask for one on the terminal.
+    return createPublicKey(createPrivateKey({ key: block, passphrase: '' }));
+  } catch {
+    return undefined;
+  }
+}
+
+function namesOf(certificate: X509Certificate): readonly string[] {
+  const alternative = (alternativeNames(certificate) ?? '').matchAll(/(?:^|, )(?:DNS|IP Address):([^,]+)/g);
+  const names = [...alternative].map(([, name = '']) => name);
+  // Contrary to its type, `subject` is undefined if it is empty.
+  const common = /^CN=(.+)$/m.exec(String(certificate.subject))?.slice(1) ?? [];
+  return (names.length > 0 ? names : common).map((name) => name.toLowerCase());
+}

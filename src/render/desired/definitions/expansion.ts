@@ -1,0 +1,368 @@
+import { dirname, join } from 'node:path';
+import { messageOf } from '../../../lib/index.js';
+import type { Mirror, Subtree } from '../../backends/index.js';
+import { type Item, instantiate, type ReservedDirectory, type Resource } from '../../confdir/index.js';
+import type { RenderFiles } from '../../disk/index.js';
+import { scopeOf } from '../file/definition.js';
+import { Claims } from './claims.js';
+import type { ConfigError } from './config-errors.js';
+import { ItemSet, type SkipWarning } from './items.js';
+
+/** Maximum number of items of one `for_each`. More are probably a mistake in its glob, so no new one gets a file. */
+export const MAX_ITEMS = 10_000;
+/** Up to this many items over the limit are an error only for callers that wait for their keys. */
+const MAX_ATTRIBUTED = 100;
+
+export interface ExpansionDeps {
+  readonly files: Pick<RenderFiles, 'resolve'>;
+  readonly mirror: Mirror;
+  /** The files that earlier processes have created for items. */
+  readonly knownItems: () => Promise<readonly KnownItem[]>;
+}
+
+export interface KnownItem {
+  readonly dest: string;
+  readonly item: Item;
+  /** See `scopeOf`; undefined if the file has never been applied, or was removed. */
+  readonly scope: string | undefined;
+  /** Its swap or its reload was interrupted. Finishing that must not wait for the keys. */
+  readonly isUnfinished: boolean;
+}
+
+export interface Expanded {
+  readonly resources: readonly Resource[];
+  readonly errors: readonly ConfigError[];
+  readonly warnings: readonly SkipWarning[];
+}
+
+/** What has changed since the last expansion or update. The errors and warnings are all current ones. */
+export interface ExpansionUpdate extends Expanded {
+  /** Destinations that are no longer managed. */
+  readonly removed: readonly string[];
+}
+
+/** A resource with a `for_each`. */
+interface Parent {
+  readonly resource: Resource;
+  /** Undefined while the mirror lacks its keys. */
+  readonly matches: ItemSet | undefined;
+  /** Items that get no file, because there are too many. */
+  readonly overLimit: Set<string>;
+  /** Files that are to be pruned, by destination. */
+  readonly orphans: Map<string, Resource>;
+}
+
+/**
+ * Determines the files of all resources: one each, or one per item for those with a `for_each`. `expand` computes all
+ * of them. After that, `update` does work only for the items that `onChange` has seen come or go. Calls of `expand` and
+ * `update` must not overlap.
+ */
+export class Expansion {
+  readonly #deps: ExpansionDeps;
+  readonly #reserved: readonly ReservedDirectory[];
+  #declared: readonly Resource[] = [];
+  /** Whether the result of the last `expand` can be updated. */
+  #isValid = false;
+  #parents = new Map<string, Parent>();
+  /** The last known items, by the name of the resource. */
+  readonly #lastItems = new Map<string, ReadonlySet<string>>();
+  /** By the same names: see {@link changedRevision}. */
+  readonly #changedRevisions = new Map<string, number>();
+  /** The resources whose last item was seen being deleted, and which allow that. */
+  readonly #emptied = new WeakSet<Resource>();
+  #claims = new Claims([]);
+  /** The current result, by destination. */
+  readonly #files = new Map<string, Resource>();
+  readonly #conflicts = new Map<string, readonly ConfigError[]>();
+  /** Files created for items, by destination. After `#loadItems`, this includes those of earlier processes. */
+  readonly #created = new Map<string, Pick<KnownItem, 'item' | 'scope'>>();
+  #areItemsLoaded = false;
+
+  /** `reserved`: directories where no item may have a file, since its name comes from a key. */
+  constructor(deps: ExpansionDeps, reserved: readonly ReservedDirectory[]) {
+    this.#deps = deps;
+    this.#reserved = reserved;
+  }
+
+  declare(resources: readonly Resource[]): void {
+    this.#declared = resources;
+    this.invalidate();
+    const names = new Set(resources.map(({ name }) => name));
+    for (const byName of [this.#lastItems, this.#changedRevisions])
+      for (const name of byName.keys()) if (!names.has(name)) byName.delete(name);
+  }
+
+  /** The resources with a `for_each`. */
+  get parents(): readonly Resource[] {
+    return this.#declared.filter(({ forEach }) => forEach !== undefined);
+  }
+
+  get isNeeded(): boolean {
+    return this.#declared.some(({ forEach }) => forEach !== undefined);
+  }
+
+  /** Whether the items of every `for_each` are known. */
+  get isComplete(): boolean {
+    if (!this.isNeeded) return true;
+    return this.#isValid && [...this.#parents.values()].every(({ matches }) => matches !== undefined);
+  }
+
+  /** Whether the file of a deleted item is still to be pruned, even if too few items prevent that for now. */
+  isOrphan(dest: string): boolean {
+    return this.#parentOf(dest)?.orphans.has(dest) === true;
+  }
+
+  /** The revision at which a resource was last seen to get or lose an item; 0 if it wasn't. */
+  changedRevision(name: string): number {
+    return this.#changedRevisions.get(name) ?? 0;
+  }
+
+  /** Follows keys that have just changed in the mirror. Returns whether they add or remove items. */
+  onChange(names: ReadonlySet<string>): boolean {
+    let isChanged = false;
+    for (const { resource, matches } of this.#parents.values()) {
+      const hadItems = matches !== undefined && matches.items.size > 0;
+      if (matches?.onChange(names) !== true) continue;
+      isChanged = true;
+      this.#changedRevisions.set(resource.name, this.#deps.mirror.revision);
+      if (matches.items.size > 0) this.#emptied.delete(resource);
+      else if (hadItems && resource.forEach?.mayBeEmptied === true) this.#emptied.add(resource);
+    }
+    return isChanged;
+  }
+
+  /** Must be called when the mirror is loaded again, or a result could not be applied. */
+  invalidate(): void {
+    this.#isValid = false;
+  }
+
+  /**
+   * Determines the files for the current keys. `covers` returns whether the mirror has all keys of a subtree. If it
+   * doesn't, the items are unknown, so none are added and none removed.
+   */
+  async expand(covers: (subtrees: readonly Subtree[]) => boolean): Promise<Expanded> {
+    this.#parents = new Map();
+    this.#files.clear();
+    this.#conflicts.clear();
+    if (!this.isNeeded) return { resources: this.#declared, errors: [], warnings: [] };
+    await this.#loadItems();
+    const reserved = this.#reserved.map(async (one) => ({
+      ...one,
+      directory: await this.#real(one.directory),
+    }));
+    this.#claims = new Claims(await Promise.all(reserved));
+
+    this.#isValid = true;
+    const single = this.#declared.filter(({ forEach }) => forEach === undefined);
+    // A plain resource has taken the file over, so it no longer belongs to an item, even if that resource is removed.
+    for (const { dest } of single) this.#created.delete(dest);
+    const items = this.parents.flatMap((resource) => {
+      const isCovered = covers([resource.forEach?.root ?? '']);
+      const matches = isCovered ? new ItemSet(resource, this.#deps.mirror) : undefined;
+      const parent: Parent = { resource, matches, overLimit: new Set(), orphans: new Map() };
+      this.#parents.set(resource.name, parent);
+      if (matches?.error !== undefined) return [];
+      if (matches !== undefined && matches.items.size > 0) this.#emptied.delete(resource);
+      if (matches !== undefined) this.#lastItems.set(resource.name, matches.items);
+      return this.#admit(parent, [...(this.#lastItems.get(resource.name) ?? [])]);
+    });
+    const claimed = await this.#claim([...single, ...items]);
+    const { resources } = this.#decide([...claimed, ...this.#created.keys()]);
+    return { resources, ...this.#problems() };
+  }
+
+  /** Applies the items that have come and gone. Returns undefined if `expand` has to be called instead. */
+  async update(): Promise<ExpansionUpdate | undefined> {
+    const parents = [...this.#parents.values()];
+    const isBackWithinLimit = (parent: Parent): boolean => parent.overLimit.size > 0 && !this.#isFull(parent);
+    if (!this.#isValid || parents.some(isBackWithinLimit)) return undefined;
+    const released: string[] = [];
+    const items = parents.flatMap((parent) => {
+      const { resource, matches, overLimit } = parent;
+      if (matches === undefined) return [];
+      const changed = matches.takeChanged();
+      for (const key of changed) {
+        overLimit.delete(key);
+        const item = instantiate(resource, key);
+        if (item !== undefined) released.push(item.dest, ...this.#claims.delete(item));
+      }
+      const present = changed.filter((key) => matches.items.has(key));
+      return this.#admit(parent, present);
+    });
+    const claimed = await this.#claim(items);
+    return { ...this.#decide([...claimed, ...released]), ...this.#problems() };
+  }
+
+  /** Called when the file of a deleted item was removed. */
+  forget(dest: string): void {
+    // The item may have come back meanwhile.
+    if (this.#claims.decide(dest) !== undefined) return;
+    this.#parentOf(dest)?.orphans.delete(dest);
+    this.#created.delete(dest);
+    this.#files.delete(dest);
+  }
+
+  async #loadItems(): Promise<void> {
+    if (this.#areItemsLoaded) return;
+    const unfinished = new Map<string, Set<string>>();
+    for (const { dest, item, scope, isUnfinished } of await this.#deps.knownItems()) {
+      if (!this.#created.has(dest)) this.#created.set(dest, { item, scope });
+      if (isUnfinished) unfinished.set(item.of, (unfinished.get(item.of) ?? new Set<string>()).add(item.key));
+    }
+    for (const [name, keys] of unfinished) this.#lastItems.set(name, keys);
+    this.#areItemsLoaded = true;
+  }
+
+  /** Returns the resources of those items that may have a file. Over the limit, these are the ones that have it. */
+  #admit(parent: Parent, keys: readonly string[]): readonly Resource[] {
+    const isFull = this.#isFull(parent);
+    return keys.flatMap((key) => {
+      const item = instantiate(parent.resource, key);
+      if (item === undefined) return [];
+      if (!isFull || this.#created.get(item.dest)?.item.key === key) return [item];
+      parent.overLimit.add(key);
+      return [];
+    });
+  }
+
+  #isFull({ resource }: Parent): boolean {
+    return (this.#lastItems.get(resource.name)?.size ?? 0) > MAX_ITEMS;
+  }
+
+  /** Returns the destinations that have to be decided again. */
+  async #claim(resources: readonly Resource[]): Promise<readonly string[]> {
+    const real = await Promise.all(resources.map(async (one) => [one, await this.#real(one.dest)] as const));
+    return real.flatMap(([resource, path]) => this.#claims.add(resource, path));
+  }
+
+  /** Decides what these destinations, and those of deleted items, are rendered from. Returns what has changed. */
+  #decide(dests: readonly string[]): Pick<ExpansionUpdate, 'resources' | 'removed'> {
+    const decided = new Map([...new Set(dests)].map((dest) => [dest, this.#assign(dest)]));
+    for (const parent of this.#parents.values())
+      for (const [dest, orphan] of parent.orphans)
+        decided.set(dest, this.#hasTooFew(parent) ? undefined : orphan);
+
+    const resources: Resource[] = [];
+    const removed: string[] = [];
+    for (const [dest, resource] of decided) {
+      if (resource === this.#files.get(dest)) continue;
+      if (resource === undefined) {
+        this.#files.delete(dest);
+        removed.push(dest);
+      } else {
+        this.#files.set(dest, resource);
+        resources.push(resource);
+      }
+    }
+    return { resources, removed };
+  }
+
+  /** Returns the owner of a destination, and records whether it is contested or orphaned. */
+  #assign(dest: string): Resource | undefined {
+    const { owner, rejected } = this.#claims.decide(dest) ?? { owner: undefined, rejected: [] };
+    const errors = rejected.map(({ resource, reason }) =>
+      errorAt(resource, `dest ${dest} ${reason}: it is left out`),
+    );
+    if (errors.length > 0) this.#conflicts.set(dest, errors);
+    else this.#conflicts.delete(dest);
+
+    const isClaimed = owner !== undefined || rejected.length > 0;
+    if (!isClaimed) this.#followRename(dest);
+    const parent = this.#parentOf(dest);
+    const orphan = parent === undefined || isClaimed ? undefined : this.#orphanAt(parent, dest);
+    if (orphan === undefined) parent?.orphans.delete(dest);
+    else parent?.orphans.set(dest, orphan);
+    if (owner?.item !== undefined) this.#created.set(dest, { item: owner.item, scope: scopeOf(owner) });
+    return owner;
+  }
+
+  /**
+   * The name of a resource changes with that of its file in conf.d, and with its place in that file. So the file of a
+   * deleted item passes to the resource that would make it from the same template and the same keys.
+   */
+  #followRename(dest: string): void {
+    const created = this.#created.get(dest);
+    if (created === undefined) return;
+    const { item, scope } = created;
+    const wouldMake = ({ resource, matches }: Parent): boolean => {
+      const file = matches?.isMatch(item.key) === true ? instantiate(resource, item.key) : undefined;
+      // Without a scope there is no file to lose, but there may be a reload that is due.
+      return file?.dest === dest && (scope === undefined || scopeOf(file) === scope);
+    };
+    const named = this.#parentOf(dest);
+    if (named !== undefined && (named.matches === undefined || wouldMake(named))) return;
+    const successor = [...this.#parents.values()].find(wouldMake);
+    if (successor === undefined) return;
+    named?.orphans.delete(dest);
+    this.#created.set(dest, { item: { ...item, of: successor.resource.name }, scope });
+  }
+
+  /** The resource for whose item a file was made. */
+  #parentOf(dest: string): Parent | undefined {
+    const item = this.#created.get(dest)?.item;
+    return item && this.#parents.get(item.of);
+  }
+
+  /** The resource that removes a file which no item claims; undefined if the file stays. */
+  #orphanAt({ resource, matches, overLimit }: Parent, dest: string): Resource | undefined {
+    const key = this.#created.get(dest)?.item.key;
+    const areItemsKnown = matches !== undefined && matches.error === undefined;
+    if (key === undefined || !areItemsKnown || overLimit.has(key) || !resource.forEach?.prune)
+      return undefined;
+    // A key that is skipped keeps the file that it may have got under other settings.
+    const item = instantiate(resource, key);
+    // Whether a file is removed depends on the other items: see KeyGuard.
+    return item && { ...item, dest, subtrees: [resource.forEach.root], absent: true };
+  }
+
+  #hasTooFew({ resource, matches }: Parent): boolean {
+    return (matches?.items.size ?? 0) < resource.minEntries && !this.#emptied.has(resource);
+  }
+
+  #problems(): Pick<Expanded, 'errors' | 'warnings'> {
+    const parents = [...this.#parents.values()];
+    return {
+      errors: [
+        ...parents.flatMap((parent) => errorsOf(parent, this.#hasTooFew(parent))),
+        ...[...this.#conflicts.values()].flat(),
+      ],
+      warnings: parents.flatMap(({ matches }) => matches?.warnings ?? []),
+    };
+  }
+
+  async #real(dest: string): Promise<string> {
+    for (let at = dest, rest = ''; ; rest = join(at.slice(dirname(at).length), rest), at = dirname(at)) {
+      try {
+        return join(await this.#deps.files.resolve(at), rest);
+      } catch (error) {
+        if (dirname(at) === at) throw new Error(`can't resolve ${dest}: ${messageOf(error)}`);
+      }
+    }
+  }
+}
+
+function errorsOf(parent: Parent, hasTooFew: boolean): readonly ConfigError[] {
+  const { resource, matches, overLimit, orphans } = parent;
+  if (matches === undefined) return [];
+  if (matches.error !== undefined) return [errorAt(resource, `${matches.error}: its files stay as they are`)];
+  const errors: ConfigError[] = [];
+  if (overLimit.size > 0) {
+    // The message has no count, so it is logged once however many more items arrive.
+    const error = errorAt(
+      resource,
+      `for_each = ${JSON.stringify(resource.forEach?.glob)} matches more than ${MAX_ITEMS} items, so new items get no file: delete some, or split them among several resources`,
+    );
+    const isFew = overLimit.size <= MAX_ATTRIBUTED;
+    errors.push(isFew ? { ...error, subtrees: [...overLimit].map((key) => resource.prefix + key) } : error);
+  }
+  if (orphans.size > 0 && hasTooFew) {
+    const what = `${matches.items.size} of at least ${resource.minEntries} items (min_entries): ${orphans.size} files without an item are kept (min_entries = 0 removes the last one too)`;
+    errors.push(errorAt(resource, what));
+  }
+  return errors;
+}
+
+/** An error of a single item; the resource's other files aren't affected. */
+function errorAt({ position, subtrees }: Resource, what: string): ConfigError {
+  return { message: `${position.file}:${position.line}: ${what}`, position, subtrees };
+}

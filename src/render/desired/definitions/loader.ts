@@ -1,0 +1,266 @@
+import { Mutex, messageOf } from '../../../lib/index.js';
+import type { Clock, Log } from '../../../lib/io/index.js';
+import type { Mirror } from '../../backends/index.js';
+import { formatProblem, type Generation, type Resource, templateId } from '../../confdir/index.js';
+import type { Journals } from '../../disk/index.js';
+import type { RenderEvent } from '../../model/index.js';
+import type { KeysChanged, Range } from '../keys/changes.js';
+import { type ConfigError, errorsOf } from './config-errors.js';
+import type { Definitions, DefinitionUpdate } from './definitions.js';
+import type { Expanded, Expansion } from './expansion.js';
+import type { SavedConfiguration } from './saved-configuration.js';
+import type { Templates } from './templates.js';
+
+export interface LoaderDeps {
+  readonly definitions: Definitions;
+  readonly expansion: Expansion;
+  readonly templates: Templates;
+  readonly journals: Pick<Journals, 'deleteUnclaimed'>;
+  /** Undefined without a state directory. */
+  readonly saved: SavedConfiguration | undefined;
+  readonly mirror: Pick<Mirror, 'revision'>;
+  /** Whether the mirror has all keys of these subtrees. */
+  readonly covers: (subtrees: readonly string[]) => boolean;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly emit: (event: RenderEvent) => void;
+  readonly stopping: AbortSignal;
+  /** Receives the files that have changed. Callers that wait for a revision in `range` have to wait for them. */
+  readonly onUpdate: (update: DefinitionUpdate, range: Range | undefined) => void;
+  /** Called after each update, when the loader's own state reflects it. */
+  readonly onLoaded: () => void;
+}
+
+/** Converts conf.d, and the items that the keys yield for each `for_each`, to definitions, one update at a time. */
+export class Loader {
+  readonly #deps: LoaderDeps;
+  readonly #mutex = new Mutex();
+  #tasks = 0;
+  #generation: Generation | undefined;
+  #confdErrors: readonly ConfigError[] = [];
+  #templateErrors: readonly ConfigError[] = [];
+  #itemErrors: readonly ConfigError[] = [];
+  #warnings: Expanded['warnings'] = [];
+  /** Revisions since which the items may have changed: queued, and being processed. */
+  #queued: Range | undefined;
+  #running: Range | undefined;
+
+  constructor(deps: LoaderDeps) {
+    this.#deps = deps;
+  }
+
+  /** The generation in use; undefined before the first. */
+  get generation(): Generation | undefined {
+    return this.#generation;
+  }
+
+  /** The current errors in conf.d, templates and items. */
+  get errors(): readonly ConfigError[] {
+    return [...this.#confdErrors, ...this.#templateErrors, ...this.#itemErrors];
+  }
+
+  /** The current warnings about keys that a `for_each` skips. */
+  get warnings(): Expanded['warnings'] {
+    return this.#warnings;
+  }
+
+  /** The resources that have a `for_each`. */
+  get parents(): readonly Resource[] {
+    return this.#deps.expansion.parents;
+  }
+
+  /** The first revision whose effect on items hasn't been applied yet; undefined if all have. */
+  get pendingRevision(): number | undefined {
+    return this.#running?.from ?? this.#queued?.from;
+  }
+
+  /** Whether conf.d and all keys known so far have been applied. */
+  get isCurrent(): boolean {
+    return this.#generation !== undefined && this.pendingRevision === undefined;
+  }
+
+  /** Whether conf.d asks for no file, whatever the keys are. */
+  get isEmpty(): boolean {
+    const { definitions, expansion } = this.#deps;
+    return this.#generation !== undefined && definitions.size === 0 && !expansion.isNeeded;
+  }
+
+  get isIdle(): boolean {
+    return this.#tasks === 0;
+  }
+
+  /** Resolves when the updates that have been requested so far have ended. */
+  idle(): Promise<void> {
+    return this.#mutex.idle();
+  }
+
+  /** Those of `dests` that conf.d and the keys no longer ask for. Empty as long as conf.d or any items are unknown. */
+  undeclared(dests: ReadonlySet<string>): ReadonlySet<string> {
+    const { definitions, expansion } = this.#deps;
+    if (dests.size === 0 || !this.#isComplete) return new Set();
+    return new Set(
+      [...dests].filter((dest) => definitions.get(dest) === undefined && !expansion.isOrphan(dest)),
+    );
+  }
+
+  /** Applies a generation, reports its errors, and saves it for the next start, which may find errors in conf.d. */
+  load(generation: Generation): Promise<void> {
+    return this.#run(() => this.#load(generation));
+  }
+
+  /**
+   * Like the watcher, loads all changed templates together. Resolves with false, and loads nothing, if one is still
+   * being written. Never rejects.
+   */
+  async loadChangedTemplates(): Promise<boolean> {
+    const { templates, clock, log } = this.#deps;
+    return this.#run(async () => {
+      const files = await templates.changedFiles();
+      // The watcher or another group may have noticed the same change.
+      if (files.size === 0 || this.#generation === undefined) return true;
+      if (await templates.areBeingWritten(files, clock)) return false;
+      await this.#load(this.#generation);
+      return true;
+    }).catch((error: unknown) => {
+      log.error({ error: messageOf(error) }, 'a changed template could not be loaded');
+      return true;
+    });
+  }
+
+  /** Schedules an update if the changed keys add or remove items. */
+  onKeysChanged({ names, range }: KeysChanged): void {
+    const { expansion, log } = this.#deps;
+    if (names === undefined) expansion.invalidate();
+    if (names === undefined ? !expansion.isNeeded : !expansion.onChange(names)) return;
+    const isQueued = this.#queued !== undefined;
+    this.#queued = { from: this.#queued?.from ?? range.from, to: range.to };
+    if (isQueued) return;
+    this.#run(() => this.#updateItems()).catch((error: unknown) =>
+      log.error({ error: messageOf(error) }, 'the items of a for_each could not be applied'),
+    );
+  }
+
+  /** Forgets a file that was removed with its item, unless that has changed by then. */
+  prune(dest: string, isPruned: () => boolean): void {
+    const { definitions, expansion, onUpdate } = this.#deps;
+    void this.#run(async () => {
+      if (definitions.get(dest)?.resource.absent !== true || !isPruned()) return;
+      expansion.forget(dest);
+      await definitions.prune(dest);
+      onUpdate({ changed: [], removed: [dest] }, undefined);
+    });
+  }
+
+  /** Whether all files are known. */
+  get #isComplete(): boolean {
+    return this.isCurrent && this.#deps.expansion.isComplete;
+  }
+
+  #run<T>(task: () => Promise<T>): Promise<T> {
+    this.#tasks++;
+    return this.#mutex.run(async () => {
+      try {
+        const result = await task();
+        if (this.#isComplete && this.#confdErrors.length === 0) await this.#deps.journals.deleteUnclaimed();
+        return result;
+      } finally {
+        this.#tasks--;
+        this.#deps.onLoaded();
+      }
+    });
+  }
+
+  async #load(generation: Generation): Promise<void> {
+    const {
+      definitions,
+      expansion,
+      templates,
+      saved,
+      mirror,
+      clock,
+      log,
+      emit,
+      stopping,
+      onUpdate,
+      onLoaded,
+    } = this.#deps;
+    if (stopping.aborted) return;
+    const { resources, problems, files } = generation;
+    expansion.declare(resources);
+    definitions.unloadTemplates();
+    const update = await this.#expandAll([]);
+    this.#generation = generation;
+    // Templates of a for_each are kept while it has no items, since the keys may not be loaded yet.
+    templates.keepOnly(new Set(resources.map(templateId)));
+    for (const problem of problems)
+      log[problem.severity === 'error' ? 'error' : 'warn']({ file: problem.file }, formatProblem(problem));
+    this.#confdErrors = errorsOf(generation);
+    const messages = [...this.#confdErrors, ...this.#templateErrors].map(({ message }) => message);
+    emit({ type: 'configuration', resources: resources.length, problems: messages });
+    // This may have found the items that a queued update was meant for, so their callers wait for it instead.
+    onUpdate(update, { from: this.#queued?.from ?? mirror.revision, to: mirror.revision });
+    // Rendering needn't wait for the copy.
+    onLoaded();
+    if (files !== undefined) await saved?.save({ files, templates: await templates.copies(clock) });
+  }
+
+  async #updateItems(): Promise<void> {
+    const { expansion, mirror, stopping, onUpdate } = this.#deps;
+    const range = this.#queued;
+    this.#queued = undefined;
+    if (range === undefined || stopping.aborted) return;
+    this.#running = range;
+    try {
+      onUpdate(await this.#expandChanged([...this.errors, ...this.#warnings]), {
+        from: range.from,
+        to: mirror.revision,
+      });
+    } catch (error) {
+      expansion.invalidate();
+      throw error;
+    } finally {
+      this.#running = undefined;
+    }
+  }
+
+  /** Logs the errors and warnings, except for those in `known`. */
+  async #expandAll(known: readonly ConfigError[]): Promise<DefinitionUpdate> {
+    const { definitions, expansion, templates, covers } = this.#deps;
+    const expanded = await expansion.expand(covers);
+    const update = await definitions.replace(expanded.resources, expansion.parents);
+    // The error of a helper is that of each template that calls it, and is reported even if none does.
+    const listed = new Set(update.errors.map(({ message }) => message));
+    const ofHelpers = ((await templates.helpers())?.errors ?? [])
+      .filter(({ message }) => !listed.has(message))
+      .map(({ message, position }) => ({ message, file: position?.file, subtrees: [] }));
+    this.#templateErrors = [...update.errors, ...ofHelpers];
+    this.#recordProblems(expanded, known);
+    return update;
+  }
+
+  /** Like `#expandAll`, but if possible only for the items that have come or gone. */
+  async #expandChanged(known: readonly ConfigError[]): Promise<DefinitionUpdate> {
+    const { definitions, expansion } = this.#deps;
+    const expanded = await expansion.update();
+    if (expanded === undefined) return this.#expandAll(known);
+    const update = await definitions.update(expanded.resources, expanded.removed);
+    const listed = new Set(this.#templateErrors.map(({ message }) => message));
+    const unlisted = update.errors.filter(({ message }) => !listed.has(message));
+    this.#recordProblems({ ...expanded, errors: [...unlisted, ...expanded.errors] }, known);
+    return update;
+  }
+
+  #recordProblems({ errors, warnings }: Expanded, known: readonly ConfigError[]): void {
+    const { log, emit } = this.#deps;
+    this.#itemErrors = errors;
+    this.#warnings = warnings;
+    const logged = new Set(known.map(({ message }) => message));
+    for (const { message } of [...this.#templateErrors, ...errors])
+      if (!logged.has(message)) log.error({}, message);
+    for (const { resource, dest, message } of warnings) {
+      if (logged.has(message)) continue;
+      log.warn({ resource }, message);
+      emit({ type: 'warning', resource, dest, message });
+    }
+  }
+}

@@ -1,0 +1,47 @@
+import { type FileNow, fingerprintOf } from '../disk/index.js';
+import type { FileVersion, Warning } from '../model/index.js';
+
+/** This many repairs within this time are more than manual edits: another program writes the file, too. */
+const MANY_REPAIRS = 3;
+const REPAIRS_WITHIN_MS = 3_600_000;
+
+/** Whether a file that differs has been edited, since nothing that it is rendered from has changed. */
+export function isDrift(applied: FileVersion | undefined, desired: FileVersion): boolean {
+  return (
+    applied?.sha256 === desired.sha256 &&
+    applied.origin === desired.origin &&
+    applied.attributes === desired.attributes
+  );
+}
+
+/** Notices and counts the edits of one file by others. */
+export class DriftTracker {
+  #count = 0;
+  /** The edit that was counted last, unless it has been repaired. */
+  #counted: string | undefined;
+  /** In terms of Clock.monotonicMs(). */
+  #repairsAtMs: readonly number[] = [];
+
+  get count(): number {
+    return this.#count;
+  }
+
+  /** Counts each edit once, however often it is found. */
+  onEdit(file: FileNow | undefined): void {
+    const found = fingerprintOf(file);
+    if (found !== this.#counted) this.#count++;
+    this.#counted = found;
+  }
+
+  onReplaced(nowMs: number): void {
+    if (this.#counted !== undefined) this.#repairsAtMs = [...this.#repairsAtMs, nowMs].slice(-MANY_REPAIRS);
+    this.#counted = undefined;
+  }
+
+  /** Each repair leaves the file up to date, so only their number shows that something is wrong. */
+  warning(nowMs: number): Warning | undefined {
+    const [first = 0] = this.#repairsAtMs;
+    const isFrequent = this.#repairsAtMs.length === MANY_REPAIRS && nowMs - first < REPAIRS_WITHIN_MS;
+    return isFrequent ? { code: 'OtherWriter' } : undefined;
+  }
+}

@@ -1,0 +1,352 @@
+import { ConfetdError } from '../../lib/index.js';
+import { type Clock, isLogged, type Log } from '../../lib/io/index.js';
+import type { Mirror } from '../backends/index.js';
+import {
+  differences,
+  isPem,
+  type ObserveDeps,
+  type Observed,
+  readDestination,
+  reasonToKeep,
+} from '../disk/index.js';
+import { countKeys } from '../guards/index.js';
+import {
+  type Activity,
+  type FileRecord,
+  type FileVersion,
+  type Policy,
+  type Reason,
+  ReasonError,
+  type RecordUpdate,
+  type RenderOptions,
+  reasonOf,
+  stateOf,
+  updated,
+  type Warning,
+} from '../model/index.js';
+import { validityOf } from './certificates/problems.js';
+import { isDrift } from './drift.js';
+import { attributesOf, isRedefined, scopeOf } from './file/definition.js';
+import type { ManagedFile, WarningTopic } from './file/managed-file.js';
+import type { Stamp } from './file-renderer.js';
+import { emptyOutput, modified, tooFewKeys } from './guards.js';
+import { entriesRead, type KeyLookups } from './key-guard.js';
+import type { Pauses } from './pauses.js';
+import type { Sensitivity } from './sensitive/sensitivity.js';
+import { skippedWarning } from './skipped.js';
+import { type KeySnapshot, keysOf, retainedKeys } from './snapshot.js';
+import { validate } from './validate.js';
+import { keyCountOf } from './visible-keys.js';
+
+/** What a file should be. */
+export interface Desired {
+  /** Undefined if the file is to be removed, because its item is gone. */
+  readonly content: Buffer | undefined;
+  readonly version: FileVersion;
+  /** Of the keys that it was rendered from. That of `version` is older if they haven't changed since. */
+  readonly revision: number;
+}
+
+/** What a file should be, how it differs from that, and whether it may be replaced. */
+export interface Evaluation {
+  /** The failure, guard or pause that keeps the old file. Then the next two are only set if it has got that far. */
+  reason: Reason | undefined;
+  desired: Desired | undefined;
+  observed: Observed | undefined;
+  /** In confd's words; empty if the file is as desired. */
+  differences: readonly string[];
+  /** It differs although nothing that it is rendered from has changed. */
+  isDrift: boolean;
+  /** With a `reason`: a file exists, and is the last valid one, so a service may start with it. */
+  isUsable: boolean;
+  /** The topics that it has examined, each with its warning if there is one. */
+  readonly warnings: Map<WarningTopic, Warning | undefined>;
+  /** What the guards have to remember. */
+  readonly updates: RecordUpdate[];
+}
+
+export interface EvaluatorDeps extends ObserveDeps {
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly pauses: Pick<Pauses, 'reason'>;
+  readonly sensitivity: Sensitivity;
+  readonly onActivity: (activity: Activity) => void;
+  readonly policy: Pick<Policy, 'isDryRun' | 'logsLikeConfd'>;
+  readonly options: Pick<RenderOptions, 'strict'>;
+  readonly hasStateDirectory: boolean;
+}
+
+export interface EvaluationRequest {
+  readonly snapshot: KeySnapshot;
+  /** Whether a key that the file depends on has changed since its last render. */
+  readonly hasKeyChange: boolean;
+  /** A preview may only render the file, and ignore the destination. */
+  readonly isRenderOnly?: boolean;
+  /** Called first, unless the file is paused. If it fails, so does the evaluation. */
+  readonly acquire?: () => Promise<void>;
+}
+
+/**
+ * Renders files, compares them with their destinations, and applies the guards, in the same way for a daemon, a
+ * one-shot run and a preview. It writes no file and no record.
+ */
+export class Evaluator {
+  readonly #deps: EvaluatorDeps;
+
+  constructor(deps: EvaluatorDeps) {
+    this.#deps = deps;
+  }
+
+  /** Never rejects. */
+  async evaluate(file: ManagedFile, request: EvaluationRequest): Promise<Readonly<Evaluation>> {
+    const { files, pauses, policy } = this.#deps;
+    const { resource, dest } = file;
+    const keys = keysOf(dest, request.snapshot);
+    const lookups = (): KeyLookups => ({ resource, keys, dependencies: file.renderer.dependencies });
+    const found: Evaluation = {
+      reason: undefined,
+      desired: undefined,
+      observed: undefined,
+      differences: [],
+      isDrift: false,
+      isUsable: false,
+      warnings: new Map(),
+      updates: [],
+    };
+    try {
+      await file.record.load();
+      // A preview shows what the file would be without its pause.
+      if (!policy.isDryRun) enforce(pauses.reason(dest));
+      await request.acquire?.();
+      const record = recordFor(file, keys, found);
+      const desired = await this.#render(file, record, keys, request, found);
+      if (request.isRenderOnly === true) {
+        if (isPem(desired.content)) await checkCertificate(file, record, desired.content, found);
+        return found;
+      }
+      const observed = await this.#observe(file, found);
+      checkRetention(lookups(), request.snapshot, found);
+      await this.#compare(file, record, lookups(), desired, observed, found);
+      if (isPem(desired.content)) await checkCertificate(file, record, desired.content, found);
+    } catch (error) {
+      const reason = reasonOf(error);
+      const isKept = stateOf(reason) !== 'Failed' || file.guard.mayBeWrongStore(file.record.value, lookups());
+      found.reason = reason;
+      found.isUsable ||= isKept && (await readDestination(dest, files)) !== undefined;
+      found.updates.push({ dest, type: 'Evaluated', reason });
+    }
+    return found;
+  }
+
+  /** Fails if the template does, if a guard blocks it, or if the content is empty or malformed and must not be. */
+  async #render(
+    file: ManagedFile,
+    record: FileRecord,
+    keys: Mirror,
+    { hasKeyChange, isRenderOnly = false }: EvaluationRequest,
+    found: Evaluation,
+  ): Promise<Desired> {
+    const { clock, sensitivity, onActivity, options } = this.#deps;
+    const { definition, renderer, guard } = file;
+    const { resource, template, templateError } = definition;
+    const { dest, subtrees, minEntries, refuseEmpty, absent } = resource;
+    const { revision } = keys;
+    found.warnings
+      .set('skipped keys', undefined)
+      .set('certificate', undefined)
+      .set('lost names', undefined)
+      .set('mistakes', undefined)
+      .set('lookups', undefined);
+    onActivity({ type: 'rendering', dest, revision });
+    await sensitivity.assess(resource);
+    if (absent) {
+      enforce(guard.checkSource(record, keys));
+      const version = versionOf(file, keys, { revision, nowMs: clock.wallMs(), sha256: '' });
+      found.desired = { content: undefined, version, revision };
+      return found.desired;
+    }
+    if (template === undefined)
+      throw new ConfetdError('template', templateError ?? `Missing template: ${resource.srcPath}`);
+    enforce(
+      guard.checkSource(record, keys) ??
+        tooFewKeys({ count: countKeys(keys, subtrees, minEntries), minEntries, subtrees }),
+    );
+
+    const state = { hasKeyChange, isEdited: isRedefined(definition, record.applied) };
+    const { content, stamp, mistakes } = await renderer
+      .render({ resource, template, keys }, record.applied, state)
+      .catch(async (error: unknown) => {
+        // A missing answer takes precedence, because it may have caused the error.
+        await this.#checkLookups(file, record, { isRenderOnly, hasFailed: true }, found);
+        throw error;
+      });
+    await this.#checkLookups(file, record, { isRenderOnly, hasFailed: false }, found);
+    if (mistakes !== undefined) {
+      const detail = mistakes.join('; ');
+      if (options.strict) throw new ConfetdError('template', `--strict: ${detail}`);
+      found.warnings.set('mistakes', { code: 'TemplateMistake', detail });
+    }
+    const validity = isPem(content) ? validityOf(await file.certificates.parse(content)) : undefined;
+    const version = { ...versionOf(file, keys, stamp), ...(validity && { expiresAtMs: validity.validToMs }) };
+    found.desired = { content, version, revision };
+    found.warnings.set('skipped keys', skippedWarning([...renderer.skipped.values()]));
+    found.warnings.set('nondeterminism', renderer.nondeterminism(resource));
+    enforce(emptyOutput({ refuseEmpty, content }));
+    await validate(resource, content, sensitivity);
+    return found.desired;
+  }
+
+  /** Warns of lookups that DNS hasn't answered, and fails if the file can't do without the answers. */
+  async #checkLookups(
+    { resource, renderer: { unanswered }, lookupGuard, dest }: ManagedFile,
+    { applied }: FileRecord,
+    { isRenderOnly, hasFailed }: { readonly isRenderOnly: boolean; readonly hasFailed: boolean },
+    found: Evaluation,
+  ): Promise<void> {
+    const { files, options } = this.#deps;
+    const existing = unanswered.length === 0 || isRenderOnly ? undefined : await readDestination(dest, files);
+    const { reason, warning } = lookupGuard.check(resource, unanswered, {
+      existing,
+      applied,
+      hasFailed,
+      strict: options.strict,
+    });
+    found.warnings.set('lookups', warning);
+    // An outage of DNS doesn't make the file invalid.
+    found.isUsable = reason !== undefined && existing !== undefined;
+    enforce(reason);
+  }
+
+  /**
+   * Reads the destination. An account that this host lacks is only a warning, because confd ignores the names
+   * altogether: its configuration has to keep working.
+   */
+  async #observe({ resource, destination }: ManagedFile, found: Evaluation): Promise<Observed> {
+    const { policy, options, hasStateDirectory } = this.#deps;
+    const { dest, backup, position } = resource;
+    const ignore = (
+      topic: WarningTopic,
+      problem: string | undefined,
+      advice: string,
+      effect: string,
+    ): void => {
+      found.warnings.set(topic, undefined);
+      if (problem === undefined) return;
+      // Finding the line loads another parser.
+      const what = `${position.file}:${position.line}: ${problem}`;
+      if (options.strict) throw new ConfetdError('config', `${what}: ${advice}`);
+      found.warnings.set(topic, { code: 'ConfigIgnored', detail: `${what}: ${effect}` });
+    };
+    const observed = await destination.read(resource, this.#deps, policy.isDryRun);
+    found.observed = observed;
+    const { missingAccounts } = observed;
+    ignore(
+      'owner',
+      missingAccounts.length === 0 ? undefined : `this host has no ${missingAccounts.join(' and no ')}`,
+      'name an account that it has, or a number',
+      `${dest} keeps the owner that it has`,
+    );
+    // A preview needn't be told where the daemon keeps its state.
+    const lacksDirectory = backup > 0 && !hasStateDirectory && !policy.isDryRun;
+    ignore(
+      'backup',
+      lacksDirectory ? `backup = ${backup} needs a state directory` : undefined,
+      'start confetd with --state-dir',
+      `without --state-dir no backups of ${dest} are kept`,
+    );
+    return observed;
+  }
+
+  async #compare(
+    { resource, definition, renderer, guard, drift, dest }: ManagedFile,
+    record: FileRecord,
+    lookups: KeyLookups,
+    desired: Desired,
+    observed: Observed,
+    found: Evaluation,
+  ): Promise<void> {
+    const { clock, log, sensitivity, policy } = this.#deps;
+    const { file } = observed;
+    const kept = resource.absent && file !== undefined ? reasonToKeep(record, file) : undefined;
+    if (kept !== undefined) enforce({ code: 'NotPruned', detail: kept });
+
+    const isShown = isLogged(log, policy.logsLikeConfd ? 'info' : 'debug') || resource.onDrift === 'report';
+    found.differences = differences(
+      dest,
+      observed,
+      desired.content,
+      isShown && !sensitivity.isSensitive(resource),
+    );
+    const differs = found.differences.length > 0;
+    const isEdited = isRedefined(definition, record.applied);
+    if (differs && file !== undefined)
+      enforce(await guard.checkReplacement(record, lookups, renderer.skipped, file, isEdited));
+    const { populated, unused, absent } = guard.pass(record, lookups, isEdited);
+    found.updates.push({ dest, type: 'Evaluated', reason: undefined, populated });
+    found.warnings
+      .set('unused keys', unused)
+      .set('absent keys', absent)
+      .set('drift', drift.warning(clock.monotonicMs()));
+    if (!differs) return;
+
+    found.isDrift = isDrift(record.applied, desired.version);
+    enforce(modified({ isDrift: found.isDrift, onDrift: resource.onDrift, differences: found.differences }));
+    found.warnings.set(
+      'deleted keys',
+      unused ? undefined : guard.deletionWarning(record, lookups, file !== undefined),
+    );
+  }
+}
+
+/** Ends an evaluation if a guard has returned a reason. */
+function enforce(reason: Reason | undefined): void {
+  if (reason !== undefined) throw new ReasonError(reason);
+}
+
+async function checkCertificate(
+  { resource, certificates }: ManagedFile,
+  record: FileRecord,
+  content: Buffer,
+  { observed, warnings }: Evaluation,
+): Promise<void> {
+  const { reason, problem, lostNames } = await certificates.check(
+    resource,
+    record,
+    content,
+    observed?.file?.content,
+  );
+  enforce(reason);
+  warnings.set('certificate', problem).set('lost names', lostNames);
+}
+
+/** The record of a file, after `--accept-source` has had its effect. */
+function recordFor({ dest, guard, record }: ManagedFile, keys: Mirror, found: Evaluation): FileRecord {
+  if (!guard.acceptsSource(record.value, keys)) return record.value;
+  const update = { dest, type: 'Accepted' } as const;
+  found.updates.push(update);
+  return updated(record.value, update, undefined);
+}
+
+/** Warns for as long as the template reads expired keys, and blocks the removal of an item that consists of them. */
+function checkRetention(lookups: KeyLookups, snapshot: KeySnapshot, { warnings }: Evaluation): void {
+  const retained = retainedKeys(lookups, snapshot);
+  const { absent } = lookups.resource;
+  warnings.set('retained keys', retained && !absent ? { code: 'KeysRetained', ...retained } : undefined);
+  if (retained && absent) enforce({ code: 'KeysMissing', kind: 'expired', keys: retained.keys });
+}
+
+function versionOf({ definition, renderer }: ManagedFile, keys: Mirror, stamp: Stamp): FileVersion {
+  const { resource, templateDigest } = definition;
+  const dependencies = resource.absent ? undefined : renderer.dependencies;
+  return {
+    ...stamp,
+    origin: keys.origin,
+    foundKeys: dependencies?.found === true,
+    keyCount: keyCountOf(resource, keys),
+    template: templateDigest,
+    scope: scopeOf(resource),
+    read: entriesRead({ resource, keys, dependencies }),
+    attributes: attributesOf(resource),
+    service: resource.service?.id ?? '',
+  };
+}

@@ -1,0 +1,234 @@
+import { ConfetdError } from '../../lib/index.js';
+import { bytesOf, printableLine } from '../../lib/text/index.js';
+import type { Mirror } from '../backends/index.js';
+import type { Resource } from '../confdir/index.js';
+import { sha256 } from '../disk/index.js';
+import type { FileVersion, Warning } from '../model/index.js';
+import {
+  type Dependencies,
+  type LastAnswers,
+  type Lookup,
+  LookupCache,
+  MissingLookups,
+  type RenderContext,
+  type RenderResult,
+  renderWithLookups,
+  type SkippedKey,
+  type Template,
+  type Unanswered,
+} from '../template/index.js';
+import type { DesiredDeps } from './deps.js';
+import { Inputs } from './inputs.js';
+import { MirrorView } from './keys/view.js';
+import type { Sensitivity } from './sensitive/sensitivity.js';
+
+export const LOOKUP_TIMEOUT_MS = 5_000;
+/** The longest pause before a lookup that DNS hasn't answered is repeated. */
+export const LOOKUP_RETRY_MS = 3_000;
+const NONE_SKIPPED: ReadonlyMap<string, SkippedKey> = new Map();
+
+/** The revision and the time that a template has seen, and the digest of its text. */
+export type Stamp = Pick<FileVersion, 'revision' | 'nowMs' | 'sha256'>;
+
+export interface Rendered {
+  readonly content: Buffer;
+  readonly stamp: Stamp;
+  readonly mistakes: RenderResult['mistakes'];
+}
+
+/** The keys must not change, because a render with lookups is asynchronous. */
+export interface RenderInput {
+  readonly resource: Resource;
+  readonly template: Template;
+  readonly keys: Mirror;
+}
+
+export interface FileRendererDeps extends Pick<DesiredDeps, 'clock' | 'memory' | 'resolver' | 'env'> {
+  readonly sensitivity: Pick<Sensitivity, 'redactError'>;
+  /** Shared by all files. */
+  readonly lastAnswers: LastAnswers;
+  /** Ends lookups. */
+  readonly stopping: AbortSignal;
+  /** Called with the duration of each run of a template, including its lookups. */
+  readonly onRendered: (durationMs: number) => void;
+}
+
+/** Renders the template of one file, and remembers what it has read. Errors are redacted if the file is sensitive. */
+export class FileRenderer {
+  readonly #deps: FileRendererDeps;
+  readonly lookups = new LookupCache();
+  #dependencies: Dependencies | undefined;
+  #inputs = new Inputs();
+  #stamp: Stamp | undefined;
+  #lacksKey = false;
+  #skipped = NONE_SKIPPED;
+  #unanswered: readonly Unanswered[] = [];
+  /** Renders in a row whose text was new only because of what they looked up. */
+  #unstable = 0;
+  /** The error of a render that ran into its timeout. With the same inputs, it would only do so again. */
+  #timeout: { readonly error: unknown } | undefined;
+
+  constructor(deps: FileRendererDeps) {
+    this.#deps = deps;
+  }
+
+  /** The keys that the last render looked up, even if it failed; undefined before the first. */
+  get dependencies(): Dependencies | undefined {
+    return this.#dependencies;
+  }
+
+  /** The keys that the last render has left out; none if it failed. */
+  get skipped(): ReadonlyMap<string, SkippedKey> {
+    return this.#skipped;
+  }
+
+  /** The lookups of the last render that DNS hasn't answered, even if the render failed. */
+  get unanswered(): readonly Unanswered[] {
+    return this.#unanswered;
+  }
+
+  /** What the last render read apart from keys. */
+  get inputs(): Inputs {
+    return this.#inputs;
+  }
+
+  /** Whether the last render has failed because a key doesn't exist. */
+  get lacksKey(): boolean {
+    return this.#lacksKey;
+  }
+
+  get hasTimedOut(): boolean {
+    return this.#timeout !== undefined;
+  }
+
+  /** Lets a template that has timed out run again. */
+  clearTimeout(): void {
+    this.#timeout = undefined;
+  }
+
+  /** Makes the next render use the current revision and time. */
+  clearStamp(): void {
+    this.#stamp = { revision: 0, nowMs: 0, sha256: '' };
+  }
+
+  /**
+   * `@revision` and `datetime` change only if a key has changed or the text differs anyway, so that neither they nor a
+   * restart change a file by themselves. `applied` provides them at first.
+   */
+  async render(
+    input: RenderInput,
+    applied: Stamp | undefined,
+    { hasKeyChange, isEdited }: { readonly hasKeyChange: boolean; readonly isEdited: boolean },
+  ): Promise<Rendered> {
+    // A render blocks the thread, so each repetition would delay all other files by the whole timeout.
+    if (this.#timeout !== undefined) throw this.#timeout.error;
+    if (hasKeyChange) this.lookups.clear();
+    const stamp = this.#stamp ?? applied;
+    if (!hasKeyChange && stamp !== undefined && stamp.sha256 !== '') {
+      const rendered = await this.#renderAt(input, stamp);
+      const isSame = rendered.stamp.sha256 === stamp.sha256;
+      this.#unstable = isSame || isEdited ? 0 : this.#unstable + 1;
+      if (isSame) return rendered;
+    }
+    return this.#renderAt(input, { revision: input.keys.revision, nowMs: this.#deps.clock.wallMs() });
+  }
+
+  /** Renders with the given revision and time. */
+  async #renderAt(input: RenderInput, { revision, nowMs }: Omit<Stamp, 'sha256'>): Promise<Rendered> {
+    const { clock, resolver, lastAnswers, sensitivity, stopping: signal, onRendered } = this.#deps;
+    const { resource, template, keys } = input;
+    const view = new MirrorView(keys, resource, revision);
+    this.#dependencies = view.dependencies;
+    this.#inputs = new Inputs(keys.layers.length > 1);
+    const inputs = this.#inputs;
+    let hasTimedOut = false;
+    // Only the last run counts: an earlier one had placeholders for results, and may have taken other branches.
+    let lookupsOfRun: Lookup[] = [];
+    const timed: Template = {
+      files: template.files,
+      render(context) {
+        lookupsOfRun = [];
+        try {
+          return template.render({ ...context, onLookup: (lookup) => lookupsOfRun.push(lookup) });
+        } finally {
+          for (const lookup of lookupsOfRun) inputs.onLookup(lookup);
+          hasTimedOut = context.monotonicMs() > context.deadlineMs;
+        }
+      },
+    };
+    const beganAtMs = clock.monotonicMs();
+    try {
+      let result: RenderResult;
+      try {
+        result = timed.render(this.#contextOf(resource, view, nowMs));
+      } catch (error) {
+        if (!(error instanceof MissingLookups)) throw error;
+        const limits = {
+          timeoutMs: LOOKUP_TIMEOUT_MS,
+          clock,
+          lookupCache: this.lookups,
+          lastAnswers,
+          signal,
+        };
+        result = await renderWithLookups(timed, this.#contextOf(resource, view, nowMs), resolver, limits);
+      }
+      const content = bytesOf(result.text);
+      this.#stamp = { revision, nowMs, sha256: sha256(content) };
+      this.#skipped = result.skipped ?? NONE_SKIPPED;
+      return { content, stamp: this.#stamp, mistakes: result.mistakes };
+    } catch (thrown) {
+      this.#skipped = NONE_SKIPPED;
+      const error = withVariable(sensitivity.redactError(resource, thrown), view.missing);
+      if (hasTimedOut) this.#timeout = { error };
+      throw error;
+    } finally {
+      this.#unanswered = this.lookups.unanswered(lookupsOfRun);
+      this.#lacksKey = view.missing !== undefined;
+      onRendered(clock.monotonicMs() - beganAtMs);
+    }
+  }
+
+  /** Warns of a template that makes different texts from the same keys. A lookup may well change once. */
+  nondeterminism({ src }: Resource): Warning | undefined {
+    const { lookups, time } = this.#inputs;
+    if (this.#unstable > 1 && lookups.length > 0)
+      return { code: 'Nondeterministic', src, lookups: [...new Set(lookups.map(({ type }) => type))] };
+    return time === '' ? undefined : { code: 'Nondeterministic', src, clock: time };
+  }
+
+  #contextOf(resource: Resource, keys: MirrorView, nowMs: number): RenderContext {
+    const { clock, memory, env } = this.#deps;
+    const { src, dest, item, renderTimeoutMs, maxOutputBytes } = resource;
+    const inputs = this.#inputs;
+    return {
+      keys,
+      env: inputs.watch(environmentOf(resource, env)),
+      src,
+      dest,
+      ...(item === undefined ? {} : { item }),
+      nowMs,
+      deadlineMs: clock.monotonicMs() + renderTimeoutMs,
+      maxBytes: maxOutputBytes,
+      monotonicMs: () => clock.monotonicMs(),
+      memory,
+      lookupCache: this.lookups,
+      onTimeRead: (name) => (inputs.time = name),
+    };
+  }
+}
+
+/** Adds the variable that sets a missing key, unless the key was redacted: a template may derive it from a secret. */
+function withVariable(error: unknown, missing: MirrorView['missing']): unknown {
+  if (!(error instanceof ConfetdError) || missing?.variable === undefined) return error;
+  if (!error.message.includes(missing.key)) return error;
+  const message = `${error.message}; set the environment variable ${printableLine(missing.variable)}`;
+  return new ConfetdError(error.code, message, { cause: error, position: error.position });
+}
+
+/** Templates in both languages find the item of a for_each in their environment. */
+export function environmentOf(
+  { item }: Pick<Resource, 'item'>,
+  env: RenderContext['env'],
+): RenderContext['env'] {
+  return item === undefined ? env : { ...env, CONFETD_ITEM: item.key, CONFETD_NAME: item.name };
+}

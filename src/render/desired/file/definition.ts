@@ -1,0 +1,54 @@
+import type { Resource } from '../../confdir/index.js';
+import type { FileVersion } from '../../model/index.js';
+import type { Template } from '../../template/index.js';
+
+/** What a file is rendered from, apart from keys. */
+export interface Definition {
+  readonly resource: Resource;
+  /** The last valid version of its template, or else why there is none. */
+  readonly template: Template | undefined;
+  readonly templateError: string | undefined;
+  /** Identifies the texts of that version. */
+  readonly templateDigest: string;
+}
+
+/** Everything that a resource says, except for its position. */
+export function fingerprint(resource: Resource): string {
+  return JSON.stringify({ ...resource, position: undefined });
+}
+
+/** The settings that decide which keys a resource finds. */
+export function scopeOf({ src, prefix, subtrees }: Resource): string {
+  return JSON.stringify([src, prefix, subtrees]);
+}
+
+/** The key of the `for_each` item that a file belongs to; undefined if it has none. */
+export function itemKeyOf({ prefix, item }: Resource): string | undefined {
+  return item && prefix + item.key;
+}
+
+/** The subtrees that decide what becomes of a file. The file of a deleted item isn't rendered, so only that item does. */
+export function decidingSubtrees(resource: Resource): readonly string[] {
+  const item = itemKeyOf(resource);
+  return resource.absent && item !== undefined ? [item] : resource.subtrees;
+}
+
+/** The mode and owner that a resource asks for. */
+export function attributesOf({ mode, uid, gid, owner, group }: Resource): string {
+  return [mode?.toString(8), owner ?? uid, group ?? gid].join(':');
+}
+
+/** Whether a version was rendered with another template, or from other keys, than the definition names. */
+export function isRedefined(
+  { resource, templateDigest }: Definition,
+  version: FileVersion | undefined,
+): boolean {
+  return (
+    version !== undefined && (version.template !== templateDigest || version.scope !== scopeOf(resource))
+  );
+}
+
+/** Whether conf.d names another service than the one that a version was put in place for, if there was one. */
+export function hasNewService({ service }: Resource, version: FileVersion | undefined): boolean {
+  return service !== undefined && version !== undefined && version.service !== service.id;
+}

@@ -1,0 +1,89 @@
+import type { RenderCause } from '../../../proto/generated/render.js';
+import type { ChangeFacts } from '../../model/index.js';
+import type { KeysChanged, Range } from '../keys/changes.js';
+
+/** What has started a reconcile. `keys`: all keys were loaded again; `group`: another file of the group was dirty. */
+export type Trigger =
+  | 'change'
+  | 'start'
+  | 'keys'
+  | 'configuration'
+  | 'retry'
+  | 'resync'
+  | 'pause'
+  | 'resume'
+  | 'accept'
+  | 'group';
+
+/** Maximum number of changed keys kept per cause, and number of keys shown in a line on a terminal. */
+const MAX_KEYS = 10;
+const MAX_FIRST = 3;
+const MAX_REVISIONS = 256;
+
+/** Why a file has to be reconciled: everything that has accumulated since it last was. */
+export interface Dirty {
+  /** The revisions whose callers wait for it. */
+  readonly range?: Range | undefined;
+  readonly trigger?: Trigger | undefined;
+  readonly request?: ChangeFacts['request'];
+  /** See `ChangeFacts`. */
+  readonly isForced?: boolean | undefined;
+  /** The relevant changes of keys, newest first. */
+  readonly cause?: RenderCause | undefined;
+  /** Their revisions, unless those are too many, or something other than keys has changed too. */
+  readonly revisions?: readonly number[] | 'unknown' | undefined;
+  /** When those changes were committed, and their first few keys. */
+  readonly commits?: ChangeFacts['cause'];
+}
+
+/** `names`: the relevant ones of the changed keys, in order; at least one. */
+export function dirtyFrom(keys: KeysChanged, names: readonly string[]): Dirty {
+  const { range, committedAt: at, committedAtMs } = keys;
+  const newest = names
+    .slice(-MAX_KEYS)
+    .map((name) => keys.of(name))
+    .sort((a, b) => b.revision - a.revision);
+  return {
+    range,
+    revisions: revisionsOf(keys, names),
+    cause: { revision: range.to, at, count: names.length, keys: newest },
+    commits: { firstAtMs: committedAtMs, lastAtMs: committedAtMs, keys: names.slice(0, MAX_FIRST) },
+  };
+}
+
+function revisionsOf({ range, namesByRevision }: KeysChanged, names: readonly string[]): Dirty['revisions'] {
+  if (range.from === range.to) return [range.to];
+  if (namesByRevision === undefined || Math.max(namesByRevision.size, names.length) > MAX_REVISIONS)
+    return 'unknown';
+  return [...namesByRevision].flatMap(([revision, some]) =>
+    names.some((name) => some.has(name)) ? revision : [],
+  );
+}
+
+export function merge(earlier: Dirty, later: Dirty): Dirty {
+  // A resync and a resume concern all files, so any other trigger is more informative.
+  const isWeak = later.trigger === 'resync' || later.trigger === 'resume';
+  return {
+    range: combine(earlier.range, later.range, (a, b) => ({ from: Math.min(a.from, b.from), to: b.to })),
+    trigger: isWeak ? (earlier.trigger ?? later.trigger) : (later.trigger ?? earlier.trigger),
+    request: earlier.request === 'retry' ? 'retry' : (later.request ?? earlier.request),
+    isForced: earlier.isForced || later.isForced,
+    revisions: combine(earlier.revisions, later.revisions ?? (later.range && 'unknown'), (a, b) =>
+      a === 'unknown' || b === 'unknown' || a.length + b.length > MAX_REVISIONS ? 'unknown' : [...a, ...b],
+    ),
+    cause: combine(earlier.cause, later.cause, (a, b) => ({
+      ...b,
+      count: a.count + b.count,
+      keys: [...b.keys, ...a.keys].slice(0, MAX_KEYS),
+    })),
+    commits: combine(earlier.commits, later.commits, (a, b) => ({
+      firstAtMs: a.firstAtMs,
+      lastAtMs: b.lastAtMs,
+      keys: [...a.keys, ...b.keys].slice(0, MAX_FIRST),
+    })),
+  };
+}
+
+function combine<T>(a: T | undefined, b: T | undefined, both: (a: T, b: T) => T): T | undefined {
+  return a === undefined || b === undefined ? (a ?? b) : both(a, b);
+}

@@ -1,0 +1,151 @@
+import { ConfetdError } from '../../../lib/index.js';
+import { filesNamed, truncatedList } from '../../../lib/text/index.js';
+import type { Warning } from '../../model/index.js';
+import type { KeysChanged } from '../keys/changes.js';
+import { KeyIndex } from '../keys/key-index.js';
+import { selectorOf } from '../keys/selector.js';
+import type { ManagedFile } from './managed-file.js';
+import { PendingRevisions } from './pending-revisions.js';
+
+/** Maximum number of files listed in an error. */
+const MAX_NAMED = 20;
+
+/** All managed files, indexed so that the cost of a change depends only on the files that it affects. */
+export class FileSet {
+  readonly #byDest = new Map<string, ManagedFile>();
+  /** Ascending in the order in which the files were added. */
+  readonly #order = new WeakMap<ManagedFile, number>();
+  #added = 0;
+  readonly #byKey = new KeyIndex<ManagedFile>();
+  /** Files that see every change: they are being evaluated, or wait for the source to catch up. */
+  readonly #unindexed = new Set<ManagedFile>();
+  readonly #pending = new PendingRevisions<ManagedFile>();
+  readonly #behind = new Set<ManagedFile>();
+  readonly #withKeyWarnings = new Set<ManagedFile>();
+  readonly #reportingDrift = new Set<ManagedFile>();
+
+  [Symbol.iterator](): Iterator<ManagedFile> {
+    return this.#byDest.values();
+  }
+
+  get size(): number {
+    return this.#byDest.size;
+  }
+
+  /** The first revision that a file hasn't applied yet; Infinity if there is none. */
+  get oldestPendingRevision(): number {
+    return this.#pending.oldest;
+  }
+
+  /** At least the files that have a pending revision, or whose last reconcile or reload has left them behind their keys. */
+  get behind(): ReadonlySet<ManagedFile> {
+    return this.#behind;
+  }
+
+  /** At least the files whose last reconcile has skipped keys, or has retained expired ones. */
+  get withKeyWarnings(): ReadonlySet<ManagedFile> {
+    return this.#withKeyWarnings;
+  }
+
+  /** The files with `on_drift = "report"`. */
+  get reportingDrift(): ReadonlySet<ManagedFile> {
+    return this.#reportingDrift;
+  }
+
+  get(dest: string): ManagedFile | undefined {
+    return this.#byDest.get(dest);
+  }
+
+  has(file: ManagedFile): boolean {
+    return this.#byDest.get(file.dest) === file;
+  }
+
+  /** Must be called again after the file was redefined. */
+  add(file: ManagedFile): void {
+    if (!this.has(file)) this.#order.set(file, this.#added++);
+    this.#byDest.set(file.dest, file);
+    if (file.resource.onDrift === 'report') this.#reportingDrift.add(file);
+    else this.#reportingDrift.delete(file);
+    this.endEvaluation(file);
+  }
+
+  delete(file: ManagedFile): void {
+    this.#byDest.delete(file.dest);
+    for (const index of [this.#byKey, this.#unindexed, this.#pending]) index.delete(file);
+    for (const files of [this.#behind, this.#withKeyWarnings, this.#reportingDrift]) files.delete(file);
+  }
+
+  /** What the file depends on is unknown until {@link endEvaluation}. */
+  beginEvaluation(file: ManagedFile): void {
+    this.#unindexed.add(file);
+  }
+
+  endEvaluation(file: ManagedFile): void {
+    this.#byKey.set(file, selectorOf(file.resource, file.relevantLookups));
+    if (file.awaitsRevision) this.#unindexed.add(file);
+    else this.#unindexed.delete(file);
+  }
+
+  /** Must be called after a file has been marked dirty, reconciled or reloaded. */
+  refresh(file: ManagedFile): void {
+    const { pendingRevision, warnings } = file;
+    const include = (files: Set<ManagedFile>, isIncluded: boolean): unknown =>
+      isIncluded ? files.add(file) : files.delete(file);
+    this.#pending.set(file, pendingRevision ?? Number.POSITIVE_INFINITY);
+    include(
+      this.#behind,
+      (pendingRevision ?? file.reason ?? file.outdated ?? file.restartRequired) !== undefined,
+    );
+    include(this.#withKeyWarnings, warnings.some(isKeyWarning));
+  }
+
+  /** Sorts files, including removed ones, in the order in which they were added. */
+  inOrder(files: Iterable<ManagedFile>): readonly ManagedFile[] {
+    return [...files].sort((a, b) => this.#compare(a, b));
+  }
+
+  /** The files that changed keys may affect, in order, each with the names that may matter to it. */
+  candidates(
+    names: NonNullable<KeysChanged['names']>,
+  ): readonly (readonly [ManagedFile, ReadonlySet<string>])[] {
+    const found: Map<ManagedFile, ReadonlySet<string>> = this.#byKey.lookup(names);
+    for (const file of this.#unindexed) found.set(file, names);
+    return [...found].sort(([a], [b]) => this.#compare(a, b));
+  }
+
+  /**
+   * Finds a file by its destination, or else by the name of its resource. Fails with `not_found`, which lists the known
+   * files, or with `invalid_argument` if the resource has several files.
+   */
+  find(dest: string, name = ''): ManagedFile {
+    const atDest = this.#byDest.get(dest);
+    if (atDest !== undefined) return atDest;
+    const all = [...this];
+    const resources = all.map(({ resource }) => resource);
+    const named = filesNamed(resources, name, dest).flatMap((file) => this.#byDest.get(file.dest) ?? []);
+    if (named.length > 1)
+      throw new ConfetdError(
+        'invalid_argument',
+        `resource ${name} has ${named.length} files: name one: ${list(named)}`,
+      );
+    const [only] = named;
+    if (only !== undefined) return only;
+    const known = all.length === 0 ? ': conf.d declares none' : `; there are: ${list(all)}`;
+    throw new ConfetdError('not_found', `no resource has dest ${dest}${known}`);
+  }
+
+  #compare(a: ManagedFile, b: ManagedFile): number {
+    return (this.#order.get(a) ?? 0) - (this.#order.get(b) ?? 0);
+  }
+}
+
+export function isKeyWarning({ code }: Warning): boolean {
+  return code === 'KeysSkipped' || code === 'KeysRetained';
+}
+
+function list(files: readonly ManagedFile[]): string {
+  return truncatedList(
+    files.map(({ dest }) => dest),
+    MAX_NAMED,
+  );
+}

@@ -1,0 +1,153 @@
+import { authorText, TRIGGER_TEXT, withoutVolatile } from '../../../lib/text/index.js';
+import type { ChangedKey, LineCounts, RenderCause } from '../../../proto/generated/render.js';
+import { type Reason, stateOf } from '../../model/index.js';
+import { countLines } from './count-lines.js';
+import type { Dirty, Trigger } from './dirty.js';
+import { type Excerpt, excerptOf } from './excerpt.js';
+
+/** How one reconcile has ended for a file. */
+export interface HistoryEntry {
+  /** When it ended, in Unix milliseconds. */
+  readonly at: number;
+  readonly durationMs: number;
+  readonly trigger: Trigger;
+  /** Of the keys that the file was evaluated with. */
+  readonly revision: number;
+  readonly written: boolean;
+  /** Undefined if the file is up to date. */
+  readonly reason: Reason | undefined;
+  /** Reconciles in a row with the same result, of which this is the last. */
+  readonly times: number;
+  /** The newest of the changes that caused it. */
+  readonly cause: ChangedKey | undefined;
+}
+
+type NewEntry = Omit<HistoryEntry, 'times' | 'cause'>;
+
+const MAX_ENTRIES = 5;
+
+/** What has happened to a file since confetd was started. It is only shown, and decides nothing about the file. */
+export class FileHistory {
+  /** The times are in Unix milliseconds, and 0 if there has been none. */
+  readonly totals = {
+    renders: 0,
+    renderMs: 0,
+    swaps: 0,
+    swappedAt: 0,
+    reloads: 0,
+    failedReloads: 0,
+    failures: 0,
+    succeededAt: 0,
+  };
+  /** Whether any version of the file may have contained more than keys, such as variables of the host. */
+  isPrivate = false;
+  /** `Excerpt.isForeign` for the next excerpt. Only the evaluation can tell, because a swap changes the record. */
+  replacesForeign = false;
+  #entries: readonly HistoryEntry[] = [];
+  #cause: RenderCause | undefined;
+  #caused: HistoryEntry | undefined;
+  #failedCause: RenderCause | undefined;
+  #lines: LineCounts | undefined;
+  #excerpt: Excerpt | undefined;
+
+  /** Newest first. */
+  get entries(): readonly HistoryEntry[] {
+    return this.#entries;
+  }
+
+  get isEmpty(): boolean {
+    return this.#entries.length === 0;
+  }
+
+  /** The last relevant changes of keys; undefined if there have been none. */
+  get cause(): RenderCause | undefined {
+    return this.#cause;
+  }
+
+  /** The reconcile that handled the cause. If it failed, its latest retry. */
+  get caused(): HistoryEntry | undefined {
+    return this.#caused;
+  }
+
+  /**
+   * The changes with which the file began to fail, or the first that it didn't get while it is blocked. Later changes are
+   * often harmless, but don't reach the file either. Undefined if something else was the reason, or the file is fine.
+   */
+  get failedCause(): RenderCause | undefined {
+    return this.#failedCause;
+  }
+
+  /** The size of the last change, written or not; undefined if there was none, or the file is too large. */
+  get lines(): LineCounts | undefined {
+    return this.#lines;
+  }
+
+  /** What the last change was, written or not; undefined if there was none, or it is too large. */
+  get excerpt(): Excerpt | undefined {
+    return this.#excerpt;
+  }
+
+  /**
+   * Says in a log line why the file is rendered: which keys were changed, by whom and when, such as
+   * `delete /web/a by alice through m1 at 2026-12-23T03:12:07.120Z`, or what else caused it.
+   */
+  because({ cause, trigger = 'retry' }: Dirty): string {
+    // A retry is about the change that failed before.
+    const changes = cause ?? (trigger === 'retry' ? this.#cause : undefined);
+    if (changes === undefined) return TRIGGER_TEXT[trigger];
+    const more = changes.count - changes.keys.length;
+    return [...changes.keys.map(changeText), ...(more > 0 ? [`${more} more`] : [])].join(', ');
+  }
+
+  forgetFailedCause(): void {
+    this.#failedCause = undefined;
+  }
+
+  /** `failedCause`: the changes that weren't applied, if that is known from something else than the cause. */
+  record(entry: NewEntry, cause: RenderCause | undefined, failedCause = cause): void {
+    const [last, ...before] = this.#entries;
+    if (entry.reason === undefined) {
+      this.#failedCause = undefined;
+      this.totals.succeededAt = entry.at;
+    } else if (stateOf(last?.reason) !== 'Failed') this.#failedCause ??= failedCause;
+    const isSame = last !== undefined && isRepetition(last, entry);
+    const kept = { ...entry, times: isSame ? last.times + 1 : 1, cause: cause?.keys[0] };
+    this.#entries = [kept, ...(isSame ? before : this.#entries)].slice(0, MAX_ENTRIES);
+    this.#cause = cause ?? this.#cause;
+    if (cause !== undefined || this.#caused?.reason !== undefined) this.#caused = kept;
+  }
+
+  /** The contents are undefined if there is no file. */
+  recordChange(
+    before: Buffer | undefined,
+    after: Buffer | undefined,
+    isSensitive: boolean,
+    revision: number,
+  ): void {
+    const counts = countLines(before, after);
+    this.#lines = counts && { ...counts, revision };
+    this.recordExcerpt(before, after, isSensitive);
+  }
+
+  recordExcerpt(before: Buffer | undefined, after: Buffer | undefined, isSensitive: boolean): void {
+    this.#excerpt = excerptOf(before, after, isSensitive, this.replacesForeign);
+  }
+}
+
+/** Repeated resyncs, and retries with the same error, share one entry: hours of them would displace all others. */
+function isRepetition(last: HistoryEntry, next: NewEntry): boolean {
+  return (
+    (next.trigger === 'resync' || next.trigger === 'retry') &&
+    last.trigger === next.trigger &&
+    !last.written &&
+    !next.written &&
+    withoutVolatile(JSON.stringify([last.reason])) === withoutVolatile(JSON.stringify([next.reason]))
+  );
+}
+
+function changeText({ key, deleted, changedBy, changedAt }: ChangedKey): string {
+  const change = `${deleted ? 'delete' : 'put'} ${key}`;
+  if (changedBy === undefined) return change;
+  const expiry = changedBy.isInternal && deleted ? ' (lease ended)' : '';
+  return `${change} by ${authorText(changedBy)}${expiry} at ${new Date(changedAt).toISOString()}`;
+}

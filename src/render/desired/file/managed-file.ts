@@ -1,0 +1,383 @@
+import { isDeepStrictEqual } from 'node:util';
+import { commandText } from '../../../lib/subprocess/index.js';
+import { inSubtrees } from '../../backends/index.js';
+import type { Resource } from '../../confdir/index.js';
+import { type ReadonlyRecord, sha256 } from '../../disk/index.js';
+import {
+  awaitsStart,
+  type CommandKind,
+  isExhausted,
+  type Outdated,
+  type Reason,
+  type Rejection,
+  type RestartRequiredReason,
+  type Result,
+  type ShownWarning,
+  stateOf,
+  type Warning,
+} from '../../model/index.js';
+import type { Dependencies } from '../../template/index.js';
+import { CertificateGuard, type CertificateGuardDeps } from '../certificates/guard.js';
+import { DriftTracker } from '../drift.js';
+import { FileRenderer, type FileRendererDeps } from '../file-renderer.js';
+import { KeyGuard, type KeyGuardDeps } from '../key-guard.js';
+import type { KeysChanged } from '../keys/changes.js';
+import { LookupGuard, type LookupGuardDeps } from '../lookup-guard.js';
+import { type Definition, decidingSubtrees, scopeOf } from './definition.js';
+import { Destination } from './destination.js';
+import { type Dirty, dirtyFrom, merge } from './dirty.js';
+import { FileHistory } from './history.js';
+
+/** A file has at most one warning on each of these. */
+export type WarningTopic =
+  | 'owner'
+  | 'backup'
+  | 'drift'
+  | 'edit'
+  | 'rejection'
+  | 'certificate'
+  | 'lost names'
+  | 'inclusion'
+  | 'nondeterminism'
+  | 'mistakes'
+  | 'lookups'
+  | `${'deleted' | 'skipped' | 'unused' | 'absent' | 'retained'} keys`;
+
+/** How a reconcile has ended for a file. */
+export interface FileOutcome {
+  readonly result: Result;
+  /** Why it was reconciled; undefined if the result is only that of a journal. */
+  readonly dirty: Dirty | undefined;
+  /** Of the keys that it was evaluated with. */
+  readonly revision: number;
+  /** In terms of Clock.monotonicMs(). There is a swap only if the new file has stayed in place. */
+  readonly swappedAtMs: number | undefined;
+  readonly endedAtMs: number;
+  /** A file exists, and is the last valid one, so a service may start with it. */
+  readonly isUsable: boolean;
+}
+
+/** Says that a file was marked dirty because of keys that it reads, or because its `for_each` item has changed. */
+export type Mark =
+  | { readonly file: ManagedFile; readonly names: readonly string[] }
+  | { readonly file: ManagedFile; readonly item: string };
+
+/**
+ * A destination that confetd keeps up to date. Only the reload group that it belongs to works on it. It keeps no status:
+ * `model/status.ts` derives that from what has accumulated, the last result, the disk and the record.
+ */
+export class ManagedFile {
+  readonly record: ReadonlyRecord;
+  readonly destination = new Destination();
+  readonly renderer: FileRenderer;
+  readonly guard: KeyGuard;
+  readonly certificates: CertificateGuard;
+  readonly lookupGuard: LookupGuard;
+  readonly drift = new DriftTracker();
+  readonly history = new FileHistory();
+  /** The unit of another file, if that is the other half of its key pair, and they last changed together. */
+  sharedUnit: string | undefined;
+  /** Set by `ServiceFindings`, and never saved. */
+  serviceWarnings: readonly ShownWarning[] = [];
+  /** The command that is running for the file. `sinceMs` is in terms of Clock.monotonicMs(). */
+  running: { readonly kind: CommandKind; readonly sinceMs: number } | undefined;
+  /**
+   * Whether this process has cleaned up after earlier ones at the destination. `restored`: it has undone an interrupted
+   * change, and has yet to record that a reload is due.
+   */
+  takeover: 'due' | 'restored' | 'done' = 'due';
+  #definition: Definition;
+  #dirty: Dirty | undefined;
+  /** What the running reconcile has taken from `#dirty`, and whether it has found something to do. */
+  #taken: { readonly dirty: Dirty; readonly differs: boolean } | undefined;
+  /** The last reconcile, the last that wasn't deferred, and the last that has written the file. */
+  #latest: FileOutcome | undefined;
+  #finished: FileOutcome | undefined;
+  #written: FileOutcome | undefined;
+  #appliedContent: Buffer | undefined;
+  #matchedRevision = 0;
+  #changedRevision = 0;
+  /** Which keys may change the result of the last evaluation. Until one ends, all that the resource can see may. */
+  #dependsOn: 'lookups' | 'subtrees' | 'revision' = 'subtrees';
+  #lastRead: Dependencies | undefined;
+  /** Its keys or its template have changed since the last render, so the next one may look up other keys. */
+  #hasStaleLookups = false;
+  readonly #warnings = new Map<WarningTopic, Warning>();
+
+  constructor(
+    definition: Definition,
+    record: ReadonlyRecord,
+    deps: FileRendererDeps & KeyGuardDeps & CertificateGuardDeps & LookupGuardDeps,
+  ) {
+    this.#definition = definition;
+    this.record = record;
+    this.guard = new KeyGuard(deps);
+    this.certificates = new CertificateGuard(deps);
+    this.lookupGuard = new LookupGuard(deps);
+    this.renderer = new FileRenderer({
+      ...deps,
+      onRendered: (durationMs) => {
+        this.history.totals.renders++;
+        this.history.totals.renderMs += durationMs;
+        deps.onRendered(durationMs);
+      },
+    });
+  }
+
+  get definition(): Definition {
+    return this.#definition;
+  }
+
+  get resource(): Resource {
+    return this.#definition.resource;
+  }
+
+  get dest(): string {
+    return this.record.dest;
+  }
+
+  /** The last reconcile that didn't defer it; undefined if there has been none in this process. */
+  get finished(): FileOutcome | undefined {
+    return this.#finished;
+  }
+
+  get written(): FileOutcome | undefined {
+    return this.#written;
+  }
+
+  /** Why that reconcile hasn't brought it up to date; undefined if it has, or if there has been none. */
+  get reason(): Reason | undefined {
+    const result = this.#finished?.result;
+    return result !== undefined && 'reason' in result ? result.reason : undefined;
+  }
+
+  /** Why the last reconcile has deferred it; undefined if it hasn't. */
+  get deferral(): Reason | undefined {
+    const result = this.#latest?.result;
+    return result?.type === 'deferred' ? result.reason : undefined;
+  }
+
+  get isUsable(): boolean {
+    return this.#latest?.isUsable === true || awaitsStart(this.reason);
+  }
+
+  /** Whether anything has accumulated that no reconcile has finished. */
+  get isDirty(): boolean {
+    return (this.#dirty ?? this.#taken) !== undefined;
+  }
+
+  /** Whether it is known that {@link finished} is about to be replaced. A mere retry leaves a failure in sight. */
+  get isSuperseded(): boolean {
+    const accumulated = [this.#taken?.dirty, this.#dirty];
+    if (accumulated.some((dirty) => dirty?.request === 'retry')) return true;
+    if (this.deferral === undefined) return this.#taken?.differs === true && this.reason === undefined;
+    const isNew = accumulated.some(
+      (dirty) => dirty?.cause !== undefined || dirty?.trigger === 'configuration',
+    );
+    return isNew || stateOf(this.reason) !== 'Failed';
+  }
+
+  /** The first revision whose callers wait for this file; undefined if none do. */
+  get pendingRevision(): number | undefined {
+    return this.#taken?.dirty.range?.from ?? this.#dirty?.range?.from;
+  }
+
+  /** The newest revision that it is known to have matched before it became dirty; 0 if there is none in this process. */
+  get matchedRevision(): number {
+    return this.#matchedRevision;
+  }
+
+  /** The revision of the newest change of a key that a reconcile has taken, including deletions; 0 if there was none. */
+  get changedRevision(): number {
+    return this.#changedRevision;
+  }
+
+  /** The content of the applied version, if this process has written it for a service. */
+  get appliedContent(): Buffer | undefined {
+    return this.#appliedContent;
+  }
+
+  /** The lookups that decide whether a change matters; undefined if any change of the resource's keys does. */
+  get relevantLookups(): Dependencies | undefined {
+    return this.#dependsOn === 'subtrees' ? undefined : this.renderer.dependencies;
+  }
+
+  /**
+   * What the last evaluation has read. Undefined if there has been none, if it couldn't render the file, or if the file is
+   * blocked for lack of keys, so that any of its `keys` may release it.
+   */
+  get lastRead(): Dependencies | undefined {
+    return this.#lastRead;
+  }
+
+  /** Whether the next render may look up other keys than {@link lastRead}. */
+  get hasStaleLookups(): boolean {
+    return this.#hasStaleLookups;
+  }
+
+  /** Whether any new revision may release it, whatever keys that changes. */
+  get awaitsRevision(): boolean {
+    return this.#dependsOn === 'revision';
+  }
+
+  /** Set from a change by confetd until a reload succeeds. This is known across restarts. */
+  get outdated(): Outdated | undefined {
+    const { loaded } = this.record.value;
+    return loaded?.is === 'Outdated' && reloaderOf(this.resource) !== undefined ? loaded : undefined;
+  }
+
+  /** Set if its present service has rejected its last change. This is known across restarts. */
+  get rejection(): Rejection | undefined {
+    const { rejection } = this.record.value;
+    return rejection?.reason.service === this.resource.service?.name ? rejection : undefined;
+  }
+
+  get isReloadExhausted(): boolean {
+    return isExhausted(this.outdated, reloaderOf(this.resource));
+  }
+
+  /** Why the file in place isn't loaded, if that has been tried. */
+  get reloadFailure(): Reason | undefined {
+    const isGivenUp = this.isReloadExhausted && this.running === undefined;
+    return isGivenUp
+      ? { code: 'ReloadInterrupted', isRepeated: true }
+      : (this.outdated?.failure ?? this.restartRequired);
+  }
+
+  get restartRequired(): RestartRequiredReason | undefined {
+    const { restartRequired } = this.record.value;
+    const { service } = this.resource;
+    return (
+      restartRequired &&
+      service && { code: 'RestartRequired', service: service.name, detail: restartRequired.reason }
+    );
+  }
+
+  /** Whether its service is known not to include it. */
+  get isUnused(): boolean {
+    return this.#warnings.has('inclusion');
+  }
+
+  get warnings(): readonly Warning[] {
+    return [...this.#warnings.values()];
+  }
+
+  /** Whether the file has read a key. If it couldn't be rendered, it counts as reading all of its `keys`. */
+  reads(name: string): boolean {
+    return this.#lastRead?.isAffectedBy(name) ?? inSubtrees(decidingSubtrees(this.resource), name);
+  }
+
+  /** Must be called between two reconciles, so that each sees one version. */
+  redefine(definition: Definition): void {
+    this.#definition = definition;
+    this.#hasStaleLookups = true;
+    this.renderer.clearTimeout();
+  }
+
+  /** Sets the warning on a topic, or clears it. Returns whether it has changed. */
+  setWarning(topic: WarningTopic, warning: Warning | undefined): boolean {
+    const isChanged = !isDeepStrictEqual(this.#warnings.get(topic), warning);
+    if (warning === undefined) this.#warnings.delete(topic);
+    else this.#warnings.set(topic, warning);
+    return isChanged;
+  }
+
+  markDirty(dirty: Dirty): void {
+    this.#dirty = merge(this.#dirty ?? {}, dirty);
+    if (dirty.range !== undefined && dirty.request === undefined) this.#hasStaleLookups = true;
+  }
+
+  /** Marks the file dirty if it depends on one of the changed keys, and returns those keys. */
+  onKeysChanged(keys: KeysChanged, candidates: Iterable<string>): readonly string[] {
+    const lookups = this.relevantLookups;
+    const names = [...candidates].filter(
+      (name) => lookups?.isAffectedBy(name) ?? inSubtrees(this.resource.subtrees, name),
+    );
+    if (names.length === 0) return names;
+    const isCurrent =
+      this.#finished !== undefined && this.reason === undefined && this.pendingRevision === undefined;
+    if (isCurrent) this.#matchedRevision = keys.range.from - 1;
+    this.markDirty(dirtyFrom(keys, names));
+    return names;
+  }
+
+  /** Forgets the revisions that it has seen, which can't be compared with those of a restored store or another one. */
+  onOtherHistory(): void {
+    this.#matchedRevision = 0;
+    this.#changedRevision = 0;
+    this.#written = undefined;
+    this.history.forgetFailedCause();
+  }
+
+  /** Begins a reconcile, and returns everything that has accumulated. */
+  take(): Dirty {
+    const dirty = this.#dirty ?? {};
+    let trigger = dirty.trigger ?? (dirty.range === undefined ? 'group' : 'keys');
+    if (dirty.cause !== undefined) trigger = 'change';
+    else if (this.#finished === undefined) trigger = 'start';
+    if (dirty.trigger === 'resync' || dirty.trigger === 'retry') this.renderer.lookups.clear();
+    // Nothing reports that the result of a lookup has changed.
+    const mayDiffer =
+      trigger === 'resync'
+        ? this.renderer.inputs.lookups.length > 0
+        : !['group', 'pause', 'resume'].includes(trigger);
+    if (mayDiffer) this.renderer.clearTimeout();
+    this.#changedRevision = dirty.cause?.keys[0]?.revision ?? this.#changedRevision;
+    this.#taken = { dirty: { ...dirty, trigger }, differs: false };
+    this.#dirty = undefined;
+    this.#dependsOn = 'subtrees';
+    this.sharedUnit = undefined;
+    return this.#taken.dirty;
+  }
+
+  /** `reason` is what has ended the evaluation, if anything has. `content` is what the template has yielded, if it has. */
+  onEvaluated(reason: Reason | undefined, content: Buffer | undefined, differs: boolean): void {
+    const code = reason?.code;
+    if (this.#taken !== undefined) this.#taken = { ...this.#taken, differs };
+    if (code === 'Paused') {
+      this.onSkipped();
+      return;
+    }
+    this.#hasStaleLookups = this.#dirty?.range !== undefined;
+    if (code === 'SourceBehind' || code === 'SourceChanged' || code === 'SourceCorrupt')
+      this.#dependsOn = 'revision';
+    else this.#dependsOn = code === 'TooFewKeys' || code === 'KeysMissing' ? 'subtrees' : 'lookups';
+    this.#lastRead = content && this.relevantLookups;
+  }
+
+  /** Takes the place of an evaluation, if the template hasn't been run. */
+  onSkipped(): void {
+    this.#dependsOn = this.#hasStaleLookups ? 'subtrees' : 'lookups';
+    if (this.#hasStaleLookups) this.#lastRead = undefined;
+  }
+
+  /** Ends a reconcile. If it has deferred the file, what it had taken is left to the next one. */
+  finish(outcome: FileOutcome, content: Buffer | undefined): void {
+    const { result, dirty, revision, swappedAtMs } = outcome;
+    if (result.type === 'deferred' && this.#taken !== undefined)
+      this.#dirty = merge(this.#taken.dirty, this.#dirty ?? {});
+    this.#taken = undefined;
+    // A file that has only been recovered has yet to be compared with its keys.
+    if (dirty === undefined && (result.type === 'deferred' || !('reason' in result))) return;
+    this.#latest = outcome;
+    if (result.type === 'deferred') return;
+    this.#finished = outcome;
+    if ('reason' in result) return;
+    this.#matchedRevision = revision;
+    this.guard.onUpToDate(revision);
+    if (swappedAtMs === undefined) return;
+    this.#written = outcome;
+    this.#appliedContent = this.resource.service && content;
+  }
+}
+
+/** The name of the service, or the command, that reloads a file; undefined if nothing does. */
+export function reloaderOf({ service, reloadCmd }: Resource): string | undefined {
+  return service?.name ?? (reloadCmd === undefined ? undefined : commandText(reloadCmd));
+}
+
+/** Permission for the keys covers only what was made from them, not whatever else is found at the file's path. */
+export function isForeign({ resource, record }: ManagedFile, content: Buffer): boolean {
+  const { applied } = record.value;
+  return applied?.sha256 !== sha256(content) || applied.scope !== scopeOf(resource);
+}

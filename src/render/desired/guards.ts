@@ -1,0 +1,193 @@
+/**
+ * The guards: safety checks that keep the old file. Each is a pure function that returns why, or undefined if it has no
+ * objection. They are listed in the order in which they apply.
+ */
+
+import { clusterOf } from '../../lib/index.js';
+import { inSubtree } from '../backends/index.js';
+import { backendOf, hasHistory } from '../guards/index.js';
+import type { EntryWarning, GuardReason, MissingKeys } from '../model/index.js';
+
+type Objection<Code extends GuardReason['code']> = Extract<GuardReason, { code: Code }> | undefined;
+
+export interface PauseInput {
+  /** The ends of the file's own pause and of the pause of all files, in Unix milliseconds; 0 if it has no end. */
+  readonly own: number | undefined;
+  readonly all: number | undefined;
+  readonly nowMs: number;
+}
+
+export function paused({ own, all, nowMs }: PauseInput): Objection<'Paused'> {
+  const isActive = (until: number | undefined): boolean =>
+    until !== undefined && (until === 0 || until > nowMs);
+  if (isActive(own)) return { code: 'Paused', until: own || undefined, all: false };
+  return isActive(all) ? { code: 'Paused', until: all || undefined, all: true } : undefined;
+}
+
+export interface SourceInput {
+  /** What the file was rendered from. `origin` is '' if that is unknown, or an operator has accepted the source. */
+  readonly file: { readonly origin: string; readonly revision: number; readonly foundKeys: boolean };
+  /** `revision` is that of this host's copy of the keys, and `newest` that of the store itself, if it is known. */
+  readonly source: {
+    readonly origin: string;
+    readonly revision: number;
+    readonly newest: number | undefined;
+  };
+  /** {@link isRevisionLost} was true at some time. The caller must remember that: revisions grow again. */
+  readonly lostRevision: boolean;
+  /** The file has changed while confetd was stopped. If the data directory is an old copy, the file is newer than it. */
+  readonly changedWhileStopped: boolean;
+}
+
+/** The keys belong to another history than the file. */
+export function sourceChanged(input: SourceInput): Objection<'SourceChanged'> {
+  const { file, source } = input;
+  if (!hasHistory(file.origin)) return undefined;
+  const code = 'SourceChanged';
+  // Nothing is lost with a store that was never written to, like the one that installing the package starts.
+  const wasEmpty = file.revision === 1 && !file.foundKeys;
+  if (file.origin !== source.origin && !wasEmpty) {
+    return clusterOf(file.origin) === clusterOf(source.origin)
+      ? { code, kind: 'restored', revision: file.revision }
+      : { code, kind: 'otherCluster', before: file.origin, now: source.origin };
+  }
+  return input.lostRevision || isRevisionLost(input) ? { code, kind: 'lostRevision' } : undefined;
+}
+
+/** Whether the store itself, not only this host's copy, is behind the file. */
+function isRevisionLost(input: SourceInput): boolean {
+  const { newest } = input.source;
+  return isOlderThanFile(input) && newest !== undefined && newest < input.file.revision;
+}
+
+/** This host's copy of the keys is older than the file, or may be. */
+export function sourceBehind(input: SourceInput): Objection<'SourceBehind'> {
+  const { file, source, changedWhileStopped } = input;
+  const code = 'SourceBehind';
+  if (isOlderThanFile(input))
+    return { code, kind: 'older', needed: file.revision, revision: source.revision };
+  const hasCaughtUp = source.newest !== undefined && source.revision >= source.newest;
+  return changedWhileStopped && !hasCaughtUp ? { code, kind: 'changedWhileStopped' } : undefined;
+}
+
+function isOlderThanFile({ file, source }: SourceInput): boolean {
+  return hasHistory(file.origin) && file.origin === source.origin && source.revision < file.revision;
+}
+
+export interface CountInput {
+  /** The number of keys under `subtrees`. Counting may stop at `minEntries`. */
+  readonly count: number;
+  readonly minEntries: number;
+  readonly subtrees: readonly string[];
+}
+
+export function tooFewKeys({ count, minEntries, subtrees }: CountInput): Objection<'TooFewKeys'> {
+  return count < minEntries ? { code: 'TooFewKeys', count, minimum: minEntries, keys: subtrees } : undefined;
+}
+
+export interface OutputInput {
+  readonly refuseEmpty: boolean;
+  readonly content: Uint8Array;
+}
+
+export function emptyOutput({ refuseEmpty, content }: OutputInput): Objection<'EmptyOutput'> {
+  const isSpace = (byte: number): boolean => byte === 0x20 || (byte >= 0x09 && byte <= 0x0d);
+  return refuseEmpty && content.every(isSpace) ? { code: 'EmptyOutput' } : undefined;
+}
+
+/** What a render has looked up. All names include the resource's prefix. */
+export interface KeyUse {
+  /** The entries of `keys`, and those of them that have a key. */
+  readonly subtrees: readonly string[];
+  readonly populated: readonly string[];
+  /** The keys that it has read by name, and the directories that it has listed, whether or not they exist. */
+  readonly named: readonly string[];
+  readonly listed: readonly string[];
+  /** The names that lack a leading slash, and so the prefix as well. No entry of `keys` contains them. */
+  readonly relative: readonly string[];
+  /** `own`: only keys that this host registers, which come back by themselves in a store that has lost everything. */
+  readonly found: 'none' | 'own' | 'some';
+}
+
+interface Takeover {
+  readonly use: KeyUse;
+  /** This guard has blocked the file before, so the store is being filled. */
+  readonly wasBlocked: boolean;
+  /** For the file of a service: the directories and patterns in which the render has found no valid key. */
+  readonly emptyLists: readonly string[];
+}
+
+/** Each field is a ground for suspicion. Without one, a file may be written without keys: they were deleted. */
+export interface KeysInput {
+  readonly origin: string;
+  /** Set if there is no record of the file. */
+  readonly takeover?: Takeover | undefined;
+  /** The entries of `keys` whose keys are gone, although they weren't seen being deleted. */
+  readonly vanished: readonly string[];
+}
+
+/** An existing file would lose its keys, probably because of a store that has lost its data. */
+export function keysMissing({ origin, takeover, vanished }: KeysInput): Objection<'KeysMissing'> {
+  const missing: MissingKeys | undefined =
+    (takeover && missingAtTakeover(takeover)) ??
+    (vanished.length > 0 ? { kind: 'vanished', keys: vanished } : undefined);
+  return missing && { code: 'KeysMissing', ...missing, backend: backendOf(origin) };
+}
+
+function missingAtTakeover({ use, wasBlocked, emptyLists }: Takeover): MissingKeys | undefined {
+  if (use.found === 'none' && readsKeys(use)) return { kind: 'emptyStore', keys: [] };
+  if (use.found === 'own') return { kind: 'onlyOwnKeys', keys: [] };
+  if (emptyLists.length > 0) return { kind: 'emptyList', keys: emptyLists };
+  // A key that is read by name either has a default or fails the render. An empty list does neither.
+  const [empty] = wasBlocked ? emptyEntries(use, use.listed) : [];
+  return empty === undefined ? undefined : { kind: 'emptyEntry', keys: [empty] };
+}
+
+function readsKeys({ named, listed, relative }: KeyUse): boolean {
+  return named.length + listed.length + relative.length > 0;
+}
+
+/**
+ * Warns of the entries of `keys` among `read` in which a new template or resource finds nothing, probably because of a
+ * typing error. An entry that has lost its keys, or that was removed together with its use, is no sign of one.
+ */
+export function unusedKeys(use: KeyUse, read: readonly string[]): EntryWarning | undefined {
+  const { subtrees, populated, found } = use;
+  const names = [...use.named, ...use.listed];
+  const isMissed = (entry: string): boolean =>
+    subtrees.includes(entry)
+      ? populated.includes(entry) && (found === 'none' || !isRead(entry, names))
+      : found === 'none' || names.some((name) => inSubtree(entry, name) && !isRead(name, subtrees));
+  const keys = read.filter(isMissed);
+  return keys.length === 0 ? undefined : { code: 'KeysUnused', keys };
+}
+
+/** Warns of the entries of `keys` among `expected` that the template reads, but that have no key. */
+export function absentKeys(use: KeyUse, expected: readonly string[]): EntryWarning | undefined {
+  const keys = emptyEntries(use, use.named).filter((subtree) => expected.includes(subtree));
+  return keys.length === 0 ? undefined : { code: 'KeysAbsent', keys };
+}
+
+function emptyEntries({ subtrees, populated }: KeyUse, names: readonly string[]): readonly string[] {
+  return subtrees.filter((subtree) => !populated.includes(subtree) && isRead(subtree, names));
+}
+
+function isRead(subtree: string, names: readonly string[]): boolean {
+  return names.some((name) => overlaps(subtree, name) || overlaps(name, subtree));
+}
+
+/** Whether a key or directory is in a subtree, or above it. */
+export function overlaps(subtree: string, name: string): boolean {
+  return inSubtree(subtree, name) || subtree.startsWith(`${name}/`);
+}
+
+export interface DriftInput {
+  /** The file differs from its desired content or attributes, although those haven't changed. */
+  readonly isDrift: boolean;
+  readonly onDrift: 'repair' | 'report';
+  readonly differences: readonly string[];
+}
+
+export function modified({ isDrift, onDrift, differences }: DriftInput): Objection<'Modified'> {
+  return isDrift && onDrift === 'report' ? { code: 'Modified', detail: differences.join(', ') } : undefined;
+}

@@ -1,0 +1,59 @@
+/**
+ * Finds out what each file should be, and whether it may be replaced. It writes no destination and no record.
+ *
+ * Start with `evaluator.ts`, which renders one file, compares it with its destination, and applies the guards.
+ * `definitions/` follows conf.d and the templates, `keys/` follows the source, and `file/` has the state of one file.
+ * `certificates/` examines certificates and keys, and `sensitive/` keeps secrets out of messages.
+ */
+
+export { refusedContent, retryDelayOf } from './certificates/guard.js';
+export { checkPairs, mayHavePairs } from './certificates/pairs.js';
+export { PemParser } from './certificates/pem.js';
+export { type ConfigError, concerns } from './definitions/config-errors.js';
+export { Definitions, type DefinitionUpdate } from './definitions/definitions.js';
+export { type Expanded, Expansion, type KnownItem } from './definitions/expansion.js';
+export { HelperDirectory } from './definitions/helper-directory.js';
+export { ItemSet, skippedItem } from './definitions/items.js';
+export { Loader } from './definitions/loader.js';
+export { type ConfdCopy, SavedConfiguration } from './definitions/saved-configuration.js';
+export { TextDisk } from './definitions/saved-templates.js';
+export { compileWith, Templates } from './definitions/templates.js';
+export type { DesiredDeps } from './deps.js';
+export { type Desired, type Evaluation, Evaluator } from './evaluator.js';
+export { numberOfLines } from './file/count-lines.js';
+export {
+  attributesOf,
+  type Definition,
+  decidingSubtrees,
+  fingerprint,
+  hasNewService,
+  isRedefined,
+  itemKeyOf,
+  scopeOf,
+} from './file/definition.js';
+export { refreshAll, scan } from './file/destination.js';
+export type { Dirty, Trigger } from './file/dirty.js';
+export { FileSet, isKeyWarning } from './file/file-set.js';
+export type { HistoryEntry } from './file/history.js';
+export {
+  type FileOutcome,
+  isForeign,
+  ManagedFile,
+  type Mark,
+  reloaderOf,
+  type WarningTopic,
+} from './file/managed-file.js';
+export { environmentOf, LOOKUP_RETRY_MS, LOOKUP_TIMEOUT_MS } from './file-renderer.js';
+export { type KeysChanged, type Range, UNKNOWN_ORIGIN } from './keys/changes.js';
+export { type KeyEvent, KeyFeed } from './keys/feed.js';
+export { KeyIndex } from './keys/key-index.js';
+export { KeyRetention } from './keys/retention.js';
+export { selectorOfSubtrees } from './keys/selector.js';
+export { MirrorView } from './keys/view.js';
+export { Pauses } from './pauses.js';
+export { originsOf } from './sensitive/origins.js';
+export { discard, type Redact, Redactions } from './sensitive/redactions.js';
+export { Sensitivity, sharingGroups } from './sensitive/sensitivity.js';
+export { skippedOfChange } from './skipped.js';
+export type { KeySnapshot } from './snapshot.js';
+export { hasSameKeys } from './visible-keys.js';

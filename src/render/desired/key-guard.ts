@@ -1,0 +1,324 @@
+import { ENVIRONMENT, type History, inSubtrees, Mirror, variableFor } from '../backends/index.js';
+import type { Resource } from '../confdir/index.js';
+import { type FileNow, sha256 } from '../disk/index.js';
+import {
+  backendOf,
+  countKeys,
+  entryIn,
+  entryName,
+  hasHistory,
+  hasKeys,
+  populatedIn,
+} from '../guards/index.js';
+import type { EntryWarning, FileRecord, GuardReason, Warning } from '../model/index.js';
+import type { Dependencies, SkippedKey } from '../template/index.js';
+import {
+  absentKeys,
+  type KeyUse,
+  keysMissing,
+  overlaps,
+  sourceBehind,
+  sourceChanged,
+  unusedKeys,
+} from './guards.js';
+import { MirrorView } from './keys/view.js';
+
+/** What follows the directory in which a pattern searches. */
+const FROM_FIRST_WILDCARD = /\/[^/]*[*?[].*/;
+/** The number of empty lists that a reason names. */
+const MAX_LISTS = 5;
+
+/** A render: its resource, its keys, and what it has looked up in them. */
+export interface KeyLookups {
+  readonly resource: Resource;
+  readonly keys: Mirror;
+  readonly dependencies: Dependencies | undefined;
+}
+
+/** Entries of `keys` that an edit has left unused, or that had no key when a blocked file was taken over. */
+type EntryWarnings = Readonly<Record<'unused' | 'absent', EntryWarning | undefined>>;
+
+export interface KeyGuardDeps {
+  /** Whether a file is kept if the store has none of its keys. A one-shot run replaces it, as confd does. */
+  readonly distrustsEmptyStore: boolean;
+  /** `--accept-source` */
+  readonly acceptsSource: boolean;
+  /** The keys that conf.d registers. They come back by themselves in a store that has lost everything. */
+  readonly registeredKeys: () => ReadonlySet<string>;
+  /** Earlier revisions of the keys, if the source can be asked for them. */
+  readonly history: History | undefined;
+  readonly stopping: AbortSignal;
+}
+
+/**
+ * Protects one file from keys that are older than it, or have been lost. `guards.ts` decides; this class remembers
+ * what those decisions need. It changes no record: `model/record.ts` derives from its verdicts what has to survive a restart.
+ */
+export class KeyGuard {
+  readonly #deps: KeyGuardDeps;
+  /** The revision at which the file was last up to date in this process; undefined if it hasn't been. */
+  #upToDateAt: number | undefined;
+  /** The `Mirror.epoch` to which the record's `populated` belongs; undefined if that is from an earlier process. */
+  #epoch: number | undefined;
+  /** The entries of `keys` that have had keys in this process. */
+  readonly #everPopulated = new Set<string>();
+  #warnings: EntryWarnings = { unused: undefined, absent: undefined };
+
+  constructor(deps: KeyGuardDeps) {
+    this.#deps = deps;
+  }
+
+  onUpToDate(revision: number): void {
+    this.#upToDateAt = revision;
+  }
+
+  /** Whether `--accept-source` overrules what {@link checkSource} says. */
+  acceptsSource(record: FileRecord, keys: Mirror): boolean {
+    return this.#acceptsSource && !keys.isCorrupt && this.checkSource(record, keys) !== undefined;
+  }
+
+  /** Blocks a file that would otherwise go back to another history, or to an earlier revision. */
+  checkSource(record: FileRecord, keys: Mirror, changedWhileStopped = false): GuardReason | undefined {
+    if (keys.isCorrupt) return { code: 'SourceCorrupt' };
+    const { applied: file = { origin: '', revision: 0, foundKeys: false }, lostRevision } = record;
+    const input = { file, source: keys, lostRevision, changedWhileStopped };
+    return sourceChanged(input) ?? sourceBehind(input);
+  }
+
+  /** Decides whether an existing file that differs may be replaced. `isEdited`: its definition has changed. */
+  async checkReplacement(
+    record: FileRecord,
+    lookups: KeyLookups,
+    skipped: ReadonlyMap<string, SkippedKey>,
+    file: FileNow,
+    isEdited: boolean,
+  ): Promise<GuardReason | undefined> {
+    const { applied, lostKeys } = record;
+    // If an old copy of the data directory was put back, the file is newer than the keys until the member has caught up.
+    const isFirst = this.#upToDateAt === undefined && !this.#deps.acceptsSource;
+    const hasChanged =
+      isFirst &&
+      applied !== undefined &&
+      hasHistory(applied.origin) &&
+      sha256(file.content) !== applied.sha256;
+    const behind = hasChanged ? this.checkSource(record, lookups.keys, true) : undefined;
+    if (behind !== undefined) return behind;
+
+    const isTakeover = this.#appliesTo(lookups) && isUnknown(record);
+    const vanished = await this.#vanished(record, lookups, isEdited);
+    return keysMissing({
+      origin: vanished?.origin ?? lookups.keys.origin,
+      takeover: isTakeover
+        ? {
+            use: this.#inStore(this.#keyUse(record, lookups), lookups),
+            wasBlocked: lostKeys,
+            // The files of confd's resources, which name no service, are replaced as confd does.
+            emptyLists: lookups.resource.service === undefined ? [] : emptyLists(lookups, skipped),
+          }
+        : undefined,
+      vanished: vanished?.entries ?? [],
+    });
+  }
+
+  /** Takes note of a render that wasn't blocked. Returns its warnings, and the new `populated` of the record. */
+  pass(
+    record: FileRecord,
+    lookups: KeyLookups,
+    isEdited: boolean,
+  ): EntryWarnings & Pick<FileRecord, 'populated'> {
+    const { resource, keys, dependencies } = lookups;
+    const read = dependencies?.found === true ? entriesRead(lookups) : [];
+    if (resource.subtrees.length > 1)
+      for (const subtree of populatedEntries(keys, resource)) this.#everPopulated.add(subtree);
+    this.#epoch = keys.epoch;
+    this.#warnings = this.#warningsOf(record, lookups, isEdited);
+    return { ...this.#warnings, populated: populatedIn(keys, read) };
+  }
+
+  /** Warns if a file is about to be replaced after the last of its keys, or of one entry of `keys`, was deleted. */
+  deletionWarning(
+    { applied }: FileRecord,
+    { resource, keys, dependencies }: KeyLookups,
+    exists: boolean,
+  ): Warning | undefined {
+    const warning = { code: 'KeysDeleted', backend: backendOf(keys.origin) } as const;
+    if (foundNone(dependencies))
+      return exists && applied?.foundKeys !== false ? { ...warning, keys: [] } : undefined;
+    const emptied = resource.subtrees.find(
+      (subtree) => this.#everPopulated.has(subtree) && !hasKeys(keys, subtree),
+    );
+    return emptied === undefined ? undefined : { ...warning, keys: [emptied] };
+  }
+
+  /** Whether a render has failed in a store without any key for it. */
+  mayBeWrongStore(record: FileRecord, lookups: KeyLookups): boolean {
+    const hasFoundNone = isUnknown(record) && this.#appliesTo(lookups) && foundNone(lookups.dependencies);
+    return hasFoundNone && countKeys(lookups.keys, lookups.resource.subtrees, 1) === 0;
+  }
+
+  /** The flag only applies until the file is up to date for the first time: it doesn't accept later changes. */
+  get #acceptsSource(): boolean {
+    return this.#deps.acceptsSource && this.#upToDateAt === undefined;
+  }
+
+  #appliesTo({ resource, keys }: KeyLookups): boolean {
+    const { distrustsEmptyStore, acceptsSource } = this.#deps;
+    // The environment isn't a store that could be lost.
+    return distrustsEmptyStore && !acceptsSource && !resource.absent && keys.origin !== ENVIRONMENT;
+  }
+
+  /**
+   * The entries of `keys` whose keys are gone, although the source hasn't seen them being deleted: it was disconnected
+   * or confetd wasn't running, so the store may have lost its data. Each layer is examined by itself, because the keys
+   * of the others would hide its loss.
+   */
+  async #vanished(
+    { applied, populated }: FileRecord,
+    { resource, keys, dependencies }: KeyLookups,
+    isEdited: boolean,
+  ) {
+    const isAccepted = applied === undefined || applied.origin === '' || this.#acceptsSource;
+    if (isAccepted || this.#epoch === keys.epoch) return undefined;
+    for (const layer of keys.layers) {
+      const { origin } = layer;
+      const lost = resource.subtrees
+        .filter(
+          (subtree) =>
+            (resource.absent && layer === keys) || populated.includes(entryIn(layer, keys, subtree)),
+        )
+        .filter(
+          (subtree) => !hasKeys(layer, subtree) || (!resource.absent && !isEdited && foundNone(dependencies)),
+        );
+      if (lost.length === 0 || origin === ENVIRONMENT) continue;
+      if (hasHistory(origin) && (await this.#existedAt(origin, lost, this.#upToDateAt || applied.revision)))
+        continue;
+      return { origin, entries: lost.map(entryName) };
+    }
+    return undefined;
+  }
+
+  /** Whether the store's history shows that it had keys in the subtrees, which must then have been deleted. */
+  async #existedAt(origin: string, subtrees: readonly string[], revision: number): Promise<boolean> {
+    const { history, stopping } = this.#deps;
+    // The member of this process shares its data directory with the records, so checkSource notices a loss.
+    if (history === undefined || history.isOwnMember === true) return true;
+    try {
+      const past = new Mirror(await history.loadAt(subtrees, revision, stopping));
+      const store = past.layers.find((layer) => layer.origin === origin) ?? past;
+      return subtrees.every((subtree) => hasKeys(store, subtree));
+    } catch {
+      // The revision is compacted, or the store can't be reached.
+      return false;
+    }
+  }
+
+  /** Each warning lasts until its cause is gone, or until a restart. */
+  #warningsOf(record: FileRecord, lookups: KeyLookups, isEdited: boolean): EntryWarnings {
+    const { applied, lostKeys } = record;
+    const { unused, absent } = this.#warnings;
+    const read = new Set([...(unused?.keys ?? []), ...(isEdited && applied?.foundKeys ? applied.read : [])]);
+    const expected = isUnknown(record) && lostKeys ? lookups.resource.subtrees : (absent?.keys ?? []);
+    if (lookups.resource.absent || read.size + expected.length === 0) return this.#warnings;
+    const use = this.#keyUse(record, lookups);
+    return { unused: unusedKeys(use, [...read]), absent: absentKeys(use, expected) };
+  }
+
+  #keyUse(record: FileRecord, lookups: KeyLookups): KeyUse {
+    const { resource, keys, dependencies } = lookups;
+    const found = dependencies?.found === true ? 'some' : 'none';
+    return {
+      subtrees: resource.subtrees,
+      populated: populatedEntries(keys, resource),
+      named: [...(dependencies?.keys ?? []), ...(dependencies?.markers ?? [])],
+      listed: [...listedDirectories(lookups)],
+      relative: [...(dependencies?.relative ?? [])],
+      found: isUnknown(record) && this.#foundOnlyRegistered(lookups) ? 'own' : found,
+    };
+  }
+
+  /**
+   * With several backends: what the render has found in the store, since defaults from another layer don't show that
+   * the store has its data. Names that a higher layer supplies don't need the store.
+   */
+  #inStore(use: KeyUse, { keys }: KeyLookups): KeyUse {
+    const index = keys.layers.findIndex(({ origin }) => origin === keys.origin);
+    const [store, ...higher] = index < 0 ? [] : keys.layers.slice(index);
+    if (store === undefined || store === keys) return use;
+    const isSupplied = (name: string): boolean =>
+      higher.some((layer) => hasKeys(layer, name) || variableFor(layer, name) !== undefined);
+    const needed = [...use.named, ...use.listed].filter((name) => !isSupplied(name));
+    if (needed.length === 0) return use;
+    const registered = this.#deps.registeredKeys();
+    const own = [...registered].filter(
+      (key) => inSubtrees(needed, key) && store.get(key) !== undefined,
+    ).length;
+    const count = countKeys(store, needed, own + 1);
+    if (count > own) return use;
+    return { ...use, found: count === 0 ? 'none' : 'own' };
+  }
+
+  #foundOnlyRegistered({ keys, dependencies }: KeyLookups): boolean {
+    const own = this.#deps.registeredKeys();
+    if (!dependencies?.found || ![...own].some((key) => dependencies.isAffectedBy(key))) return false;
+    return keys.withPrefix('').every(({ key }) => own.has(key) || !dependencies.isAffectedBy(key));
+  }
+}
+
+/** Whether this daemon has neither written the file nor been asked to replace it. */
+function isUnknown({ applied, accepted }: FileRecord): boolean {
+  return applied === undefined && !accepted;
+}
+
+/** The entries of the resource's `keys` in which the render has looked. */
+export function entriesRead(lookups: KeyLookups): readonly string[] {
+  const { keys = [], markers = [] } = lookups.dependencies ?? {};
+  return lookups.resource.subtrees.filter((subtree) => {
+    for (const names of [listedDirectories(lookups), keys, markers])
+      for (const name of names) if (overlaps(subtree, name)) return true;
+    return false;
+  });
+}
+
+/** The directories that the render has listed or searched, whether they exist or not. */
+function* listedDirectories({ resource, dependencies }: KeyLookups): Generator<string> {
+  if (dependencies === undefined) return;
+  yield* dependencies.directories;
+  for (const pattern of dependencies.patterns)
+    if (!dependencies.relative.has(pattern)) yield resource.prefix + pattern.replace(FROM_FIRST_WILDCARD, '');
+}
+
+/** The first few directories and patterns, with the prefix, in which the render has found no key, or only `skipped` ones. */
+function emptyLists(
+  { resource, keys, dependencies }: KeyLookups,
+  skipped: ReadonlyMap<string, SkippedKey>,
+): readonly string[] {
+  if (dependencies === undefined) return [];
+  const { prefix } = resource;
+  const { directories, patterns } = dependencies;
+  const view = new MirrorView(keys, resource);
+  const empty: string[] = [];
+  for (const directory of directories) {
+    const path = `${directory}/`;
+    const isSkipped = (name: string): boolean => skipped.has(path + name) || skipped.has(`${path}${name}/`);
+    if (view.ls(path.slice(prefix.length)).every(isSkipped)) empty.push(path);
+  }
+  for (const pattern of patterns) {
+    // Functions that read a tree list both the keys and the subdirectories of each directory, and either may be empty.
+    const isOfTree = pattern.endsWith('/*') && directories.has(prefix + pattern.slice(0, -2));
+    const pairs = view.glob(pattern);
+    if (pairs.length === 0 ? !isOfTree : pairs.every(({ key }) => skipped.has(prefix + key)))
+      empty.push(prefix + pattern);
+  }
+  return empty.slice(0, MAX_LISTS);
+}
+
+function populatedEntries(keys: Mirror, { subtrees }: Resource): readonly string[] {
+  return subtrees.filter((subtree) => hasKeys(keys, subtree));
+}
+
+/** Whether the template reads keys, and has found none of them. */
+function foundNone(dependencies: Dependencies | undefined): boolean {
+  if (dependencies === undefined || dependencies.found) return false;
+  const { keys, directories, patterns } = dependencies;
+  return keys.size > 0 || directories.size > 0 || [...patterns].length > 0;
+}

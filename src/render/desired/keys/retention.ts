@@ -1,0 +1,124 @@
+import * as v from 'valibot';
+import { Mutex, messageOf } from '../../../lib/index.js';
+import type { Clock, Log } from '../../../lib/io/index.js';
+import type { ChangeBatch, Snapshot } from '../../backends/index.js';
+import type { StateDirectory } from '../../disk/index.js';
+import { type KeyReaders, LeaseGuard, type Outage } from '../../guards/index.js';
+
+/** Name of the file in the state directory. */
+const STATE_FILE = 'retained-keys';
+
+const OutagesSchema = v.array(
+  v.object({
+    origin: v.string(),
+    directory: v.string(),
+    pairs: v.array(v.object({ key: v.string(), value: v.string(), modRevision: v.number() })),
+    dests: v.pipe(
+      v.array(v.string()),
+      v.transform((dests) => new Set(dests)),
+    ),
+  }),
+);
+
+export interface KeyRetentionDeps {
+  readonly clock: Pick<Clock, 'wallMs'>;
+  readonly log: Log;
+  readonly readers: KeyReaders;
+  /** Called with the files that may see other keys than before. */
+  readonly onChange: (dests: ReadonlySet<string>) => void;
+}
+
+type TextFiles = Pick<StateDirectory, 'readText' | 'saveText'>;
+
+/** Runs the {@link LeaseGuard}, and saves its outages, so that a restart during one doesn't empty the files after all. */
+export class KeyRetention {
+  readonly #deps: KeyRetentionDeps;
+  readonly #saving = new Mutex();
+  #guard: LeaseGuard;
+  #state: TextFiles | undefined;
+  #saved: readonly Outage[] | undefined;
+
+  constructor(deps: KeyRetentionDeps) {
+    this.#deps = deps;
+    this.#guard = new LeaseGuard(deps.readers);
+  }
+
+  /** The files that keep expired keys. */
+  get dests(): ReadonlySet<string> {
+    return destsOf(this.outages);
+  }
+
+  get outages(): readonly Outage[] {
+    return this.#guard.outages;
+  }
+
+  /** Loads the outages of the previous process. Must precede the first snapshot. */
+  async open(state: TextFiles): Promise<void> {
+    const { readers, log } = this.#deps;
+    this.#state = state;
+    try {
+      this.#guard = new LeaseGuard(
+        readers,
+        v.parse(OutagesSchema, JSON.parse((await state.readText(STATE_FILE)) ?? '[]')),
+      );
+    } catch {
+      // The error may quote a value.
+      log.warn({}, 'the list of expired keys that files have kept is damaged: none is kept');
+    }
+  }
+
+  load(snapshot: Snapshot): void {
+    this.#update(() => this.#guard.load(snapshot));
+  }
+
+  apply(batch: ChangeBatch): void {
+    this.#update(() => this.#guard.apply(batch, this.#deps.clock.wallMs()));
+  }
+
+  accept(dests: ReadonlySet<string>): void {
+    this.#update(() => this.#guard.accept(dests));
+  }
+
+  /** See {@link LeaseGuard.recheck}. Returns the files that may see other keys than before. */
+  recheck(rendered: readonly string[]): ReadonlySet<string> {
+    return this.#update(() => this.#guard.recheck(rendered));
+  }
+
+  /** Resolves when all changes so far are saved, or have failed to be. */
+  idle(): Promise<void> {
+    return this.#saving.idle();
+  }
+
+  #update(change: () => void): ReadonlySet<string> {
+    const before = this.outages;
+    change();
+    const after = this.outages;
+    if (after === before) return new Set();
+    void this.#saving.run(() => this.#save());
+    const changed = [
+      ...before.filter((one) => !after.includes(one)),
+      ...after.filter((one) => !before.includes(one)),
+    ];
+    const dests = destsOf(changed);
+    this.#deps.onChange(dests);
+    return dests;
+  }
+
+  async #save(): Promise<void> {
+    const { outages } = this;
+    if (outages === this.#saved) return;
+    try {
+      await this.#state?.saveText(
+        STATE_FILE,
+        JSON.stringify(outages.map((one) => ({ ...one, dests: [...one.dests] }))),
+      );
+      this.#saved = outages;
+    } catch (error) {
+      this.#deps.log.warn({ error: messageOf(error) }, "the expired keys that files keep can't be saved");
+    }
+  }
+}
+
+function destsOf(outages: readonly Outage[]): ReadonlySet<string> {
+  return new Set(outages.flatMap(({ dests }) => [...dests]));
+}

@@ -1,0 +1,129 @@
+import * as v from 'valibot';
+import { ConfetdError, Mutex, messageOf } from '../../lib/index.js';
+import type { Clock, Log } from '../../lib/io/index.js';
+import type { StateDirectory } from '../disk/index.js';
+import type { GuardReason } from '../model/index.js';
+import { paused } from './guards.js';
+
+/** Name of the file in the state directory. */
+const STATE_FILE = 'pauses';
+/** Maximum number of pauses; more are a mistake. */
+const MAX_PAUSES = 10_000;
+/** The wall clock may jump, so expired pauses are checked for at least this often. */
+const MAX_DELAY_MS = 3_600_000;
+/** No pause ends later, so that its end can be shown as a date. */
+const LATEST_END_MS = Date.UTC(9999, 11, 31);
+/** Stands for all destinations. */
+const ALL = '';
+
+/** An entry that isn't a number is ignored. */
+const PausesSchema = v.fallback(v.record(v.string(), v.fallback(v.optional(v.number()), undefined)), {});
+
+export interface PausesDeps {
+  readonly directory: StateDirectory;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+/** Destinations paused by an operator. Pauses survive restarts, since an incident may outlast one. */
+export class Pauses {
+  readonly #deps: PausesDeps;
+  /** End of each pause in Unix milliseconds, by destination; 0 if it lasts until it is resumed. */
+  #until = new Map<string, number>();
+  readonly #saving = new Mutex();
+
+  constructor(deps: PausesDeps) {
+    this.#deps = deps;
+  }
+
+  /** Loads the pauses of earlier processes. If the file is damaged, there are none. */
+  async load(): Promise<void> {
+    const { directory, log } = this.#deps;
+    try {
+      const parsed = v.parse(PausesSchema, JSON.parse((await directory.readText(STATE_FILE)) ?? '{}'));
+      for (const [dest, until] of Object.entries(parsed))
+        if (until !== undefined && this.#until.size < MAX_PAUSES) this.#until.set(dest, until);
+    } catch (error) {
+      this.#until.clear();
+      log.warn({ error: messageOf(error) }, 'the list of paused files is damaged: none is paused');
+    }
+  }
+
+  /** The pause of a destination; undefined if it isn't paused. */
+  reason(dest: string): GuardReason | undefined {
+    return paused({
+      own: this.#until.get(dest),
+      all: this.#until.get(ALL),
+      nowMs: this.#deps.clock.wallMs(),
+    });
+  }
+
+  /** Pauses `dest`, or all destinations if it is ''. With `forMs` 0, the pause lasts until it is resumed. Fails with `data_dir`. */
+  pause(dest: string, forMs: number): Promise<void> {
+    const end = forMs === 0 ? 0 : Math.min(this.#deps.clock.wallMs() + forMs, LATEST_END_MS);
+    return this.#change('paused', (until) => until.set(dest, end));
+  }
+
+  /** Whether `dest` has a pause of its own, or for '', whether there is any. */
+  has(dest: string): boolean {
+    return dest === ALL ? this.#until.size > 0 : this.#until.has(dest);
+  }
+
+  /** Resumes `dest`; '' ends all pauses, including those of single destinations. Fails with `data_dir`. */
+  resume(dest: string): Promise<void> {
+    return this.#change('resumed', (until) => (dest === ALL ? until.clear() : until.delete(dest)));
+  }
+
+  /** Milliseconds until `expire` should be called; undefined if no pause ends by itself. */
+  get nextExpiryMs(): number | undefined {
+    const ends = [...this.#until.values()].filter((until) => until !== 0);
+    if (ends.length === 0) return undefined;
+    return Math.min(MAX_DELAY_MS, Math.max(1, Math.min(...ends) - this.#deps.clock.wallMs()));
+  }
+
+  /** Removes expired pauses. Returns false if there were none. */
+  expire(): boolean {
+    const { clock, log } = this.#deps;
+    const nowMs = clock.wallMs();
+    const before = this.#until.size;
+    for (const [dest, until] of this.#until) if (until !== 0 && until <= nowMs) this.#until.delete(dest);
+    if (this.#until.size === before) return false;
+    // If a restart restores the pause, it expires again.
+    this.#saving
+      .run(() => this.#save(this.#until))
+      .catch((error: unknown) =>
+        log.warn({ error: messageOf(error) }, 'the end of a pause could not be saved'),
+      );
+    return true;
+  }
+
+  /** Resolves when all changes so far are saved, or have failed to be. */
+  idle(): Promise<void> {
+    return this.#saving.idle();
+  }
+
+  /** A change takes effect only once it is saved. */
+  #change(what: 'paused' | 'resumed', change: (until: Map<string, number>) => unknown): Promise<void> {
+    return this.#saving.run(async () => {
+      const next = new Map(this.#until);
+      change(next);
+      try {
+        await this.#save(next);
+      } catch (cause) {
+        // The file may have been replaced, with only the sync failing.
+        await this.#save(this.#until).catch(() => undefined);
+        const message = `nothing was ${what}, because the state directory can't be written: ${messageOf(cause)}`;
+        throw new ConfetdError('data_dir', message, { cause });
+      }
+      this.#until = next;
+    });
+  }
+
+  /** Ending the last pause needs no free space. */
+  async #save(until: ReadonlyMap<string, number>): Promise<void> {
+    const { directory } = this.#deps;
+    if (until.size > 0) return directory.saveText(STATE_FILE, JSON.stringify(Object.fromEntries(until)));
+    await directory.remove(STATE_FILE);
+    await directory.sync();
+  }
+}

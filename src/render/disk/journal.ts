@@ -1,0 +1,205 @@
+import { hash } from 'node:crypto';
+import * as v from 'valibot';
+import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
+import type { Log } from '../../lib/io/index.js';
+import { parseJson } from '../../lib/text/index.js';
+import type { Item } from '../confdir/index.js';
+import type { FileVersion } from '../model/index.js';
+import type { FileWriter, Restorable } from './file-writer.js';
+import { item, VERSION } from './record.js';
+import { nameOf, type StateDirectory } from './state-directory.js';
+
+const EXTENSION = '.journal';
+
+/**
+ * The files that a reload group is swapping. It is durable before the first rename, never modified, and deleted once
+ * their records are saved. So whoever finds one can finish the change or roll it back, without any keys.
+ */
+export interface Journal {
+  /** The key of the reload group. */
+  readonly group: string;
+  /** Empty if the journal is damaged. */
+  readonly entries: readonly JournalEntry[];
+}
+
+export interface JournalEntry extends Restorable {
+  /** The applied version before the change, and after it. */
+  readonly before: FileVersion | undefined;
+  readonly after: FileVersion;
+  readonly item: Item | undefined;
+  /** See `ChangeFacts` in model/types.ts. */
+  readonly digest: string;
+  readonly restoreOnFailure: boolean;
+}
+
+/** A journal is a line with the SHA-256 of all that follows, a line of JSON, and the previous contents of its entries. */
+const HeaderSchema = v.object({
+  version: v.literal(2),
+  group: v.string(),
+  entries: v.array(
+    v.object({
+      dest: v.string(),
+      path: v.string(),
+      stageDir: v.optional(v.string()),
+      inPlace: v.boolean(),
+      found: v.string(),
+      previous: v.optional(
+        v.object({ mode: v.number(), uid: v.number(), gid: v.number(), bytes: v.number() }),
+      ),
+      copy: v.optional(v.string()),
+      before: v.optional(v.object(VERSION)),
+      after: v.object(VERSION),
+      item,
+      digest: v.string(),
+      restoreOnFailure: v.boolean(),
+    }),
+  ),
+});
+
+/** Saves journals in the state directory, and hands out those that earlier processes have left. */
+export class Journals {
+  readonly #directory: StateDirectory;
+  readonly #writer: Pick<FileWriter, 'release'>;
+  readonly #log: Log;
+  /** By the name of the file; undefined if it is damaged. */
+  readonly #left = new Map<string, Journal | undefined>();
+  readonly #groupByDest = new Map<string, string>();
+
+  constructor(directory: StateDirectory, writer: Pick<FileWriter, 'release'>, log: Log) {
+    this.#writer = writer;
+    this.#directory = directory;
+    this.#log = log;
+  }
+
+  /** Fails if a journal can't be read. */
+  async load(): Promise<void> {
+    for (const name of await this.#directory.list(EXTENSION)) {
+      const file = await this.#directory.read(name).catch((error: unknown) => {
+        if (systemCode(error) !== 'EFBIG') throw error;
+        return undefined;
+      });
+      const journal = file && decode(file.content);
+      this.#left.set(name, journal);
+      if (journal === undefined)
+        this.#log.warn(
+          { path: this.#directory.pathOf(name) },
+          'a journal is damaged, and ignored: its files are restored from their copies if there are any, and reloaded',
+        );
+      else for (const { dest } of journal.entries) this.#groupByDest.set(dest, journal.group);
+    }
+  }
+
+  /** The entries of the journals that have yet to be taken. */
+  get entries(): readonly JournalEntry[] {
+    return [...this.#left.values()].flatMap((journal) => journal?.entries ?? []);
+  }
+
+  /** The group that has to finish a journal from an earlier process before anything else may touch this file. */
+  ownerOf(dest: string): string | undefined {
+    return this.#groupByDest.get(dest);
+  }
+
+  /** Returns the journal that an earlier process has left for a group, only once. */
+  take(group: string): Journal | undefined {
+    const name = nameOf(group, EXTENSION);
+    const journal = this.#left.get(name) ?? { group, entries: [] };
+    return this.#left.delete(name) ? journal : undefined;
+  }
+
+  /**
+   * Deletes the journals of files that are no longer declared. Those files stay as they are, and must not be rolled back
+   * if they are declared again long afterwards. Never fails.
+   */
+  async deleteUnclaimed(): Promise<void> {
+    for (const [name, journal] of this.#left) {
+      const dests = journal?.entries.map(({ dest }) => dest) ?? [];
+      this.#left.delete(name);
+      for (const dest of dests) this.#groupByDest.delete(dest);
+      if (dests.length > 0)
+        this.#log.warn(
+          { dests },
+          'a change of these files was interrupted, but they are no longer declared: they stay as they are',
+        );
+      if (journal !== undefined) await this.#releaseCopies(journal);
+      await this.#directory.remove(name).catch(() => undefined);
+    }
+  }
+
+  /** Fails with `data_dir`. The journal may exist even then. */
+  async save(journal: Journal): Promise<void> {
+    if (this.#directory.path === undefined) return;
+    await this.#directory
+      .replace(nameOf(journal.group, EXTENSION), encode(journal))
+      .catch((cause: unknown) => {
+        throw new ConfetdError('data_dir', `can't record the change before the swap: ${messageOf(cause)}`, {
+          cause,
+        });
+      });
+  }
+
+  /** Also removes the copies of the previous files. Fails with `data_dir`. */
+  async delete(journal: Journal): Promise<void> {
+    const { group, entries } = journal;
+    await this.#releaseCopies(journal);
+    try {
+      await this.#directory.remove(nameOf(group, EXTENSION));
+      await this.#directory.sync();
+    } catch (cause) {
+      throw new ConfetdError('data_dir', `can't record the end of the change: ${messageOf(cause)}`, {
+        cause,
+      });
+    }
+    for (const { dest } of entries) this.#groupByDest.delete(dest);
+  }
+
+  async #releaseCopies({ entries }: Journal): Promise<void> {
+    await Promise.all(
+      entries.flatMap(({ copy, after }) =>
+        copy === undefined ? [] : this.#writer.release(copy, after.sha256 === ''),
+      ),
+    );
+  }
+}
+
+function encode({ group, entries }: Journal): Buffer {
+  const header: v.InferInput<typeof HeaderSchema> = {
+    version: 2,
+    group,
+    entries: entries.map(({ previous, ...entry }) => ({
+      ...entry,
+      previous: previous && {
+        mode: previous.mode,
+        uid: previous.uid,
+        gid: previous.gid,
+        bytes: previous.content.length,
+      },
+    })),
+  };
+  const contents = entries.flatMap(({ previous }) => previous?.content ?? []);
+  const body = Buffer.concat([Buffer.from(`${JSON.stringify(header)}\n`), ...contents]);
+  return Buffer.concat([Buffer.from(`${hash('sha256', body)}\n`), body]);
+}
+
+function decode(file: Buffer): Journal | undefined {
+  const start = file.indexOf('\n') + 1;
+  const content = file.subarray(start);
+  if (file.toString('latin1', 0, start) !== `${hash('sha256', content)}\n`) return undefined;
+  let end = content.indexOf('\n') + 1;
+  const header = v.safeParse(HeaderSchema, parseJson(content.toString('utf8', 0, end)));
+  if (!header.success) return undefined;
+  const entries = header.output.entries.map(
+    ({ stageDir, copy, before, previous, ...entry }): JournalEntry => {
+      if (previous === undefined) return { ...entry, stageDir, copy, before, previous };
+      const { bytes, ...attributes } = previous;
+      end += bytes;
+      return {
+        ...entry,
+        stageDir,
+        copy,
+        before,
+        previous: { ...attributes, content: content.subarray(end - bytes, end) },
+      };
+    },
+  );
+  return end === content.length ? { group: header.output.group, entries } : undefined;
+}

@@ -1,0 +1,145 @@
+/** The saved form of a record. `model/record.ts` describes the fields. */
+import * as v from 'valibot';
+import type { Exit } from '../../lib/subprocess/index.js';
+import type { FileRecord, Loaded, Reason, Rejection } from '../model/index.js';
+import type { ServiceStep } from '../service/index.js';
+import { flag, list, number, object, text, word } from './json.js';
+
+const exit: v.GenericSchema<unknown, Exit> = v.variant('type', [
+  v.object({ type: v.literal('exited'), code: number }),
+  v.object({ type: v.literal('killed'), signal: text }),
+  v.object({ type: v.literal('timedOut'), timeoutMs: number }),
+  v.object({ type: v.literal('cancelled') }),
+  v.object({ type: v.picklist(['notFound', 'notExecutable', 'tooLarge']), program: text }),
+  v.object({ type: v.literal('notStarted'), program: text, error: text }),
+]);
+
+/** The reasons that still apply after a restart. Any other is read as undefined. */
+const reason: v.GenericSchema<unknown, Reason | undefined> = v.fallback(
+  v.optional(
+    v.variant('code', [
+      v.object({ code: v.literal('ReloadFailed'), exit, output: text, rolledBack: flag }),
+      v.object({ code: v.literal('ServiceFailed'), service: text, detail: text, output: text }),
+    ]),
+  ),
+  undefined,
+);
+
+const rejection: v.GenericSchema<unknown, Rejection | undefined> = v.fallback(
+  v.optional(
+    v.object({
+      reason: v.variant('code', [
+        v.object({ code: v.literal('ServiceConflict'), service: text, detail: text }),
+        v.object({
+          code: v.literal('ServiceRejected'),
+          service: text,
+          detail: text,
+          output: text,
+          rolledBack: flag,
+        }),
+      ]),
+      hasGoodFile: flag,
+    }),
+  ),
+  undefined,
+);
+
+const command = object({
+  at: number,
+  ok: flag,
+  exit: v.fallback(v.optional(exit), undefined),
+  detail: text,
+  durationMs: number,
+  command: text,
+  revision: number,
+});
+
+const SERVICE_ANSWER = {
+  status: word('unverified', 'active', 'rejected', 'stopped', 'restartRequired'),
+  reason: text,
+  output: text,
+  steps: list<ServiceStep>(
+    object({
+      type: word('reload', 'update', 'start', 'proof', 'compare', 'probe', 'health'),
+      ok: flag,
+      text,
+      durationMs: number,
+    }),
+  ),
+};
+
+export const VERSION = {
+  sha256: text,
+  revision: number,
+  nowMs: number,
+  origin: text,
+  foundKeys: flag,
+  keyCount: number,
+  template: text,
+  scope: text,
+  read: list(text),
+  attributes: text,
+  service: text,
+  expiresAtMs: v.fallback(v.optional(v.number()), undefined),
+};
+
+/** A state that can't be read is unknown. */
+const loaded: v.GenericSchema<unknown, Loaded | undefined> = v.fallback(
+  v.optional(
+    v.variant('is', [
+      v.object({ is: v.literal('Known'), stat: text, generation: text }),
+      v.object({ is: v.literal('Unknown') }),
+      v.object({
+        is: v.literal('Outdated'),
+        interruptions: number,
+        reloader: text,
+        isRestarting: flag,
+        wasDisturbed: flag,
+        rolledBack: text,
+        failure: reason,
+      }),
+    ]),
+  ),
+  (issue) => (issue?.value === undefined ? undefined : { is: 'Unknown' as const }),
+);
+
+export const item = object({ of: text, key: text, name: text });
+
+const RecordSchema = v.object({
+  applied: object(VERSION),
+  loaded,
+  restartRequired: object({
+    cause: word('comparison', 'settings'),
+    reason: text,
+    role: text,
+    process: text,
+    settings: text,
+    content: text,
+  }),
+  rejection,
+  item,
+  isCreated: flag,
+  accepted: flag,
+  acceptedContent: text,
+  lostRevision: flag,
+  lostKeys: flag,
+  populated: list(text),
+  check: command,
+  verify: command,
+  reload: command,
+  service: object({
+    ...SERVICE_ANSWER,
+    name: text,
+    at: number,
+    revision: number,
+    restored: object(SERVICE_ANSWER),
+  }),
+});
+
+export const SAVED_FIELDS = Object.keys(RecordSchema.entries) as readonly (keyof FileRecord)[];
+
+export function parseRecord(json: Readonly<Record<string, unknown>>): FileRecord {
+  return v.parse(RecordSchema, json);
+}
+
+export const EMPTY_RECORD = parseRecord({});

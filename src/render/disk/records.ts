@@ -1,0 +1,190 @@
+import { isDeepStrictEqual } from 'node:util';
+import { ConfetdError, Mutex, messageOf } from '../../lib/index.js';
+import type { Clock, Log } from '../../lib/io/index.js';
+import { isRecord, parseJson } from '../../lib/text/index.js';
+import { type FileRecord, OUTDATED } from '../model/index.js';
+import { EMPTY_RECORD, parseRecord, SAVED_FIELDS } from './record.js';
+import { nameOf, type StateDirectory } from './state-directory.js';
+
+const FORMAT = 3;
+const EXTENSION = '.json';
+/** Number of records that are read in one turn of the event loop. */
+const SLICE = 256;
+
+export interface RecordDeps {
+  readonly directory: StateDirectory;
+  readonly clock: Pick<Clock, 'yield'>;
+  readonly log: Log;
+}
+
+/** A record for all but the reload group of its file, which alone changes it. */
+export type ReadonlyRecord = Pick<StoredRecord, 'dest' | 'value' | 'load' | 'save'>;
+
+/** The record of one destination: its current value, and the JSON file in which it is saved. */
+export class StoredRecord {
+  readonly dest: string;
+  readonly #deps: RecordDeps;
+  readonly #writing = new Mutex();
+  #value = EMPTY_RECORD;
+  /** Undefined until the file has been read. */
+  #saved: FileRecord | undefined;
+
+  constructor(dest: string, deps: RecordDeps) {
+    this.dest = dest;
+    this.#deps = deps;
+  }
+
+  get value(): FileRecord {
+    return this.#value;
+  }
+
+  /** Whether {@link save} would write anything. */
+  get isUnsaved(): boolean {
+    const [saved, value] = [this.#saved, this.#value];
+    if (saved === undefined || saved === value) return false;
+    // Field by field, because most are the same object: a scan asks this for each file.
+    return SAVED_FIELDS.some((field) => {
+      const [before, after] = [durable(saved, field), durable(value, field)];
+      return before !== after && !isDeepStrictEqual(before, after);
+    });
+  }
+
+  /** Changes the value in memory. */
+  set(value: FileRecord): void {
+    this.#value = value;
+    // An equal value takes the place of the saved one, so that the next comparison finds the same objects.
+    if (this.#saved !== undefined && !this.isUnsaved) this.#saved = value;
+  }
+
+  /**
+   * Reads the file, unless that has succeeded before. If it is damaged, a reload counts as due. Fails with `data_dir` if
+   * it can't be read, or was written by a newer version: the age of the destination is unknown then.
+   */
+  async load(): Promise<void> {
+    if (this.#saved !== undefined) return;
+    const { directory } = this.#deps;
+    const text = await directory.readText(this.#name).catch((cause: unknown) => {
+      throw new ConfetdError('data_dir', `can't read the state of ${this.dest}: ${messageOf(cause)}`, {
+        cause,
+      });
+    });
+    if (text === undefined) this.#saved ??= this.#value;
+    else this.restore(parseJson(text));
+  }
+
+  /** Like {@link load}, for the parsed content of the file. */
+  restore(json: unknown): void {
+    if (this.#saved !== undefined) return;
+    const path = this.#deps.directory.pathOf(this.#name);
+    const { version } = isRecord(json) ? json : {};
+    if (typeof version === 'number' && version > FORMAT) {
+      throw new ConfetdError(
+        'data_dir',
+        `${path} has version ${version}, but this confetd supports version ${FORMAT}: run a newer confetd, or remove the file`,
+      );
+    }
+    if (isRecord(json) && version === FORMAT) {
+      this.#value = parseRecord(json);
+      this.#saved = this.#value;
+      return;
+    }
+    this.#deps.log.warn({ path, dest: this.dest }, 'render state is damaged: reloading once more');
+    this.#saved = EMPTY_RECORD;
+    this.#value = { ...EMPTY_RECORD, loaded: OUTDATED };
+  }
+
+  /** Makes the value durable. A record that couldn't be loaded is never overwritten. Fails with `data_dir`. */
+  save(): Promise<void> {
+    return this.#writing.run(async () => {
+      const value = this.#value;
+      if (!this.isUnsaved) return;
+      const { dest } = this;
+      const json = JSON.stringify({ version: FORMAT, dest, ...value });
+      await this.#deps.directory.saveText(this.#name, `${json}\n`).catch((cause: unknown) => {
+        throw new ConfetdError('data_dir', `can't save the state of ${dest}: ${messageOf(cause)}`, { cause });
+      });
+      this.#saved = value;
+    });
+  }
+
+  delete(): Promise<void> {
+    this.#value = EMPTY_RECORD;
+    this.#saved = EMPTY_RECORD;
+    return this.#writing.run(() => this.#deps.directory.remove(this.#name));
+  }
+
+  get #name(): string {
+    return nameOf(this.dest, EXTENSION);
+  }
+}
+
+/**
+ * The part of a field that is worth a write. An older generation costs at most a reload, and what is known about a file
+ * that confetd has never applied is found again.
+ */
+function durable(record: FileRecord, field: keyof FileRecord): unknown {
+  const { applied, loaded } = record;
+  return field === 'loaded' && loaded?.is === 'Known' ? applied && loaded.stat : record[field];
+}
+
+/** The records of all destinations. */
+export class Records {
+  readonly #deps: RecordDeps;
+  readonly #byDest = new Map<string, StoredRecord>();
+
+  constructor(deps: RecordDeps) {
+    this.#deps = deps;
+  }
+
+  /** Always returns the same object for a destination, until it is released. The caller must load it. */
+  of(dest: string): StoredRecord {
+    const record = this.#byDest.get(dest) ?? new StoredRecord(dest, this.#deps);
+    this.#byDest.set(dest, record);
+    return record;
+  }
+
+  release(dest: string): void {
+    this.#byDest.delete(dest);
+  }
+
+  /** Loads the records of all files that were created for items, in no particular order. Unreadable ones are omitted. */
+  async ofItems(): Promise<readonly StoredRecord[]> {
+    const { directory, clock } = this.#deps;
+    const found: StoredRecord[] = [];
+    const names = await directory.list(EXTENSION);
+    for (let start = 0; start < names.length; start += SLICE) {
+      if (start > 0) await clock.yield();
+      // Files that are read together share the checks of their directory.
+      const texts = await Promise.all(
+        names.slice(start, start + SLICE).map((name) => this.#readOrWarn(name)),
+      );
+      for (const json of texts.map((text) => parseJson(text ?? ''))) {
+        // No file is removed on the basis of a damaged record.
+        if (
+          !isRecord(json) ||
+          json.version !== FORMAT ||
+          !isRecord(json.item) ||
+          typeof json.dest !== 'string'
+        )
+          continue;
+        const record = this.of(json.dest);
+        record.restore(json);
+        found.push(record);
+      }
+    }
+    return found;
+  }
+
+  /** One unreadable record must not keep all other items from being rendered. */
+  async #readOrWarn(name: string): Promise<string | undefined> {
+    const { directory, log } = this.#deps;
+    return directory.readText(name).catch((error: unknown) => {
+      const path = directory.pathOf(name);
+      log.warn(
+        { path },
+        `can't read ${path}: ${messageOf(error)}: if it belongs to a deleted item of a for_each, that item's file stays until confetd is restarted`,
+      );
+      return undefined;
+    });
+  }
+}

@@ -1,0 +1,128 @@
+import { hash } from 'node:crypto';
+import { join } from 'node:path';
+import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
+import type { Log } from '../../lib/io/index.js';
+import type { FileNow, RenderFiles } from './files.js';
+import type { Locks } from './locks.js';
+
+/** The files that outlive the process: records, journals, pauses and the like. Each is replaced atomically and durably. */
+export class StateDirectory {
+  /** Undefined if no state outlives the process. Nothing is written or found then. */
+  readonly path: string | undefined;
+  readonly #files: RenderFiles;
+  readonly #log: Log;
+  /** Shared by all writes that found the directory missing. */
+  #recreating: Promise<void> | undefined;
+
+  constructor(files: RenderFiles, path: string | undefined, log: Log) {
+    this.#files = files;
+    this.path = path;
+    this.#log = log;
+  }
+
+  /** Creates and locks the directory, and removes incomplete files left by a crash. Fails with `data_dir` or `data_dir_in_use`. */
+  async open(locks: Pick<Locks, 'lockStateDirectory'>): Promise<void> {
+    const { path } = this;
+    if (path === undefined) return;
+    try {
+      await this.#files.makeDirectory(path, 0o700);
+    } catch (error) {
+      throw new ConfetdError(
+        'data_dir',
+        `the state directory ${path} can't be used: ${messageOf(error)}: check its owner, mode and free space`,
+        { cause: error },
+      );
+    }
+    await locks.lockStateDirectory(path);
+    for (const name of await this.list('.tmp')) await this.remove(name);
+  }
+
+  pathOf(name: string): string {
+    return join(this.path ?? '', name);
+  }
+
+  async list(extension: string): Promise<readonly string[]> {
+    return this.path === undefined
+      ? []
+      : (await this.#files.list(this.path)).filter((name) => name.endsWith(extension));
+  }
+
+  /** The state names files to replace and commands to run, so root takes it from no other account. */
+  async read(name: string): Promise<FileNow | undefined> {
+    if (this.path === undefined) return undefined;
+    const path = this.pathOf(name);
+    const file = await this.#files.read(path);
+    if (file === undefined || !this.#files.isRoot || file.uid === 0) return file;
+    this.#log.warn(
+      { path },
+      `${path} is ignored, because it belongs to user ${file.uid}: if you trust it, give it to root with chown`,
+    );
+    return undefined;
+  }
+
+  /** Reads a text; undefined if there is none. */
+  async readText(name: string): Promise<string | undefined> {
+    return (await this.read(name))?.content.toString('utf8');
+  }
+
+  saveText(name: string, text: string): Promise<void> {
+    return this.replace(name, Buffer.from(text));
+  }
+
+  /** Must not be called concurrently for the same name. */
+  async replace(name: string, content: Buffer): Promise<void> {
+    const { path: directory } = this;
+    if (directory === undefined) return;
+    const path = this.pathOf(name);
+    const temporary = `${path}.tmp`;
+    const attributes = { mode: 0o600, uid: undefined, gid: undefined };
+    try {
+      await this.#files.create(temporary, attributes, content);
+    } catch (error) {
+      const code = systemCode(error);
+      if (code === 'ENOENT') {
+        this.#recreating ??= this.#recreate(directory).finally(() => {
+          this.#recreating = undefined;
+        });
+        await this.#recreating;
+      }
+      // A failed write may have left it behind.
+      else if (code === 'EEXIST') await this.#files.remove(temporary);
+      else throw error;
+      await this.#files.create(temporary, attributes, content);
+    }
+    await this.#files.rename(temporary, path);
+    await this.sync();
+  }
+
+  /** The removal is durable after the next {@link sync}. */
+  async remove(name: string): Promise<void> {
+    if (this.path !== undefined) await this.#files.remove(this.pathOf(name));
+  }
+
+  async sync(): Promise<void> {
+    if (this.path === undefined) return;
+    await this.#files.syncDirectory(this.path).catch((error: unknown) => {
+      // The next write creates it again.
+      if (systemCode(error) !== 'ENOENT') throw error;
+    });
+  }
+
+  /**
+   * The directory was removed while confetd ran. Fails if its parent is missing too, since then more than this
+   * directory is lost.
+   */
+  async #recreate(directory: string): Promise<void> {
+    await this.#files.resolve(directory);
+    await this.#files.makeDirectory(directory, 0o700);
+    this.#log.warn(
+      { directory },
+      `the state directory ${directory} was removed while confetd ran: it is created again`,
+    );
+  }
+}
+
+/** A file name for an identifier of any length and with any characters. */
+export function nameOf(id: string, extension: string): string {
+  return `${hash('sha256', id).slice(0, 32)}${extension}`;
+}

@@ -1,0 +1,73 @@
+/**
+ * What the renderer knows about a file, and the rules that derive the rest. Nothing here does I/O or keeps state.
+ *
+ * Start with `loaded.ts`, the rule for when a reload is due, and `status.ts`, the rule for a file's status. `record.ts`
+ * has what is remembered across restarts, `reasons.ts` every reason why a file isn't up to date, and `messages.ts` their
+ * wording.
+ */
+
+export type { Activity, RenderEvent, ServiceSummary } from './events.js';
+export {
+  afterObservation,
+  type DiskState,
+  isEdited,
+  isExhausted,
+  isReloadDue,
+  type Loaded,
+  OUTDATED,
+  type Outdated,
+} from './loaded.js';
+export { describeReason } from './messages.js';
+export { DEFAULT_OPTIONS, type RenderOptions } from './options.js';
+export type { Policy } from './policy.js';
+export {
+  APPLYING,
+  type CertificateProblem,
+  type EntryWarning,
+  type Failure,
+  type GuardReason,
+  type HookLoop,
+  type KeyProblem,
+  type MissingKeys,
+  type PairProblem,
+  type PendingReason,
+  type Reason,
+  ReasonError,
+  type ReloadLoop,
+  type RestartRequiredReason,
+  type RolloutStop,
+  reasonOf,
+  type Warning,
+} from './reasons.js';
+export {
+  type CommandKind,
+  type CommandRecord,
+  type FileRecord,
+  type FileVersion,
+  type RecordUpdate,
+  type Rejection,
+  type ServiceAnswer,
+  type ServiceRecord,
+  updated,
+} from './record.js';
+export { awaitsStart, keptWhileStopped } from './rejection.js';
+export { failureInPlace, failureOfChange, type Reload } from './reload.js';
+export { activationWarning, crashOf, rejectionWarning, serviceWarning } from './service-reasons.js';
+export {
+  causesOf,
+  type FoundWarning,
+  MAX_NEW_WARNINGS,
+  newWarnings,
+  type ShownWarning,
+  type WarningCounts,
+} from './service-warnings.js';
+export { type FileFacts, reasonOfFile, type StateName, type Status, stateOf } from './status.js';
+export {
+  type ChangeFacts,
+  destsOf,
+  type Finding,
+  type Moment,
+  type ReloadSettings,
+  type Result,
+  type Unchecked,
+} from './types.js';

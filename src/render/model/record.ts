@@ -1,0 +1,331 @@
+/** What is known about a destination across restarts, and each way in which that changes. `disk/records.ts` saves it. */
+import type { Exit } from '../../lib/subprocess/index.js';
+import type { Item } from '../confdir/index.js';
+import type { RestartRequired, ServiceResult, ServiceStep } from '../service/index.js';
+import {
+  afterObservation,
+  afterReload,
+  type DiskState,
+  type Loaded,
+  OUTDATED,
+  type Outdated,
+  type ReloadedFile,
+} from './loaded.js';
+import type { Reason } from './reasons.js';
+import { failureInPlace, type Reload } from './reload.js';
+
+export interface FileRecord {
+  /** The last version that was put in place, or found there. */
+  readonly applied: FileVersion | undefined;
+  /** Undefined if nothing reloads the file, or if it hasn't been observed yet. */
+  readonly loaded: Loaded | undefined;
+  /** The file is in place, but its service doesn't run with all of it until it is restarted. */
+  readonly restartRequired: RestartRequired | undefined;
+  /** Lasts until another change stays in place, or the service runs while the file matches its keys. */
+  readonly rejection: Rejection | undefined;
+  /** The `for_each` item that the file belongs to. */
+  readonly item: Item | undefined;
+  /** There was no file before the first swap, so it may be removed together with its item. */
+  readonly isCreated: boolean;
+
+  /** An operator has allowed the source to replace the file, even if it has no keys for it. */
+  readonly accepted: boolean;
+  /** The digest of a content whose certificate an operator has accepted; '' if there is none. */
+  readonly acceptedContent: string;
+  /**
+   * The store has lost the revision that the file was rendered from. Its revisions will exceed that one again, so this
+   * blocks the file until an operator accepts the source.
+   */
+  readonly lostRevision: boolean;
+  /** The file was blocked because the store had no keys for it, so the store may still be being filled. */
+  readonly lostKeys: boolean;
+  /** The entries of `keys` that had keys at the last render that wasn't blocked; none if it found no key. */
+  readonly populated: readonly string[];
+
+  readonly check: CommandRecord | undefined;
+  readonly verify: CommandRecord | undefined;
+  readonly reload: CommandRecord | undefined;
+  readonly service: ServiceRecord | undefined;
+}
+
+/** The last change of a file has failed in its service. `rejection.ts` has the rule that follows from this. */
+export interface Rejection {
+  readonly reason: Extract<Reason, { code: 'ServiceRejected' | 'ServiceConflict' }>;
+  /** False if the rejected file was a new one, so that the last good state is to have no file. */
+  readonly hasGoodFile: boolean;
+}
+
+/** A version of a file, and what it was rendered from. */
+export interface FileVersion {
+  /** Digest of the content, in hexadecimal; '' if the file was removed. */
+  readonly sha256: string;
+  /** `@revision` and `datetime` keep these values until a dependency changes. */
+  readonly revision: number;
+  readonly nowMs: number;
+  /** The store that the revision belongs to; '' once an operator has accepted another one. */
+  readonly origin: string;
+  /** The template found at least one key. */
+  readonly foundKeys: boolean;
+  /** See `keyCountOf`. */
+  readonly keyCount: number;
+  /** Digest of the template's files. */
+  readonly template: string;
+  /** Where the resource looked for keys, and the entries of its `keys` that the template read. */
+  readonly scope: string;
+  readonly read: readonly string[];
+  /** The mode and owner that the resource asked for. */
+  readonly attributes: string;
+  /** The `ServiceSpec.id` of the service that the resource named; '' if it named none. */
+  readonly service: string;
+  /** When its certificate expires, in Unix milliseconds; undefined if it has none. */
+  readonly expiresAtMs?: number | undefined;
+}
+
+export type CommandKind = 'check' | 'verify' | 'reload';
+
+/** The last run of a command, or the last reload of a service. */
+export interface CommandRecord {
+  /** Unix milliseconds. */
+  readonly at: number;
+  readonly ok: boolean;
+  /** How a command ended; undefined for a service, of which `detail` says what it did. */
+  readonly exit: Exit | undefined;
+  readonly detail: string;
+  readonly durationMs: number;
+  /** The command in a few words. */
+  readonly command: string;
+  /** The revision of the files that it was run for; 0 if it isn't known. */
+  readonly revision: number;
+}
+
+export interface ServiceAnswer {
+  readonly status: ServiceResult['status'] | 'restartRequired';
+  readonly reason: string;
+  readonly output: string;
+  readonly steps: readonly ServiceStep[];
+}
+
+/** What a service did with the last change of a file. */
+export interface ServiceRecord extends ServiceAnswer {
+  readonly name: string;
+  /** Unix milliseconds. */
+  readonly at: number;
+  /** The revision of the file; 0 if it isn't known. */
+  readonly revision: number;
+  /** What it did with the previous files after a rollback; undefined if there was none. */
+  readonly restored: ServiceAnswer | undefined;
+}
+
+/** Something that has happened to the file at `dest`. */
+export type RecordUpdate = { readonly dest: string } & (
+  | {
+      readonly type: 'Evaluated';
+      readonly reason: Reason | undefined;
+      readonly populated?: readonly string[] | undefined;
+    }
+  /** An operator, or `--accept-source`, accepts the keys as they are. */
+  | { readonly type: 'Accepted' }
+  /** An operator accepts one content, whatever is wrong with its certificate. */
+  | { readonly type: 'ContentAccepted'; readonly digest: string }
+  /** `isRestored`: confetd has just undone a swap. */
+  | {
+      readonly type: 'Observed';
+      readonly disk: DiskState;
+      readonly generation: string;
+      readonly isRestored?: boolean;
+    }
+  /** `Found`: the file in place is the desired one. `Applied`: confetd has put it there, and it stays. */
+  | { readonly type: 'Found'; readonly version: FileVersion; readonly item: Item | undefined }
+  | {
+      readonly type: 'Applied';
+      readonly version: FileVersion;
+      readonly item: Item | undefined;
+      readonly isCreated: boolean;
+    }
+  /** `digest` is that of the change, and `version` the one from before it. */
+  | {
+      readonly type: 'Restored';
+      readonly version: FileVersion | undefined;
+      readonly item: Item | undefined;
+      readonly digest: string;
+      readonly isNotified: boolean;
+    }
+  /** Without a `rejection`, an earlier one no longer matters. */
+  | { readonly type: 'Rejected'; readonly rejection: Rejection | undefined }
+  | { readonly type: 'Ran'; readonly kind: 'check' | 'verify'; readonly command: CommandRecord | undefined }
+  /** The service may not run with the file in place. `isReset`: earlier interruptions of its reload no longer count. */
+  | { readonly type: 'Outdated'; readonly isReset?: boolean; readonly item?: Item | undefined }
+  /** A due reload wasn't run, because the files in place fail their checks. */
+  | { readonly type: 'CheckFailed'; readonly failure: Reason }
+  /** A reload, or the restart of a service, is about to begin. */
+  | { readonly type: 'Reloading' | 'Restarting' }
+  /** A reload for this file has ended. `staysInPlace`: the file isn't rolled back if it has failed. */
+  | {
+      readonly type: 'Reloaded';
+      readonly reload: Reload;
+      readonly revision: number;
+      readonly command: string;
+      readonly staysInPlace: boolean;
+    }
+  /** A reload has succeeded, and has read this file. */
+  | {
+      readonly type: 'Loaded';
+      readonly file: ReloadedFile;
+      readonly generation: string;
+      readonly mayTouch: boolean;
+    }
+  /** The service was asked again about a file that wasn't in effect. */
+  | { readonly type: 'Rechecked'; readonly restartRequired: RestartRequired | undefined }
+);
+
+/** Returns the record after an update. `reloader` is the service or command that reloads the file, if there is one. */
+export function updated(record: FileRecord, update: RecordUpdate, reloader: string | undefined): FileRecord {
+  const next = { ...record, ...fieldsOf(record, update, reloader ?? '') };
+  return reloader === undefined ? { ...next, loaded: undefined } : next;
+}
+
+function fieldsOf(record: FileRecord, update: RecordUpdate, reloader: string): Partial<FileRecord> {
+  const { applied, loaded } = record;
+  const outdated: Outdated = loaded?.is === 'Outdated' ? loaded : OUTDATED;
+  switch (update.type) {
+    case 'Evaluated':
+      return afterEvaluation(update.reason, update.populated);
+    case 'Accepted':
+      return {
+        accepted: true,
+        lostRevision: false,
+        lostKeys: false,
+        applied: applied && { ...applied, origin: '' },
+      };
+    case 'ContentAccepted':
+      return { acceptedContent: update.digest };
+    case 'Observed': {
+      // Until confetd has written a file, it is somebody else's, who may change it and reload the service.
+      const isOthers = applied === undefined && loaded?.is === 'Known' && update.isRestored !== true;
+      return {
+        loaded: afterObservation(
+          isOthers ? { applied, loaded: undefined } : record,
+          update.disk,
+          update.generation,
+        ),
+      };
+    }
+    case 'Found': {
+      const { version, item } = update;
+      // A newer revision alone isn't worth a write.
+      const isSame = applied?.sha256 === version.sha256 && applied.origin === version.origin;
+      return {
+        applied: isSame ? { ...version, revision: applied.revision, nowMs: applied.nowMs } : version,
+        item,
+      };
+    }
+    case 'Applied':
+      return {
+        applied: update.version,
+        rejection: undefined,
+        acceptedContent: record.acceptedContent === update.version.sha256 ? record.acceptedContent : '',
+        item: update.item,
+        isCreated: record.isCreated || update.isCreated,
+        loaded: loaded?.is === 'Outdated' ? { ...loaded, rolledBack: '' } : loaded,
+      };
+    case 'Restored':
+      return {
+        // After a crash, the new version may have been saved although the journal is still there.
+        applied: update.version,
+        // The next process finds the due reload of a new item only if its record names the item.
+        item: record.item ?? update.item,
+        loaded: update.isNotified ? { ...outdated, rolledBack: update.digest } : loaded,
+      };
+    case 'Rejected':
+      return { rejection: update.rejection };
+    case 'Ran':
+      return { [update.kind]: update.command };
+    case 'Outdated':
+      return {
+        loaded: update.isReset === true ? { ...outdated, interruptions: 0 } : outdated,
+        item: update.item ?? record.item,
+      };
+    case 'CheckFailed':
+      return { loaded: { ...outdated, failure: update.failure } };
+    case 'Reloading': {
+      const interruptions = outdated.reloader === reloader ? outdated.interruptions + 1 : 1;
+      return { loaded: { ...outdated, reloader, interruptions } };
+    }
+    case 'Restarting':
+      return { loaded: { ...outdated, isRestarting: true } };
+    case 'Reloaded':
+      return { ...resultsOf(record, update), loaded: afterAttempt(loaded, update) };
+    case 'Loaded':
+      return { loaded: afterReload(loaded, update.file, update.generation, update.mayTouch) };
+    case 'Rechecked': {
+      const { restartRequired } = update;
+      return {
+        restartRequired,
+        service: restartRequired || !record.service ? record.service : nowInEffect(record.service),
+      };
+    }
+  }
+}
+
+/** The next start can find vanished keys again, but not that a revision was lost, or that the store was empty. */
+function afterEvaluation(
+  reason: Reason | undefined,
+  populated: readonly string[] | undefined,
+): Partial<FileRecord> {
+  if (populated !== undefined) return { lostKeys: false, populated };
+  if (reason?.code === 'SourceChanged' && reason.kind === 'lostRevision') return { lostRevision: true };
+  const wasEmpty = reason?.code === 'KeysMissing' && reason.kind !== 'vanished' && reason.kind !== 'expired';
+  return wasEmpty ? { lostKeys: true } : {};
+}
+
+type Reloaded = Extract<RecordUpdate, { type: 'Reloaded' }>;
+
+/** The reload has ended, so it wasn't interrupted. If it has succeeded, the update `Loaded` follows. */
+function afterAttempt(loaded: Loaded | undefined, { reload, staysInPlace }: Reloaded): Loaded | undefined {
+  const failure = failureInPlace(reload);
+  // After a failure, a service that confetd has stopped may still be down.
+  const ended =
+    loaded?.is === 'Outdated'
+      ? { ...loaded, interruptions: 0, isRestarting: loaded.isRestarting && failure !== undefined }
+      : undefined;
+  if (failure !== undefined && staysInPlace) return { ...(ended ?? OUTDATED), failure };
+  return ended ?? loaded;
+}
+
+function resultsOf(
+  { service }: FileRecord,
+  { dest, reload, revision, command }: Reloaded,
+): Partial<FileRecord> {
+  const { reloader: name, isService, purpose, at, durationMs, result } = reload;
+  const { status, reason, output, steps, exit } = result;
+  const detail = exit === undefined ? reason : '';
+  // Neither has begun a new generation of the service.
+  const ran =
+    reload.isRuntimeUpdate || (isService && result.notified === false)
+      ? {}
+      : { reload: { at, ok: status !== 'rejected', exit, detail, durationMs, command, revision } };
+  if (!isService) return { ...ran, restartRequired: undefined };
+  const restartRequired = result.restartRequired?.get(dest);
+  const answer: ServiceAnswer = {
+    status: restartRequired ? 'restartRequired' : status,
+    reason: restartRequired?.reason ?? reason,
+    output,
+    steps,
+  };
+  return {
+    ...ran,
+    ...(result.restartRequired !== undefined && { restartRequired }),
+    service:
+      purpose === 'rollback' && service?.status === 'rejected'
+        ? { ...service, restored: answer }
+        : { ...answer, name, at, revision, restored: undefined },
+  };
+}
+
+function nowInEffect(service: ServiceRecord): ServiceRecord {
+  const update = <Answer extends ServiceAnswer>(answer: Answer): Answer =>
+    answer.status === 'restartRequired'
+      ? { ...answer, status: 'active', reason: 'the file came into force later' }
+      : answer;
+  return { ...update(service), restored: service.restored && update(service.restored) };
+}

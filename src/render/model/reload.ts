@@ -1,0 +1,46 @@
+/** A reload that has ended, and what its result means for the files. */
+import type { ServiceResult } from '../service/index.js';
+import type { Failure, Reason } from './reasons.js';
+import type { FoundWarning } from './service-warnings.js';
+
+export interface Reload {
+  /** The name of the service, or the `reload_cmd`. */
+  readonly reloader: string;
+  readonly isService: boolean;
+  readonly dests: readonly string[];
+  /** See `ServiceChange`. */
+  readonly purpose: 'change' | 'rollback';
+  /** Its output is redacted. */
+  readonly result: ServiceResult;
+  /** The process wasn't reloaded after all: it was updated while running, or it is stopped. */
+  readonly isRuntimeUpdate: boolean;
+  /** It was given up because confetd is stopping, so `result` says nothing about the files. */
+  readonly isInterrupted: boolean;
+  /** What a service has logged while it loaded the files, if its driver reads that. Unlike `result`, it isn't redacted. */
+  readonly warnings?: readonly FoundWarning[];
+  /** Its start in terms of Clock.monotonicMs(), and its end in Unix milliseconds. */
+  readonly beganAtMs: number;
+  readonly at: number;
+  readonly durationMs: number;
+}
+
+/** Why new files have to be rolled back; undefined if they stay, although that may come with a warning. */
+export function failureOfChange({ reloader: service, result }: Reload): Failure | undefined {
+  const { status, reason: detail, output, notified, exit, mayHeal } = result;
+  if (status !== 'rejected') return undefined;
+  if (exit !== undefined)
+    return { reason: { code: 'ReloadFailed', exit, output, rolledBack: false }, cause: 'command' };
+  const fields = { service, detail, output, rolledBack: false };
+  return notified
+    ? { reason: { code: 'ServiceRejected', ...fields, ...(mayHeal && { mayHeal }) }, cause: 'rejection' }
+    : { reason: { code: 'ServiceUnreachable', ...fields }, cause: 'environment' };
+}
+
+/** Why files that stay in place aren't loaded; undefined if the reload has succeeded. */
+export function failureInPlace({ reloader: service, result }: Reload): Reason | undefined {
+  const { status, reason: detail, output, exit } = result;
+  if (status !== 'rejected') return undefined;
+  return exit === undefined
+    ? { code: 'ServiceFailed', service, detail, output }
+    : { code: 'ReloadFailed', exit, output, rolledBack: false };
+}

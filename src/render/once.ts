@@ -1,0 +1,286 @@
+import { dirname } from 'node:path';
+import { caveatOf, isFailure } from '../proto/index.js';
+import { combinedSubtrees, Mirror, type Source } from './backends/index.js';
+import { type Resource, reservedDirectories } from './confdir/index.js';
+import { type ManagedFile, Templates } from './desired/index.js';
+import {
+  type Activity,
+  awaitsStart,
+  describeReason,
+  type Policy,
+  type RenderEvent,
+  type RenderOptions,
+  reasonOfFile,
+  type StateName,
+  stateOf,
+} from './model/index.js';
+import {
+  type Controller,
+  changeWarnings,
+  editBeforeLoad,
+  factsOf,
+  groupKeyOf,
+  isWaiting,
+  type OrderedFile,
+  orderOf,
+  type Schedule,
+} from './reconcile/index.js';
+import { type Assembly, assemble, type RenderDeps } from './wiring.js';
+
+const LOCK_TIMEOUT_MS = 10_000;
+
+/** A one-shot run has no later chance, and nothing else to do meanwhile. Like confd, it trusts an empty store. */
+const ONCE: Policy = {
+  runsCommands: true,
+  retries: false,
+  limitsReloadRate: false,
+  scansInSlices: false,
+  joinsRollouts: false,
+  distrustsEmptyStore: false,
+  isDryRun: false,
+  logsLikeConfd: true,
+};
+
+export interface OnceSettings {
+  /** CONFDIR/templates; undefined if the resources don't come from a CONFDIR. */
+  readonly templates: string | undefined;
+  /** Undefined if nothing is remembered across runs. */
+  readonly stateDirectory: string | undefined;
+  readonly options?: Partial<RenderOptions>;
+  /** All of conf.d, if the run renders only a part of it: its commands may quote the other files. */
+  readonly declared?: readonly Resource[];
+  readonly onEvent?: (event: RenderEvent) => void;
+  /** Called when an activity starts. */
+  readonly onActivity?: (activity: Activity) => void;
+  /** How long it waits for other processes that use its state directory or its destinations; by default 10 s. */
+  readonly lockTimeoutMs?: number;
+  /** Ends the run early. */
+  readonly signal: AbortSignal;
+}
+
+export interface OnceFile {
+  readonly resource: string;
+  readonly dest: string;
+  /** `Pending` if the run was ended early. */
+  readonly state: StateName;
+  readonly written: boolean;
+  /** '' on success. */
+  readonly error: string;
+}
+
+export interface OnceResult {
+  /**
+   * Whether all files are up to date, and with `strict`, without a warning. Without `strict`, it is enough that a file has
+   * the last good revision of its rollout, or is kept as the last good one for the command that follows.
+   */
+  readonly ok: boolean;
+  readonly revision: number;
+  readonly files: readonly OnceFile[];
+}
+
+/**
+ * Reconciles all resources once, and continues after errors. Fails with a `source` error if the keys can't be loaded,
+ * and with `data_dir_in_use` if another process keeps the state directory; the destinations are unchanged then.
+ */
+export async function renderOnce(
+  resources: readonly Resource[],
+  source: Pick<Source, 'load' | 'history'>,
+  deps: RenderDeps,
+  settings: OnceSettings,
+): Promise<OnceResult> {
+  const { templates, options, stateDirectory, signal, onEvent, onActivity } = settings;
+  const mirror = new Mirror();
+  const compiled = new Templates(templates, deps);
+  const parts = assemble(deps, {
+    ...{ options, stateDirectory, mirror, onEvent, onActivity },
+    policy: { ...ONCE, runsCommands: options?.syncOnly !== true },
+    templates: compiled,
+    reserved: templates === undefined ? [] : reservedDirectories(dirname(templates), {}),
+    history: source.history,
+    stopping: signal,
+  });
+  try {
+    const result = await run(resources, source, mirror, parts, deps, settings);
+    // Like an error in conf.d, one in a helper fails the run even if no file needs that helper.
+    const errors = (await compiled.helpers())?.errors ?? [];
+    for (const { message } of errors)
+      if (!result.files.some(({ error }) => error.includes(message))) deps.log.error({}, message);
+    return errors.length === 0 ? result : { ...result, ok: false };
+  } finally {
+    parts.locks.unlockAll();
+  }
+}
+
+async function run(
+  resources: readonly Resource[],
+  source: Pick<Source, 'load'>,
+  mirror: Mirror,
+  parts: Assembly,
+  { clock, log }: Pick<RenderDeps, 'clock' | 'log'>,
+  settings: OnceSettings,
+): Promise<OnceResult> {
+  const { locks, directory, journals, pauses, sensitivity, definitions, expansion, reporter } = parts;
+  const { signal, lockTimeoutMs = LOCK_TIMEOUT_MS } = settings;
+  const deadlineMs = (): number => clock.monotonicMs() + lockTimeoutMs;
+
+  const [snapshot] = await Promise.all([
+    source.load(combinedSubtrees(resources), signal),
+    // Templates are compiled while the keys are being loaded.
+    ...resources.map((resource) => definitions.template(resource)),
+    ...(settings.declared ?? []).map((resource) => sensitivity.assess(resource)),
+  ]);
+  await locks.whileInUse(() => directory.open(locks), deadlineMs(), signal);
+  await Promise.all([journals.load(), pauses.load()]);
+  mirror.load(snapshot);
+  mirror.newest = snapshot.revision;
+  expansion.declare(resources);
+  const expanded = await expansion.expand(() => true);
+  for (const { message } of expanded.errors) log.error({}, message);
+  for (const { resource, message } of expanded.warnings) log.warn({ resource }, message);
+  reporter.activity({ type: 'files', count: expanded.resources.length });
+  await locks.awaitDestinations(
+    expanded.resources.map(({ dest }) => dest),
+    deadlineMs(),
+    signal,
+  );
+
+  const keys = { keys: mirror, outages: [] };
+  const deferred = new Set<string>();
+  const controller = parts.createController({
+    snapshot: () => keys,
+    covers: () => true,
+    defersReload: (group) => deferred.has(group),
+    onReconciled: () => {},
+  });
+  await reconcileInOrder(
+    controller,
+    controller.define(await definitions.replace(expanded.resources)),
+    deferred,
+  );
+  // The service may have been restarted since an earlier run.
+  await Promise.all([...controller.serviceGroups].map((group) => group.recheckRestartRequired()));
+  // Only this tells whether the service of an unchanged file runs.
+  if (parts.options.strict)
+    await Promise.all([...controller.serviceGroups].map((group) => group.checkHealth()));
+  const managed = [...controller.files];
+  for (const file of managed) if (controller.isPruned(file)) await definitions.prune(file.dest);
+
+  const files = managed.map((file) => summarize(file, controller.scheduleOf(file)));
+  const { strict, startsCommand } = parts.options;
+  // `--sync-only` is the user's own choice here, so it doesn't count as a check that couldn't run.
+  const fatal = managed.flatMap((file) =>
+    [...file.warnings, ...changeWarnings(file, controller.scheduleOf(file).health, false)]
+      .filter(({ code }) => !(startsCommand && code === 'NotRunning'))
+      .filter(({ code }) => isFailure(caveatOf(code) ?? 'warning', { strict }))
+      .map((warning) => ({ dest: file.dest, warning })),
+  );
+  for (const { dest, warning } of fatal)
+    log.error({ dest }, `--strict: ${dest}: ${describeReason(warning, dest)}`);
+  // Otherwise the file would wait for its service, and the command that starts the service for the file.
+  const awaitsCommand = ({ reason }: ManagedFile): boolean => startsCommand && !strict && awaitsStart(reason);
+  const excused = new Set(
+    managed
+      .filter((file) => reportRollout(file, controller, log, strict) || awaitsCommand(file))
+      .map(({ dest }) => dest),
+  );
+  const hasProblems =
+    expanded.errors.length + fatal.length > 0 ||
+    (expanded.warnings.length > 0 && isFailure('warning', { strict }));
+  return {
+    ok: !hasProblems && files.every(({ state, dest }) => state === 'UpToDate' || excused.has(dest)),
+    revision: snapshot.revision,
+    files,
+  };
+}
+
+/** Takes the steps of {@link orderOf}. Keeps in `deferred` the groups whose reload has a step of its own, until then. */
+async function reconcileInOrder(
+  controller: Controller,
+  files: readonly ManagedFile[],
+  deferred: Set<string>,
+): Promise<void> {
+  let writes = 0;
+  /** The files whose check has failed, each with the number of writes before that. */
+  const failed = new Map<ManagedFile, number>();
+  const reconcile = async (batch: readonly ManagedFile[], request?: 'retry'): Promise<void> => {
+    controller.markDirty(batch, { trigger: 'configuration', request });
+    await controller.idle();
+    for (const file of batch) {
+      if (file.reason?.code === 'CheckFailed') failed.set(file, writes);
+      else failed.delete(file);
+    }
+    writes += batch.filter(({ finished }) => finished?.swappedAtMs !== undefined).length;
+  };
+  // A check may have lacked a file that was written after it. Each round but the last has to write another one.
+  const repeatChecks = async (group?: string): Promise<void> => {
+    for (;;) {
+      const stale = [...failed].filter(([, before]) => before < writes).map(([file]) => file);
+      const due = stale.filter(({ resource }) => group === undefined || groupKeyOf(resource) === group);
+      if (due.length === 0) return;
+      await reconcile(due, 'retry');
+    }
+  };
+
+  const steps = orderOf(files.map((file) => ({ file, ...orderedFile(file.resource) })));
+  for (const step of steps) if (step.type === 'reload') deferred.add(step.group);
+  for (const step of steps) {
+    if (step.type === 'reconcile') {
+      await reconcile(step.files.map(({ file }) => file));
+      continue;
+    }
+    await repeatChecks(step.group);
+    deferred.delete(step.group);
+    controller.wake(step.group);
+    await controller.idle();
+  }
+  await repeatChecks();
+}
+
+function orderedFile(resource: Resource): OrderedFile {
+  const { name, item, checkCmd, verifyCmd, reloadCmd, service, groupName } = resource;
+  return {
+    resource: item?.of ?? name,
+    group: groupKeyOf(resource),
+    hasCommands: (checkCmd ?? verifyCmd ?? reloadCmd ?? service) !== undefined,
+    isSeparable:
+      (verifyCmd ?? service ?? groupName) === undefined &&
+      !resource.rollbackOnReloadFailure &&
+      resource.reloadSplayMs === 0,
+  };
+}
+
+/** Logs what has become of a file that its rollout holds back. Returns whether the run succeeds despite that. */
+function reportRollout(
+  file: ManagedFile,
+  controller: Controller,
+  log: RenderDeps['log'],
+  strict: boolean,
+): boolean {
+  const { dest, deferral } = file;
+  const rollout = controller.groupOf(file)?.rollout;
+  if (rollout?.settings === undefined || !isWaiting(file)) return false;
+  const revision = rollout.goodRevision;
+  const isExcused = revision !== undefined && !strict;
+  const state = revision === undefined ? "isn't up to date" : `stays at the last good revision, ${revision}`;
+  // The reason of a blocked file has been logged.
+  const reason = deferral === undefined ? '' : ` (${describeReason(deferral, dest)})`;
+  log[isExcused ? 'warn' : 'error']({ dest }, `${dest} ${state}${reason}: see \`confetctl rollout status\``);
+  return isExcused;
+}
+
+function summarize(file: ManagedFile, schedule: Schedule): OnceFile {
+  const { name, dest } = file.resource;
+  const facts = factsOf(file, schedule);
+  const reason = reasonOfFile({
+    ...facts,
+    edit: file.reason === undefined ? editBeforeLoad(file, facts) : facts.edit,
+  });
+  const error = reason === undefined ? '' : describeReason(reason, dest);
+  return {
+    resource: name,
+    dest,
+    state: stateOf(reason),
+    written: file.written !== undefined,
+    error,
+  };
+}

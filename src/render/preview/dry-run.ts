@@ -1,0 +1,163 @@
+import { Mirror, type Snapshot } from '../backends/index.js';
+import type { ReservedDirectory, Resource } from '../confdir/index.js';
+import type { Definition, Evaluation, Expanded, ManagedFile, Templates } from '../desired/index.js';
+import { type Observed, StateDirectory, StoredRecord } from '../disk/index.js';
+import {
+  type Activity,
+  describeReason,
+  type Policy,
+  type Reason,
+  stateOf,
+  type Warning,
+} from '../model/index.js';
+import { type Dependencies, describeSkipped, type SkippedKey } from '../template/index.js';
+import { type Assembly, assemble, type RenderDeps } from '../wiring.js';
+
+const DRY_RUN: Policy = {
+  runsCommands: false,
+  retries: false,
+  limitsReloadRate: false,
+  scansInSlices: false,
+  joinsRollouts: false,
+  distrustsEmptyStore: false,
+  isDryRun: true,
+  logsLikeConfd: true,
+};
+
+export interface DryRunSettings {
+  readonly templates: Templates;
+  /** The renderer's state directory, which is only read; undefined if there is none. */
+  readonly stateDirectory: string | undefined;
+  readonly reserved: readonly ReservedDirectory[];
+  /** Whether warnings are treated as errors. */
+  readonly strict: boolean;
+  /** Aborts lookups. */
+  readonly signal: AbortSignal;
+  /** Called when a slow operation starts. Must not throw. */
+  readonly onActivity: ((activity: Activity) => void) | undefined;
+}
+
+/** What the daemon would write for one destination. */
+export interface PreviewFile {
+  readonly resource: Resource;
+  /** Undefined if rendering failed, or if the file would be removed because its `for_each` item is gone. */
+  readonly content: Buffer | undefined;
+  /** Why the update of the destination would be blocked or paused; undefined if it wouldn't. */
+  readonly blocked: Reason | undefined;
+  /** Why the file can't be rendered or compared; undefined if it can. */
+  readonly failure: Reason | undefined;
+  /** The warnings that the daemon would have, such as about keys that the template has skipped. */
+  readonly warnings: readonly { readonly code: Warning['code']; readonly message: string }[];
+  /** All keys that the template has skipped. */
+  readonly skipped: ReadonlyMap<string, SkippedKey>;
+  /** The keys that the render looked up; undefined if it failed before that. */
+  readonly dependencies: Dependencies | undefined;
+  /** The observed state of the destination; undefined if it wasn't requested or can't be inspected. */
+  readonly observed: Observed | undefined;
+  /** Whether the content may include secrets of the host, as far as that is known. */
+  readonly isPrivate: boolean;
+  /** Whether the content is shown only on explicit request. The error is already redacted. */
+  readonly isSensitive: boolean;
+}
+
+/** Evaluates files at one revision of the keys as a daemon would, and stops there: nothing is written or recorded. */
+export class DryRun {
+  readonly #keys: Mirror;
+  readonly #deps: Pick<RenderDeps, 'files' | 'clock' | 'log'>;
+  readonly #parts: Assembly;
+
+  constructor(snapshot: Snapshot, deps: RenderDeps, { strict, signal, ...settings }: DryRunSettings) {
+    this.#deps = deps;
+    this.#keys = new Mirror(snapshot);
+    this.#parts = assemble(deps, {
+      ...settings,
+      // With the daemon's state directory, the preview shows what the daemon's guards would do.
+      policy: { ...DRY_RUN, distrustsEmptyStore: settings.stateDirectory !== undefined },
+      options: { strict },
+      mirror: this.#keys,
+      stopping: signal,
+    });
+  }
+
+  get revision(): number {
+    return this.#keys.revision;
+  }
+
+  /** Determines the files of the resources. Must be called first. Fails if the directory of one can't be read. */
+  async expand(declared: readonly Resource[]): Promise<Expanded> {
+    const { pauses, expansion, sensitivity } = this.#parts;
+    await pauses.load();
+    expansion.declare(declared);
+    const expanded = await expansion.expand(() => true);
+    for (const resource of expanded.resources) await sensitivity.assess(resource);
+    return expanded;
+  }
+
+  /** Never rejects. With `disk`, the destination is inspected too. */
+  async preview(resource: Resource, disk: boolean): Promise<PreviewFile> {
+    const { definitions, pauses, sensitivity, createFile } = this.#parts;
+    const { template, error, errorPosition, digest = '' } = await definitions.template(resource);
+    const definition = { resource, template, templateError: error, templateDigest: digest };
+    const file = createFile(definition);
+    const evaluation = await this.#evaluate(file, disk);
+    let { desired, observed, reason } = evaluation;
+    const blocked = pauses.reason(resource.dest) ?? (isGuard(reason) ? reason : undefined);
+    if (desired === undefined && isGuard(reason) && !resource.absent) {
+      // A guard such as `min_entries` blocks the file, but its content is still worth showing. If rendering fails
+      // without the guard, the guard's reason is the better message.
+      const unguarded = await this.#evaluate(
+        this.#unrecorded({ ...definition, resource: { ...resource, minEntries: 0 } }),
+        disk,
+      );
+      if (unguarded.desired !== undefined) ({ desired, observed, reason } = unguarded);
+    }
+    const { skipped } = file.renderer;
+    const warnings = [...evaluation.warnings.values()].flatMap((warning) => {
+      if (warning === undefined) return [];
+      const { code } = warning;
+      const messages =
+        code === 'KeysSkipped'
+          ? describeSkipped([...skipped.values()]).lines
+          : [describeReason(warning, resource.dest)];
+      return messages.map((message) => ({ code, message }));
+    });
+    const failure = isGuard(reason) ? undefined : reason;
+    return {
+      resource,
+      content: desired?.content,
+      blocked,
+      failure:
+        failure?.code === 'TemplateFailed' && template === undefined
+          ? { ...failure, position: errorPosition }
+          : failure,
+      warnings,
+      skipped,
+      dependencies: file.renderer.dependencies,
+      observed,
+      isPrivate: file.renderer.inputs.isPrivate || observed === undefined,
+      isSensitive: sensitivity.isSensitive(resource),
+    };
+  }
+
+  /** Reports how many files are about to be previewed. */
+  announce(count: number): void {
+    this.#parts.reporter.activity({ type: 'files', count });
+  }
+
+  #evaluate(file: ManagedFile, disk: boolean): Promise<Evaluation> {
+    const snapshot = { keys: this.#keys, outages: [] };
+    return this.#parts.evaluator.evaluate(file, { snapshot, hasKeyChange: false, isRenderOnly: !disk });
+  }
+
+  /** A file as if confetd had never seen it. */
+  #unrecorded(definition: Definition): ManagedFile {
+    const { files, clock, log } = this.#deps;
+    const { createFile } = this.#parts;
+    const directory = new StateDirectory(files, undefined, log);
+    return createFile(definition, new StoredRecord(definition.resource.dest, { directory, clock, log }));
+  }
+}
+
+function isGuard(reason: Reason | undefined): boolean {
+  return reason !== undefined && stateOf(reason) !== 'Failed';
+}

@@ -1,0 +1,80 @@
+import { hash } from 'node:crypto';
+import { inRole, type Resource } from '../confdir/index.js';
+import { type Desired, type Dirty, fingerprint, type ManagedFile } from '../desired/index.js';
+import { type JournalEntry, type Observed, sha256 } from '../disk/index.js';
+import type { ChangeFacts } from '../model/index.js';
+import { unitOf } from './members.js';
+
+/** A file that differs from what its template yields. The same object goes from the evaluation to the record. */
+export interface Change extends ChangeFacts {
+  readonly file: ManagedFile;
+  /** The file's resource, with the role and the checks that apply to this change. */
+  readonly resource: Resource;
+  /** Why the file was evaluated. */
+  readonly dirty: Dirty;
+  /** What the file should be, and what was found at its destination. */
+  readonly desired: Desired;
+  readonly observed: Observed;
+  /** Whether only an edit by hand is undone: nothing that the file is rendered from has changed. */
+  readonly isDrift: boolean;
+  /** Whether `check_cmd` has run on the staged file. If not, the combined check has to run after the swap. */
+  isChecked: boolean;
+  /** Clock.monotonicMs() of the swap; undefined unless this process has swapped the file. */
+  swappedAtMs: number | undefined;
+}
+
+export function newChange(
+  file: ManagedFile,
+  dirty: Dirty,
+  { desired, observed, isDrift }: Pick<Change, 'desired' | 'observed' | 'isDrift'>,
+): Change {
+  const { dest } = file;
+  const found = observed.file?.content;
+  const resource = inRole(file.resource, [desired.content, found]);
+  return {
+    type: 'change',
+    file,
+    dest,
+    resource,
+    dirty,
+    desired,
+    observed,
+    isDrift,
+    unit: unitOf(file.resource),
+    digest: hash('sha256', `${fingerprint(file.resource)}\n${desired.version.sha256}`),
+    restoreOnFailure: resource.service !== undefined || resource.rollbackOnReloadFailure,
+    hasCombinedCheck: resource.combinedVerifyCmd !== undefined,
+    rejection: file.rejection?.reason,
+    isRepair: desired.version.sha256 === file.record.value.applied?.sha256,
+    isGone: isGone(file, found),
+    isForced: dirty.isForced,
+    request: dirty.request,
+    cause: dirty.commits,
+    isChecked: false,
+    swappedAtMs: undefined,
+  };
+}
+
+/** The change that an earlier process has begun. `content` is what is at the destination now. */
+export function journaledChange(file: ManagedFile, entry: JournalEntry, content: Buffer | undefined): Change {
+  const { path, previous, after: version, digest, restoreOnFailure } = entry;
+  const desired = { content, version, revision: version.revision };
+  // Only staging uses the wanted attributes, and a journaled change is past that step.
+  const observed = {
+    path,
+    file: previous && { ...previous, changedAtMs: 0 },
+    version: 'unknown',
+    wanted: { mode: 0, uid: undefined, gid: undefined },
+    missingAccounts: [],
+  };
+  const change = newChange(file, {}, { desired, observed, isDrift: false });
+  // The record may have been saved before the crash, and then has the new version as the applied one.
+  return { ...change, digest, restoreOnFailure, isRepair: false };
+}
+
+/** See `ChangeFacts.isGone`. `found` is the content at the destination; undefined if there is no file. */
+function isGone({ rejection, record }: ManagedFile, found: Buffer | undefined): boolean {
+  const applied = record.value.applied?.sha256;
+  if (found === undefined) return rejection?.hasGoodFile ?? Boolean(applied);
+  return found.length === 0 && Boolean(applied) && applied !== sha256(found);
+}

@@ -1,0 +1,281 @@
+import { messageOf } from '../../../lib/index.js';
+import { type Clock, sleep } from '../../../lib/io/index.js';
+import { commandText, commandTitle, type RunCommand, substituteDest } from '../../../lib/subprocess/index.js';
+import type { Resource } from '../../confdir/index.js';
+import type { ManagedFile, Sensitivity } from '../../desired/index.js';
+import type { RecordUpdate, Reload } from '../../model/index.js';
+import {
+  type Activation,
+  commandService,
+  type FileChange,
+  type Preparation,
+  redactRestarts,
+  redactResult,
+  type Service,
+  type ServiceChange,
+  type ServiceResult,
+  type ServiceSpec,
+  type Services,
+} from '../../service/index.js';
+import { type Listener, whileRunning } from '../listener.js';
+import { lastLines, redactOutput } from './output.js';
+import { findWarnings } from './warnings.js';
+
+/**
+ * Time to wait after a reload command was killed: whatever killed it may be about to stop confetd too, as systemd does
+ * with all processes of a unit.
+ */
+const STOP_FOLLOWS_MS = 1_000;
+
+/** What reloads the files of a group: a service with a recipe, or a `reload_cmd`. */
+export interface Reloader {
+  /** The name of the service, or the command. */
+  readonly name: string;
+  /** Undefined for a `reload_cmd`. */
+  readonly spec: ServiceSpec | undefined;
+  readonly service: Service;
+}
+
+/** A file that is in place, and that the service has to load. */
+export interface LoadedFile extends FileChange {
+  readonly file: ManagedFile;
+  /** Of the version that confetd has put in place. The digest is undefined if there is none. */
+  readonly revision: number;
+  readonly sha256: string | undefined;
+  /** Whether it is rolled back if this fails. */
+  readonly restoreOnFailure: boolean;
+}
+
+/** What {@link runActivation} does between the operations of a service. */
+export interface ActivationSteps<Refusal> {
+  /**
+   * Runs the recipe's check on the files in place, if it was left out because of `Preparation.defersCheck`. Resolves with
+   * undefined if the files pass, and otherwise with the caller's description of the failure.
+   */
+  readonly check?: (() => Promise<Refusal | undefined>) | undefined;
+  /** Records on disk that confetd is about to stop the service, so that its next process would start it. Never rejects. */
+  readonly onRestart: () => Promise<void>;
+}
+
+/** What has become of the deferred check. `unchecked`: the activation has ended without needing it. */
+export type Verdict<Refusal> = 'passed' | 'unchecked' | { readonly refusal: Refusal };
+
+export interface ActivationRequest<Refusal>
+  extends ActivationSteps<Refusal>,
+    Pick<ServiceChange, 'requiresProbe'> {
+  readonly preparation?: Preparation | undefined;
+  readonly reloader: Reloader;
+  readonly files: readonly LoadedFile[];
+  /** See `ServiceChange`. */
+  readonly purpose: 'change' | 'rollback';
+  readonly isResumed: boolean;
+}
+
+export interface ActivatorDeps {
+  readonly services: Services;
+  readonly run: RunCommand;
+  readonly clock: Clock;
+  readonly sensitivity: Sensitivity;
+  readonly listener: Pick<Listener, 'activity' | 'onCommandEnded' | 'onReloaded'>;
+  /** Aborted when confetd begins to stop, and when running reloads have to end too. */
+  readonly stopping: AbortSignal;
+  readonly stopped: AbortSignal;
+}
+
+/**
+ * Puts the operations of a service in order. Resolves with false as soon as the files fail their deferred check, which
+ * `passesCheck` runs only the first time.
+ */
+async function operate(
+  activation: Activation,
+  passesCheck: () => Promise<boolean>,
+  onRestart: () => Promise<void>,
+): Promise<boolean> {
+  let next = activation.first;
+  // The check comes first if the service would be harmed by invalid files.
+  if (activation.checksFirst && !(await passesCheck())) return false;
+  if (next === 'update') {
+    next = await activation.update();
+    // A runtime update needs no check, but the reload that follows a failed one does.
+    if (next === 'reload' && !(await passesCheck())) return false;
+  }
+  // There is one round for each reload that the files take, and one more if only a restart puts them into effect.
+  while (next !== 'monitor' && next !== 'stopped' && next !== 'end') {
+    if (next === 'reload') next = await activation.reload();
+    // A service that is started with invalid files stays down.
+    if ((next === 'restart' || next === 'start') && !(await passesCheck())) return false;
+    if (next === 'restart') next = await activation.restart();
+    if (next === 'stopAndStart') {
+      await onRestart();
+      next = await activation.stopAndStart();
+    }
+    if (next === 'start') next = await activation.start();
+    if (next === 'prove') {
+      // The check runs beside the reload: the service is reading the same files now.
+      if (!(await passesCheck())) return false;
+      next = await activation.prove();
+    }
+  }
+  if (next === 'monitor') await activation.monitor();
+  // A stopped service hasn't judged the files, so the check has to.
+  return next !== 'stopped' || passesCheck();
+}
+
+/**
+ * Takes an activation through its operations, and ends it. If the deferred check refuses the files, the
+ * result is `rejected`, whatever the service has made of the files. Its quotes aren't redacted yet.
+ */
+export async function runActivation<Refusal>(
+  activation: Activation,
+  { check, onRestart }: ActivationSteps<Refusal>,
+  clock: Clock,
+): Promise<{ readonly result: ServiceResult; readonly verdict: Verdict<Refusal> }> {
+  let verdict: Verdict<Refusal> = check === undefined ? 'passed' : 'unchecked';
+  const passesCheck = async (): Promise<boolean> => {
+    if (verdict === 'passed') return true;
+    const startMs = clock.monotonicMs();
+    const refusal = await check?.();
+    verdict = refusal === undefined ? 'passed' : { refusal };
+    activation.setCheckMs(clock.monotonicMs() - startMs);
+    return refusal === undefined;
+  };
+  const cancel = async (reason: string): Promise<ServiceResult> => {
+    const { output, notified, steps } = await activation.cancel();
+    return { status: 'rejected', reason, output, notified, steps };
+  };
+  let isRefused: boolean;
+  try {
+    isRefused = !(await operate(activation, passesCheck, onRestart));
+  } catch (error) {
+    // Only the check can throw. The service has to be released all the same.
+    const result = await cancel(`the files can't be checked: ${messageOf(error)}`);
+    return { result: { ...result, mayHeal: true }, verdict };
+  }
+  return { result: await (isRefused ? cancel('the files fail their check') : activation.end()), verdict };
+}
+
+/** Has services load their files. */
+export class Activator {
+  readonly #deps: ActivatorDeps;
+
+  constructor(deps: ActivatorDeps) {
+    this.#deps = deps;
+  }
+
+  /** Undefined if nothing reloads these resources of a group. If they have different probes, the first one counts. */
+  reloaderOf(resources: readonly Resource[]): Reloader | undefined {
+    const { services, run } = this.#deps;
+    const specs = resources.flatMap(({ service }) => service ?? []);
+    const spec = specs.find(({ probe }) => probe !== undefined) ?? specs[0];
+    if (spec !== undefined) return { name: spec.name, spec, service: services(spec) };
+    const command = resources.find(({ reloadCmd }) => reloadCmd !== undefined)?.reloadCmd;
+    if (command === undefined) return undefined;
+    const timeoutMs = max(resources.map(({ reloadTimeoutMs }) => reloadTimeoutMs));
+    return { name: commandText(command), spec: undefined, service: commandService(run, command, timeoutMs) };
+  }
+
+  async activate<Refusal>(
+    request: ActivationRequest<Refusal>,
+  ): Promise<{ readonly reload: Reload; readonly verdict: Verdict<Refusal> }> {
+    const { clock, sensitivity, listener, stopping } = this.#deps;
+    const { reloader, files, purpose } = request;
+    const beganAtMs = clock.monotonicMs();
+    const resources = files.map(({ file }) => file.resource);
+    const redact = sensitivity.outputRedactor(resources);
+    const { result: unredacted, verdict } = await this.#run(request);
+    const result = redactResult(unredacted, redact);
+    const durationMs = clock.monotonicMs() - beganAtMs;
+    if (result.exit?.type === 'killed') await sleep(clock, STOP_FOLLOWS_MS, stopping);
+    const hasReloaded = result.steps.some(({ type }) => type === 'reload' || type === 'start');
+    const warnings =
+      hasReloaded && result.status === 'active' && findWarnings(reloader.service, result.output, 'reload');
+    const reload: Reload = {
+      reloader: reloader.name,
+      isService: reloader.spec !== undefined,
+      dests: resources.map(({ dest }) => dest),
+      purpose,
+      result: { ...result, output: lastLines(redactOutput(result.output, resources, sensitivity)) },
+      isRuntimeUpdate: result.status !== 'rejected' && !hasReloaded,
+      isInterrupted: this.#isInterrupted(result),
+      ...(warnings && { warnings }),
+      beganAtMs,
+      at: clock.wallMs(),
+      durationMs,
+    };
+    listener.onReloaded(
+      files.map(({ file }) => file),
+      reload,
+    );
+    return { reload, verdict };
+  }
+
+  /** Asks the service of files that aren't in effect whether they are now. Returns what has changed. */
+  async recheck(managed: readonly ManagedFile[]): Promise<readonly RecordUpdate[]> {
+    const { sensitivity, stopping } = this.#deps;
+    const resources = managed.map(({ resource }) => resource);
+    const asked = managed.flatMap(({ dest, record }) => {
+      const { restartRequired } = record.value;
+      return restartRequired === undefined ? [] : { record, dest, restartRequired };
+    });
+    const files = asked.map(({ dest, restartRequired }) => ({
+      dest,
+      role: restartRequired.role,
+      restartRequired,
+      before: undefined,
+      after: undefined,
+    }));
+    const redact = sensitivity.outputRedactor(resources);
+    const answer = await this.reloaderOf(resources)?.service.recheck?.({ files }, stopping);
+    const remaining = answer && redactRestarts(answer, redact);
+    // A change may have brought newer knowledge meanwhile.
+    return asked
+      .filter(
+        ({ record, dest, restartRequired }) =>
+          record.value.restartRequired === restartRequired && remaining?.get(dest) !== restartRequired,
+      )
+      .map(({ dest }) => ({ dest, type: 'Rechecked', restartRequired: remaining?.get(dest) }));
+  }
+
+  #run<Refusal>(request: ActivationRequest<Refusal>): ReturnType<typeof runActivation<Refusal>> {
+    const { reloader, files, purpose, isResumed, preparation } = request;
+    const { clock, stopped } = this.#deps;
+    const managed = files.map(({ file }) => file);
+    const records = managed.map(({ record }) => record.value);
+    const change = {
+      files: files.map(
+        ({ file, revision: _revision, sha256: _sha256, restoreOnFailure: _restore, ...fileChange }) => ({
+          ...fileChange,
+          restartRequired: file.record.value.restartRequired,
+        }),
+      ),
+      purpose,
+      isResumed,
+      requiresProbe: request.requiresProbe,
+      revision: max(files.map(({ revision }) => revision)),
+      healthyForMs: max(managed.map(({ resource }) => resource.rollout?.healthyForMs)),
+      checkMs: max(records.flatMap(({ check, verify }) => [check?.durationMs, verify?.durationMs])),
+      isRestarting: managed.some(({ outdated }) => outdated?.isRestarting),
+    };
+    return whileRunning('reload', managed, this.#deps, async () =>
+      runActivation(await reloader.service.begin(change, stopped, preparation), request, clock),
+    );
+  }
+
+  #isInterrupted({ status, exit }: ServiceResult): boolean {
+    const { stopping, stopped } = this.#deps;
+    if (status === 'active' || status === 'stopped') return false;
+    return exit === undefined ? stopped.aborted : exit.type !== 'exited' && stopping.aborted;
+  }
+}
+
+/** The reload of a file in a few words. */
+export function titleOf({ name }: Reloader, { service, reloadCmd, dest }: Resource): string {
+  return service !== undefined || reloadCmd === undefined
+    ? name
+    : commandTitle(substituteDest(reloadCmd, dest));
+}
+
+/** `Math.max` can't take thousands of arguments. */
+function max(values: readonly (number | undefined)[]): number {
+  return values.reduce<number>((largest, value) => Math.max(largest, value ?? 0), 0);
+}

@@ -1,0 +1,382 @@
+import { isDeepStrictEqual } from 'node:util';
+import { assert, ConfetdError, messageOf } from '../../../lib/index.js';
+import type { Clock, Log } from '../../../lib/io/index.js';
+import {
+  type CommandResult,
+  type CommandSpec,
+  commandText,
+  commandTitle,
+  describeExit,
+  type Exit,
+  hasSrcPlaceholder,
+  type RunCommand,
+  substituteDest,
+} from '../../../lib/subprocess/index.js';
+import { goQuote } from '../../../lib/text/index.js';
+import { checkUserOf, type Resource } from '../../confdir/index.js';
+import type { ManagedFile, Redact, Sensitivity } from '../../desired/index.js';
+import {
+  type CommandRecord,
+  type FoundWarning,
+  type Reason,
+  type RecordUpdate,
+  reasonOf,
+} from '../../model/index.js';
+import {
+  type CheckContext,
+  type CommandFiles,
+  reportsHostError,
+  runForFiles,
+  type Services,
+} from '../../service/index.js';
+import { type Listener, whileRunning } from '../listener.js';
+import { aboutDestination, diagnostics, type Examined, firstPosition } from './diagnostics.js';
+import { lastLines, redactOutput, skippedProgram } from './output.js';
+import { findWarnings, isParse } from './warnings.js';
+
+/** Like one with {{.dest}}, a command with "$CONFETD_DEST" verifies a single file. */
+const PER_FILE = /CONFETD_(SRC|DEST)/;
+
+export interface CheckerDeps {
+  readonly runCheck: RunCommand;
+  readonly runVerify: RunCommand;
+  readonly services: Services;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly sensitivity: Sensitivity;
+  readonly listener: Pick<Listener, 'emit' | 'activity' | 'onCommandEnded'>;
+  /** Cancels the commands. */
+  readonly stopping: AbortSignal;
+}
+
+/** A file at its destination. `isChecked` is false if its check was left to its `combinedVerifyCmd`. */
+export interface FileInPlace<File = ManagedFile> {
+  readonly file: File;
+  /** That of the file in its role, if it has one. */
+  readonly resource?: Resource;
+  readonly revision: number;
+  readonly isChecked: boolean;
+}
+
+/** The reason why files have to be rolled back, and the command that has found it. */
+export interface VerifyFailure {
+  readonly reason: Extract<Reason, { code: 'VerifyFailed' }>;
+  readonly text: string;
+  readonly command: VerifyCommand<ManagedFile>;
+  /** The files that it was run for. */
+  readonly files: readonly ManagedFile[];
+}
+
+/** Runs the commands that examine new files: `check_cmd` before the swap, and `verify_cmd` after it. */
+export class Checker {
+  readonly #deps: CheckerDeps;
+  /** The files that were checked by a recipe with a `cleanup_cmd`, until their change has ended. */
+  readonly #checked = new WeakMap<ManagedFile, CheckContext>();
+  /** What the service has said when it last accepted a file, until the end of that reconcile. Later parses have a higher `order`. */
+  readonly #warnings = new WeakMap<
+    ManagedFile,
+    { readonly found: readonly FoundWarning[]; readonly order: number }
+  >();
+  #parses = 0;
+
+  constructor(deps: CheckerDeps) {
+    this.#deps = deps;
+  }
+
+  /** Checks the staged file at `path`. The `failure` names the destination instead. Fails if the check can't be run. */
+  async check(
+    file: ManagedFile,
+    path: string,
+    content: Buffer,
+    revision: number,
+    resource = file.resource,
+  ): Promise<{ readonly command: CommandRecord; readonly failure: Reason | undefined }> {
+    const { sensitivity, listener } = this.#deps;
+    const { checkCmd, checkTimeoutMs, dest, mainFileHint } = resource;
+    assert(checkCmd !== undefined, `${dest} has no check`);
+    if (hasSrcPlaceholder(checkCmd)) assertNoForeignSyntax(path, resource);
+    const context = await this.#context([file], resource, checkUserOf(resource, checkCmd));
+    const [result, command] = await this.#run('check', checkCmd, checkTimeoutMs, [file], {
+      staged: path,
+      context,
+      revision,
+    });
+    const program = skippedProgram(result);
+    // Reported once, not for every change.
+    if (program !== undefined && skippedProgram(file.record.value.check) !== program)
+      listener.emit({ type: 'skipped', dests: [dest], reason: `${program} is not installed` });
+    if (result.ok) return { command, failure: undefined };
+    const redact = sensitivity.outputRedactor([resource]);
+    return { command, failure: checkFailure(result, { path, dest, content }, mainFileHint, redact) };
+  }
+
+  /** Runs each of the selected verify commands of the files once, up to the first that fails. */
+  async verify(
+    swapped: readonly FileInPlace[],
+    isSelected: (command: VerifyCommand<ManagedFile>) => boolean,
+  ): Promise<{ readonly updates: readonly RecordUpdate[]; readonly failure: VerifyFailure | undefined }> {
+    const updates: RecordUpdate[] = [];
+    for (const command of [...verifyCommands(swapped)].filter(isSelected)) {
+      const files = command.isOfGroup ? swapped.map(({ file }) => file) : command.files;
+      const failure = await this.#verify(command, files, updates);
+      if (failure !== undefined) return { updates, failure };
+    }
+    return { updates, failure: undefined };
+  }
+
+  /** Runs a verify command that has failed again after the rollback. One for a file that is gone counts as passed. */
+  async repeat(
+    { command, files, text }: VerifyFailure,
+    isRemoved: (dest: string) => boolean,
+  ): Promise<boolean> {
+    const { dest } = command.resource;
+    if (isRemoved(dest) && (text.includes(dest) || PER_FILE.test(text))) return true;
+    return (await this.#verify(command, files, [])) === undefined;
+  }
+
+  /** Runs all that would examine files if they were new, on their destinations. Returns the failures by destination. */
+  async checkInPlace(
+    inPlace: readonly FileInPlace[],
+  ): Promise<{ readonly updates: readonly RecordUpdate[]; readonly failures: ReadonlyMap<string, Reason> }> {
+    const updates: RecordUpdate[] = [];
+    const failures = new Map<string, Reason>();
+    for (const { file, resource = file.resource, revision } of inPlace) {
+      const { dest, checkCmd, combinedVerifyCmd, service } = resource;
+      if (service === undefined || checkCmd === undefined || combinedVerifyCmd !== undefined) continue;
+      const { command, failure } = await this.check(file, dest, Buffer.alloc(0), revision, resource).catch(
+        (error: unknown) => ({ command: undefined, failure: reasonOf(error) }),
+      );
+      updates.push({ dest, type: 'Ran', kind: 'check', command });
+      if (failure !== undefined) failures.set(dest, failure);
+    }
+    for (const command of verifyCommands(inPlace)) {
+      const { reason } = (await this.#verify(command, command.files, updates)) ?? {};
+      if (reason === undefined) continue;
+      const { exit, output } = reason;
+      for (const { dest } of command.files)
+        failures.set(dest, { code: 'CheckFailed', exit, output, isLocated: false });
+    }
+    return { updates, failures };
+  }
+
+  async #verify(
+    command: VerifyCommand<ManagedFile>,
+    files: readonly ManagedFile[],
+    updates: RecordUpdate[],
+  ): Promise<VerifyFailure | undefined> {
+    const { timeoutMs, revision, resource, user } = command;
+    const resources = files.map((file) => file.resource);
+    const failure = (exit: Exit, output: string): VerifyFailure => ({
+      reason: {
+        code: 'VerifyFailed',
+        exit,
+        output: lastLines(redactOutput(output, resources, this.#deps.sensitivity)),
+        rolledBack: false,
+        ...(reportsHostError(output) && { mayHeal: true }),
+      },
+      text: commandText(command.command),
+      command,
+      files,
+    });
+    let context: CheckContext | undefined;
+    try {
+      context = await this.#context(command.files, resource, user);
+    } catch (error) {
+      return failure({ type: 'notStarted', program: 'the check', error: messageOf(error) }, '');
+    }
+    const [{ ok, exit, output }, ran] = await this.#run('verify', command.command, timeoutMs, files, {
+      revision,
+      context,
+    });
+    for (const { dest } of command.files) updates.push({ dest, type: 'Ran', kind: 'verify', command: ran });
+    return ok ? undefined : failure(exit, output);
+  }
+
+  /**
+   * Must be called at the end of a change, when its `refused` files are as they were before. Runs the `cleanup_cmd` of
+   * their service if they were checked: nginx -t, for one, gives the running service's directories to the new `user`.
+   */
+  async cleanUp(files: Iterable<ManagedFile>, refused: (file: ManagedFile) => boolean): Promise<void> {
+    const { runVerify, log, stopping: signal } = this.#deps;
+    let due: { readonly resource: Resource; readonly context: CheckContext } | undefined;
+    for (const file of files) {
+      const context = this.#checked.get(file);
+      this.#checked.delete(file);
+      if (context !== undefined && refused(file)) due = { resource: file.resource, context };
+    }
+    const command = due?.resource.service?.cleanupCmd;
+    if (due === undefined || command === undefined) return;
+    const { exit } = await runVerify(command, {
+      timeoutMs: due.resource.verifyTimeoutMs,
+      context: due.context,
+      signal,
+    });
+    log.debug({ command, outcome: describeExit(exit) }, 'command ran');
+  }
+
+  /**
+   * Must be called with all files of a reconcile at its end. Returns the warnings of the last parse that one of the
+   * `selected` files has passed, without redaction; undefined if there was none.
+   */
+  takeWarnings(
+    files: readonly ManagedFile[],
+    selected: readonly ManagedFile[],
+  ): readonly FoundWarning[] | undefined {
+    const [last] = selected
+      .flatMap((file) => this.#warnings.get(file) ?? [])
+      .sort((a, b) => b.order - a.order);
+    for (const file of files) this.#warnings.delete(file);
+    return last?.found;
+  }
+
+  #keepWarnings(command: CommandSpec, files: readonly ManagedFile[], output: string): void {
+    const spec = files[0]?.resource.service;
+    const found = spec && isParse(command, spec) && findWarnings(this.#deps.services(spec), output, 'check');
+    if (!found) return;
+    const parse = { found, order: ++this.#parses };
+    for (const file of files) this.#warnings.set(file, parse);
+  }
+
+  async #context(
+    files: readonly ManagedFile[],
+    { service }: Resource,
+    user: string | undefined,
+  ): Promise<CheckContext | undefined> {
+    if (service === undefined || user === undefined) return undefined;
+    const context = await this.#deps.services(service).checkContext?.(user);
+    if (context !== undefined && service.cleanupCmd !== undefined)
+      for (const file of files) this.#checked.set(file, context);
+    return context;
+  }
+
+  /** The output of the result isn't redacted. */
+  async #run(
+    kind: 'check' | 'verify',
+    command: CommandSpec,
+    timeoutMs: number,
+    files: readonly ManagedFile[],
+    target: Omit<CommandFiles, 'dests'>,
+  ): Promise<[CommandResult, CommandRecord]> {
+    const { runCheck, runVerify, clock, log, sensitivity, listener, stopping: signal } = this.#deps;
+    const resources = files.map(({ resource }) => resource);
+    const dests = resources.map(({ dest }) => dest);
+    const result = await whileRunning(kind, files, { clock, listener }, () =>
+      runForFiles(
+        kind === 'check' ? runCheck : runVerify,
+        command,
+        { ...target, dests },
+        { timeoutMs, signal },
+      ),
+    );
+    const { ok, exit, durationMs } = result;
+    // A staged file no longer exists when somebody reads this.
+    const [dest = ''] = dests;
+    const shown = substituteDest(command, dest);
+    if (ok && exit.type === 'exited')
+      this.#keepWarnings(
+        command,
+        files,
+        aboutDestination(result.output, { path: target.staged ?? dest, dest }),
+      );
+    const output = redactOutput(result.output, resources, sensitivity);
+    log.debug({ command: shown, outcome: describeExit(exit), ms: durationMs, output }, 'command ran');
+    const { revision } = target;
+    return [
+      result,
+      {
+        at: clock.wallMs(),
+        ok,
+        exit,
+        detail: '',
+        durationMs,
+        command: commandTitle(shown),
+        revision,
+      },
+    ];
+  }
+}
+
+/** The reason for a `check_cmd` that has failed. */
+export function checkFailure(
+  result: CommandResult,
+  examined: Examined,
+  mainFileHint: string | undefined,
+  redact: Redact,
+): Reason {
+  const located = diagnostics(result.output, examined);
+  const output = redact(
+    located ?? lastLines(aboutDestination(result.output, examined)),
+    firstPosition(result.output, [examined]),
+  );
+  // nginx and Apache say this of a directive that belongs into another context.
+  const hint = result.output.includes('not allowed here') ? mainFileHint : undefined;
+  return { code: 'CheckFailed', exit: result.exit, output, isLocated: output === located, hint };
+}
+
+interface VerifyCommand<File> {
+  readonly command: CommandSpec;
+  readonly files: File[];
+  /** That of the first file. */
+  readonly resource: Resource;
+  /** See `checkUserOf`. */
+  readonly user: string | undefined;
+  /** It belongs to a `[[group]]`, and gets the paths of all files that were swapped. */
+  readonly isOfGroup: boolean;
+  timeoutMs: number;
+  revision: number;
+}
+
+/** Whether a command is the `deferrableCheck` of a resource's service. One that the resource sets itself never is. */
+export function isDeferrable(resource: Resource, command: CommandSpec | undefined): boolean {
+  return (
+    command !== undefined &&
+    isDeepStrictEqual(command, resource.service?.deferrableCheck) &&
+    !resource.ownCommands?.some((own) => isDeepStrictEqual(own, command))
+  );
+}
+
+/** The distinct verify commands of files that are swapped together. */
+export function verifyCommands<File extends { readonly resource: Resource }>(
+  swapped: readonly FileInPlace<File>[],
+): Iterable<VerifyCommand<File>> {
+  const found = new Map<string, VerifyCommand<File>>();
+  for (const { file, resource = file.resource, revision, isChecked } of swapped) {
+    const { combinedVerifyCmd, verifyCmd, roleVerifyCmd, verifyTimeoutMs, dest, groupName } = resource;
+    for (const spec of [isChecked ? undefined : combinedVerifyCmd, verifyCmd, roleVerifyCmd]) {
+      if (spec === undefined) continue;
+      const command = substituteDest(spec, dest);
+      const isOfGroup = groupName !== undefined;
+      const isPerFile = !isOfGroup && PER_FILE.test(commandText(command));
+      const user = checkUserOf(resource, spec);
+      const id = JSON.stringify([command, user, isPerFile ? dest : '']);
+      const shared = found.get(id) ?? {
+        command,
+        files: [],
+        resource,
+        user,
+        isOfGroup,
+        timeoutMs: 0,
+        revision: 0,
+      };
+      found.set(id, shared);
+      shared.files.push(file);
+      shared.timeoutMs = Math.max(shared.timeoutMs, verifyTimeoutMs);
+      shared.revision = Math.max(shared.revision, revision);
+    }
+  }
+  return found.values();
+}
+
+/**
+ * A file is staged where the links in `dest` lead, and the owner of a link chooses that path. So it may have a
+ * character that means something to a shell only if the operator's own paths have it too.
+ */
+function assertNoForeignSyntax(staged: string, { dest, stageDir = '' }: Resource): void {
+  const special = staged.match(/[^\w@%+=:,./\u00a0-\uffff-]/g) ?? [];
+  const foreign = special.find((character) => !`${dest}${stageDir}`.includes(character));
+  if (foreign === undefined) return;
+  throw new ConfetdError(
+    'config',
+    `the check wasn't run, because the path of the staged file, ${goQuote(staged)}, contains ${goQuote(foreign)}: set dest to the file that its links lead to, or write "$CONFETD_SRC" instead of {{.src}}`,
+  );
+}

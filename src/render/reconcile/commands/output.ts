@@ -1,0 +1,56 @@
+import type { Exit, RunCommand } from '../../../lib/subprocess/index.js';
+import type { Resource } from '../../confdir/index.js';
+import type { Sensitivity } from '../../desired/index.js';
+import { firstPosition } from './diagnostics.js';
+
+const MAX_LINES = 5;
+const MAX_CHARACTERS = 2_000;
+/** HAProxy prints these two lines before its first warning or alert. */
+const HAPROXY_PREAMBLE = /^\[NOTICE\][ \d/]*\(\d+\) : (?:haproxy version|path to executable) is .*\n/gm;
+
+/** The end of a command's output, for messages and records. */
+export function lastLines(output: string): string {
+  return output
+    .replace(HAPROXY_PREAMBLE, '')
+    .trimEnd()
+    .split('\n')
+    .slice(-MAX_LINES)
+    .join('\n')
+    .slice(-MAX_CHARACTERS);
+}
+
+/** What a command or a service has said about these files, as far as it may be shown. */
+export function redactOutput(
+  output: string,
+  resources: readonly Resource[],
+  sensitivity: Sensitivity,
+): string {
+  if (!sensitivity.hasSensitiveOutput(resources)) return output;
+  const lines = lastLines(output);
+  const files = resources.map(({ dest }) => ({ path: dest, dest }));
+  return sensitivity.outputRedactor(resources)(lines, firstPosition(lines, files));
+}
+
+/** The program that a command couldn't run because it isn't installed; undefined if it has ended in any other way. */
+export function missingProgram(exit: Exit, output: string): string | undefined {
+  if (exit.type === 'notFound') return exit.program;
+  // Shells report `sh: 1: nginx: not found` or `bash: line 1: nginx: command not found`.
+  if (exit.type !== 'exited' || exit.code !== 127) return undefined;
+  return /(\S+): (?:command )?not found/.exec(output)?.[1] ?? 'its program';
+}
+
+/** Returns a runner for which a command has succeeded if its program isn't installed. */
+export function skippingMissingPrograms(run: RunCommand): RunCommand {
+  return async (...command) => {
+    const result = await run(...command);
+    const program = missingProgram(result.exit, result.output);
+    return program === undefined ? result : { ...result, ok: true, exit: { type: 'notFound', program } };
+  };
+}
+
+/** The program of a command that {@link skippingMissingPrograms} has skipped; undefined if it has run. */
+export function skippedProgram(
+  run: { readonly ok: boolean; readonly exit: Exit | undefined } | undefined,
+): string | undefined {
+  return run?.ok === true && run.exit?.type === 'notFound' ? run.exit.program : undefined;
+}

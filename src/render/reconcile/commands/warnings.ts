@@ -1,0 +1,38 @@
+import { hash } from 'node:crypto';
+import { type CommandSpec, commandText } from '../../../lib/subprocess/index.js';
+import type { FoundWarning } from '../../model/index.js';
+import type { Service, ServiceSpec, WarningSource } from '../../service/index.js';
+
+/** Bounds on the distinct warnings of one output, and on the text of each. */
+const MAX_WARNINGS = 1_000;
+const MAX_CHARACTERS = 500;
+const QUOTED = /(?<=^|\s)(["'])([^\s"']+)\1/g;
+
+/**
+ * Whether a check has the service parse its configuration, so that its output has all warnings. Another one, such as that
+ * of a password file, prints none although they still exist.
+ */
+export function isParse(command: CommandSpec, { programs }: ServiceSpec): boolean {
+  return commandText(command)
+    .split(/[\s/]/)
+    .some((word) => programs.includes(word));
+}
+
+/** The distinct warnings in an output, whose texts aren't redacted yet. Undefined if the service's driver recognizes none. */
+export function findWarnings(
+  service: Service,
+  output: string,
+  source: WarningSource,
+): readonly FoundWarning[] | undefined {
+  const warnings = service.readWarnings?.(output, source);
+  if (warnings === undefined) return undefined;
+  const found = new Map<string, FoundWarning>();
+  for (const { text, path, fingerprint } of warnings) {
+    const id = hash('sha256', fingerprint).slice(0, 16);
+    const count = (found.get(id)?.count ?? 0) + 1;
+    const shown = text.slice(0, MAX_CHARACTERS);
+    const quoted = [...shown.matchAll(QUOTED)].map(([, , word = '']) => word);
+    found.set(id, { id, count, text: shown, path, quoted });
+  }
+  return [...found.values()].slice(0, MAX_WARNINGS);
+}

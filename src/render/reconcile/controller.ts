@@ -1,0 +1,451 @@
+import { backoffMs } from '../../lib/index.js';
+import { sleep } from '../../lib/io/index.js';
+import {
+  type Definition,
+  type DefinitionUpdate,
+  type Dirty,
+  decidingSubtrees,
+  type FileSet,
+  hasSameKeys,
+  isRedefined,
+  itemKeyOf,
+  KeyIndex,
+  type KeysChanged,
+  LOOKUP_RETRY_MS,
+  type ManagedFile,
+  type Mark,
+  type Range,
+  selectorOfSubtrees,
+  type Trigger,
+} from '../desired/index.js';
+import { groupKeyOf } from './members.js';
+import { ReloadGroup, type ReloadGroupDeps } from './reload-group.js';
+import type { FileReport, GroupReport, Schedule } from './reports.js';
+import { RETRY_BACKOFF } from './rules/retries.js';
+import { TimerQueue } from './timer-queue.js';
+import { SLICE } from './work-queue.js';
+
+export interface ControllerDeps {
+  /** The files, of which the controller is the only writer, and what it passes on to their groups. */
+  readonly files: FileSet;
+  readonly groups: ReloadGroupDeps;
+  readonly createFile: (definition: Definition) => ManagedFile;
+  /** Brings the templates of a group's files up to date before they are evaluated. Must not reject. */
+  readonly beforeReconcile?: (group: ReloadGroup) => Promise<void>;
+  /** The update of items that a group has to wait for; undefined if its items match the keys. Must not reject. */
+  readonly pendingItems?: (group: ReloadGroup) => Promise<void> | undefined;
+  /** Must not throw. */
+  readonly onReconciled: (files: readonly FileReport[], reloaded: readonly string[]) => void;
+}
+
+/** A group that asks for this many reconciles in a row without a delay gets one, so that it can't occupy the thread. */
+const MAX_CHAINED = 100;
+
+type Task =
+  | { readonly type: 'dirty'; readonly files: Iterable<ManagedFile>; readonly trigger: Trigger }
+  | { readonly type: 'wake'; readonly group: ReloadGroup };
+
+/**
+ * Assigns files to reload groups, and runs a group whenever one of its files is dirty or its timer has fired. Groups run
+ * independently, and nothing here waits for one, so a group that hangs delays no other.
+ */
+export class Controller {
+  readonly files: FileSet;
+  readonly #deps: ControllerDeps;
+  readonly #groupDeps: ReloadGroupDeps;
+  readonly #groups = new Map<string, ReloadGroup>();
+  readonly #serviceGroups = new Set<ReloadGroup>();
+  readonly #groupOf = new Map<ManagedFile, ReloadGroup>();
+  /** New definitions, or undefined for a removal, that wait until the group of their file is idle. */
+  readonly #redefinitions = new Map<ReloadGroup, Map<ManagedFile, Definition | undefined>>();
+  /** The files in `#redefinitions`, by the keys that their new definitions may read. */
+  readonly #awaitingRedefinition = new KeyIndex<ManagedFile>();
+  readonly #running = new Map<ReloadGroup, Promise<void>>();
+  /** Groups between the start of a reconcile and the recording of its results. */
+  readonly #busy = new Set<ReloadGroup>();
+  /** Groups that wait for their turn, because they are many: those with dirty files, and those with only a scan. */
+  readonly #waiting = { dirty: new Set<ReloadGroup>(), scan: new Set<ReloadGroup>() };
+  readonly #polled = new Set<ReloadGroup>();
+  #draining: Promise<void> | undefined;
+  readonly #timers: TimerQueue<Task>;
+  readonly #chained = new WeakMap<ReloadGroup, number>();
+  /** Consecutive failures of the files that are retried with a backoff of their own. */
+  readonly #failures = new WeakMap<ManagedFile, number>();
+
+  constructor(deps: ControllerDeps) {
+    this.#deps = deps;
+    this.#groupDeps = deps.groups;
+    this.files = deps.files;
+    this.#timers = new TimerQueue(deps.groups.clock, (tasks) => this.#onDue(tasks));
+    // Nothing follows a one-shot run.
+    if (!deps.groups.policy.retries) this.#timers.close();
+  }
+
+  /** The groups that belong to a service with a recipe. */
+  get serviceGroups(): ReadonlySet<ReloadGroup> {
+    return this.#serviceGroups;
+  }
+
+  /** The groups that may need a `poll`. */
+  get polledGroups(): ReadonlySet<ReloadGroup> {
+    return this.#polled;
+  }
+
+  groupOf(file: ManagedFile): ReloadGroup | undefined {
+    return this.#groupOf.get(file);
+  }
+
+  scheduleOf(file: ManagedFile): Schedule {
+    const group = this.#groupOf.get(file);
+    return {
+      isDebouncing: this.#timers.isDebouncing(group?.members.groupedWith(file) ?? file),
+      deferral: group?.deferralOf(file),
+      dueReload: group?.dueReloadOf(file),
+      retryAtMs: this.#groupDeps.policy.retries
+        ? (this.#timers.dueAtMs(file) ?? group?.retryAtMs(file))
+        : undefined,
+      health: group?.health,
+      loop: group?.loop,
+    };
+  }
+
+  /** The files that get a new definition once their group is idle, and may read one of these keys with it. */
+  awaitingRedefinition(names: ReadonlySet<string>): Iterable<ManagedFile> {
+    return this.#awaitingRedefinition.lookup(names).keys();
+  }
+
+  /** Whether a file's item is gone, and nothing is left to do for the file. */
+  isPruned(file: ManagedFile): boolean {
+    return this.#groupOf.get(file)?.isPruned(file) === true;
+  }
+
+  /** Polls the groups that need it, and starts those whose reload turns out to be due. Never rejects. */
+  async poll(): Promise<void> {
+    for (const group of [...this.#polled]) {
+      if (group.needsPolling) await group.poll();
+      else this.#polled.delete(group);
+      this.markDirty(group.releasedByStart, { trigger: 'retry' });
+      this.#start(group);
+    }
+  }
+
+  /** Adds, redefines and removes files, and marks them dirty for the revisions in `range`. Returns the marks of items. */
+  update(update: DefinitionUpdate, range: Range | undefined): readonly Mark[] {
+    const known = new Set(update.changed.flatMap(({ resource }) => this.files.get(resource.dest) ?? []));
+    const files = this.define(update);
+    this.markDirty(
+      files,
+      { trigger: 'configuration', range },
+      this.#seemingCurrent(files.filter((file) => !known.has(file))),
+    );
+    return update.changed.flatMap(({ resource }) => {
+      const [file, item] = [this.files.get(resource.dest), itemKeyOf(resource)];
+      return file === undefined || item === undefined ? [] : { file, item };
+    });
+  }
+
+  /** Like {@link update}, but returns the changed files instead of marking them dirty. */
+  define({ changed, removed }: DefinitionUpdate): readonly ManagedFile[] {
+    const touched = new Set<ReloadGroup>();
+    const redefine = (file: ManagedFile, definition: Definition | undefined): void => {
+      const group = this.#groupOf.get(file) as ReloadGroup;
+      this.#redefinitions.set(group, (this.#redefinitions.get(group) ?? new Map()).set(file, definition));
+      touched.add(group);
+      if (definition === undefined) this.#awaitingRedefinition.delete(file);
+      else this.#awaitingRedefinition.set(file, selectorOfSubtrees(decidingSubtrees(definition.resource)));
+    };
+    for (const dest of removed) {
+      const file = this.files.get(dest);
+      if (file !== undefined) redefine(file, undefined);
+    }
+    const files = changed.map((definition) => {
+      const { dest } = definition.resource;
+      const known = this.files.get(dest);
+      const file = known ?? this.#deps.createFile(definition);
+      const key = groupKeyOf(definition.resource);
+      // A journal is finished by the group that has begun it. Only then does the file move.
+      const owner = this.#groupDeps.transactions.journals.ownerOf(dest) ?? key;
+      if (known === undefined) this.#join(file, owner);
+      if (known !== undefined || owner !== key) redefine(file, definition);
+      return file;
+    });
+    for (const group of touched) this.#redefine(group, files.length > SLICE);
+    return files;
+  }
+
+  /** Runs a reconcile of a group, even if none of its files is dirty. */
+  wake(key: string): void {
+    const group = this.#groups.get(key);
+    if (group === undefined) return;
+    group.wake();
+    this.#start(group);
+  }
+
+  /**
+   * Marks the files dirty that may depend on changed keys, and returns those that are known to read them. From a change to
+   * its render there is no timer, unless `wait` is set.
+   */
+  onKeysChanged(keys: KeysChanged): readonly Mark[] {
+    const { names, range, isOtherHistory } = keys;
+    if (names === undefined) {
+      if (isOtherHistory) for (const file of this.files) file.onOtherHistory();
+      this.markDirty([...this.files], { trigger: 'keys', range }, this.#seemingCurrent([...this.files]));
+      return [];
+    }
+    const now: ManagedFile[] = [];
+    const marks: Mark[] = [];
+    for (const [file, candidates] of this.files.candidates(names)) {
+      const relevant = file.onKeysChanged(keys, candidates);
+      const isAffected = relevant.length > 0;
+      // A file that is new, or is being evaluated, becomes dirty for all of its `keys`, but only as a precaution.
+      const read = file.finished === undefined ? [] : relevant.filter((name) => file.reads(name));
+      if (read.length > 0) marks.push({ file, names: read });
+      const { wait } = file.resource;
+      if (isAffected) this.files.refresh(file);
+      if (isAffected && wait !== undefined && file.finished !== undefined) {
+        // The files of a [[group]] change together, so they wait as one.
+        const grouped = this.#groupOf.get(file)?.members.groupedWith(file);
+        this.#timers.debounce(grouped ?? file, wait, {
+          type: 'dirty',
+          files: grouped ?? [file],
+          trigger: 'change',
+        });
+      } else if (isAffected || file.awaitsRevision) now.push(file);
+    }
+    this.markDirty(now, {});
+    this.markDirty([...this.awaitingRedefinition(names)], { range });
+    return marks;
+  }
+
+  /** If there are many files, those of them that are `expected` to be up to date are only scanned, and delay no others. */
+  markDirty(files: readonly ManagedFile[], dirty: Dirty, expected: readonly ManagedFile[] = []): void {
+    const isBulk = files.length > SLICE && this.#groupDeps.policy.scansInSlices;
+    // A [[group]] is never evaluated in parts.
+    const scanned = new Set(
+      isBulk ? expected.filter(({ resource }) => resource.groupName === undefined) : [],
+    );
+    const areMany = isBulk && files.length - scanned.size > SLICE;
+    for (const file of files) {
+      const group = this.#groupOf.get(file);
+      // It was removed while it waited.
+      if (group === undefined) continue;
+      file.markDirty(dirty);
+      this.files.refresh(file);
+      if (scanned.has(file)) group.queue.scan(file);
+      else group.queue.add(file);
+      this.#start(group, areMany);
+    }
+  }
+
+  /** Resolves once no group is running or waits for its turn. */
+  async idle(): Promise<void> {
+    while (!this.isIdle) await Promise.all([this.#draining, ...this.#running.values()]);
+  }
+
+  get isIdle(): boolean {
+    return this.#draining === undefined && this.#running.size === 0;
+  }
+
+  /** Cancels all timers. `stopping` must be aborted, so that no further reconcile begins. */
+  close(): void {
+    this.#timers.close();
+  }
+
+  /** The files that probably match their records. If a file's keys are missing, their snapshot decides. */
+  #seemingCurrent(files: readonly ManagedFile[]): readonly ManagedFile[] {
+    const { covers, snapshot } = this.#groupDeps;
+    const current: ManagedFile[] = [];
+    const doubtful: ManagedFile[] = [];
+    for (const file of files.length > SLICE ? files : []) {
+      const { resource, record, definition } = file;
+      const { applied } = record.value;
+      if (!covers(resource.subtrees)) current.push(file);
+      else if (applied !== undefined && !resource.absent && !isRedefined(definition, applied))
+        (hasSameKeys(resource, applied, snapshot().keys) ? current : doubtful).push(file);
+    }
+    // Revisions single out nothing if the source has none per key, or if all keys were put again.
+    return doubtful.length > SLICE ? [...doubtful, ...current] : current;
+  }
+
+  #join(file: ManagedFile, key: string): ReloadGroup {
+    const group = this.#groups.get(key) ?? new ReloadGroup(key, this.#groupDeps);
+    this.#groups.set(key, group);
+    if (file.resource.service !== undefined) this.#serviceGroups.add(group);
+    if (file.resource.service !== undefined) this.#polled.add(group);
+    this.#groupOf.set(file, group);
+    this.files.add(file);
+    group.add(file);
+    return group;
+  }
+
+  /** Applies the redefinitions of a group, if it is idle. */
+  #redefine(group: ReloadGroup, areMany = false): void {
+    const redefinitions = group.isIdle && !this.#busy.has(group) ? this.#redefinitions.get(group) : undefined;
+    if (redefinitions === undefined) return;
+    this.#redefinitions.delete(group);
+    group.delete([...redefinitions.keys()]);
+    for (const [file, definition] of redefinitions) {
+      this.#awaitingRedefinition.delete(file);
+      if (definition === undefined) {
+        this.#groupOf.delete(file);
+        this.#timers.delete(file);
+        this.files.delete(file);
+        this.#groupDeps.records.release(file.dest);
+        this.#groupDeps.transactions.locks.unlock(file.dest);
+        continue;
+      }
+      if (definition !== file.definition) file.redefine(definition);
+      const next = this.#join(file, groupKeyOf(definition.resource));
+      next.queue.add(file);
+      this.#start(next, areMany);
+    }
+    this.#start(group, areMany);
+  }
+
+  /** `isOneOfMany`: the group waits for its turn, so that small changes can overtake it. */
+  #start(group: ReloadGroup, isOneOfMany = false): void {
+    if (this.#running.has(group) || this.#groupDeps.stopping.aborted) return;
+    if (group.hasWork && !isOneOfMany) this.#running.set(group, this.#run(group));
+    else if (group.hasWork || group.queue.isScanning) {
+      this.#waiting[group.hasWork ? 'dirty' : 'scan'].add(group);
+      this.#draining ??= this.#drain();
+    } else if (group.members.size === 0 && group.isIdle && this.#groups.get(group.key) === group) {
+      this.#groups.delete(group.key);
+      for (const groups of [this.#serviceGroups, this.#polled, this.#timers]) groups.delete(group);
+    }
+  }
+
+  /** Starts groups with a slice of files in each turn of the event loop, so that keys and requests are served in between. */
+  async #drain(): Promise<void> {
+    const { clock, stopping } = this.#groupDeps;
+    const { dirty, scan } = this.#waiting;
+    await Promise.resolve();
+    while (dirty.size + scan.size > 0 && !stopping.aborted) {
+      for (const groups of [dirty, scan]) {
+        let budget = SLICE;
+        for (const group of groups) {
+          if (budget <= 0) break;
+          groups.delete(group);
+          budget -= Math.max(1, group.members.size);
+          if (!this.#running.has(group)) this.#running.set(group, this.#run(group));
+        }
+      }
+      await clock.yield();
+    }
+    this.#draining = undefined;
+  }
+
+  async #run(group: ReloadGroup): Promise<void> {
+    const { clock, policy, stopping } = this.#groupDeps;
+    // Everything that becomes dirty in the same turn joins the reconcile.
+    await Promise.resolve();
+    await this.#deps.beforeReconcile?.(group);
+    const report = await group.exclusively(() => this.#reconcile(group));
+    if (report !== undefined) this.#finish(group, report);
+    this.#busy.delete(group);
+    if (!policy.retries && report?.wakeAtMs !== undefined && report.files.some(isSplayed)) {
+      await sleep(clock, report.wakeAtMs - clock.monotonicMs(), stopping);
+      group.wake();
+    }
+    this.#running.delete(group);
+    if (group.needsPolling) this.#polled.add(group);
+    this.#redefine(group);
+    this.#start(group);
+    this.#deps.onReconciled(report?.files ?? [], report?.reloads.flatMap(({ dests }) => dests) ?? []);
+  }
+
+  async #reconcile(group: ReloadGroup): Promise<GroupReport | undefined> {
+    const { pendingItems } = this.#deps;
+    // Keys can change at any await, so none may come between the last check and the start of the reconcile.
+    for (let update = pendingItems?.(group); update !== undefined; update = pendingItems?.(group))
+      await update;
+    if (!(group.hasWork || group.queue.isScanning) || this.#groupDeps.stopping.aborted) return undefined;
+    // A stalled group only finishes its journal, so its files keep their retries.
+    if (group.isIdle) for (const file of group.candidates) this.#timers.delete(file);
+    this.#busy.add(group);
+    return group.reconcile();
+  }
+
+  #onDue(tasks: readonly Task[]): void {
+    const byTrigger = new Map<Trigger, ManagedFile[]>();
+    for (const task of tasks) {
+      if (task.type === 'wake') {
+        this.wake(task.group.key);
+        continue;
+      }
+      const files = byTrigger.get(task.trigger) ?? [];
+      byTrigger.set(task.trigger, files);
+      for (const file of task.files) files.push(file);
+    }
+    for (const [trigger, files] of byTrigger) this.markDirty(files, trigger === 'change' ? {} : { trigger });
+  }
+
+  /** Hands the results of a reconcile to its files, and sets the timers that follow from them. */
+  #finish(group: ReloadGroup, report: GroupReport): void {
+    const { clock, random, listener, snapshot } = this.#groupDeps;
+    this.#schedule(group, report.wakeAtMs);
+    // Files that have failed together are retried together.
+    const jitter = random.float();
+    for (const one of report.files) {
+      const { file, change, ...outcome } = one;
+      file.finish(outcome, change?.desired.content);
+      this.files.refresh(file);
+      const delayMs = outcome.result.type === 'deferred' ? undefined : this.#retryDelayMs(one, jitter);
+      if (delayMs !== undefined)
+        this.#timers.set(file, clock.monotonicMs() + delayMs, {
+          type: 'dirty',
+          files: [file],
+          trigger: 'retry',
+        });
+    }
+    // A reload also decides about files that the reconcile hasn't evaluated.
+    for (const dest of report.reloads.flatMap(({ dests }) => dests)) {
+      const file = this.files.get(dest);
+      if (file !== undefined) this.files.refresh(file);
+    }
+    group.rollout.report(report.files, report.revision);
+    listener.onReconciled(
+      group,
+      report,
+      (file) => this.scheduleOf(file).retryAtMs,
+      () => snapshot().keys,
+    );
+  }
+
+  #schedule(group: ReloadGroup, wakeAtMs: number | undefined): void {
+    const nowMs = this.#groupDeps.clock.monotonicMs();
+    const chained = wakeAtMs !== undefined && wakeAtMs <= nowMs ? (this.#chained.get(group) ?? 0) + 1 : 0;
+    this.#chained.set(group, chained % MAX_CHAINED);
+    if (wakeAtMs === undefined) this.#timers.cancel(group);
+    else if (chained > 0 && chained < MAX_CHAINED) group.wake();
+    else
+      this.#timers.set(group, chained > 0 ? nowMs + RETRY_BACKOFF.initialMs : wakeAtMs, {
+        type: 'wake',
+        group,
+      });
+  }
+
+  #retryDelayMs({ file, result }: FileReport, jitter: number): number | undefined {
+    // Nothing reports that DNS answers again.
+    const lookupMs = file.renderer.unanswered.length > 0 ? LOOKUP_RETRY_MS : undefined;
+    if (result.type !== 'failed') {
+      this.#failures.delete(file);
+      return lookupMs ?? (result.type === 'skipped' ? result.retryInMs : undefined);
+    }
+    const failures = this.#failures.get(file) ?? 0;
+    this.#failures.set(file, failures + 1);
+    return file.renderer.hasTimedOut
+      ? undefined
+      : Math.max(
+          result.retryInMs ?? 0,
+          lookupMs ?? backoffMs(failures, RETRY_BACKOFF, { float: () => jitter }),
+        );
+  }
+}
+
+/** The splay is the only delay of a one-shot run. */
+function isSplayed({ result }: FileReport): boolean {
+  return (
+    result.type === 'deferred' && result.reason.code === 'RateLimited' && result.reason.limit === 'splay'
+  );
+}

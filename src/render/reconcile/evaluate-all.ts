@@ -1,0 +1,159 @@
+/** The first half of a reconcile: renders files, compares them with their destinations, and sorts them by the outcome. */
+import type { Clock } from '../../lib/io/index.js';
+import type { Mirror } from '../backends/index.js';
+import {
+  type Dirty,
+  type Evaluation,
+  type Evaluator,
+  type FileSet,
+  hasNewService,
+  type KeySnapshot,
+  type ManagedFile,
+  retryDelayOf,
+} from '../desired/index.js';
+import type { FileWriter, Locks } from '../disk/index.js';
+import { type Finding, type Policy, type RecordUpdate, stateOf } from '../model/index.js';
+import { type Change, newChange } from './change.js';
+import { type Listener, setWarning } from './listener.js';
+import { type Members, unitOf } from './members.js';
+import { SLICE } from './work-queue.js';
+
+export interface EvaluateDeps {
+  readonly clock: Clock;
+  readonly evaluator: Evaluator;
+  readonly locks: Locks;
+  readonly writer: FileWriter;
+  readonly listener: Pick<Listener, 'onEvaluated' | 'onWarning'>;
+  readonly index: Pick<FileSet, 'beginEvaluation' | 'endEvaluation'>;
+  readonly policy: Pick<Policy, 'runsCommands'>;
+}
+
+export interface Evaluated {
+  /** The keys that all files were rendered from. */
+  readonly keys: Mirror;
+  /** In the order of the files. */
+  readonly findings: readonly Finding<Change>[];
+  readonly updates: RecordUpdate[];
+  /** The files that differ, whether or not they may be replaced now. */
+  readonly changes: Map<ManagedFile, Change>;
+  /** The files whose destinations were read. */
+  readonly observed: Set<ManagedFile>;
+  /** The files that stay as they are, and that a service may start with. */
+  readonly usable: Set<ManagedFile>;
+}
+
+/** Locks a file. The first call also undoes a change of it that an earlier process has left without a journal. */
+export async function takeOver(
+  file: ManagedFile,
+  { locks, writer }: Pick<EvaluateDeps, 'locks' | 'writer'>,
+): Promise<void> {
+  await locks.lock(file.dest);
+  if (file.takeover !== 'due') return;
+  file.takeover = 'done';
+  if (await writer.recover(file.resource, file.record.value.applied?.sha256)) file.takeover = 'restored';
+}
+
+/** Never rejects. */
+export async function evaluateAll(
+  taken: ReadonlyMap<ManagedFile, Dirty>,
+  snapshot: KeySnapshot,
+  members: Pick<Members, 'hasApplied'>,
+  { clock, evaluator, locks, writer, listener, index, policy }: EvaluateDeps,
+): Promise<Evaluated> {
+  const all: Evaluated = {
+    keys: snapshot.keys,
+    findings: [],
+    updates: [],
+    changes: new Map(),
+    observed: new Set(),
+    usable: new Set(),
+  };
+  const forEaches = new Set([...taken.keys()].flatMap(({ resource }) => resource.item?.of ?? []));
+  const established = new Set([...forEaches].filter((name) => members.hasApplied(name)));
+
+  const findingOf = (file: ManagedFile, dirty: Dirty, evaluation: Readonly<Evaluation>): Finding<Change> => {
+    const { dest, resource, record } = file;
+    const { reason, desired, observed, differences, isUsable } = evaluation;
+    const common = { dest, unit: unitOf(resource) };
+    if (reason === undefined ? differences.length === 0 : isUsable) all.usable.add(file);
+    // A file that isn't confetd's to remove is about to be forgotten, so it must not block its [[group]].
+    if (reason?.code === 'NotPruned') return { dest, unit: dest, type: 'skipped', reason };
+    const retryInMs = reason && retryDelayOf(reason, clock.wallMs());
+    if (reason !== undefined && retryInMs !== undefined)
+      return { ...common, type: 'skipped', reason, retryInMs };
+    if (reason !== undefined)
+      return { ...common, type: stateOf(reason) === 'Failed' ? 'failed' : 'skipped', reason };
+    if (desired === undefined || observed === undefined)
+      throw new Error(`the evaluation of ${dest} is incomplete`);
+    if (differences.length > 0) {
+      const change = newChange(file, dirty, { desired, observed, isDrift: evaluation.isDrift });
+      // If reloads end confetd, offering a change again at each start would never end. The rollback has to finish first,
+      // unless the restored files fail their check, so that only a change can lead to a reload.
+      const { rolledBack, interruptions = 0, failure } = file.outdated ?? {};
+      if (rolledBack === change.digest && interruptions > 0) {
+        if (file.isReloadExhausted)
+          return { ...common, type: 'skipped', reason: { code: 'ReloadInterrupted', isRepeated: true } };
+        if (failure?.code !== 'CheckFailed')
+          return { ...common, type: 'deferred', reason: { code: 'RateLimited' } };
+      }
+      all.changes.set(file, change);
+      return change;
+    }
+
+    const updates: RecordUpdate[] = [{ dest, type: 'Found', version: desired.version, item: resource.item }];
+    const { applied, loaded, restartRequired } = record.value;
+    const isUnrecorded =
+      applied?.sha256 !== desired.version.sha256 && !resource.absent && policy.runsCommands;
+    // The file matches its keys although confetd hasn't written it: somebody has since it was last seen, or another host
+    // that mounts the same file system. Nothing shows that the service here has read it, so it is reloaded.
+    const wasReplaced = loaded?.is === 'Known' && loaded.stat !== observed.version;
+    const isFromElsewhere =
+      isUnrecorded && applied === undefined && (wasReplaced || established.has(resource.item?.of ?? ''));
+    const hasMoved = !resource.absent && hasNewService(resource, applied);
+    // The file awaited a restart, but conf.d no longer names a service that could be asked about it. A reload ends that state.
+    const isIgnored = restartRequired !== undefined && resource.service === undefined;
+    if (isFromElsewhere || hasMoved || isIgnored) updates.push({ dest, type: 'Outdated' });
+    if (
+      (isUnrecorded || (hasMoved && policy.runsCommands)) &&
+      (resource.service ?? resource.verifyCmd) !== undefined
+    )
+      return { ...common, type: 'unchecked', updates };
+    all.updates.push(...updates);
+    return { ...common, type: 'unchanged' };
+  };
+
+  const evaluate = async (file: ManagedFile, dirty: Dirty): Promise<Finding<Change>> => {
+    const evaluation = await evaluator.evaluate(file, {
+      snapshot,
+      hasKeyChange: dirty.cause !== undefined,
+      acquire: () => takeOver(file, { locks, writer }),
+    });
+    all.updates.push(...evaluation.updates);
+    if (evaluation.observed !== undefined) all.observed.add(file);
+    const finding = findingOf(file, dirty, evaluation);
+    file.onEvaluated(evaluation.reason, evaluation.desired?.content, finding.type !== 'unchanged');
+    index.endEvaluation(file);
+    for (const [topic, warning] of evaluation.warnings) setWarning(file, topic, warning, listener);
+    if (evaluation.isDrift) file.drift.onEdit(evaluation.observed?.file);
+    listener.onEvaluated(file, evaluation);
+    return finding;
+  };
+
+  for (const file of taken.keys()) index.beginEvaluation(file);
+  const findings: Promise<Finding<Change>>[] = [];
+  for (const [file, dirty] of taken) {
+    if (findings.length % SLICE === 0 && findings.length > 0) await clock.yield();
+    findings.push(evaluate(file, dirty));
+  }
+  const found = await Promise.all(findings);
+  // A file that has failed may not have been restored, and a [[group]] is never reloaded in parts.
+  const failed = new Set(
+    found.flatMap(({ type, unit, dest }) => (type === 'failed' && unit !== dest ? unit : [])),
+  );
+  for (const file of taken.keys())
+    if (file.takeover === 'restored' && !failed.has(unitOf(file.resource))) {
+      file.takeover = 'done';
+      all.updates.push({ dest: file.dest, type: 'Outdated', item: file.resource.item });
+    }
+  return { ...all, findings: found };
+}

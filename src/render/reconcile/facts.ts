@@ -1,0 +1,92 @@
+/** Collects the facts about a file from which its status, the answer to a wait and a one-shot's result are derived. */
+
+import type { ManagedFile } from '../desired/index.js';
+import {
+  crashOf,
+  type FileFacts,
+  isEdited,
+  type Reason,
+  serviceWarning,
+  type Warning,
+} from '../model/index.js';
+import type { Health } from '../service/index.js';
+import { skippedProgram } from './commands/output.js';
+import type { Schedule } from './reports.js';
+
+export function factsOf(
+  file: ManagedFile,
+  { isDebouncing, deferral, dueReload, health }: Schedule,
+): FileFacts {
+  const { reason, reloadFailure, finished, pendingRevision, running, resource } = file;
+  // After a restart, a saved failure applies until the first attempt has ended.
+  const isSuperseded = file.isSuperseded && finished !== undefined;
+  const isPending = file.isSuperseded || finished === undefined || (pendingRevision ?? running) !== undefined;
+  const waiting: Reason = { code: isDebouncing ? 'Debouncing' : 'Applying' };
+  return {
+    result: reason,
+    pending: isPending ? (deferral?.code === 'Applying' ? waiting : (deferral ?? waiting)) : undefined,
+    isSuperseded,
+    edit: editOf(file),
+    reloadFailure,
+    crash: health && resource.service && crashOf(resource.service.name, health),
+    dueReload,
+  };
+}
+
+/**
+ * The edit that keeps a file that has matched its keys from counting as applied. A `reload_cmd` that exits with 0 is a
+ * success even if it moves or rewrites the file, as in confd.
+ */
+export function editBeforeLoad({ resource }: ManagedFile, { edit }: FileFacts): Reason | undefined {
+  return resource.service === undefined && resource.reloadCmd !== undefined ? undefined : edit;
+}
+
+function editOf({
+  resource: { dest, absent, onDrift },
+  record,
+  destination: { last, isOverdue },
+}: ManagedFile): Reason | undefined {
+  if (absent || record.value.applied === undefined) return undefined;
+  if (last?.is === 'Unreadable') return last.reason;
+  // It may have been edited since it was last seen.
+  if (isOverdue) {
+    const detail = `${dest} can't be read: its file system is slow or doesn't respond`;
+    return { code: 'WriteFailed', errno: 'ETIMEDOUT', detail };
+  }
+  if (last === undefined) return undefined;
+  const content =
+    last.disk.sha256 === '' ? `${dest} doesn't exist` : `${dest} has other content than it should`;
+  const differences = [
+    ...(last.disk.sha256 === '' ? [] : last.attributes),
+    ...(isEdited(record.value, last.disk) ? [content] : []),
+  ];
+  if (differences.length === 0) return undefined;
+  return { code: 'Modified', detail: differences.join(', '), awaitsRepair: onDrift === 'repair' };
+}
+
+/** The warnings that the last change of a file has brought, unless conf.d has since given the file another service. */
+function shownWarnings({ resource: { service }, serviceWarnings }: ManagedFile): readonly Warning[] {
+  return serviceWarnings.flatMap(({ service: id, text: output, revision: since }) =>
+    id === service?.id ? { code: 'ServiceWarning', service: service.name, output, since } : [],
+  );
+}
+
+/** What wasn't confirmed about the file in place: its check, and that its service has loaded it without a warning. */
+export function changeWarnings(
+  file: ManagedFile,
+  health: Health | undefined,
+  syncOnly: boolean,
+): readonly Warning[] {
+  const { resource, record, isUnused } = file;
+  const { checkCmd, verifyCmd, service } = resource;
+  const { check, verify } = record.value;
+  const skipped = (checkCmd && skippedProgram(check)) || (verifyCmd && skippedProgram(verify));
+  const warnings: (Warning | undefined)[] = [
+    // A stopped service won't read such a file when it starts either.
+    isUnused ? undefined : service && serviceWarning(service.name, record.value.service, health),
+    ...shownWarnings(file),
+  ];
+  if (syncOnly && (checkCmd ?? verifyCmd) !== undefined) warnings.unshift({ code: 'CheckSkipped' });
+  else if (skipped) warnings.unshift({ code: 'CheckSkipped', program: skipped });
+  return warnings.filter((warning) => warning !== undefined);
+}

@@ -1,0 +1,33 @@
+import type { Clock } from '../../lib/io/index.js';
+import type { Pauses, Sensitivity } from '../desired/index.js';
+import type { ObserveDeps } from '../disk/index.js';
+import type { Policy } from '../model/index.js';
+import type { Activator } from './commands/activator.js';
+import type { Checker } from './commands/checker.js';
+import type { GroupRecords } from './group-records.js';
+import type { GroupService } from './group-service.js';
+import type { Listener } from './listener.js';
+import type { Members } from './members.js';
+import type { Pacing } from './pacing.js';
+import type { GroupRollout } from './rollout/rollout.js';
+
+/** What the steps of `apply.ts` work with. Each step names the parts that it uses. */
+export interface GroupParts {
+  /** The parts of one reload group. */
+  readonly members: Members;
+  readonly records: GroupRecords;
+  readonly service: GroupService;
+  readonly rollout: GroupRollout;
+  readonly pacing: Pacing;
+  /** The parts that all groups share. */
+  readonly checker: Checker;
+  readonly activator: Activator;
+  readonly pauses: Pick<Pauses, 'reason'>;
+  readonly sensitivity: Pick<Sensitivity, 'outputRedactor'>;
+  readonly listener: Listener;
+  readonly disk: ObserveDeps & { readonly clock: Clock };
+  readonly clock: Clock;
+  readonly policy: Pick<Policy, 'runsCommands' | 'retries'>;
+  /** Aborted when confetd begins to stop. */
+  readonly stopping: AbortSignal;
+}

@@ -1,0 +1,132 @@
+import { assert } from '../../lib/index.js';
+import { type ManagedFile, type Pauses, reloaderOf } from '../desired/index.js';
+import { afterObservation, isReloadDue, type Policy } from '../model/index.js';
+import type { Health } from '../service/index.js';
+import type { Change } from './change.js';
+import type { Activator, Reloader } from './commands/activator.js';
+import { groupKeyOf, type Members } from './members.js';
+
+export interface GroupServiceDeps {
+  readonly activator: Pick<Activator, 'reloaderOf'>;
+  readonly pauses: Pick<Pauses, 'reason'>;
+  readonly policy: Pick<Policy, 'runsCommands'>;
+}
+
+/** The service or the `reload_cmd` of a reload group: its health, its generation, and the files that it has yet to load. */
+export class GroupService {
+  readonly #key: string;
+  readonly #members: Members;
+  readonly #deps: GroupServiceDeps;
+  #health: Health | undefined;
+  /** `Health.generation`, as the service has last shown it. */
+  #processes = '';
+  #isLoading = false;
+  /** Counts the calls of {@link whileLoading}, so that an answer from before one of them can be discarded. */
+  #loads = 0;
+
+  constructor(key: string, members: Members, deps: GroupServiceDeps) {
+    this.#key = key;
+    this.#members = members;
+    this.#deps = deps;
+  }
+
+  /** Undefined if nothing reloads the files. */
+  get reloader(): Reloader | undefined {
+    return this.#deps.activator.reloaderOf(this.#members.resources);
+  }
+
+  /** Undefined if the service hasn't been asked since its last reload. */
+  get health(): Health | undefined {
+    return this.#health;
+  }
+
+  /** The generation that was last seen, which may have ended since. See `Loaded`. */
+  get generation(): string {
+    return `${this.#processes}@${this.#members.reloadedAt}`;
+  }
+
+  /** The files whose reload is due. */
+  get dueFiles(): readonly ManagedFile[] {
+    return [...this.#members.unloaded].filter((file) => this.#isDue(file));
+  }
+
+  /** Whether a reload is due that hasn't been given up. Stops at the first file, since with `--sync-only` all are due. */
+  get hasDueReload(): boolean {
+    for (const file of this.#members.unloaded) if (this.#isDue(file) && !file.isReloadExhausted) return true;
+    return false;
+  }
+
+  /** The reloader for a batch. The probe of a file that changes takes precedence over those of the others. */
+  reloaderFor(changes: readonly Change[]): Reloader {
+    const reloader = this.#deps.activator.reloaderOf([
+      ...changes.map(({ file }) => file.resource),
+      ...this.#members.resources.filter((resource) => groupKeyOf(resource) === this.#key),
+    ]);
+    assert(reloader !== undefined, `nothing reloads the group ${this.#key}`);
+    return reloader;
+  }
+
+  /** Whether conf.d has moved a file to another group. The file stays a member until its journal is finished. */
+  hasLeft({ resource }: ManagedFile): boolean {
+    return groupKeyOf(resource) !== this.#key;
+  }
+
+  /** Whether a file waits for a reload, going by all that has been observed, recorded or not. */
+  awaitsReload({ resource, record, destination: { disk } }: ManagedFile): boolean {
+    if (reloaderOf(resource) === undefined || !this.#deps.policy.runsCommands) return false;
+    const { applied } = record.value;
+    // The generation that a running reload begins isn't known yet.
+    const generation = this.#isLoading ? '' : this.generation;
+    const loaded = applied && disk ? afterObservation(record.value, disk, generation) : record.value.loaded;
+    return isReloadDue({ applied, loaded }, disk);
+  }
+
+  /** Runs a reload. Meanwhile the health isn't checked, because a service that restarts would seem to have crashed. */
+  async whileLoading<T>(reload: () => Promise<T>): Promise<T> {
+    this.#isLoading = true;
+    this.#loads++;
+    this.#health = undefined;
+    try {
+      return await reload();
+    } finally {
+      this.#isLoading = false;
+    }
+  }
+
+  /** Asks the service for its generation. `reloadedAt` is the end of a reload that isn't recorded yet, in Unix milliseconds. */
+  async readGeneration(reloader = this.reloader, reloadedAt = this.#members.reloadedAt): Promise<string> {
+    if (reloader?.spec !== undefined && this.#deps.policy.runsCommands)
+      this.#processes = (await reloader.service.health()).generation ?? '';
+    return `${this.#processes}@${reloadedAt}`;
+  }
+
+  /** Asks the service whether it runs, unless it is being reloaded. Returns whether the answer has changed. */
+  async checkHealth(): Promise<boolean> {
+    const loads = this.#loads;
+    const reloader = this.#isLoading ? undefined : this.reloader;
+    if (reloader?.spec === undefined) return false;
+    const health = await reloader.service.health();
+    if (this.#loads !== loads) return false;
+    // A service that was stopped at its last change, as during a boot, may have started before the first check.
+    const hasStarted =
+      this.#health === undefined &&
+      [...this.#members].some(({ record }) => record.value.service?.status === 'stopped');
+    const isChanged = hasStarted || health.status !== (this.#health?.status ?? 'running');
+    this.#health = health;
+    this.#processes = health.generation ?? '';
+    return isChanged;
+  }
+
+  /**
+   * The reload of a paused file waits until the file is resumed. The reload of a file that has left is the job of its new
+   * group, which may be reloading that service now.
+   */
+  #isDue(file: ManagedFile): boolean {
+    const { dest, record, destination } = file;
+    return (
+      isReloadDue(record.value, destination.disk) &&
+      !this.hasLeft(file) &&
+      this.#deps.pauses.reason(dest) === undefined
+    );
+  }
+}

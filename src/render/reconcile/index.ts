@@ -1,0 +1,37 @@
+/**
+ * Brings files and their services up to date.
+ *
+ * A file whose check fails is never swapped in. One that fails its verification, or that its service rejects, is rolled
+ * back. A journal precedes each swap, so a crash can cause one reload too many, but never one too few.
+ *
+ * Start with `apply.ts`, which has the steps of a change in their order; `steps/` has the steps themselves.
+ * `controller.ts` assigns files to reload groups, and `reload-group.ts` runs one reconcile of a group at a time. `rules/`
+ * decides, without I/O, which changes are tried when. `commands/` runs checks and puts a service's operations in order,
+ * and `rollout/` takes turns with other hosts.
+ */
+
+export type { Change } from './change.js';
+export { Activator } from './commands/activator.js';
+export { Checker, checkFailure, type FileInPlace, verifyCommands } from './commands/checker.js';
+export { firstPosition } from './commands/diagnostics.js';
+export { lastLines, missingProgram, skippedProgram, skippingMissingPrograms } from './commands/output.js';
+export { findWarnings, isParse } from './commands/warnings.js';
+export { Controller, type ControllerDeps } from './controller.js';
+export { changeWarnings, editBeforeLoad, factsOf } from './facts.js';
+export { problemOfFilesInPlace } from './last-good.js';
+export type { Listener } from './listener.js';
+export { groupKeyOf, unitOf } from './members.js';
+export type { ReloadGroup, ReloadGroupDeps } from './reload-group.js';
+export type { FileReport, GroupReport, ReportedGroup, Schedule } from './reports.js';
+export type {
+  Content,
+  RolloutMember,
+  RolloutReport,
+  RolloutSlots,
+  SlotDecision,
+  SlotOutcome,
+  SlotRequest,
+} from './rollout/rollout-slots.js';
+export { isWaiting } from './rollout/slot-request.js';
+export { type OrderedFile, orderOf } from './rules/order.js';
+export { TimerQueue } from './timer-queue.js';

@@ -1,0 +1,115 @@
+/** Keeps certificates and their keys together when a reconcile chooses its batch. */
+
+import type { Clock } from '../../lib/io/index.js';
+import {
+  checkPairs,
+  type ManagedFile,
+  mayHavePairs,
+  type PemParser,
+  type Sensitivity,
+} from '../desired/index.js';
+import type { RenderFiles } from '../disk/index.js';
+import type { Finding, Reason, Result } from '../model/index.js';
+import type { Services } from '../service/index.js';
+import type { Change } from './change.js';
+import type { Members } from './members.js';
+
+export interface KeyPairDeps {
+  readonly clock: Clock;
+  readonly files: RenderFiles;
+  readonly services: Services;
+  readonly pemParser: PemParser;
+  readonly sensitivity: Sensitivity;
+}
+
+/** The certificates and keys of one reload group. */
+export class KeyPairs {
+  readonly #members: Pick<Members, 'get'>;
+  readonly #deps: KeyPairDeps;
+  /** The files in PEM format that are behind their keys, and so may be what another one lacks. */
+  readonly #behind = new Set<ManagedFile>();
+
+  constructor(members: Pick<Members, 'get'>, deps: KeyPairDeps) {
+    this.#members = members;
+    this.#deps = deps;
+  }
+
+  onResult(file: ManagedFile, result: Result): void {
+    if (result.type === 'deferred') return;
+    const isBehind = 'reason' in result && result.reason.code !== 'Paused';
+    if (isBehind && file.certificates.hasSeenPem && file.resource.service?.driver !== undefined)
+      this.#behind.add(file);
+    else this.#behind.delete(file);
+  }
+
+  delete(file: ManagedFile): void {
+    this.#behind.delete(file);
+  }
+
+  /** The files to evaluate together with these. Any change may complete a pair, since the configuration defines them. */
+  companionsOf(candidates: ReadonlySet<ManagedFile>): readonly ManagedFile[] {
+    if (candidates.size === 0 || this.#behind.size === 0) return [];
+    const mayBeHalf = [...candidates].some(
+      ({ certificates, record }) => certificates.hasSeenPem || record.value.applied === undefined,
+    );
+    return [...this.#behind].filter(({ reason }) => mayBeHalf || reason?.code === 'KeyUnusable');
+  }
+
+  /**
+   * Returns undefined if the changes have no certificate or key. Otherwise it fails those that would leave a pair
+   * unusable, and makes one unit of the halves that change together, so that no retry separates them.
+   */
+  check(findings: readonly Finding<Change>[]): Promise<readonly Finding<Change>[]> | undefined {
+    const blocked = new Set(findings.flatMap((finding) => ('reason' in finding ? finding.unit : [])));
+    const changed = findings
+      .flatMap((finding) => (finding.type === 'change' && !blocked.has(finding.unit) ? finding : []))
+      .map(({ resource, desired, observed }) => ({
+        resource,
+        content: desired.content,
+        attributes: observed.wanted,
+      }));
+    return mayHavePairs(changed) ? this.#check(findings, changed) : undefined;
+  }
+
+  async #check(
+    findings: readonly Finding<Change>[],
+    changed: Parameters<typeof checkPairs>[0],
+  ): Promise<readonly Finding<Change>[]> {
+    const { pemParser, sensitivity } = this.#deps;
+    const parse = (path: string, content: Buffer) =>
+      (this.#members.get(path)?.certificates ?? pemParser).parse(content);
+    const { problems, together } = await checkPairs(changed, { ...this.#deps, parse });
+    const unitOf = mergeUnits(findings, together);
+    return findings.map((finding): Finding<Change> => {
+      const { dest } = finding;
+      const [file, problem, unit] = [this.#members.get(dest), problems.get(dest), unitOf(finding.unit)];
+      if (file !== undefined) file.sharedUnit = unit === finding.unit ? undefined : unit;
+      finding.unit = unit;
+      if (file === undefined || problem === undefined) return finding;
+      // Any other path is a quotation of the service's configuration.
+      const isQuoted = problem.other !== undefined && this.#members.get(problem.other) === undefined;
+      const other = isQuoted ? sensitivity.outputRedactor([file.resource])(problem.other) : problem.other;
+      const reason: Reason = { code: 'KeyUnusable', ...problem, other };
+      return { dest, unit, type: 'failed', reason };
+    });
+  }
+}
+
+/** Returns the new name of each unit, once those of each of these pairs of destinations are one. */
+function mergeUnits(
+  findings: readonly Finding<Change>[],
+  together: readonly (readonly [string, string])[],
+): (unit: string) => string {
+  const byDest = new Map(findings.map(({ dest, unit }) => [dest, unit]));
+  const merged = new Map<string, string>();
+  const nameOf = (unit: string): string => {
+    let name = unit;
+    for (let next = merged.get(name); next !== undefined; next = merged.get(name)) name = next;
+    return name;
+  };
+  for (const pair of together) {
+    const [first = '', second = ''] = pair.map((dest) => nameOf(byDest.get(dest) ?? dest)).sort();
+    if (first !== second) merged.set(second, first);
+  }
+  return nameOf;
+}

@@ -1,0 +1,87 @@
+/** Decides, without any keys, whether a supervised command may start with the files that are in place. */
+import { messageOf } from '../../lib/index.js';
+import { inRole, type Resource } from '../confdir/index.js';
+import type { ManagedFile } from '../desired/index.js';
+import { type Records, type RenderFiles, readDestination } from '../disk/index.js';
+import { describeReason, type Policy, type Reason } from '../model/index.js';
+import type { Checker, FileInPlace } from './commands/checker.js';
+import type { Controller } from './controller.js';
+import { type EvaluateDeps, takeOver } from './evaluate-all.js';
+import type { ReloadGroup } from './reload-group.js';
+
+export interface LastGoodDeps extends Pick<EvaluateDeps, 'locks' | 'writer'> {
+  readonly files: RenderFiles;
+  readonly records: Pick<Records, 'ofItems'>;
+  readonly checker: Checker;
+  readonly policy: Pick<Policy, 'runsCommands'>;
+}
+
+/**
+ * Returns why it may not, or undefined if all files exist, none is in the middle of a change, and they pass their checks.
+ * `parents` are the resources with a `for_each`. Never rejects.
+ */
+export async function problemOfFilesInPlace(
+  controller: Controller,
+  parents: readonly Resource[],
+  deps: LastGoodDeps,
+): Promise<string | undefined> {
+  try {
+    const files = [...controller.files];
+    for (const group of new Set(files.flatMap((file) => controller.groupOf(file) ?? []))) {
+      const problem = await group.exclusively(() => problemOfGroup(group, deps));
+      if (problem !== undefined) return problem;
+    }
+    return await problemOfItems(parents, files, deps);
+  } catch (error) {
+    return messageOf(error);
+  }
+}
+
+async function problemOfGroup(group: ReloadGroup, deps: LastGoodDeps): Promise<string | undefined> {
+  const { checker, policy } = deps;
+  const inPlace: FileInPlace[] = [];
+  const failures = new Map<string, Reason>();
+  for (const file of group.members) {
+    const { dest, record } = file;
+    // Only a journal tells which other files the change has replaced.
+    if (!group.isIdle || (group.members.size > 1 && (await deps.writer.isInterrupted(file.resource))))
+      return `a change of ${dest} was interrupted`;
+    await takeOver(file, deps);
+    if (file.resource.absent) continue;
+    const content = (await readDestination(dest, deps.files))?.content;
+    if (content === undefined) return missing(dest);
+    if (!policy.runsCommands) continue;
+    const resource = inRole(file.resource, [content]);
+    const revision = record.value.applied?.revision ?? 0;
+    inPlace.push({ file, resource, revision, isChecked: false });
+    // `checkInPlace` leaves these out, as confd does.
+    if (resource.service !== undefined || resource.checkCmd === undefined) continue;
+    const { failure } = await checker.check(file, dest, content, revision, resource);
+    if (failure !== undefined) failures.set(dest, failure);
+  }
+  const [failed] = [...failures, ...(await checker.checkInPlace(inPlace)).failures];
+  return failed && `${failed[0]}: ${describeReason(failed[1], failed[0])}`;
+}
+
+/** Only the records of an earlier run tell which items there are. */
+async function problemOfItems(
+  parents: readonly Resource[],
+  files: readonly ManagedFile[],
+  deps: LastGoodDeps,
+): Promise<string | undefined> {
+  const [first] = parents;
+  if (first === undefined) return undefined;
+  const names = new Set(parents.map(({ name }) => name));
+  const items = (await deps.records.ofItems()).filter(
+    ({ value: { item, applied } }) => names.has(item?.of ?? '') && applied?.sha256,
+  );
+  if (items.length === 0 && files.every(({ record }) => record.value.applied === undefined))
+    return `no state directory shows which files the for_each of ${first.name} has`;
+  for (const { dest } of items)
+    if ((await readDestination(dest, deps.files)) === undefined) return missing(dest);
+  return undefined;
+}
+
+function missing(dest: string): string {
+  return `${dest} doesn't exist, or can't be read`;
+}

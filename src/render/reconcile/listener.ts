@@ -1,0 +1,71 @@
+/** What the reconciler tells those who watch it. The status listens through this, and never changes what happens. */
+
+import type { Clock } from '../../lib/io/index.js';
+import type { Mirror } from '../backends/index.js';
+import type { Resource } from '../confdir/index.js';
+import type { Evaluation, ManagedFile, WarningTopic } from '../desired/index.js';
+import type { Activity, CommandKind, Reload, RenderEvent, ShownWarning, Warning } from '../model/index.js';
+import type { Change } from './change.js';
+import type { GroupReport, ReportedGroup } from './reports.js';
+
+/** No method may throw. */
+export interface Listener {
+  emit(event: RenderEvent): void;
+  /** Something has begun that may take a while. */
+  activity(activity: Activity): void;
+  onCommandEnded(kind: CommandKind, durationMs: number): void;
+  /** A file has a warning that it didn't have before. */
+  onWarning(file: ManagedFile, warning: Warning): void;
+  /** A change of a file has brought a new warning of its service. */
+  onServiceWarning(file: ManagedFile, warning: ShownWarning): void;
+  onEvaluated(file: ManagedFile, evaluation: Readonly<Evaluation>): void;
+  /** An existing file is about to be replaced for the first time, and was copied to `path`. */
+  onTakeover(resource: Resource, path: string): void;
+  /** `awaitsService`: a service with a recipe has yet to judge the file. */
+  onSwapped(change: Change, awaitsService: boolean): void;
+  onReloaded(files: readonly ManagedFile[], reload: Reload): void;
+  /** `retryAtMs` returns the Clock.monotonicMs() of a file's next attempt, and `keys` the current keys. */
+  onReconciled(
+    group: ReportedGroup,
+    report: GroupReport,
+    retryAtMs: (file: ManagedFile) => number | undefined,
+    keys: () => Mirror,
+  ): void;
+  /** The service of a group has crashed, was stopped, or runs again, without a change of its files. */
+  onHealthChanged(group: ReportedGroup): void;
+  /** The service was asked about a file that has awaited its restart. `file.restartRequired` has the answer. */
+  onRestartChecked(file: ManagedFile): void;
+  /** The service now includes a file that it didn't. */
+  onIncluded(file: ManagedFile): void;
+}
+
+/** Sets the warning of a file on a topic, or clears it. The listener learns of each warning once. */
+export function setWarning(
+  file: ManagedFile,
+  topic: WarningTopic,
+  warning: Warning | undefined,
+  listener: Pick<Listener, 'onWarning'>,
+): void {
+  if (file.setWarning(topic, warning) && warning !== undefined) listener.onWarning(file, warning);
+}
+
+/** Runs a command for files, which count as pending until it ends. */
+export async function whileRunning<T>(
+  kind: CommandKind,
+  files: readonly ManagedFile[],
+  {
+    clock,
+    listener,
+  }: { readonly clock: Clock; readonly listener: Pick<Listener, 'activity' | 'onCommandEnded'> },
+  run: () => Promise<T>,
+): Promise<T> {
+  const running = { kind, sinceMs: clock.monotonicMs() };
+  listener.activity({ type: 'command', kind, dests: files.map(({ dest }) => dest) });
+  for (const file of files) file.running = running;
+  try {
+    return await run();
+  } finally {
+    for (const file of files) file.running = undefined;
+    listener.onCommandEnded(kind, clock.monotonicMs() - running.sinceMs);
+  }
+}

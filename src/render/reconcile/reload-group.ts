@@ -1,0 +1,672 @@
+import { backoffMs, Mutex, messageOf } from '../../lib/index.js';
+import type { Clock, Log, Random } from '../../lib/io/index.js';
+import {
+  type Dirty,
+  type KeySnapshot,
+  type ManagedFile,
+  type Pauses,
+  type PemParser,
+  refusedContent,
+  reloaderOf,
+  type Sensitivity,
+  scan,
+} from '../desired/index.js';
+import type { Records } from '../disk/index.js';
+import {
+  APPLYING,
+  awaitsStart,
+  destsOf,
+  type Finding,
+  type Policy,
+  type Reason,
+  type RecordUpdate,
+  type ReloadLoop,
+  type ReloadSettings,
+  type Result,
+} from '../model/index.js';
+import type { Health, Services } from '../service/index.js';
+import { apply, resume, type Stall } from './apply.js';
+import { Batch } from './batch.js';
+import type { Change } from './change.js';
+import type { Activator } from './commands/activator.js';
+import type { Checker } from './commands/checker.js';
+import { type EvaluateDeps, type Evaluated, evaluateAll } from './evaluate-all.js';
+import type { GroupParts } from './group-parts.js';
+import { GroupRecords } from './group-records.js';
+import { GroupService } from './group-service.js';
+import { KeyPairs } from './key-pairs.js';
+import { type Listener, setWarning } from './listener.js';
+import { Members, unitOf } from './members.js';
+import { Pacing } from './pacing.js';
+import type { FileReport, GroupReport } from './reports.js';
+import { GroupRollout, type GroupRolloutDeps } from './rollout/rollout.js';
+import { RETRY_BACKOFF, type RetryBatch, retryAtMs } from './rules/retries.js';
+import { ServiceFindings } from './service-findings.js';
+import { entriesToRestore } from './steps/roll-back.js';
+import { findBrokenEdits } from './steps/verify.js';
+import { Transaction, type TransactionDeps } from './transaction.js';
+import { type Candidates, SLICE, WorkQueue } from './work-queue.js';
+
+export interface ReloadGroupDeps {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Log;
+  readonly policy: Policy;
+  readonly listener: Listener;
+  /** Aborted when confetd begins to stop. */
+  readonly stopping: AbortSignal;
+  /** The current keys: the same object until they change. */
+  readonly snapshot: () => KeySnapshot;
+  /** Whether the keys include all of these subtrees. If not, a later snapshot will, and marks the files dirty. */
+  readonly covers: (subtrees: readonly string[]) => boolean;
+  /** Whether more files of a group follow in a one-shot run, so that its reload has to wait for them. */
+  readonly defersReload?: ((group: string) => boolean) | undefined;
+  readonly disk: GroupParts['disk'];
+  readonly records: Records;
+  readonly pauses: Pauses;
+  readonly checker: Checker;
+  readonly activator: Activator;
+  readonly services: Services;
+  readonly sensitivity: Sensitivity;
+  readonly pemParser: PemParser;
+  /** What the group passes on to its evaluations, its transactions and its rollout. */
+  readonly evaluation: EvaluateDeps;
+  readonly transactions: TransactionDeps;
+  readonly rollouts: GroupRolloutDeps;
+}
+
+/** `wakeAtMs` is the Clock.monotonicMs() at which the next reconcile is due even if no file becomes dirty. */
+type State =
+  | { readonly is: 'idle'; readonly wakeAtMs: number | undefined }
+  /** `batch` is undefined while the files are being evaluated. */
+  | { readonly is: 'busy'; readonly batch: Batch | undefined }
+  /** The journal can't be finished. `failures` counts the attempts. */
+  | {
+      readonly is: 'stalled';
+      readonly stall: Stall;
+      readonly batch: Batch;
+      readonly failures: number;
+      readonly wakeAtMs: number | undefined;
+    };
+
+/**
+ * Files that are reloaded together. One reconcile runs at a time: it evaluates the dirty files, chooses a batch of those
+ * that differ, and hands that to `apply.ts`. Files that become dirty meanwhile are left to the next reconcile, which renders
+ * only the newest revision.
+ */
+export class ReloadGroup {
+  readonly key: string;
+  readonly members = new Members();
+  readonly queue = new WorkQueue<ManagedFile>();
+  readonly rollout: GroupRollout;
+  readonly #deps: ReloadGroupDeps;
+  readonly #records: GroupRecords;
+  readonly #service: GroupService;
+  readonly #pacing: Pacing;
+  readonly #pairs: KeyPairs;
+  readonly #findings: ServiceFindings;
+  readonly #parts: GroupParts;
+  readonly #mutex = new Mutex();
+  #state: State = { is: 'idle', wakeAtMs: undefined };
+  /** Whether a reconcile is due without a dirty file. `accepted`: an operator prefers the new files to a stalled rollback. */
+  #wake: 'no' | 'yes' | 'accepted' = 'no';
+  /** Files that were dirty while the group was stalled. */
+  readonly #stalled = new Set<ManagedFile>();
+  /** See {@link requestReload}. */
+  readonly #requested = new Set<string>();
+  /** The generation of the service in which all files were last looked at. */
+  #scannedGeneration: string | undefined;
+
+  constructor(key: string, deps: ReloadGroupDeps) {
+    const { clock, random, log, policy, listener, stopping, disk, pauses } = deps;
+    const { checker, activator, services, sensitivity, pemParser } = deps;
+    const { members } = this;
+    const records = new GroupRecords(members, { records: deps.records, clock, log });
+    const service = new GroupService(key, members, { activator, pauses, policy });
+    const pacing = new Pacing(clock, random);
+    const rollout = new GroupRollout(key, members, deps.rollouts);
+    this.key = key;
+    this.rollout = rollout;
+    this.#deps = deps;
+    this.#records = records;
+    this.#service = service;
+    this.#pacing = pacing;
+    this.#pairs = new KeyPairs(members, { clock, files: disk.files, services, pemParser, sensitivity });
+    this.#findings = new ServiceFindings(members, service, {
+      checker,
+      disk,
+      policy,
+      listener,
+      sensitivity,
+      stopping,
+    });
+    this.#parts = {
+      ...{ members, records, service, rollout, pacing },
+      ...{ checker, activator, pauses, sensitivity, listener, disk, clock, policy, stopping },
+    };
+
+    const journal = deps.transactions.journals.take(key);
+    if (journal === undefined) return;
+    const batch = new Batch(new Transaction(key, journal, deps.transactions), this.#settings());
+    const stall = { step: 'recover', cause: APPLYING } as const;
+    this.#state = { is: 'stalled', stall, batch, failures: 0, wakeAtMs: undefined };
+    this.wake();
+  }
+
+  /** Files may leave the group, or be redefined, only while it is idle. */
+  get isIdle(): boolean {
+    return this.#state.is === 'idle';
+  }
+
+  /** Whether a reconcile is due, apart from that of a scan. */
+  get hasWork(): boolean {
+    return this.#wake !== 'no' || this.queue.hasDirty;
+  }
+
+  /** The files that the next reconcile would evaluate. */
+  get candidates(): readonly ManagedFile[] {
+    return [...this.#candidates(this.#pacing.dueRetry).files];
+  }
+
+  /** Undefined if the service hasn't been asked since its last reload. */
+  get health(): Health | undefined {
+    return this.#service.health;
+  }
+
+  get loop(): ReloadLoop | undefined {
+    return this.#pacing.loop;
+  }
+
+  /** See `GroupService.generation`. */
+  get generation(): string {
+    return this.#service.generation;
+  }
+
+  /** Whether {@link poll} may find something that no event reports. */
+  get needsPolling(): boolean {
+    const { resources, unknown, size } = this.members;
+    if (!this.#deps.policy.runsCommands) return false;
+    if (resources.some(({ service }) => service !== undefined)) return true;
+    const { generation } = this;
+    if (unknown.size > 0) return true;
+    if (this.#scannedGeneration === generation) return false;
+    if (size > SLICE) return Number.isFinite(this.members.reloadedAt);
+    // A reload looks at all files of a small group. But the generation also changes with the members, and with the clock.
+    const isOfEarlierGeneration = ({ record: { value } }: ManagedFile): boolean =>
+      value.loaded?.is === 'Known' && value.loaded.generation !== generation;
+    return [...this.members].some(isOfEarlierGeneration);
+  }
+
+  /** The rejected files that were last evaluated while the service was stopped, if the service runs now. */
+  get releasedByStart(): readonly ManagedFile[] {
+    if (this.health?.status !== 'running') return [];
+    return [...this.members.rejected].filter(
+      ({ finished, isDirty, reason }) =>
+        finished !== undefined && !isDirty && (reason === undefined || awaitsStart(reason)),
+    );
+  }
+
+  /** What a deferred file waits for; undefined if it isn't deferred, or if a reconcile has begun to replace files. */
+  deferralOf({ deferral }: ManagedFile): Reason | undefined {
+    const state = this.#state;
+    const isWaiting = state.is === 'idle' || (state.is === 'busy' && state.batch?.stagedAtMs === undefined);
+    return isWaiting ? deferral : undefined;
+  }
+
+  /** Why a file waits for a reload; undefined if it doesn't. */
+  dueReloadOf(file: ManagedFile): Reason | undefined {
+    if (!this.#service.awaitsReload(file)) return undefined;
+    const isDelayed = this.isIdle && this.#pacing.reloadAtMs > this.#deps.clock.monotonicMs();
+    return isDelayed ? { code: 'RateLimited' } : APPLYING;
+  }
+
+  /** Whether a file's item is gone, and nothing is left to do for the file: it is removed, or isn't confetd's to remove. */
+  isPruned(file: ManagedFile): boolean {
+    const isDone =
+      file.finished !== undefined &&
+      // The record keeps a rejection, in case the item comes back while the service is stopped.
+      (file.reason === undefined ? file.rejection === undefined : file.reason.code === 'NotPruned') &&
+      !file.isDirty;
+    return file.resource.absent && isDone && (this.dueReloadOf(file) ?? file.restartRequired) === undefined;
+  }
+
+  /** When the group itself tries a file again, in terms of Clock.monotonicMs(); undefined if it doesn't. */
+  retryAtMs(file: ManagedFile): number | undefined {
+    const state = this.#state;
+    if (state.is === 'busy') return undefined;
+    if (state.is === 'stalled' || (file.deferral !== undefined && file.isSuperseded)) return state.wakeAtMs;
+    const { retries, reloadAtMs } = this.#pacing;
+    const isDue = this.dueReloadOf(file) !== undefined && !file.isReloadExhausted;
+    const atMs = Math.min(
+      retryAtMs(retries, file.sharedUnit ?? unitOf(file.resource)),
+      isDue && Number.isFinite(reloadAtMs) ? reloadAtMs : Number.POSITIVE_INFINITY,
+    );
+    return Number.isFinite(atMs) ? atMs : undefined;
+  }
+
+  add(file: ManagedFile): void {
+    this.members.add(file, this.#deps.clock.wallMs());
+    // The service may run with files that it has never loaded. Finding that out needs no keys.
+    if (this.members.unloaded.has(file)) this.wake();
+  }
+
+  delete(files: readonly ManagedFile[]): void {
+    const dests = new Set(destsOf(files));
+    // The rest of a [[group]] may have been blocked by one of the deleted files.
+    for (const grouped of new Set(files.map((file) => this.members.groupedWith(file))))
+      for (const other of grouped ?? [])
+        if (other.reason?.code === 'GroupBlocked' && dests.has(other.reason.by)) this.queue.add(other);
+    for (const file of files)
+      for (const index of [this.members, this.queue, this.#stalled, this.#pairs]) index.delete(file);
+  }
+
+  /** Makes a reconcile due. */
+  wake(): void {
+    if (this.#wake === 'no') this.#wake = 'yes';
+  }
+
+  /** Runs a reconcile, or a task between two reconciles. */
+  exclusively<T>(task: () => Promise<T>): Promise<T> {
+    return this.#mutex.run(task);
+  }
+
+  /**
+   * Accepts the source for a file, or only its certificate if that was refused. The caller has to save the record and mark
+   * the file dirty. With `keepsNewFiles`, a rollback of the file that has stalled is given up.
+   */
+  accept(file: ManagedFile, keepsNewFiles: boolean): Promise<void> {
+    const { dest } = file;
+    // The digest is read first, because a reconcile that runs now may find a content that the operator hasn't seen.
+    const digest = refusedContent(file.reason);
+    return this.exclusively(async () => {
+      await file.record.load();
+      if (digest !== undefined) return this.#records.write([{ dest, type: 'ContentAccepted', digest }]);
+      this.#records.write([{ dest, type: 'Accepted' }]);
+      file.renderer.clearStamp();
+      const state = this.#state;
+      if (keepsNewFiles && state.is === 'stalled' && state.batch.transaction.entries.has(dest))
+        this.#wake = 'accepted';
+    });
+  }
+
+  /** Makes the next reconcile reload a file, for an operator. A reload that has already begun doesn't count. */
+  requestReload({ dest }: ManagedFile): void {
+    this.#requested.add(dest);
+    this.wake();
+  }
+
+  /** Asks the service whether it runs, unless it is being reloaded. Returns whether the answer has changed. */
+  async checkHealth(): Promise<boolean> {
+    const isChanged = await this.#service.checkHealth();
+    // The warning says that the service may not start with the file, which it now has.
+    if (isChanged && this.health?.status === 'running')
+      for (const file of this.members) setWarning(file, 'rejection', undefined, this.#deps.listener);
+    return isChanged;
+  }
+
+  /** Asks the service about the files that await its restart, unless the group is busy. Returns those that no longer do. */
+  async recheckRestartRequired(): Promise<readonly ManagedFile[]> {
+    const files = [...this.members.restartRequired];
+    if (files.length === 0 || !this.isIdle) return [];
+    await this.#records.writeAhead(await this.#deps.activator.recheck(files));
+    for (const file of files) this.#deps.listener.onRestartChecked(file);
+    return files.filter((file) => file.restartRequired === undefined);
+  }
+
+  /** Finds out again whether the service includes these files, or by default all, if it has a new generation. Starts no check. */
+  async recheckInclusion(files?: readonly ManagedFile[]): Promise<void> {
+    const state = this.#state;
+    const inclusion = this.isIdle ? await this.#findings.readInclusion(files) : undefined;
+    // A reconcile that has begun meanwhile may have replaced the files that were read.
+    if (inclusion !== undefined && state === this.#state) this.#findings.setInclusion(inclusion);
+  }
+
+  /**
+   * Looks at all files if the service has a new generation, and otherwise at those that it may not have loaded. Makes a
+   * reconcile due if that shows that a reload is. Edits are left alone.
+   */
+  async poll(): Promise<void> {
+    const { clock, disk } = this.#deps;
+    const { generation, members } = this;
+    const files = generation === this.#scannedGeneration ? [...members.unknown] : [...members];
+    let isComplete = true;
+    for (let start = 0; start < files.length; start += SLICE) {
+      if (start > 0) await clock.yield();
+      const slice = files.slice(start, start + SLICE);
+      await scan(slice, disk);
+      // A reconcile may have replaced the files meanwhile.
+      if (!this.isIdle || generation !== this.generation) return;
+      // What was seen before a scan that has timed out says nothing about this generation.
+      const seen = slice.filter(
+        ({ destination }) => destination.disk !== undefined && !destination.isOverdue,
+      );
+      isComplete &&= seen.length === slice.length;
+      const stillMembers = seen.filter((file) => members.get(file.dest) === file);
+      this.#records.write(observationsOf(stillMembers, generation));
+    }
+    if (isComplete) this.#scannedGeneration = generation;
+    // During a backoff, a timer is set already.
+    if (this.#service.hasDueReload && this.#pacing.reloadAtMs <= clock.monotonicMs()) this.wake();
+  }
+
+  /** Runs one reconcile, or if the group has stalled, repeats the step that has failed. Must be called within {@link exclusively}. */
+  async reconcile(): Promise<GroupReport> {
+    const { clock } = this.#deps;
+    const beganAtMs = clock.monotonicMs();
+    const [before, loopBefore, isAccepted] = [this.#state, this.loop, this.#wake === 'accepted'];
+    const requested = [...this.#requested].filter((dest) => this.members.get(dest) !== undefined);
+    this.#records.write(requested.map((dest) => ({ dest, type: 'Outdated', isReset: true })));
+    this.#requested.clear();
+    this.#wake = 'no';
+
+    const taken = new Map<ManagedFile, Dirty>();
+    const { batch, evaluated } =
+      before.is === 'stalled' ? await this.#resume(before, isAccepted) : await this.#evaluateAndApply(taken);
+    const edits = this.#mayBeHeldUp(batch) ? await findBrokenEdits(batch, this.#parts) : [];
+    await this.#release(batch);
+    const results = this.#resultsOf(this.#repair(edits, batch.results), taken);
+    const files = [...results].map(([file, result]) =>
+      reportOf(file, result, taken.get(file), batch, evaluated, clock.monotonicMs()),
+    );
+    if (await this.#findings.onReconciled(batch, files, this.queue.isScanning)) await this.recheckInclusion();
+    return {
+      files,
+      revision: this.queue.isScanning ? undefined : batch.keys?.revision,
+      reloads: batch.reloads,
+      loop: loopBefore ? undefined : this.loop,
+      beganAtMs,
+      wakeAtMs: 'wakeAtMs' in this.#state ? this.#state.wakeAtMs : undefined,
+    };
+  }
+
+  /** Adds the files that it works on to `taken`. */
+  async #evaluateAndApply(taken: Map<ManagedFile, Dirty>): Promise<{ batch: Batch; evaluated?: Evaluated }> {
+    const { clock, log, transactions } = this.#deps;
+    this.#state = { is: 'busy', batch: undefined };
+    const due = this.#pacing.dueRetry;
+    const transaction = new Transaction(this.key, undefined, transactions);
+    const evaluated = await this.#evaluate(taken, due).catch((error: unknown) => {
+      log.debug(
+        { group: this.key, error: messageOf(error) },
+        "the files of a reload group can't be evaluated",
+      );
+      return undefined;
+    });
+    const settings = this.#settings();
+    if (evaluated === undefined) {
+      this.#state = { is: 'idle', wakeAtMs: clock.monotonicMs() + RETRY_BACKOFF.maxMs };
+      return { batch: new Batch(transaction, settings) };
+    }
+
+    const isRetry = [...taken.values()].some(({ request }) => request === 'retry');
+    if (isRetry || !this.#service.hasDueReload) this.#pacing.endBackoff();
+    const plan = this.#pacing.plan(evaluated.findings, due, settings);
+    const batch = new Batch(transaction, settings, plan, evaluated.keys);
+    this.#state = { is: 'busy', batch };
+    this.#end(batch, await apply(batch, this.#parts), 0);
+    return { batch, evaluated };
+  }
+
+  async #resume(
+    { stall, batch: stalled, failures }: Extract<State, { is: 'stalled' }>,
+    isAccepted: boolean,
+  ): Promise<{ batch: Batch; evaluated?: Evaluated }> {
+    // If the operator accepts the new files, they are taken over like those that a crash has left.
+    const next: Stall =
+      isAccepted && stall.step === 'rollBack' ? { step: 'recover', cause: stall.cause } : stall;
+    const batch = next.step === 'recover' ? new Batch(stalled.transaction, this.#settings()) : stalled;
+    batch.clearReports();
+    this.#state = { is: 'busy', batch };
+    const again = await resume(next, batch, this.#parts);
+    this.#end(batch, again, again?.step === stall.step && next === stall ? failures : 0);
+    return { batch };
+  }
+
+  /** `failures` counts the earlier attempts that have ended with the same stall. */
+  #end(batch: Batch, stall: Stall | undefined, failures: number): void {
+    const { clock, random } = this.#deps;
+    if (stall === undefined)
+      this.#state = {
+        is: 'idle',
+        wakeAtMs: this.#pacing.nextReconcileAtMs(batch, this.#service.hasDueReload),
+      };
+    else {
+      const wakeAtMs = clock.monotonicMs() + backoffMs(failures, RETRY_BACKOFF, random);
+      this.#state = { is: 'stalled', stall, batch, failures: failures + 1, wakeAtMs };
+    }
+    this.#pacing.onEnded();
+  }
+
+  /** A file of a `[[group]]` brings along the others that aren't up to date, so that none stays at an older revision. */
+  #candidates(due: RetryBatch | undefined): Candidates<ManagedFile> {
+    const { failed } = this.#pacing.retries;
+    const queued = this.queue.peek();
+    const dests = due?.units.flatMap((unit) => failed.get(unit)?.dests ?? []) ?? [];
+    const retried = new Set(dests.flatMap((dest) => this.members.get(dest) ?? []));
+    const files = new Set([...queued.files, ...retried]);
+    for (const file of this.#pairs.companionsOf(files)) files.add(file);
+    for (const grouped of new Set([...files].map((file) => this.members.groupedWith(file))))
+      for (const file of grouped ?? []) if (file.isDirty || file.reason !== undefined) files.add(file);
+    return { files, scanned: new Set([...queued.scanned].filter((file) => !retried.has(file))) };
+  }
+
+  /**
+   * Evaluates the candidates, all with the same keys, and observes the files whose reload may be due. Adds the evaluated
+   * files to `taken`. Returns undefined if confetd has begun to stop.
+   */
+  async #evaluate(
+    taken: Map<ManagedFile, Dirty>,
+    due: RetryBatch | undefined,
+  ): Promise<Evaluated | undefined> {
+    const { snapshot: currentKeys, covers, evaluation, disk, policy, stopping } = this.#deps;
+    const { members, queue, generation } = this;
+    const earlier = this.rollout.takeEarlier();
+    const { files: candidates, scanned } = earlier
+      ? { ...earlier, scanned: new Set() }
+      : this.#candidates(due);
+    const uncovered = new Set(members.resources.filter(({ subtrees }) => !covers(subtrees)).map(unitOf));
+    const retried = new Set(due?.units);
+    for (const file of candidates) {
+      const unit = unitOf(file.resource);
+      queue.delete(file);
+      if (retried.has(unit)) file.markDirty({ trigger: 'retry' });
+      if (covers(file.resource.subtrees) && !uncovered.has(unit)) taken.set(file, file.take());
+    }
+
+    const snapshot = earlier?.snapshot ?? currentKeys();
+    const evaluated = await evaluateAll(taken, snapshot, members, evaluation);
+    const others = [...members.unknown].filter((file) => !evaluated.observed.has(file));
+    await scan(others, disk);
+    if (stopping.aborted) return undefined;
+    // A file that is blocked because the source is behind is evaluated again if the source has moved on meanwhile.
+    if (currentKeys() !== snapshot) for (const file of taken.keys()) if (file.awaitsRevision) queue.add(file);
+    // A scanned file that differs waits for the end of the scan, so that all such files share one reload.
+    const found = evaluated.findings.filter(({ dest, type }) => {
+      const file = members.get(dest);
+      const waits = file !== undefined && scanned.has(file) && (type === 'change' || type === 'unchecked');
+      if (waits) queue.onDiffers(file);
+      return !waits;
+    });
+    const checking = policy.runsCommands ? this.#pairs.check(found) : undefined;
+    const findings = checking === undefined ? found : await checking;
+
+    // An earlier generation is safe for a file that hasn't been touched, and saves asking the service.
+    const observed = [...evaluated.observed].filter(({ resource }) => reloaderOf(resource) !== undefined);
+    const touched = new Set(observed.filter(isTouched));
+    if (touched.size > 0) await this.#service.readGeneration();
+    this.#records.write([
+      ...observationsOf([...observed.filter((file) => !touched.has(file)), ...others], generation),
+      ...observationsOf([...touched], this.generation),
+      ...evaluated.updates,
+      ...(await this.#endedRejections(findings)),
+    ]);
+    return { ...evaluated, findings };
+  }
+
+  /**
+   * A rejection ends when its change has been undone in the keys. That doesn't count while the service is stopped: at a
+   * boot, this member may only have yet to catch up with the bad key.
+   */
+  async #endedRejections(findings: readonly Finding<Change>[]): Promise<readonly RecordUpdate[]> {
+    const undone = findings.filter(
+      ({ dest, type }) => (type === 'unchanged' || type === 'unchecked') && this.members.get(dest)?.rejection,
+    );
+    if (undone.length === 0) return [];
+    const health = await this.#service.reloader?.service.health();
+    if (health?.status === 'stopped') return [];
+    return undone.map(({ dest }) => ({ dest, type: 'Rejected', rejection: undefined }));
+  }
+
+  #settings(): ReloadSettings {
+    const { clock, policy, defersReload } = this.#deps;
+    const { resources, reloadedAt } = this.members;
+    const intervals = resources.flatMap(({ minReloadIntervalMs }) => minReloadIntervalMs ?? []);
+    const sinceMs = clock.wallMs() - reloadedAt;
+    const when = !policy.runsCommands || defersReload?.(this.key) === true ? 'later' : 'now';
+    return {
+      reload: resources.some((resource) => reloaderOf(resource) !== undefined) ? when : 'never',
+      service: policy.runsCommands ? resources[0]?.service?.name : undefined,
+      minIntervalMs: intervals.length === 0 ? undefined : Math.max(...intervals),
+      reloadedAtMs:
+        policy.limitsReloadRate && sinceMs >= 0 ? clock.monotonicMs() - sinceMs : Number.NEGATIVE_INFINITY,
+      splayMs: Math.max(0, ...resources.map(({ reloadSplayMs }) => reloadSplayMs)),
+    };
+  }
+
+  /** Undoes what the checks of refused files have done to the service, and gives the rollout slot back. */
+  async #release({ all, results, reloads, transaction }: Batch): Promise<void> {
+    const { checker, stopping } = this.#deps;
+    const written = new Set(destsOf(results.filter(({ type }) => type === 'written')));
+    const files = [...all.values()].map(({ file }) => file);
+    await checker.cleanUp(files, ({ dest }) => !written.has(dest));
+    // If the journal is left for the next process, so is the slot.
+    if (stopping.aborted && transaction.hasJournal) return;
+    const { isCombinedDue, failed } = this.#pacing.retries;
+    const strict = results.map((result): Result => {
+      const file = this.members.get(result.dest);
+      // A change that has failed halts the rollout even if it is about to be tried with other files. This host still
+      // gets a slot for that attempt.
+      const failure = isCombinedDue && file ? failed.get(unitOf(file.resource))?.reason : undefined;
+      // Nothing shows that a file which awaits a restart is safe for the other hosts.
+      const reason = failure ?? (result.type === 'written' ? file?.restartRequired : undefined);
+      return reason === undefined ? result : { dest: result.dest, type: 'failed', reason };
+    });
+    this.rollout.onEnded(strict, reloads[0]);
+  }
+
+  /** Whether a reconcile has ended with a failure that an edit of another file may have caused. */
+  #mayBeHeldUp({ results }: Batch): boolean {
+    const { policy, stopping } = this.#deps;
+    if (!this.isIdle || !policy.retries || !policy.runsCommands || stopping.aborted) return false;
+    return (
+      results.some(hasFailedCheck) ||
+      [...this.members.unloaded].some(({ outdated }) => outdated?.failure?.code === 'CheckFailed')
+    );
+  }
+
+  /** Has the next reconcile repair these edits. Returns the results, in which the files that they have held up wait for it. */
+  #repair(edits: readonly ManagedFile[], results: readonly Result[]): readonly Result[] {
+    if (edits.length === 0) return results;
+    for (const file of edits) {
+      file.markDirty({ trigger: 'resync' });
+      this.queue.add(file);
+    }
+    return results.map((result) => {
+      if (!hasFailedCheck(result)) return result;
+      this.members.get(result.dest)?.markDirty({ request: 'retry' });
+      return { dest: result.dest, type: 'deferred', reason: APPLYING };
+    });
+  }
+
+  /** The result of each file that the reconcile has worked on. Queues the files that the next reconcile has to include. */
+  #resultsOf(ofBatch: readonly Result[], taken: Map<ManagedFile, Dirty>): ReadonlyMap<ManagedFile, Result> {
+    const { queue } = this;
+    const results = new Map<ManagedFile, Result>();
+    for (const file of taken.keys())
+      results.set(file, { dest: file.dest, type: 'deferred', reason: APPLYING });
+    // Files that have got an earlier revision have yet to be compared with the current one.
+    if (this.rollout.isEarlier) this.wake();
+    for (const result of this.rollout.isEarlier ? [] : ofBatch) {
+      const file = this.members.get(result.dest);
+      if (file !== undefined) results.set(file, result);
+    }
+    for (const [file, result] of results) {
+      if (result.type === 'deferred') queue.defer(file);
+      this.#pairs.onResult(file, result);
+    }
+    const state = this.#state;
+    if (state.is !== 'stalled') {
+      for (const file of this.#stalled) queue.add(file);
+      this.#stalled.clear();
+      return results;
+    }
+
+    // The dirty files of a stalled group get its cause as their result, so that callers learn why nothing happens.
+    const { stall, batch } = state;
+    const restoring = new Set(
+      stall.step === 'rollBack' ? destsOf(entriesToRestore(batch, stall.failure)) : [],
+    );
+    const [by] = restoring;
+    queue.endScan();
+    for (const file of queue.peek().files) {
+      const { dest } = file;
+      const { cause } = stall;
+      queue.delete(file);
+      if (!taken.has(file)) taken.set(file, file.take());
+      file.onSkipped();
+      const reason: Reason =
+        by === undefined || restoring.has(dest) ? cause : { code: 'GroupBlocked', by, cause };
+      results.set(file, { dest, type: 'skipped', reason });
+      this.#stalled.add(file);
+    }
+    return results;
+  }
+}
+
+/** `dirty` and `evaluated` are undefined if the reconcile has only finished a journal. */
+function reportOf(
+  file: ManagedFile,
+  result: Result,
+  dirty: Dirty | undefined,
+  batch: Batch,
+  evaluated: Evaluated | undefined,
+  endedAtMs: number,
+): FileReport {
+  const change = evaluated?.changes.get(file);
+  const applied = batch.hasSwapped ? batch.all.get(file.dest) : undefined;
+  // A new file stays in place even if its record can't be saved.
+  const isWritten =
+    applied !== undefined &&
+    file.record.value.applied?.sha256 === applied.desired.version.sha256 &&
+    (result.type === 'written' || (result.type === 'failed' && result.reason.code === 'StateFailed'));
+  const wasTried = result.type === 'failedInBatch' ? result.wasTried : result.type === 'failed';
+  const isKept = change?.observed.file !== undefined && !wasTried;
+  const isBroken = result.type === 'failed' && result.reason.code === 'CheckFailed';
+  const isAsFound = evaluated?.usable.has(file) === true && !isBroken;
+  return {
+    file,
+    change,
+    result,
+    dirty,
+    revision: evaluated?.keys.revision ?? 0,
+    swappedAtMs: isWritten ? change?.swappedAtMs : undefined,
+    endedAtMs,
+    isUsable: isKept || isWritten || isAsFound || (dirty === undefined && file.isUsable),
+  };
+}
+
+function hasFailedCheck(result: Result): boolean {
+  return (
+    'reason' in result && (result.reason.code === 'CheckFailed' || result.reason.code === 'VerifyFailed')
+  );
+}
+
+function isTouched({ record: { value }, destination: { disk } }: ManagedFile): boolean {
+  return value.loaded === undefined || (value.loaded.is === 'Known' && value.loaded.stat !== disk?.stat);
+}
+
+function observationsOf(files: readonly ManagedFile[], generation: string): readonly RecordUpdate[] {
+  return files.flatMap(({ dest, destination: { disk } }): RecordUpdate[] =>
+    disk === undefined ? [] : [{ dest, type: 'Observed', disk, generation }],
+  );
+}

@@ -1,0 +1,54 @@
+/** Loads the keys of a rollout's last good revision, which a new host renders while it may not have the current ones. */
+import { messageOf } from '../../../lib/index.js';
+import { type Clock, withDeadline } from '../../../lib/io/index.js';
+import { type History, Mirror } from '../../backends/index.js';
+import { type Resource, watchedSubtrees } from '../../confdir/index.js';
+import { ItemSet, type KeySnapshot, type ManagedFile } from '../../desired/index.js';
+
+export interface EarlierKeysDeps {
+  readonly clock: Clock;
+  readonly history: History | undefined;
+  readonly stopping: AbortSignal;
+}
+
+export interface EarlierKeys {
+  readonly snapshot: KeySnapshot;
+  /** The files that existed at that revision. */
+  readonly files: readonly ManagedFile[];
+}
+
+const LOAD_TIMEOUT_MS = 30_000;
+
+/** `parents` are the group's resources with a `for_each`. Resolves with the reason if the revision can't be rendered. */
+export async function loadEarlierKeys(
+  revision: number,
+  members: readonly ManagedFile[],
+  parents: readonly Resource[],
+  { clock, history, stopping }: EarlierKeysDeps,
+): Promise<EarlierKeys | string> {
+  if (history === undefined) return 'the backend keeps no history';
+  const subtrees = [
+    ...members.flatMap(({ resource }) => (resource.item === undefined ? resource.subtrees : [])),
+    ...parents.flatMap(({ forEach }) => (forEach === undefined ? [] : watchedSubtrees(forEach))),
+  ];
+  let keys: Mirror;
+  try {
+    const load = (signal: AbortSignal) => history.loadAt([...new Set(subtrees)], revision, signal);
+    keys = new Mirror(await withDeadline(clock, LOAD_TIMEOUT_MS, stopping, load));
+  } catch (error) {
+    return messageOf(error);
+  }
+  const files = members.filter(
+    ({ resource: { item, prefix, absent } }) =>
+      item === undefined || (!absent && keys.hasSubtree(prefix + item.key)),
+  );
+  // Only the current items have files, and the deletion of another one may be what has failed.
+  for (const parent of parents) {
+    const present = new Set(
+      files.flatMap(({ resource: { item } }) => (item?.of === parent.name ? item.key : [])),
+    );
+    if ([...new ItemSet(parent, keys).items].some((key) => !present.has(key)))
+      return `an item of ${parent.name} has been deleted since`;
+  }
+  return { snapshot: { keys, outages: [] }, files };
+}

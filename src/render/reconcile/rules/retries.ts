@@ -1,0 +1,262 @@
+/**
+ * Decides when failed changes are tried again. A batch consists of *units*: a `[[group]]`, or a single file. One that
+ * fails doesn't tell which unit is at fault, or whether one is missing. So:
+ *
+ * 1. New changes are tried without the failed units, so that a broken file delays no other.
+ * 2. If they fail too, all failed units are tried together at once. That applies a certificate and its key.
+ * 3. A batch that fails is followed by its halves, down to single units.
+ * 4. Content that has been found to be at fault is tried again only if something else has changed, or if an operator
+ *    asks for it. Other failures are repeated with a backoff, also if the content only lacks something on the host.
+ */
+import { type Backoff, backoffMs } from '../../../lib/index.js';
+import type { ChangeFacts, Failure, Moment, Reason } from '../../model/index.js';
+
+export const RETRY_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 60_000 };
+/** Some services exit or drop their connections each time that they reject a configuration. */
+export const REJECTION_BACKOFF: Backoff = { initialMs: 60_000, maxMs: 3_600_000 };
+/** After files have been in place in vain, the group stays free for new changes this many times as long. */
+export const REST_FACTOR = 10;
+/** After this many failures in a row, nearly everything is broken: bisecting slows down, or ends if it is disruptive. */
+const MAX_FAST_FAILURES = 64;
+
+export interface Retries {
+  /** By unit, in the order in which they have failed. */
+  readonly failed: ReadonlyMap<string, FailedUnit>;
+  /** All failed units are due together (rule 2). */
+  readonly isCombinedDue: boolean;
+  /** In the order of their times. */
+  readonly queue: readonly RetryBatch[];
+  /** Retries in a row that have failed. */
+  readonly failures: number;
+  /** Those of them that have had a clear result. When an outage ends, only they still count. */
+  readonly clearFailures: number;
+  /** Until then, nothing is retried merely because another file has changed. */
+  readonly restsUntilMs: number;
+}
+
+export interface FailedUnit {
+  readonly dests: readonly string[];
+  readonly digest: string;
+  /** The failure of the smallest batch that it was part of, which says the most about it, and the size of that batch. */
+  readonly reason: Reason;
+  readonly batchSize: number;
+  /** Whether the unit is retried even while nothing changes (rule 4). */
+  readonly isRepeated: boolean;
+  /** The unit's last failure may have been an outage of the verification, which the next clear result ends. */
+  readonly isUndecided: boolean;
+}
+
+export interface RetryBatch {
+  readonly units: readonly string[];
+  readonly dueAtMs: number;
+}
+
+export const NO_RETRIES: Retries = {
+  failed: new Map(),
+  isCombinedDue: false,
+  queue: [],
+  failures: 0,
+  clearFailures: 0,
+  restsUntilMs: Number.NEGATIVE_INFINITY,
+};
+
+/** Changes that were tried together. */
+export interface BatchAttempt {
+  readonly changes: readonly ChangeFacts[];
+  /** The batch that was retried; undefined for new changes. */
+  readonly batch: RetryBatch | undefined;
+  readonly durationMs: number;
+}
+
+/** The batch that is to be retried now. */
+export function dueBatch(
+  { failed, isCombinedDue, queue }: Retries,
+  { nowMs }: Moment,
+): RetryBatch | undefined {
+  if (isCombinedDue) return { units: [...failed.keys()], dueAtMs: nowMs };
+  return queue.find(({ dueAtMs }) => dueAtMs <= nowMs);
+}
+
+/** When a unit, or any, is retried next; Infinity if it isn't. */
+export function retryAtMs({ queue }: Retries, unit?: string): number {
+  const next = queue.find(({ units }) => unit === undefined || units.includes(unit));
+  return next?.dueAtMs ?? Number.POSITIVE_INFINITY;
+}
+
+/** The changes of each unit: their destinations, and a digest of all of them. */
+export function unitsOf(
+  changes: readonly ChangeFacts[],
+): ReadonlyMap<string, Pick<FailedUnit, 'dests' | 'digest'>> {
+  const digests = new Map<string, Map<string, string>>();
+  for (const { unit, dest, digest } of changes)
+    digests.set(unit, (digests.get(unit) ?? new Map()).set(dest, digest));
+  return new Map(
+    [...digests].map(([unit, own]) => [
+      unit,
+      { dests: [...own.keys()], digest: [...own.values()].sort().join() },
+    ]),
+  );
+}
+
+export function afterFailure(known: Retries, attempt: BatchAttempt, failure: Failure, at: Moment): Retries {
+  const { batch } = attempt;
+  const { cause } = failure;
+  const failed = withFailed(known.failed, attempt, failure);
+  const tried = unitsOf(attempt.changes);
+  // The check of a staged file doesn't show that the verification works.
+  const isClear = cause !== 'unknown' && failure.reason.code !== 'CheckFailed';
+  const endsOutage = isClear && [...known.failed.values()].some(({ isUndecided }) => isUndecided);
+  // The previous files may fail only because they lack the first version of a pair, of which the other half is undecided.
+  const mayNeedOthers = [...failed].some(
+    ([unit, { isUndecided }]) => !tried.has(unit) && (cause !== 'unknown' || isUndecided),
+  );
+  const failures = batch === undefined ? 0 : endsOutage ? known.clearFailures : known.failures + 1;
+  const clearFailures = batch === undefined ? 0 : known.clearFailures + (isClear ? 1 : 0);
+
+  const jitter = { float: () => at.random };
+  const restMs = cause === 'command' ? 0 : REST_FACTOR * attempt.durationMs;
+  const backoff =
+    cause === 'rejection' ? { ...RETRY_BACKOFF, maxMs: REJECTION_BACKOFF.maxMs } : RETRY_BACKOFF;
+  const repeatAtMs = at.nowMs + Math.max(restMs, backoffMs(failures, backoff, jitter));
+  const isSlow = failures >= MAX_FAST_FAILURES;
+  const dueAtMs =
+    cause === 'content'
+      ? at.nowMs + Math.max(isSlow ? restMs : 0, backoffMs(0, RETRY_BACKOFF, jitter))
+      : repeatAtMs;
+  const restsUntilMs = cause === 'rejection' ? at.nowMs + backoffMs(failures, REJECTION_BACKOFF) : repeatAtMs;
+  const retries = {
+    ...known,
+    failed,
+    failures,
+    clearFailures,
+    isCombinedDue: batch === undefined && mayNeedOthers,
+    restsUntilMs: Math.max(known.restsUntilMs, cause === 'command' ? 0 : restsUntilMs),
+  };
+  if (retries.isCombinedDue) return retries;
+  if (isSlow && cause === 'rejection') return withRepetitions({ ...retries, queue: [] }, repeatAtMs);
+
+  const isDecided = ([unit = '', ...others]: readonly string[]): boolean =>
+    known.isCombinedDue &&
+    others.length === 0 &&
+    failed.get(unit)?.batchSize === 1 &&
+    known.failed.get(unit)?.isRepeated !== true;
+  const halves = halvesOf([...failed.keys()].filter((unit) => tried.has(unit)))
+    .filter((units) => !isDecided(units))
+    .map((units) => ({ units, dueAtMs }));
+  // A new change doesn't delay the queue, or a file that keeps changing would starve the others.
+  const isPaced = !known.isCombinedDue && batch !== undefined;
+  const others = withoutBatch(known.queue, attempt).map((other) =>
+    isPaced ? { ...other, dueAtMs: Math.max(other.dueAtMs, dueAtMs) } : other,
+  );
+  const next = { ...retries, queue: [...others, ...halves] };
+  return withRepetitions(endsOutage ? afterOutage(next, dueAtMs) : next, repeatAtMs);
+}
+
+export function afterSuccess(known: Retries, attempt: BatchAttempt, at: Moment): Retries {
+  if (known.failed.size === 0) return known;
+  const retries =
+    attempt.batch === undefined ? known : { ...known, isCombinedDue: false, failures: 0, clearFailures: 0 };
+  const remaining = forget(retries, [...unitsOf(attempt.changes).keys()], at);
+  // The failed units may have lacked what has just been applied.
+  return reconsider(afterOutage(remaining, at.nowMs), at);
+}
+
+/** Drops units that no longer count as failed, whatever has become of them. */
+export function forget(known: Retries, units: readonly string[], at: Moment): Retries {
+  if (!units.some((unit) => known.failed.has(unit))) return known;
+  const failed = new Map(known.failed);
+  for (const unit of units) failed.delete(unit);
+  if (failed.size === 0) return NO_RETRIES;
+  const queue = known.queue.map((batch) => ({
+    ...batch,
+    units: batch.units.filter((unit) => failed.has(unit)),
+  }));
+  return withRepetitions({ ...known, failed, queue }, at.nowMs + RETRY_BACKOFF.initialMs);
+}
+
+/** Something has changed that the failed units may depend on. Makes sure that each is tried again. */
+export function reconsider(known: Retries, { nowMs }: Moment): Retries {
+  if (known.failed.size === 0) return known;
+  const dueAtMs = Math.max(nowMs, known.restsUntilMs);
+  const { queue } = known;
+  const soon = new Set(
+    queue.flatMap((batch) => (batch.dueAtMs <= dueAtMs + RETRY_BACKOFF.initialMs ? batch.units : [])),
+  );
+  const all = soon.size === known.failed.size ? [] : [{ units: [...known.failed.keys()], dueAtMs }];
+  return { ...known, queue: ordered([...queue, ...all]) };
+}
+
+/** A clear result shows that the verification works, so what has failed during its outage is tried together. */
+function afterOutage(known: Retries, dueAtMs: number): Retries {
+  const units = [...known.failed].filter(([, { isUndecided }]) => isUndecided).map(([unit]) => unit);
+  if (units.length === 0) return known;
+  const failed = new Map([...known.failed].map(([unit, one]) => [unit, { ...one, isUndecided: false }]));
+  const undecided = new Set(units);
+  const others = known.queue.filter((batch) => !batch.units.every((unit) => undecided.has(unit)));
+  return { ...known, failed, queue: ordered([...others, { units, dueAtMs }]) };
+}
+
+/** Once the units that are repeated have all had their turn, they begin again as one batch. */
+function withRepetitions(known: Retries, dueAtMs: number): Retries {
+  const queued = new Set(known.queue.flatMap(({ units }) => units));
+  const units = [...known.failed].filter(([, { isRepeated }]) => isRepeated).map(([unit]) => unit);
+  const repetition = units.some((unit) => queued.has(unit)) ? [] : [{ units, dueAtMs }];
+  return { ...known, queue: ordered([...known.queue, ...repetition]) };
+}
+
+/** Removes the batch that was tried, and any other with just the same units. */
+function withoutBatch(queue: readonly RetryBatch[], { changes, batch }: BatchAttempt): readonly RetryBatch[] {
+  const tried = [[...unitsOf(changes).keys()], batch?.units ?? []].map(idOf);
+  return queue.filter(({ units }) => !tried.includes(idOf(units)));
+}
+
+/** Sorts by time, and drops empty batches and later repetitions. */
+function ordered(queue: readonly RetryBatch[]): readonly RetryBatch[] {
+  const byUnits = new Map<string, RetryBatch>();
+  for (const batch of queue.toSorted((a, b) => a.dueAtMs - b.dueAtMs))
+    if (batch.units.length > 0 && !byUnits.has(idOf(batch.units))) byUnits.set(idOf(batch.units), batch);
+  return [...byUnits.values()];
+}
+
+function idOf(units: readonly string[]): string {
+  return JSON.stringify(units.toSorted());
+}
+
+/** The newer half comes first, and is the larger one: files that belong together tend to change one after another. */
+function halvesOf(units: readonly string[]): readonly (readonly string[])[] {
+  const middle = Math.floor(units.length / 2);
+  return units.length < 2 ? [] : [units.slice(middle), units.slice(0, middle)];
+}
+
+function withFailed(
+  known: Retries['failed'],
+  { changes, batch }: BatchAttempt,
+  { reason, cause }: Failure,
+): Retries['failed'] {
+  const failed = new Map(known);
+  const units = unitsOf(changes);
+  const isAtFault =
+    (cause === 'content' || cause === 'rejection') && !('mayHeal' in reason && reason.mayHeal);
+  for (const [unit, { dests, digest }] of units) {
+    const before = batch !== undefined && known.get(unit)?.digest === digest ? known.get(unit) : undefined;
+    const now: FailedUnit = {
+      dests,
+      digest,
+      reason,
+      batchSize: units.size,
+      isRepeated: !isAtFault,
+      isUndecided: cause === 'unknown',
+    };
+    if (before === undefined) failed.delete(unit);
+    failed.set(unit, before === undefined ? now : merged(before, now));
+  }
+  return failed;
+}
+
+/** A unit that has failed again with the same content. */
+function merged(before: FailedUnit, now: FailedUnit): FailedUnit {
+  const batchSize = Math.min(before.batchSize, now.batchSize);
+  if (now.batchSize === batchSize) return now;
+  // A larger batch says less about the unit, unless there has been no clear result.
+  return now.isUndecided || before.isRepeated ? { ...now, batchSize, reason: before.reason } : before;
+}

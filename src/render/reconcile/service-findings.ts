@@ -1,0 +1,194 @@
+import { inRole } from '../confdir/index.js';
+import type { ManagedFile } from '../desired/index.js';
+import { readDestination } from '../disk/index.js';
+import { causesOf, type FoundWarning, newWarnings, type WarningCounts } from '../model/index.js';
+import type { FileChange, WarningSource } from '../service/index.js';
+import type { Batch } from './batch.js';
+import type { GroupParts } from './group-parts.js';
+import type { GroupService } from './group-service.js';
+import { setWarning } from './listener.js';
+import type { Members } from './members.js';
+import type { FileReport } from './reports.js';
+import { SLICE } from './work-queue.js';
+
+type Deps = Pick<GroupParts, 'checker' | 'disk' | 'policy' | 'listener' | 'sensitivity' | 'stopping'>;
+
+/** Which of the `files` the service didn't include in a generation. `unused` is undefined if that couldn't be found out. */
+export interface Inclusion {
+  readonly generation: string;
+  /** Whether `files` are all files of the group. */
+  readonly isComplete: boolean;
+  readonly files: readonly ManagedFile[];
+  readonly unused: ReadonlySet<string> | undefined;
+}
+
+/**
+ * Keeps two findings about the files of a service: the warnings that their changes have brought, and whether the service
+ * includes them at all. A change yields both without extra work, and neither is saved. The inclusion is examined again
+ * when the service has a new generation, because somebody else may have changed its configuration. No method rejects.
+ */
+export class ServiceFindings {
+  readonly #members: Members;
+  readonly #service: GroupService;
+  readonly #deps: Deps;
+  /** The warnings of the last check, and of the last reload, that this process has seen. */
+  readonly #previous = new Map<WarningSource, WarningCounts>();
+  /** The files that show a warning. */
+  readonly #warned = new Set<ManagedFile>();
+  /** The generation for which the inclusion is known to hold. */
+  #inclusionFor: string | undefined;
+  /** The service in whose configuration each file was last looked for, and its generation at that time. */
+  readonly #lookedFor = new WeakMap<ManagedFile, string>();
+  readonly #lookedForIn = new WeakMap<ManagedFile, string>();
+
+  constructor(members: Members, service: GroupService, deps: Deps) {
+    this.#members = members;
+    this.#service = service;
+    this.#deps = deps;
+  }
+
+  /**
+   * `isScanning`: the group's many files are being evaluated a slice at a time. Returns whether the inclusion of all files
+   * should be read again now.
+   */
+  async onReconciled(batch: Batch, reports: readonly FileReport[], isScanning: boolean): Promise<boolean> {
+    const written = reports.filter(({ swappedAtMs }) => swappedAtMs !== undefined);
+    const unchanged = reports.filter(({ result }) => result.type === 'unchanged').map(({ file }) => file);
+    const writtenFiles = written.map(({ file }) => file);
+    const checked = this.#deps.checker.takeWarnings(
+      reports.map(({ file }) => file),
+      written.length > 0 ? writtenFiles : unchanged,
+    );
+    if (checked !== undefined) this.#updateWarnings('check', checked, written);
+    const logged = written.length > 0 ? batch.reloads.at(-1)?.warnings : undefined;
+    // A reload repeats the warnings of the check.
+    const ofReload = logged?.filter(({ id }) => !this.#previous.get('check')?.has(id));
+    if (ofReload !== undefined) this.#updateWarnings('reload', ofReload, written);
+    await this.#updateInclusion(batch, writtenFiles, unchanged, isScanning);
+    // If an unused file were only examined later, a link to it might be found that this reload hasn't read.
+    return batch.reloads.length > 0 && writtenFiles.some(({ isUnused }) => isUnused);
+  }
+
+  async #updateInclusion(
+    { unused, reloads }: Batch,
+    written: readonly ManagedFile[],
+    unchanged: readonly ManagedFile[],
+    isScanning: boolean,
+  ): Promise<void> {
+    for (const file of written)
+      if (unused === undefined) this.#lookedFor.delete(file);
+      else this.#setIncluded(file, !unused.has(file.dest));
+    const unknown = [...written, ...unchanged].filter(
+      (file) => this.#lookedFor.get(file) !== file.resource.service?.id || isLeftOver(file),
+    );
+    // During a scan, the examination is left to its end, since each slice would read the whole configuration.
+    const isPostponed = unknown.length > 0 && isScanning;
+    // A stopped service has no new generation that would cause an examination.
+    if (isPostponed || reloads.some(({ result }) => result.status === 'stopped'))
+      this.#inclusionFor = undefined;
+    if (unknown.length > 0 && !isScanning) this.#setUnused(unknown, await this.#findUnused(unknown));
+  }
+
+  /**
+   * Reads the service's configuration for the files whose inclusion isn't known in its present generation: those of `some`,
+   * or by default all. Returns undefined if there are none. Starts no check.
+   */
+  async readInclusion(some?: readonly ManagedFile[]): Promise<Inclusion | undefined> {
+    const { generation } = this.#service;
+    if (generation === this.#inclusionFor) return undefined;
+    const unknown = some?.filter((file) => this.#lookedForIn.get(file) !== generation);
+    if (unknown?.length === 0) return undefined;
+    const files = (unknown ?? [...this.#members]).filter(({ record }) => record.value.applied !== undefined);
+    return { generation, isComplete: some === undefined, files, unused: await this.#findUnused(files) };
+  }
+
+  setInclusion({ generation, isComplete, files, unused }: Inclusion): void {
+    if (isComplete) this.#inclusionFor = generation;
+    this.#setUnused(files, unused);
+  }
+
+  /** `found` are all warnings of a check or of a reload, which has seen the `written` files. */
+  #updateWarnings(
+    source: WarningSource,
+    found: readonly FoundWarning[],
+    written: readonly FileReport[],
+  ): void {
+    const { sensitivity, listener } = this.#deps;
+    const changed = written.map(({ file, change, revision }) => ({
+      file,
+      dest: file.dest,
+      content: change?.desired.content,
+      revision,
+    }));
+    const fresh = newWarnings(found, this.#previous.get(source), changed);
+    const counts = new Map(found.map(({ id, count }) => [id, count]));
+    this.#previous.set(source, counts);
+    this.#endWarnings(source, counts, new Set(written.map(({ file }) => file)));
+    if (fresh.length === 0) return;
+
+    const redact = sensitivity.outputRedactor([
+      ...written.map(({ file }) => file.resource),
+      ...this.#members.resources,
+    ]);
+    for (const warning of fresh)
+      for (const { file, revision } of causesOf(warning, changed)) {
+        const { id, count, text } = warning;
+        const service = file.resource.service?.id ?? '';
+        const shown = { id, count, text: redact(text), source, service, revision };
+        file.serviceWarnings = [...file.serviceWarnings, shown];
+        this.#warned.add(file);
+        listener.onServiceWarning(file, shown);
+      }
+  }
+
+  /**
+   * Ends the warnings of the files that have changed again, and the warnings that the service no longer prints. A change of
+   * another file leaves a warning alone, because a wait for the change that has brought it may not have been answered yet.
+   */
+  #endWarnings(source: WarningSource, counts: WarningCounts, changed: ReadonlySet<ManagedFile>): void {
+    for (const file of this.#warned) {
+      file.serviceWarnings = file.serviceWarnings.filter(
+        (shown) =>
+          shown.source !== source || (!changed.has(file) && (counts.get(shown.id) ?? 0) >= shown.count),
+      );
+      if (file.serviceWarnings.length === 0) this.#warned.delete(file);
+    }
+  }
+
+  /** Undefined if the configuration can't be examined now. */
+  async #findUnused(managed: readonly ManagedFile[]): Promise<ReadonlySet<string> | undefined> {
+    const { disk, policy, stopping } = this.#deps;
+    // The driver of a recipe doesn't know what its service includes.
+    if (managed[0]?.resource.service?.driver === undefined || !policy.runsCommands) return new Set();
+    const files: FileChange[] = [];
+    for (const [index, { dest, resource }] of managed.entries()) {
+      if (index % SLICE === SLICE - 1) await disk.clock.yield();
+      const content = (await readDestination(dest, disk.files))?.content;
+      if (stopping.aborted) return undefined;
+      if (content !== undefined)
+        files.push({ dest, role: inRole(resource, [content]).role, before: content, after: content });
+    }
+    return this.#service.reloader?.service.findUnused?.(files);
+  }
+
+  #setUnused(files: readonly ManagedFile[], unused: ReadonlySet<string> | undefined): void {
+    if (unused !== undefined) for (const file of files) this.#setIncluded(file, !unused.has(file.dest));
+  }
+
+  #setIncluded(file: ManagedFile, isIncluded: boolean): void {
+    const { service, absent } = file.resource;
+    if (service === undefined) this.#lookedFor.delete(file);
+    else this.#lookedFor.set(file, service.id);
+    this.#lookedForIn.set(file, this.#service.generation);
+    const { listener } = this.#deps;
+    if (file.isUnused && isIncluded && service !== undefined && !absent) listener.onIncluded(file);
+    const warning =
+      isIncluded || absent ? undefined : service && ({ code: 'NotIncluded', service: service.name } as const);
+    setWarning(file, 'inclusion', warning, listener);
+  }
+}
+
+/** Whether conf.d has taken a file away from the service that didn't include it. */
+function isLeftOver(file: ManagedFile): boolean {
+  return file.isUnused && file.resource.service === undefined;
+}

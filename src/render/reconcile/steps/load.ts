@@ -1,0 +1,270 @@
+/** Has the service load files, and records what it has loaded: the changes of a batch, or files that are already in place. */
+import { isDeepStrictEqual } from 'node:util';
+import { type ManagedFile, refreshAll } from '../../desired/index.js';
+import { readDestination } from '../../disk/index.js';
+import {
+  destsOf,
+  failureOfChange,
+  keptWhileStopped,
+  type RecordUpdate,
+  type Reload,
+} from '../../model/index.js';
+import type { ServiceSpec } from '../../service/index.js';
+import { type Batch, BatchError, type BatchFailure, STOPPING, TRY_AGAIN } from '../batch.js';
+import {
+  type ActivationRequest,
+  type LoadedFile,
+  type Reloader,
+  titleOf,
+  type Verdict,
+} from '../commands/activator.js';
+import type { GroupParts } from '../group-parts.js';
+import type { Members } from '../members.js';
+import { SLICE } from '../work-queue.js';
+import { filesForService, type Prepared } from './prepare.js';
+import { keep } from './record.js';
+import { asInPlace, findEditedFiles, resourceInPlace, runVerifyCommands } from './verify.js';
+
+type LoadParts = Pick<
+  GroupParts,
+  'members' | 'records' | 'service' | 'pacing' | 'checker' | 'activator' | 'disk' | 'stopping'
+>;
+
+/**
+ * Updates, reloads or starts the service, and waits for the proof that it runs with the swapped files. Throws if they have
+ * to be rolled back. A check that the service has deferred runs beside the reload: see `runActivation`.
+ */
+export async function load(batch: Batch, group: LoadParts, prepared: Prepared | undefined): Promise<void> {
+  const { service, pacing } = group;
+  const { changes, settings, isNotified } = batch;
+  if (settings.reload !== 'now') return;
+  // If the activation throws, nothing shows whether the service has read the files.
+  batch.isNotified = true;
+  const { reload, refusal } = await service.whileLoading(() => activateChanges(batch, group, prepared));
+  const { status, notified, reason: outcome } = reload.result;
+  if (refusal !== undefined) {
+    batch.isNotified = notified;
+    throw new BatchError(refusal);
+  }
+  if (reload.isInterrupted) throw new BatchError({ ...STOPPING, keepsJournal: true });
+
+  // The service has been stopped since the batch was prepared, or the host has been rebooted.
+  const kept = status === 'stopped' ? keptWhileStopped(changes) : [];
+  if (kept.length > 0) {
+    batch.isNotified = notified;
+    pacing.forget(batch.finish(kept));
+    throw new BatchError(TRY_AGAIN);
+  }
+  const failure = failureOfChange(reload);
+  if (failure?.cause === 'environment') {
+    batch.isNotified = isNotified;
+    throw new BatchError(failure);
+  }
+  pacing.onReloaded(changes, reload);
+  const command = reload.isService ? undefined : { command: reload.reloader, outcome };
+  if (failure !== undefined) keepOrRollBack(batch, group, { ...failure, command });
+}
+
+/**
+ * Handles a reload that has failed. The files of a service, and those with `rollback_on_reload_failure`, are rolled back,
+ * for which this throws. Other files stay in place, as in confd, and their reload stays due.
+ */
+export function keepOrRollBack(
+  batch: Batch,
+  group: Pick<GroupParts, 'records' | 'pacing'>,
+  failure: BatchFailure,
+): void {
+  const kept = batch.changes.filter(({ restoreOnFailure }) => !restoreOnFailure);
+  keep(kept, batch, group);
+  group.pacing.forget(kept);
+  if (batch.changes.length > 0) throw new BatchError({ ...failure, kept: new Set(destsOf(kept)) });
+}
+
+/**
+ * Reloads the files that are in place but may not be loaded, such as those that a rollback has restored. A failure leads
+ * to a backoff, and shows in the records. Never rejects.
+ */
+export async function reloadIfDue(batch: Batch, group: LoadParts): Promise<void> {
+  const { service, pacing } = group;
+  if (batch.settings.reload !== 'now' || !service.hasDueReload) return;
+  // After a rollback the service may be down, or run with the rejected files, so that reload ignores the rate limit.
+  const isRollback = batch.isNotified;
+  if (!isRollback && !pacing.mayReload(batch.settings)) return;
+  const reload = await service
+    .whileLoading(() => reloadInPlace(batch, group, isRollback))
+    .catch(() => undefined);
+  if (reload === undefined) pacing.backOff('environment');
+  else if (!reload.isInterrupted) pacing.onReloaded([], reload);
+}
+
+/** `refusal` is set if the files haven't passed the deferred check. */
+async function activateChanges(
+  batch: Batch,
+  group: LoadParts,
+  prepared: Prepared | undefined,
+): Promise<{ readonly reload: Reload; readonly refusal: BatchFailure | undefined }> {
+  const { service } = group;
+  const { changes } = batch;
+  const reloader = service.reloaderFor(changes);
+  const due = service.dueFiles;
+  const changed = new Set(destsOf(changes));
+  // A runtime update is valid only for the configuration that it was computed from. If the service has a new generation,
+  // it may have loaded an edit that the swap has overwritten since, so it has to be reloaded.
+  const base = prepared?.baseGeneration;
+  const hasLostBase = base !== undefined && base !== (await service.readGeneration());
+  const described = filesForService(changes, reloader.spec !== undefined);
+  const others = due.filter(({ dest }) => !changed.has(dest));
+  const files = [
+    ...changes.map(({ dest, file, desired: { version }, restoreOnFailure }, index): LoadedFile => {
+      const { before, after, ...rest } = described[index] ?? { before: undefined, after: undefined };
+      // If an earlier change is still to be loaded, the service doesn't run with the applied content.
+      const loaded = file.outdated === undefined ? before : undefined;
+      const { revision, sha256 } = version;
+      return { ...rest, dest, before: loaded, after, file, revision, sha256, restoreOnFailure };
+    }),
+    ...(await Promise.all(others.map((file) => describeInPlace(file, batch, reloader, group)))),
+  ].map((file) => (hasLostBase ? { ...file, isBeforeAssumed: true } : file));
+
+  const request = {
+    reloader,
+    files,
+    purpose: 'change',
+    isResumed: due.some(({ outdated }) => outdated !== undefined),
+    requiresProbe: changes.some(({ rejection, isForced }) => rejection !== undefined && !isForced),
+    preparation: prepared,
+    check: prepared?.defersCheck ? () => runVerifyCommands(changes, group, 'deferred') : undefined,
+  } as const;
+  const { reload, verdict } = await activate(request, batch, group, due, base);
+  // A file that nothing has examined must not stay in place until the next process starts.
+  if (verdict === 'unchecked') return { reload, refusal: reload.isInterrupted ? TRY_AGAIN : undefined };
+  return { reload, refusal: verdict === 'passed' ? undefined : verdict.refusal };
+}
+
+/** Returns undefined if the files fail their checks, so that the service isn't reloaded. */
+async function reloadInPlace(
+  batch: Batch,
+  group: LoadParts,
+  isRollback: boolean,
+): Promise<Reload | undefined> {
+  const { service, checker, records, disk, stopping } = group;
+  const due = service.dueFiles;
+  const isRestored = isRollback || due.every(({ outdated }) => outdated?.rolledBack);
+  // Restored files have passed their checks before. But a reload also reads what others have edited, and a service that is
+  // restarted for it doesn't survive a broken file.
+  const examined = await (isRestored ? findEditedFiles(batch, group) : asInPlace(due, batch, disk));
+  const { updates, failures } = await checker.checkInPlace(examined);
+  // A service that may be down, or run with rejected files, is left so only for an edit that a check shows to be broken.
+  const failure = [...failures.values()].find(
+    (one) => !isRestored || (one.code === 'CheckFailed' && one.exit.type !== 'notStarted'),
+  );
+  if (failure !== undefined) {
+    const failed = due.map(({ dest }): RecordUpdate => ({ dest, type: 'CheckFailed', failure }));
+    if (!stopping.aborted) records.write([...updates, ...failed]);
+    return undefined;
+  }
+
+  const reloader = service.reloaderFor([]);
+  const files = await Promise.all(due.map((file) => describeInPlace(file, batch, reloader, group)));
+  const purpose = isRestored ? 'rollback' : 'change';
+  const isResumed = !isRollback || !batch.hasReloaded;
+  return (await activate({ reloader, files, purpose, isResumed }, batch, group, due, undefined)).reload;
+}
+
+/**
+ * Runs a reload between two observations of the files that it loads, and records what the service is then known to have.
+ * `due` are the files that waited for a reload. `baseGeneration`: see `Prepared`.
+ */
+async function activate(
+  request: Omit<ActivationRequest<BatchFailure>, 'onRestart'>,
+  batch: Batch,
+  { members, records, service, activator, disk }: LoadParts,
+  due: readonly ManagedFile[],
+  baseGeneration: string | undefined,
+): Promise<{ readonly reload: Reload; readonly verdict: Verdict<BatchFailure> }> {
+  const { reloader, files } = request;
+  const named = new Set(files.map(({ file }) => file));
+  const observed = [...named, ...alsoLoaded(members, reloader.spec).filter((file) => !named.has(file))];
+  // A reload may end confetd, as by restarting its unit. Counting it beforehand keeps that from repeating for ever.
+  await records.writeAhead(due.map(({ dest }) => ({ dest, type: 'Reloading' })));
+  await refreshAll(observed, disk);
+  const before = observed.map(({ destination }) => destination.disk);
+
+  batch.hasReloaded = true;
+  // If confetd is killed after it has stopped the service, this record makes its next process start the service.
+  const onRestart = () => records.writeAhead(files.map(({ dest }) => ({ dest, type: 'Restarting' })));
+  const activated = await activator.activate({ ...request, onRestart });
+  const { reload } = activated;
+  const hasFailed = !reload.isInterrupted && failureOfChange(reload) !== undefined;
+  const isRolledBack = hasFailed && files.some(({ restoreOnFailure }) => restoreOnFailure);
+  if (!isRolledBack || !reload.isService) batch.reloads = [...batch.reloads, reload];
+  if (reload.isInterrupted) return activated;
+
+  const updates = files.map(
+    ({ file, dest, revision, restoreOnFailure }): RecordUpdate => ({
+      dest,
+      type: 'Reloaded',
+      reload,
+      revision,
+      command: titleOf(reloader, file.resource),
+      staysInPlace: !restoreOnFailure,
+    }),
+  );
+  if (!hasFailed) {
+    const { isRuntimeUpdate, isService, at, result } = reload;
+    const generation = await service.readGeneration(reloader, isRuntimeUpdate ? undefined : at);
+    await refreshAll(observed, disk);
+    // If somebody else's reload has come between the plan and a runtime update, it isn't known what the service has.
+    const hasLostBase = isRuntimeUpdate && result.status !== 'stopped' && baseGeneration !== generation;
+    for (const [index, { dest, record, destination }] of observed.entries()) {
+      const isNamed = index < files.length;
+      if (!isNamed && (isRuntimeUpdate || destination.disk === undefined)) continue;
+      const sha256 = isNamed ? files[index]?.sha256 : record.value.applied?.sha256;
+      const file = { sha256, before: hasLostBase ? undefined : before[index], after: destination.disk };
+      updates.push({ dest, type: 'Loaded', file, generation, mayTouch: !isService });
+    }
+  }
+  records.write(updates);
+  return activated;
+}
+
+/** Describes a file to the service that is only reloaded, and not changed. */
+async function describeInPlace(
+  file: ManagedFile,
+  batch: Batch,
+  { spec }: Reloader,
+  { disk }: Pick<GroupParts, 'disk'>,
+): Promise<LoadedFile> {
+  const { dest, resource, record } = file;
+  const { applied, restartRequired } = record.value;
+  const change = batch.all.get(dest);
+  const recordedRole = change === undefined ? restartRequired?.role : undefined;
+  return {
+    file,
+    dest,
+    role: recordedRole ?? (await resourceInPlace(file, batch, disk.files)).role,
+    allowsRestart: resource.allowsRestart,
+    revision: applied?.revision ?? 0,
+    sha256: applied?.sha256,
+    restoreOnFailure: false,
+    // After a rollback, the service has last loaded the rejected content.
+    before: change?.swappedAtMs === undefined ? undefined : change.desired.content,
+    isBeforeAssumed: !batch.hasReloaded,
+    // A `reload_cmd` doesn't get the contents.
+    after: spec && (await readDestination(dest, disk.files))?.content,
+  };
+}
+
+/**
+ * The other files that a reload reads, as far as that is worth recording. Without this, each file that has been touched
+ * would need a reload of its own. A `reload_cmd` may touch any file of its group, which in a large group only a scan finds.
+ */
+function alsoLoaded(members: Members, spec: ServiceSpec | undefined): readonly ManagedFile[] {
+  const readsAll = Object.values(spec?.roles ?? {}).every(({ reload }) =>
+    isDeepStrictEqual(reload, spec?.reload),
+  );
+  if (!readsAll) return [];
+  const files = spec === undefined && members.size <= SLICE ? members : members.touched;
+  return [...files].filter(
+    ({ record: { value } }) => value.loaded?.is === 'Known' && value.applied !== undefined,
+  );
+}

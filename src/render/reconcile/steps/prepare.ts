@@ -1,0 +1,129 @@
+/** The steps that decide whether a batch may be applied now. They change nothing on the host. */
+
+import { refreshAll } from '../../desired/index.js';
+import { keptWhileStopped, stateOf } from '../../model/index.js';
+import type { FileChange, Preparation } from '../../service/index.js';
+import { type Batch, BatchError, TRY_AGAIN, throwIfStopping } from '../batch.js';
+import type { Change } from '../change.js';
+import type { GroupParts } from '../group-parts.js';
+import { atomicSets } from '../rules/atomic-sets.js';
+import { appliedContent, isLoadAssumed } from '../transaction.js';
+
+/** What the service has said about a batch. */
+export interface Prepared extends Preparation {
+  /**
+   * Set if a runtime update is planned: the generation of the service in which the files were last seen as the plan
+   * assumes them, or '' if they weren't. The update is valid only while that generation lasts.
+   */
+  readonly baseGeneration?: string | undefined;
+}
+
+/**
+ * Asks the service what the changes take, and defers them if that is a reload for which it is too early. Changes that a
+ * stopped service must not get leave the batch. Returns undefined if this reconcile reloads nothing.
+ */
+export async function prepare(
+  batch: Batch,
+  group: Pick<GroupParts, 'service' | 'pacing' | 'disk' | 'stopping'>,
+): Promise<Prepared | undefined> {
+  const { service, pacing, stopping } = group;
+  throwIfStopping(stopping);
+  if (batch.settings.reload !== 'now') return undefined;
+  const prepared = await askService(batch.changes, group);
+  batch.unused = prepared.unused;
+  throwIfStopping(stopping);
+
+  const kept = prepared.staysStopped === true ? keptWhileStopped(batch.changes) : [];
+  if (kept.length > 0) {
+    pacing.forget(batch.finish(kept));
+    if (batch.changes.length === 0) throw new BatchError(TRY_AGAIN);
+    // The answer of the service was about files that are now left out.
+    return await prepare(batch, group);
+  }
+
+  // A runtime update isn't rate-limited, unless a reload is due for other files anyway.
+  const needsReload = prepared.method === 'reload' || service.hasDueReload;
+  const delay = needsReload ? pacing.delayOf(batch, prepared.pressure) : undefined;
+  if (delay === undefined) return prepared;
+  throw new BatchError({
+    reason: delay.reason,
+    cause: 'none',
+    resumeAtMs: delay.untilMs,
+    defersReload: true,
+  });
+}
+
+/** Acquires a slot if the group takes part in a rollout. Returns the Clock.monotonicMs() by which the swap must begin. */
+export async function admit(
+  batch: Batch,
+  {
+    service,
+    rollout,
+    pacing,
+    policy,
+    clock,
+    stopping,
+  }: Pick<GroupParts, 'service' | 'rollout' | 'pacing' | 'policy' | 'clock' | 'stopping'>,
+): Promise<number> {
+  const { changes, keys, settings } = batch;
+  const reloader =
+    settings.reload !== 'never' && rollout.needsSlot ? service.reloaderFor(changes) : undefined;
+  if (reloader?.spec === undefined || keys === undefined) return Number.POSITIVE_INFINITY;
+  const health = policy.runsCommands ? (await reloader.service.health()).status : 'stopped';
+  const admission = await rollout.admit({ changes, keys, spec: reloader.spec, health });
+  throwIfStopping(stopping);
+  if ('deadlineMs' in admission) return admission.deadlineMs;
+
+  const { reason, retryInMs } = admission;
+  if (stateOf(reason) === 'Pending')
+    throw new BatchError({ reason, cause: 'none', resumeAtMs: clock.monotonicMs() + retryInMs });
+  // The rollout is halted or paused, so callers shouldn't wait for these files.
+  pacing.forget(batch.finish(changes.map(({ dest }) => ({ dest, type: 'skipped', reason, retryInMs }))));
+  throw new BatchError(TRY_AGAIN);
+}
+
+/** Describes changes to a service. A `reload_cmd` doesn't get the previous contents, since finding them costs a digest. */
+export function filesForService(changes: readonly Change[], hasRecipe: boolean): readonly FileChange[] {
+  const sets = atomicSets(
+    changes.map(({ dest, unit, file, dirty: { revisions } }) => ({
+      dest,
+      unit,
+      // A file that was behind its keys also gets the changes of earlier revisions, which aren't known.
+      revisions: revisions === 'unknown' || file.reason ? undefined : revisions,
+    })),
+  );
+  return changes.map((change) => {
+    const { dest, file, resource, desired, observed } = change;
+    const { applied, restartRequired } = file.record.value;
+    return {
+      dest,
+      atomicSet: sets.get(dest),
+      role: resource.role,
+      allowsRestart: resource.allowsRestart,
+      before: hasRecipe ? appliedContent(file, observed.file) : undefined,
+      isBeforeAssumed: isLoadAssumed(change),
+      isNew: observed.file === undefined && !applied?.sha256,
+      restartRequired,
+      after: desired.content,
+    };
+  });
+}
+
+async function askService(
+  changes: readonly Change[],
+  { service, disk }: Pick<GroupParts, 'service' | 'disk'>,
+): Promise<Prepared> {
+  const reloader = service.reloaderFor(changes);
+  const answer = await reloader.service.prepare(filesForService(changes, reloader.spec !== undefined));
+  // A due reload loads other files as well. The service hasn't examined those, so its check has to come first.
+  const preparation = service.dueFiles.length === 0 ? answer : { ...answer, defersCheck: false };
+  if (preparation.triesUpdate !== true) return preparation;
+
+  const generation = await service.readGeneration();
+  await refreshAll(
+    changes.map(({ file }) => file),
+    disk,
+  );
+  const isAsPlanned = changes.every(({ file, observed }) => file.destination.disk?.stat === observed.version);
+  return { ...preparation, baseGeneration: isAsPlanned ? generation : '' };
+}

@@ -1,0 +1,77 @@
+/** The end of a reconcile: records which files stay in place, saves the records, and deletes the journal. */
+import { type Reason, type RecordUpdate, type Result, reasonOf } from '../../model/index.js';
+import type { Batch } from '../batch.js';
+import type { Change } from '../change.js';
+import type { GroupParts } from '../group-parts.js';
+import { asInPlace } from './verify.js';
+
+type RecordParts = Pick<GroupParts, 'members' | 'records' | 'checker' | 'disk' | 'stopping'>;
+
+/** Finishes the remaining changes of a batch as applied. */
+export function commit(batch: Batch, group: Pick<GroupParts, 'records' | 'pacing'>): void {
+  if (batch.changes.length === 0) return;
+  group.pacing.onSucceeded(batch);
+  keep(batch.changes, batch, group);
+}
+
+/** Notes in the records that these swapped files stay in place. */
+export function keep(
+  changes: readonly Change[],
+  batch: Batch,
+  { records }: Pick<GroupParts, 'records'>,
+): void {
+  records.write(
+    changes.flatMap(({ dest, resource: { item }, desired: { version }, observed }): RecordUpdate[] => [
+      { dest, type: 'Applied', version, item, isCreated: observed.file === undefined },
+      ...(batch.settings.reload === 'later' ? [{ dest, type: 'Outdated' } as const] : []),
+    ]),
+  );
+  batch.finish(changes.map(({ dest }) => ({ dest, type: 'written' })));
+}
+
+/**
+ * Saves the records, and then deletes the journal unless the next process needs it. Returns the reason if the journal
+ * can't be deleted, in which case this has to be repeated. Never rejects.
+ */
+export async function record(
+  batch: Batch,
+  group: RecordParts,
+  keepsJournal: boolean,
+): Promise<Reason | undefined> {
+  const { transaction } = batch;
+  // Unchecked files come last, because the changes may have been what makes them valid.
+  if (batch.unchecked.length > 0 && !group.stopping.aborted) await checkUnchanged(batch, group);
+  const unsaved = await group.records.saveAll(transaction.entries);
+  try {
+    if (!keepsJournal) await transaction.end(unsaved);
+  } catch (error) {
+    const reason = reasonOf(error);
+    batch.failUnsaved(new Map(batch.results.map(({ dest }) => [dest, reason])));
+    return reason;
+  }
+  batch.failUnsaved(unsaved);
+  return undefined;
+}
+
+/** Checks the files that match their keys but that confetd hasn't written. Each is recorded as applied only if it passes. */
+async function checkUnchanged(
+  batch: Batch,
+  { members, records, checker, disk, stopping }: RecordParts,
+): Promise<void> {
+  const { unchecked } = batch;
+  const files = unchecked.flatMap(({ dest }) => members.get(dest) ?? []);
+  const { updates, failures } = await asInPlace(files, batch, disk)
+    .then((inPlace) => checker.checkInPlace(inPlace))
+    .catch((error: unknown) => ({
+      updates: [],
+      failures: new Map(unchecked.map(({ dest }) => [dest, reasonOf(error)])),
+    }));
+  if (stopping.aborted) return;
+  records.write([...updates, ...unchecked.flatMap((file) => (failures.has(file.dest) ? [] : file.updates))]);
+  batch.finish(
+    unchecked.map(({ dest }): Result => {
+      const reason = failures.get(dest);
+      return reason === undefined ? { dest, type: 'unchanged' } : { dest, type: 'failed', reason };
+    }),
+  );
+}

@@ -1,0 +1,92 @@
+/** Restores the previous files after a failure, and finds out whether the new ones were its cause. */
+
+import { type ManagedFile, refreshAll } from '../../desired/index.js';
+import type { JournalEntry } from '../../disk/index.js';
+import { destsOf, type RecordUpdate } from '../../model/index.js';
+import { type Batch, type BatchFailure, STOPPING } from '../batch.js';
+import type { GroupParts } from '../group-parts.js';
+
+/** The journal's entries that a failure rolls back. They include files that have left the batch since the journal was written. */
+export function entriesToRestore({ transaction }: Batch, { kept }: BatchFailure): readonly JournalEntry[] {
+  return [...transaction.entries.values()].filter(({ dest }) => kept?.has(dest) !== true);
+}
+
+/** Puts the previous files back. Rejects if one of them can't be restored, and can then be repeated. */
+export async function rollBack(
+  batch: Batch,
+  group: Pick<GroupParts, 'members' | 'records' | 'service' | 'pauses' | 'listener' | 'disk'>,
+  failure: BatchFailure,
+): Promise<void> {
+  const { members, records, pauses, listener } = group;
+  const { transaction, isNotified, settings } = batch;
+  const entries = entriesToRestore(batch, failure);
+  const files = entries.flatMap(({ dest }) => members.get(dest) ?? []);
+  // A reboot during the rollback must find the rejection, or the stopped service would get the rejected files.
+  await records.writeAhead(rejectionsOf(entries, failure), transaction.entries);
+  try {
+    await transaction.rollBack(entries, (dest) => pauses.reason(dest) !== undefined);
+  } finally {
+    for (const { destination } of files) destination.invalidate();
+  }
+  if (failure.command) listener.emit({ type: 'restored', dests: destsOf(entries), ...failure.command });
+
+  const restored = entries.map(
+    ({ dest, before: version, item, digest }): RecordUpdate => ({
+      dest,
+      type: 'Restored',
+      version,
+      item,
+      digest,
+      isNotified,
+    }),
+  );
+  const observed =
+    isNotified || settings.reload === 'never' ? [] : await observeRestored(files, batch, group);
+  records.write([...restored, ...observed]);
+}
+
+/**
+ * Returns the failure as it is after the rollback. A verify command that has failed runs again: if the previous files fail
+ * it too, nothing shows that the new ones are at fault, and they are retried even if they don't change.
+ */
+export async function diagnose(
+  { transaction }: Batch,
+  { checker, policy, stopping }: Pick<GroupParts, 'checker' | 'policy' | 'stopping'>,
+  failure: BatchFailure,
+): Promise<BatchFailure> {
+  const { cause, verification } = failure;
+  const reason = 'rolledBack' in failure.reason ? { ...failure.reason, rolledBack: true } : failure.reason;
+  if (cause !== 'content' || verification === undefined || !policy.retries) return { ...failure, reason };
+  const isRemoved = (dest: string): boolean => transaction.entries.get(dest)?.previous === undefined;
+  const havePassed = !stopping.aborted && (await checker.repeat(verification, isRemoved).catch(() => false));
+  return stopping.aborted ? STOPPING : { ...failure, reason, cause: havePassed ? 'content' : 'unknown' };
+}
+
+function rejectionsOf(entries: readonly JournalEntry[], { reason }: BatchFailure): readonly RecordUpdate[] {
+  if (reason.code !== 'ServiceRejected') return [];
+  const { code, service, detail, output } = reason;
+  return entries.map(({ dest, previous }) => ({
+    dest,
+    type: 'Rejected',
+    rejection: {
+      reason: { code, service, detail, output, rolledBack: true },
+      hasGoodFile: previous !== undefined,
+    },
+  }));
+}
+
+/** Somebody else may have reloaded the service while the new files were in place. A new generation then makes a reload due. */
+async function observeRestored(
+  files: readonly ManagedFile[],
+  { all }: Batch,
+  { service, disk }: Pick<GroupParts, 'service' | 'disk'>,
+): Promise<readonly RecordUpdate[]> {
+  await refreshAll(files, disk);
+  const generation = await service.readGeneration();
+  return files.flatMap(({ dest, destination: { disk: found } }): RecordUpdate[] => {
+    if (found === undefined) return [];
+    // All missing files have the same `stat`, which wouldn't show that there has been a file meanwhile.
+    const stat = found.sha256 === '' && all.get(dest)?.swappedAtMs !== undefined ? 'removed' : found.stat;
+    return [{ dest, type: 'Observed', disk: { ...found, stat }, generation, isRestored: true }];
+  });
+}

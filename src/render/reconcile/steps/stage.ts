@@ -1,0 +1,160 @@
+/** The steps that put new files on disk: stage and check them, write the journal, and swap them in. */
+
+import {
+  destsOf,
+  type Reason,
+  ReasonError,
+  type RecordUpdate,
+  type Result,
+  rejectionWarning,
+  stateOf,
+} from '../../model/index.js';
+import { type Batch, BatchError, TRY_AGAIN, throwIfStopping } from '../batch.js';
+import type { Change } from '../change.js';
+import { isDeferrable } from '../commands/checker.js';
+import type { GroupParts } from '../group-parts.js';
+import { setWarning } from '../listener.js';
+import { withoutBlocked } from '../rules/plan.js';
+import { failuresOf } from '../transaction.js';
+import type { Prepared } from './prepare.js';
+
+/** The delay after a rollout slot has expired before the swap, because this host hung. */
+const EXPIRED_SLOT_DELAY_MS = 1_000;
+
+type StageParts = Pick<
+  GroupParts,
+  'records' | 'pacing' | 'pauses' | 'sensitivity' | 'policy' | 'clock' | 'stopping'
+>;
+
+/**
+ * Writes each new file to a temporary one, runs its `check_cmd`, and backs up the destination. A file that fails leaves
+ * the batch, together with the rest of its `[[group]]`. `deadlineMs` is when the rollout slot expires.
+ */
+export async function stage(
+  batch: Batch,
+  group: StageParts,
+  prepared: Prepared | undefined,
+  deadlineMs: number,
+): Promise<void> {
+  const { records, pacing, clock, stopping } = group;
+  const { changes, transaction } = batch;
+  throwIfStopping(stopping);
+  pacing.onStaging(batch);
+  batch.stagedAtMs = clock.monotonicMs();
+  const updates: RecordUpdate[] = [];
+  const unstaged = await failuresOf(changes, (change) => stageFile(change, batch, group, prepared, updates));
+  const staged = changes.filter(({ dest }) => !unstaged.has(dest));
+  const uncopied = await failuresOf(staged, (change) => transaction.keepEdit(change));
+  // Checks that were cancelled say nothing about the files, so they aren't recorded.
+  throwIfStopping(stopping);
+  records.write(updates);
+
+  const failed = changes.flatMap(({ dest, unit }) => {
+    const reason = unstaged.get(dest) ?? uncopied.get(dest);
+    return reason === undefined ? [] : { dest, unit, reason };
+  });
+  // A main file may fail its check only because another file is missing, so it is retried together with failed ones.
+  const reason = changes.length === 1 && changes[0]?.hasCombinedCheck ? failed[0]?.reason : undefined;
+  if (reason?.code === 'CheckFailed') throw new BatchError({ reason, cause: 'command' });
+
+  const own = failed.map(
+    ({ dest, reason }): Result => ({
+      dest,
+      type: stateOf(reason) === 'Failed' ? 'failed' : 'skipped',
+      reason,
+    }),
+  );
+  pacing.forget(batch.finish(own));
+  batch.finish(withoutBlocked(batch.changes, failed).blocked);
+  if (batch.changes.length === 0) throw new BatchError(TRY_AGAIN);
+  const nowMs = clock.monotonicMs();
+  if (nowMs > deadlineMs) throw new BatchError({ ...TRY_AGAIN, resumeAtMs: nowMs + EXPIRED_SLOT_DELAY_MS });
+}
+
+/** Adds what has to be recorded to `updates`, even if the file fails. */
+async function stageFile(
+  change: Change,
+  { changes, transaction, settings }: Batch,
+  { pauses, sensitivity, policy }: StageParts,
+  prepared: Prepared | undefined,
+  updates: RecordUpdate[],
+): Promise<void> {
+  const { dest, resource, observed } = change;
+  const { combinedVerifyCmd } = resource;
+  // A check that reads all files of the service runs after the swap if several of them change, or beside the reload.
+  const isCheckedLater =
+    (combinedVerifyCmd !== undefined && changes.length > 1) ||
+    (prepared?.defersCheck === true && isDeferrable(resource, combinedVerifyCmd));
+  if (isCheckedLater) updates.push({ dest, type: 'Ran', kind: 'check', command: undefined });
+  await transaction.stage(
+    change,
+    isCheckedLater || !policy.runsCommands
+      ? undefined
+      : (command) => {
+          updates.push({ dest, type: 'Ran', kind: 'check', command });
+          change.isChecked = true;
+        },
+  );
+  // An operator may have paused the file during its check.
+  const pause = pauses.reason(dest);
+  if (pause !== undefined) throw new ReasonError(pause);
+
+  const conflict = prepared?.conflicts.get(dest);
+  if (conflict === undefined) return;
+  const detail = sensitivity.outputRedactor([resource])(conflict);
+  const reason = { code: 'ServiceConflict', service: settings.service ?? '', detail } as const;
+  // The conflict is recorded as a rejection, because at a boot the other process may not have taken its port yet.
+  const rejection = { reason, hasGoodFile: observed.file !== undefined };
+  if (prepared?.staysStopped !== true) updates.push({ dest, type: 'Rejected', rejection });
+  throw new ReasonError(reason);
+}
+
+/** Makes the previous files durable in a journal, from which the next process can complete or undo the change. */
+export async function journal(
+  { changes, transaction }: Batch,
+  { records }: Pick<GroupParts, 'records'>,
+): Promise<void> {
+  // A service that loads hidden files must not find the staged file of a change that has left the batch.
+  await transaction.discard(new Set(destsOf(changes)));
+  // The interruptions of an earlier reload must not count against the reload of these changes.
+  const interrupted = changes.filter(({ file }) => file.outdated?.interruptions);
+  await records.writeAhead(interrupted.map(({ dest }) => ({ dest, type: 'Outdated', isReset: true })));
+  await transaction.begin(changes);
+}
+
+/**
+ * Renames the staged files over their destinations. A rename that has failed may still have taken effect, so any failure
+ * rolls back the whole batch. The units that weren't at fault are then tried again at once.
+ */
+export async function swap(
+  batch: Batch,
+  { listener, clock }: Pick<GroupParts, 'listener' | 'clock'>,
+  prepared: Prepared | undefined,
+): Promise<void> {
+  const { changes, transaction, settings } = batch;
+  batch.hasSwapped = true;
+  const failures = await transaction.swap(changes, (change) => {
+    const { file } = change;
+    const atMs = clock.monotonicMs();
+    change.swappedAtMs = atMs;
+    file.drift.onReplaced(atMs);
+    setWarning(file, 'drift', file.drift.warning(atMs), listener);
+    setWarning(file, 'rejection', prepared?.staysStopped ? rejectionWarning(change) : undefined, listener);
+    listener.onSwapped(change, settings.service !== undefined);
+  });
+  if (failures.size === 0) return;
+  batch.finish(resultsOfFailedSwap(changes, failures));
+  throw new BatchError(TRY_AGAIN);
+}
+
+function resultsOfFailedSwap(changes: readonly Change[], failures: ReadonlyMap<string, Reason>): Result[] {
+  const failedOfUnit = new Map(
+    changes.flatMap(({ unit, dest }) => (failures.has(dest) ? [[unit, dest]] : [])),
+  );
+  return changes.flatMap(({ dest, unit }): Result[] => {
+    const by = failures.has(dest) ? dest : (failedOfUnit.get(unit) ?? '');
+    const cause = failures.get(by);
+    if (cause === undefined) return [];
+    return [{ dest, type: 'failed', reason: by === dest ? cause : { code: 'GroupRolledBack', by, cause } }];
+  });
+}

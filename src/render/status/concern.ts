@@ -1,0 +1,75 @@
+/**
+ * Which files a wait concerns: those that its change has marked dirty, and those that read one of its keys. A file that
+ * could be rendered is judged by what it last read, and any other by its `keys`.
+ */
+import { type FileSet, itemKeyOf, type ManagedFile } from '../desired/index.js';
+import type { Change } from './recent-changes.js';
+
+export interface ConcernDeps {
+  readonly files: FileSet;
+  /** The files that get a new definition once their group is idle, and may read one of these keys with it. */
+  awaitingRedefinition(names: ReadonlySet<string>): Iterable<ManagedFile>;
+}
+
+/** The files that a wait for one change concerns. The cost of finding them doesn't depend on unrelated files. */
+export class Concern {
+  readonly change: Change;
+  readonly #revision: number;
+  readonly #deps: ConcernDeps;
+  readonly #marked: ReadonlySet<ManagedFile>;
+  /** What the indexes have yielded for the keys of the change, as of the last {@link find}. */
+  #candidates: ReadonlyMap<ManagedFile, ReadonlySet<string>> = new Map();
+  #redefined: ReadonlySet<ManagedFile> = new Set();
+
+  constructor(change: Change, revision: number, deps: ConcernDeps) {
+    this.change = change;
+    this.#revision = revision;
+    this.#deps = deps;
+    this.#marked = new Set(change.marks.map(({ file }) => file));
+  }
+
+  /** The files that are concerned now, in order. A render may add or drop a file, since it shows what the file reads. */
+  find(): readonly ManagedFile[] {
+    const { files } = this.#deps;
+    const { names } = this.change;
+    this.#candidates = new Map(names && files.candidates(names));
+    this.#redefined = new Set(names && this.#deps.awaitingRedefinition(names));
+    // The index lacks the keys of a file that couldn't be rendered, or that is about to be rendered again.
+    const others = names === undefined ? files : files.behind;
+    const found = new Set([...this.#marked, ...this.#candidates.keys(), ...this.#redefined, ...others]);
+    return files.inOrder([...found].filter((file) => this.includes(file)));
+  }
+
+  /** Whether a file from the last {@link find} is still concerned. */
+  includes(file: ManagedFile): boolean {
+    const { names, hasKeyIn } = this.change;
+    const { resource, lastRead, pendingRevision = Number.POSITIVE_INFINITY } = file;
+    // Of the files that are no longer managed, only those that were removed with their item have a result.
+    if (!this.#deps.files.has(file) && !resource.absent) return false;
+    if (this.#marked.has(file) || this.#redefined.has(file)) return true;
+    // The keys of an item decide whether its file exists, whatever the template reads.
+    const item = itemKeyOf(resource);
+    if (item !== undefined && (resource.absent || file.matchedRevision === 0) && hasKeyIn(item)) return true;
+    if (resource.absent) return false;
+    // An earlier change may make the file read other keys, which only its render will show.
+    const awaitsRender = file.hasStaleLookups && pendingRevision <= this.#revision;
+    if (names === undefined || lastRead === undefined || awaitsRender)
+      return resource.subtrees.some(hasKeyIn);
+    for (const name of this.#candidates.get(file) ?? []) if (lastRead.isAffectedBy(name)) return true;
+    return false;
+  }
+
+  /** The keys of the change that none of the `concerned` files reads, or has as its item. */
+  unreadKeys(concerned: readonly ManagedFile[]): string[] {
+    const unread = new Set(this.change.names);
+    for (const mark of this.change.marks)
+      if ('names' in mark) for (const name of mark.names) unread.delete(name);
+    for (const file of concerned) {
+      const item = itemKeyOf(file.resource);
+      if (item !== undefined) unread.delete(item);
+      const names = file.lastRead === undefined ? unread : (this.#candidates.get(file) ?? []);
+      for (const name of names) if (file.reads(name)) unread.delete(name);
+    }
+    return [...unread];
+  }
+}

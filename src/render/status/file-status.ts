@@ -1,0 +1,71 @@
+import type { Clock } from '../../lib/io/index.js';
+import {
+  type ResourceStatus,
+  type RunningCommand,
+  RunningCommand_Kind,
+} from '../../proto/generated/render.js';
+import type { ManagedFile } from '../desired/index.js';
+import { reasonOfFile, stateOf } from '../model/index.js';
+import { changeWarnings, factsOf, type Schedule } from '../reconcile/index.js';
+import { encodeStatus } from './encode.js';
+import { encodeCommand, encodeService } from './encode-records.js';
+
+/** What the status of a file depends on, apart from the file. */
+export interface StatusInput extends Schedule {
+  /** Of the newest keys. */
+  readonly revision: number;
+  /** The error that keeps the current version of its resource from being used; '' if there is none. */
+  readonly configError: string;
+  readonly sensitive: boolean;
+  readonly syncOnly: boolean;
+}
+
+/** The status of a file, as shown by `render status`. */
+export function statusOf(file: ManagedFile, input: StatusInput, clock: Clock): ResourceStatus {
+  const { resource, history, dest } = file;
+  const { revision, configError, sensitive, syncOnly, health, loop, retryAtMs, dueReload } = input;
+  const { applied, check, reload, service } = file.record.value;
+  const reason = reasonOfFile(factsOf(file, input));
+  const warnings = [
+    ...file.warnings,
+    dueReload !== undefined || stateOf(reason) === 'Pending' ? loop : undefined,
+    ...changeWarnings(file, health, syncOnly),
+  ];
+  // Nothing that it reads has changed since its render, so the file matches the newest revision.
+  const isCurrent =
+    file.finished !== undefined && (file.reason ?? file.pendingRevision) === undefined && !file.isSuperseded;
+  const status = {
+    reason,
+    warnings: warnings.filter((warning) => warning !== undefined),
+    appliedRevision: isCurrent ? revision : file.matchedRevision || (applied?.revision ?? 0),
+    retryAt:
+      retryAtMs === undefined ? undefined : clock.wallMs() + Math.max(0, retryAtMs - clock.monotonicMs()),
+  };
+  return {
+    name: resource.name,
+    src: resource.src,
+    dest,
+    subtrees: [...resource.subtrees],
+    status: encodeStatus(status, dest),
+    wantedRevision: revision,
+    configError,
+    sensitive,
+    ...history.totals,
+    drifts: file.drift.count,
+    check: check && encodeCommand(check),
+    reload: reload && encodeCommand(reload),
+    service: service && encodeService(service),
+    running: runningCommand(file, clock),
+    reloadDue: dueReload !== undefined,
+    certificateExpiresAt: applied?.expiresAtMs,
+    lines: history.lines,
+    cause: file.reason === undefined || file.isSuperseded ? undefined : history.failedCause,
+  };
+}
+
+function runningCommand({ running, resource }: ManagedFile, clock: Clock): RunningCommand | undefined {
+  if (running === undefined) return undefined;
+  const { CHECK, VERIFY, RELOAD, SERVICE } = RunningCommand_Kind;
+  const kinds = { check: CHECK, verify: VERIFY, reload: resource.service === undefined ? RELOAD : SERVICE };
+  return { kind: kinds[running.kind], durationMs: clock.monotonicMs() - running.sinceMs };
+}

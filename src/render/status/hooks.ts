@@ -1,0 +1,192 @@
+import { printableLine, wellFormed } from '../../lib/text/index.js';
+import type {
+  CommandStatus,
+  HookStatus,
+  RenderStatusResponse,
+  RenderWaitResponse,
+} from '../../proto/generated/render.js';
+import { backendOf } from '../guards/index.js';
+import {
+  type HookBlock,
+  type HookOutcome,
+  type HookReport,
+  type HookRun,
+  isHookKey,
+} from '../hooks/index.js';
+import {
+  describeReason,
+  type HookLoop,
+  type Reason,
+  type RenderEvent,
+  stateOf,
+  type Warning,
+} from '../model/index.js';
+import { encodeExit, encodeStatus } from './encode.js';
+import { encodeProblem } from './problems.js';
+
+const MAX_KEY_LENGTH = 200;
+
+/** Adds the hooks to the status of the files. Hooks have subscriptions of their own, so they alone may lose the source. */
+export function withHooks(files: RenderStatusResponse, reports: readonly HookReport[]): RenderStatusResponse {
+  const status = { ...files, hooks: reports.map(encodeHook) };
+  const outage = reports.map(({ state }) => state).find((state) => state.is === 'Disconnected');
+  if (outage === undefined || files.sourceState === 'lost') return status;
+  return { ...status, sourceState: 'lost', sourceError: outage.error, sourceSince: outage.since };
+}
+
+function encodeHook(report: HookReport): HookStatus {
+  const { hook, state, deliveredRevision, wantedRevision, backlog, lastRun, loopKey, totals } = report;
+  const status = {
+    reason: reasonOfHook(report),
+    warnings: [
+      ...warningsOf(lastRun),
+      ...(loopKey === undefined || state.is === 'Looping' ? [] : [loopOf(loopKey)]),
+    ],
+    appliedRevision: deliveredRevision,
+    retryAt: state.is === 'Failed' ? state.retryAt : undefined,
+  };
+  const { name, subtrees } = hook;
+  return {
+    name,
+    status: encodeStatus(status, name),
+    subtrees: [...subtrees],
+    patterns: [...(hook.patterns ?? [])],
+    wantedRevision,
+    backlog,
+    ...totals,
+    lastRun: lastRun && encodeRun(lastRun),
+    lastOutput: lastRun?.result.output ?? '',
+  };
+}
+
+function encodeRun({ at, revision, result: { is, outcome, exit, durationMs } }: HookRun): CommandStatus {
+  const ok = is === 'succeeded';
+  return {
+    at,
+    revision,
+    ok,
+    outcome,
+    durationMs,
+    exit: exit && encodeExit(exit),
+    command: '',
+    skipped: false,
+  };
+}
+
+/** Adds the hooks that a revision concerns to the result of waiting for its files. */
+export function withHookOutcomes(
+  files: RenderWaitResponse,
+  outcomes: readonly HookOutcome[],
+): RenderWaitResponse {
+  const problemsWith = (wanted: HookOutcome['outcome']) =>
+    outcomes.flatMap(({ outcome, report }) => {
+      const { hook } = report;
+      const reason = outcome === wanted ? reasonOfHook(report) : undefined;
+      return reason === undefined ? [] : [encodeProblem({ dest: hook.name, reason })];
+    });
+  const omissions = outcomes.flatMap(({ outcome, report: { hook, lastRun } }) =>
+    warningsOf(outcome === 'delivered' ? lastRun : undefined)
+      .filter(({ code }) => code === 'HookValueOmitted')
+      .map((warning) => encodeProblem({ dest: hook.name, warning })),
+  );
+  const missed = outcomes
+    .filter(({ outcome }) => outcome === 'missed')
+    .map(({ report }) =>
+      encodeProblem({ dest: report.hook.name, reason: { code: 'HookFailed', isMissed: true } }),
+    );
+  const readers = outcomes
+    .filter(({ outcome }) => outcome !== 'failedEarlier')
+    .map(({ report }) => report.hook);
+  return {
+    ...files,
+    unread: files.unread && readers.length === 0,
+    unreadKeys: files.unreadKeys.filter((key) => !readers.some((hook) => isHookKey(hook, key))),
+    timedOut: files.timedOut || outcomes.some(({ outcome }) => outcome === 'aborted'),
+    problems: [...files.problems, ...problemsWith('failed'), ...missed],
+    notices: [...files.notices, ...problemsWith('failedEarlier'), ...omissions],
+    hooks: outcomes.filter(({ outcome }) => outcome === 'delivered').map(({ report }) => report.hook.name),
+  };
+}
+
+export function hookEvent({ hook: { name }, state }: HookReport, run: HookRun | undefined): RenderEvent {
+  if (run === undefined) return { type: 'hook', name };
+  const [warning] = warningsOf(run);
+  const retryAt = state.is === 'Failed' ? state.retryAt : undefined;
+  return {
+    type: 'hook',
+    name,
+    run: {
+      revision: run.revision,
+      durationMs: run.result.durationMs,
+      error: run.result.is === 'succeeded' ? undefined : describeReason(failureOf(run), name),
+      warning: warning && describeReason(warning, name),
+      retryInMs: retryAt && retryAt - run.at,
+    },
+  };
+}
+
+/** A block takes precedence over runs for earlier changes, unless they fail. */
+function reasonOfHook(report: HookReport): Reason | undefined {
+  const { hook, block } = report;
+  const own = reasonOf(report);
+  return block === undefined || !['UpToDate', 'Pending'].includes(stateOf(own))
+    ? own
+    : reasonOfBlock(block, hook);
+}
+
+function reasonOfBlock(block: HookBlock, { minEntries = 0, subtrees, patterns }: HookReport['hook']): Reason {
+  if (block.kind === 'expiring')
+    return { code: 'HookWaiting', detail: 'a lease has ended, and others may follow' };
+  const { kind, paths, origin, missing, count } = block;
+  return kind === 'tooFew'
+    ? { code: 'TooFewKeys', count, minimum: minEntries, keys: patterns ?? subtrees, missing }
+    : { code: 'KeysMissing', kind, keys: paths, backend: backendOf(origin), missing };
+}
+
+function reasonOf({ state, loopKey = '' }: HookReport): Reason | undefined {
+  switch (state.is) {
+    case 'Idle':
+      return undefined;
+    case 'Starting':
+      return { code: 'HookWaiting' };
+    case 'Running':
+      return { code: 'HookRunning' };
+    case 'RunningElsewhere':
+      return { code: 'HookRunning', host: state.host };
+    case 'Disconnected':
+      // The status of the source has the error, which not every user may see.
+      return { code: 'HookWaiting' };
+    case 'Uncoordinated':
+      return { code: state.isPermanent ? 'ConfigInvalid' : 'HookWaiting', detail: state.error };
+    case 'Debouncing':
+      return { code: 'Debouncing' };
+    case 'Looping':
+      return loopOf(loopKey);
+    case 'AwaitingFiles':
+      return { code: 'HookAwaitsFiles' };
+    case 'Held':
+      return { code: 'HookHeld', by: state.by };
+    case 'Refused':
+    case 'Failed':
+      return failureOf(state.run);
+  }
+}
+
+function failureOf({ result: { is, outcome: detail, exit, output } }: HookRun): Reason {
+  if (is === 'refused') return { code: 'HookRefused', detail, output };
+  return exit === undefined ? { code: 'HookFailed', detail, output } : { code: 'HookFailed', exit, output };
+}
+
+function loopOf(key: string): HookLoop {
+  return { code: 'HookLoop', keys: [shownKey(key)] };
+}
+
+function warningsOf(run: HookRun | undefined): readonly Warning[] {
+  if (run?.gap !== undefined) return [{ code: 'HookGap', gap: run.gap.cause }];
+  const omitted = run?.result.omitted;
+  return omitted === undefined ? [] : [{ code: 'HookValueOmitted', keys: [shownKey(omitted)] }];
+}
+
+function shownKey(key: string): string {
+  return printableLine(wellFormed(key.slice(0, MAX_KEY_LENGTH)));
+}

@@ -1,0 +1,19 @@
+/**
+ * Says what the renderer does: in the status, the answers to waits, the log, events and metrics.
+ *
+ * This module only listens. Nothing that decides or acts imports it, and asking it changes nothing. Start with
+ * `reporter.ts`, which the reconciler tells what happens, `progress.ts`, which derives the status, and `waits.ts`.
+ */
+
+export { type DiffOptions, redactedDiff, unifiedDiff, WHOLE } from './diff.js';
+export { COLOR_CHOICES, colored, usesColor } from './diff-colors.js';
+export { type DrainQuery, type HostDrainState, observeDrain } from './drain.js';
+export { encodeReason } from './encode.js';
+export { hookEvent, withHookOutcomes, withHooks } from './hooks.js';
+export { Progress } from './progress.js';
+export { Reporter, type ReporterDeps } from './reporter.js';
+export { awaitsReloads, type RenderSummary, summaryText } from './summary.js';
+export { terminal } from './terminal.js';
+export { readFileTexts } from './texts.js';
+export type { WaitOptions } from './waits.js';
+export { why } from './why.js';

@@ -1,0 +1,61 @@
+import { type RenderProblem, type RenderWaitResponse, Status_State } from '../../proto/generated/render.js';
+import { caveatOf } from '../../proto/index.js';
+import { type Reason, stateOf, type Warning } from '../model/index.js';
+import { encodeReason, encodeState } from './encode.js';
+
+/** Something that a caller who waits for a change should know. `dest` is '' for conf.d and templates. */
+export type Notice =
+  | { readonly dest: string; readonly reason: Reason }
+  | { readonly dest: string; readonly warning: Warning };
+
+const MAX_NOTICES = 100;
+
+/**
+ * Encodes the `problems` that make a change fail, and the `notices` that don't. Each is reported once: an error in a
+ * template, for example, is both one of the configuration and the reason of each file that is rendered from it.
+ */
+export function encodeProblems(
+  problems: readonly Notice[],
+  notices: readonly Notice[],
+): Omit<RenderWaitResponse, 'files' | 'hooks' | 'latencyMs' | 'timedOut' | 'unread' | 'unreadKeys'> {
+  const fileErrors = new Set(problems.filter(({ dest }) => dest !== '').map(errorOf));
+  const failures = problems.filter((problem) => problem.dest !== '' || !fileErrors.has(errorOf(problem)));
+  const reported = new Set(failures.map((problem) => JSON.stringify(problem)));
+  const configErrors = new Set(
+    [...failures, ...notices].filter(({ dest }) => dest === '').flatMap((one) => errorOf(one) ?? []),
+  );
+  const others = notices.filter(
+    (notice) =>
+      !reported.has(JSON.stringify(notice)) &&
+      (notice.dest === '' || !configErrors.has(errorOf(notice) ?? '')),
+  );
+  // The warnings of the change itself must not be displaced by the failures of many other files.
+  const listed =
+    others.length <= MAX_NOTICES
+      ? others
+      : others.toSorted((a, b) => rank(a) - rank(b)).slice(0, MAX_NOTICES);
+  return {
+    problems: failures.map(encodeProblem),
+    notices: listed.map(encodeProblem),
+    moreNotices: others.length - listed.length,
+  };
+}
+
+function rank(problem: Notice): number {
+  if ('reason' in problem) return 2;
+  return caveatOf(problem.warning.code) === undefined ? 1 : 0;
+}
+
+/** The error of the configuration that a problem may go back to. */
+function errorOf(problem: Notice): string | undefined {
+  if (!('reason' in problem)) return undefined;
+  const reason = problem.reason.code === 'GroupBlocked' ? problem.reason.cause : problem.reason;
+  return 'detail' in reason ? reason.detail : undefined;
+}
+
+export function encodeProblem(problem: Notice): RenderProblem {
+  const { dest } = problem;
+  return 'reason' in problem
+    ? { dest, state: encodeState(stateOf(problem.reason)), reason: encodeReason(problem.reason, dest) }
+    : { dest, state: Status_State.UNSPECIFIED, reason: encodeReason(problem.warning, dest) };
+}

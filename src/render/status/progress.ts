@@ -1,0 +1,318 @@
+import type { Clock } from '../../lib/io/index.js';
+import type {
+  RenderStatusResponse,
+  RenderWaitResponse,
+  ResourceStatus,
+} from '../../proto/generated/render.js';
+import type { Mirror } from '../backends/index.js';
+import {
+  type ConfigError,
+  concerns,
+  isKeyWarning,
+  type KeyFeed,
+  type KeysChanged,
+  type Loader,
+  type ManagedFile,
+  type Mark,
+  type Range,
+  type Sensitivity,
+  skippedItem,
+  skippedOfChange,
+} from '../desired/index.js';
+import type { FilesVerdict } from '../hooks/index.js';
+import { type RenderOptions, reasonOfFile, stateOf, type Warning } from '../model/index.js';
+import { changeWarnings, type FileReport, factsOf, type ReloadGroup } from '../reconcile/index.js';
+import { statusOf } from './file-status.js';
+import { Milestones } from './milestones.js';
+import { encodeProblems, type Notice } from './problems.js';
+import type { Reporter } from './reporter.js';
+import { type RevisionReport, type WaitedFiles, type WaitRequest, Waits } from './waits.js';
+
+export interface ProgressDeps {
+  readonly clock: Clock;
+  readonly mirror: Pick<Mirror, 'revision' | 'get'>;
+  readonly feed: Pick<KeyFeed, 'loaded' | 'state'>;
+  readonly loader: Pick<
+    Loader,
+    'generation' | 'errors' | 'warnings' | 'parents' | 'pendingRevision' | 'isEmpty' | 'isCurrent'
+  >;
+  readonly controller: WaitedFiles & {
+    readonly serviceGroups: Iterable<Pick<ReloadGroup, 'health' | 'members'>>;
+  };
+  readonly sensitivity: Pick<Sensitivity, 'isSensitive'>;
+  readonly reporter: Pick<Reporter, 'emit' | 'meters'>;
+  readonly options: Pick<RenderOptions, 'syncOnly'>;
+}
+
+/** Bounds the skipped keys in the status, and the warnings about skipped items in the response to a wait. */
+const MAX_SKIPPED = 100;
+/** After this, a hook that waits for files asks again, with its newer changes. */
+const VERDICT_TIMEOUT_MS = 5_000;
+
+/** The warnings that a wait reports only for the files that it concerns. */
+const OF_CHANGE: ReadonlySet<Warning['code']> = new Set([
+  'EditOverwritten',
+  'Unverified',
+  'CertificateProblem',
+  'CertificateNamesLost',
+  'LookupUnanswered',
+  'NotIncluded',
+]);
+
+/** Follows how far a daemon has got, and answers those who ask for its status or wait for a revision. */
+export class Progress {
+  readonly #deps: ProgressDeps;
+  readonly #waits: Waits;
+  readonly #milestones: Milestones;
+  /** The newest revision that changed a key which a template may read, until it is processed. */
+  #pendingRevision: number | undefined;
+  /** The same revision, also after it has been processed. */
+  #changedRevision = 0;
+
+  constructor(deps: ProgressDeps) {
+    this.#deps = deps;
+    this.#waits = new Waits(deps.clock, deps.controller, {
+      knownRevision: () => this.#expandedRevision(),
+      hasArrived: (revision) =>
+        deps.feed.state.fields.sourceState !== 'lost' && revision <= this.#receivedRevision(),
+    });
+    this.#milestones = new Milestones((event) => deps.reporter.emit(event));
+  }
+
+  /** Records a commit with the files that it has marked dirty. Callers may wait for its effect from now on. */
+  onCommitted(keys: KeysChanged, marks: readonly Mark[]): void {
+    const { range, names } = keys;
+    if (names === undefined || names.size > 0) {
+      if (this.#pendingRevision === undefined) this.#deps.reporter.emit({ type: 'pending' });
+      this.#pendingRevision = this.#changedRevision = range.to;
+    }
+    this.#waits.onCommitted(keys, marks);
+  }
+
+  /** See {@link Waits.onItemsChanged}. */
+  onItemsChanged(range: Range, marks: readonly Mark[]): void {
+    this.#waits.onItemsChanged(range, marks);
+  }
+
+  onReconciled(files: readonly FileReport[]): void {
+    for (const { swappedAtMs } of files) if (swappedAtMs !== undefined) this.#milestones.onWritten();
+  }
+
+  /** Called when something may have been processed. Notifies callers that wait for a revision, or for all files. */
+  update(): void {
+    const { controller, reporter, mirror } = this.#deps;
+    this.#waits.update();
+    const revision = Math.min(this.#expandedRevision(), controller.files.oldestPendingRevision - 1);
+    if (this.#pendingRevision !== undefined && this.#pendingRevision <= revision) {
+      this.#pendingRevision = undefined;
+      reporter.emit({ type: 'processed', revision });
+    }
+    if (this.#areFilesKnown) this.#milestones.update(controller.files, mirror.revision);
+  }
+
+  status(): Omit<RenderStatusResponse, 'sensitiveSubtrees'> {
+    const { controller, feed, loader, reporter } = this.#deps;
+    const { errors, warnings } = loader;
+    return {
+      resources: [...controller.files].map((file) => this.statusOf(file, errors)),
+      ...feed.state.fields,
+      configErrors: errors.map(({ message }) => message),
+      declared: (loader.generation?.resources ?? []).map(({ dest, subtrees, forEach }) => ({
+        dest,
+        subtrees: [...subtrees],
+        forEach: forEach !== undefined,
+      })),
+      skippedKeys: this.#skippedKeys(),
+      changedRevision: Math.max(0, Math.min(this.#changedRevision, this.#expandedRevision())),
+      filesKnown: this.#areFilesKnown,
+      histograms: reporter.meters.snapshot(),
+      // The daemon adds what it has to say about itself.
+      warnings: warnings.map(({ message }) => message),
+      registrations: [],
+      reportedAs: '',
+      configDigest: '',
+      hidden: 0,
+      hooks: [],
+      hiddenHooks: 0,
+    };
+  }
+
+  statusOf(file: ManagedFile, errors = this.#deps.loader.errors): ResourceStatus {
+    const { clock, controller, mirror, sensitivity, options } = this.#deps;
+    const input = {
+      ...controller.scheduleOf(file),
+      revision: mirror.revision,
+      configError: errors.find((error) => concerns(error, file.resource))?.message ?? '',
+      sensitive: sensitivity.isSensitive(file.resource),
+      syncOnly: options.syncOnly,
+    };
+    return statusOf(file, input, clock);
+  }
+
+  /** See `Renderer.wait`. */
+  async wait(request: WaitRequest): Promise<RenderWaitResponse> {
+    return this.#respond(await this.#waits.wait(request), request);
+  }
+
+  /** See `HookFiles.verdict`. Without a revision of its own, a change may share one with others that were applied. */
+  async verdict(keys: readonly string[], revisions: Range | undefined): Promise<FilesVerdict> {
+    if (!this.#areFilesKnown) return { is: 'pending' };
+    const revision = revisions?.to ?? this.#deps.mirror.revision;
+    const request = { keys, revision, since: revisions?.from ?? revision, timeoutMs: VERDICT_TIMEOUT_MS };
+    const report = await this.#waits.wait(request).catch(() => undefined);
+    if (report === undefined) return { is: 'pending' };
+    const affected = [...report.affected];
+    const isBehind = ({ reason }: ManagedFile): boolean =>
+      reason !== undefined && stateOf(reason) !== 'Pending';
+    // A file that has been forgotten with its item can't recover, so it would hold the hook for good.
+    const forgotten = new Set(
+      affected.flatMap((file) => (this.#deps.controller.files.has(file) ? [] : file.dest)),
+    );
+    const problems = report.problems.filter(({ dest }) => !forgotten.has(dest));
+    const problem =
+      this.#respond({ ...report, problems }, request).problems[0] ??
+      (revisions === undefined ? affected.find(isBehind) : undefined);
+    if (problem !== undefined) return { is: 'rejected', by: problem.dest };
+    if (report.timedOut) return { is: 'pending' };
+    return {
+      is: 'applied',
+      revision: affected.reduce((newest, file) => Math.max(newest, file.matchedRevision), 0),
+    };
+  }
+
+  /** Answers all waiting callers, since there will be no more outcomes. */
+  close(): void {
+    this.#waits.close();
+  }
+
+  #respond(report: RevisionReport, request: WaitRequest): RenderWaitResponse {
+    const { loader } = this.#deps;
+    const { problems, affected, change, ...progress } = report;
+    const mayRead = ({ subtrees }: Pick<ConfigError, 'subtrees'>): boolean =>
+      request.includesEarlier === true || subtrees.some(change.hasKeyIn);
+    const invalid = ({ message }: ConfigError): Notice => ({
+      dest: '',
+      reason: { code: 'ConfigInvalid', detail: message },
+    });
+    const ignored = ({ message }: ConfigError): Notice => ({
+      dest: '',
+      warning: { code: 'ConfigIgnored', detail: message },
+    });
+    const files =
+      request.includesEarlier === true ? [...this.#deps.controller.files] : this.#noteworthy(affected);
+    const skipped = request.includesEarlier === true ? [] : this.#skippedOf(report, request.revision);
+    const skipping = new Set(skipped.map(({ dest }) => dest));
+    const failures = [...problems, ...skipped, ...loader.errors.filter(mayRead).map(invalid)];
+    const notices = [
+      ...loader.errors.filter((error) => !mayRead(error)).map(invalid),
+      ...loader.warnings.filter(mayRead).map(ignored),
+      ...files.flatMap((file) =>
+        this.#noticesOf(file, mayRead(file.resource), request.includesEarlier === true || affected.has(file)),
+      ),
+    ].filter(
+      (notice) => !(skipping.has(notice.dest) && isAboutSkippedKeys(notice)) && !isEarlier(notice, request),
+    );
+    // What has failed on a key may well read it.
+    const unread = failures.length > 0 ? { unread: false, unreadKeys: [] } : {};
+    return { ...progress, ...unread, hooks: [], ...encodeProblems(failures, notices) };
+  }
+
+  /** The files that a change concerns, and those of the others that are already known to have a problem. */
+  #noteworthy(affected: ReadonlySet<ManagedFile>): readonly ManagedFile[] {
+    const { files, serviceGroups } = this.#deps.controller;
+    const crashed = [...serviceGroups].flatMap(({ health, members }) =>
+      health?.status === 'crashed' ? [...members] : [],
+    );
+    const managed = [...affected].filter((file) => files.has(file));
+    return files.inOrder(new Set([...managed, ...files.behind, ...files.withKeyWarnings, ...crashed]));
+  }
+
+  /** Whether the controller has all files that conf.d and the keys ask for. */
+  get #areFilesKnown(): boolean {
+    const { loader, feed } = this.#deps;
+    return loader.isCurrent && (feed.loaded || loader.isEmpty);
+  }
+
+  /** The newest revision that has arrived, and whose `for_each` items are known. */
+  #expandedRevision(): number {
+    const pending = this.#deps.loader.pendingRevision ?? Number.POSITIVE_INFINITY;
+    return Math.min(this.#receivedRevision(), pending - 1);
+  }
+
+  /** Without files, no keys have to arrive. */
+  #receivedRevision(): number {
+    const { loader, feed, mirror } = this.#deps;
+    if (loader.isEmpty) return Number.POSITIVE_INFINITY;
+    return feed.loaded ? mirror.revision : -1;
+  }
+
+  /** The most recently written keys that are skipped, and the matches that a `for_each` skips. */
+  #skippedKeys(): string[] {
+    const { controller, loader } = this.#deps;
+    const named = [...controller.files].flatMap(({ warnings, renderer }) =>
+      warnings.flatMap((warning) =>
+        warning.code === 'KeysSkipped' ? warning.keys.flatMap((key) => renderer.skipped.get(key) ?? []) : [],
+      ),
+    );
+    const keys = [
+      ...loader.warnings.flatMap(({ key }) => (key === undefined ? [] : [key, `${key}/`])),
+      ...named.sort((a, b) => b.revision - a.revision).map(({ key }) => key),
+    ];
+    return [...new Set(keys)].slice(0, MAX_SKIPPED);
+  }
+
+  /** The values of a change that a template or a `for_each` leaves out. Deleted keys and later values don't count. */
+  #skippedOf({ change, affected, problems }: RevisionReport, revision: number): readonly Notice[] {
+    const { mirror, loader } = this.#deps;
+    const failed = new Set(problems.map(({ dest }) => dest));
+    const skipping = [...affected].filter(
+      ({ dest, renderer }) => renderer.skipped.size > 0 && !failed.has(dest),
+    );
+    if (skipping.length + loader.warnings.length === 0) return [];
+    const names = [...(change.names ?? [])].filter(
+      (name) => (mirror.get(name)?.modRevision ?? Number.POSITIVE_INFINITY) <= revision,
+    );
+    const ofFiles = skipping.flatMap(({ dest, renderer }) => {
+      const warning = skippedOfChange(renderer.skipped, names);
+      return warning === undefined ? [] : { dest, warning };
+    });
+    const items = loader.parents.flatMap((parent) =>
+      names.flatMap((name) => skippedItem(parent, name) ?? []),
+    );
+    const ofItems = [...new Map(items.map(({ message, key = '' }) => [message, key]))]
+      .slice(0, MAX_SKIPPED)
+      .map(([detail, key]): Notice => ({ dest: '', warning: { code: 'KeysSkipped', keys: [key], detail } }));
+    return [...ofFiles, ...ofItems];
+  }
+
+  /** `isRead`: the file's `keys` include one of the change. */
+  #noticesOf(file: ManagedFile, isRead: boolean, isAffected: boolean): readonly Notice[] {
+    const { controller, options } = this.#deps;
+    const { dest } = file;
+    const schedule = controller.scheduleOf(file);
+    const reason = reasonOfFile(factsOf(file, schedule));
+    const warnings = [
+      ...file.warnings.filter((warning) =>
+        OF_CHANGE.has(warning.code) ? isAffected : isRead && isKeyWarning(warning),
+      ),
+      ...(isAffected ? changeWarnings(file, schedule.health, options.syncOnly) : []),
+    ];
+    return [
+      ...(reason === undefined || stateOf(reason) === 'Pending' ? [] : [{ dest, reason }]),
+      ...warnings.map((warning) => ({ dest, warning })),
+    ];
+  }
+}
+
+/** Whether the service already had a warning before the change. */
+function isEarlier(notice: Notice, { revision, since = revision, includesEarlier }: WaitRequest): boolean {
+  const warning = 'warning' in notice ? notice.warning : undefined;
+  return includesEarlier !== true && warning?.code === 'ServiceWarning' && warning.since < since;
+}
+
+/** `ConfigIgnored` without a file is the warning of a `for_each`. */
+function isAboutSkippedKeys(notice: Notice): boolean {
+  return (
+    'warning' in notice && notice.warning.code === (notice.dest === '' ? 'ConfigIgnored' : 'KeysSkipped')
+  );
+}

@@ -1,0 +1,109 @@
+import { cleanKey, inSubtrees, textPrefix } from '../backends/index.js';
+import type { KeysChanged, Mark, Range } from '../desired/index.js';
+
+/** Bounds on the entries that are remembered, and on the sum of their keys and marks. */
+const MAX_ENTRIES = 2_048;
+const MAX_SIZE = 400_000;
+
+type Commit = Pick<KeysChanged, 'names' | 'namesByRevision' | 'committedAtMs'>;
+
+/** A commit, or the update of the `for_each` items that has followed some commits. */
+interface Entry {
+  readonly range: Range;
+  readonly commit: Commit | undefined;
+  readonly marks: readonly Mark[];
+  readonly size: number;
+}
+
+/** The change that a caller waits for. */
+export interface Change {
+  /** Undefined if the change is no longer remembered, or hasn't arrived. It may then have changed any key. */
+  readonly names: ReadonlySet<string> | undefined;
+  readonly hasKeyIn: (subtree: string) => boolean;
+  /** The files that these keys have marked dirty. */
+  readonly marks: readonly Mark[];
+}
+
+/** Remembers which keys the recent revisions have changed, and which files they have marked dirty. */
+export class RecentChanges {
+  /** Oldest first. */
+  readonly #entries: Entry[] = [];
+  #size = 0;
+
+  addCommit(keys: KeysChanged, marks: readonly Mark[]): void {
+    const { isOtherHistory, range, names, namesByRevision, committedAtMs } = keys;
+    if (isOtherHistory) this.#entries.length = this.#size = 0;
+    this.#add(range, { names, namesByRevision, committedAtMs }, marks);
+  }
+
+  addItems(range: Range, marks: readonly Mark[]): void {
+    if (marks.length > 0) this.#add(range, undefined, marks);
+  }
+
+  /** In terms of Clock.monotonicMs(); undefined if the revision isn't remembered. */
+  committedAtMs(revision: number): number | undefined {
+    return this.#commitOf(revision)?.committedAtMs;
+  }
+
+  /** The change of these revisions. If the caller names `keys`, it consists of those. */
+  changeOf(revisions: Range, keys: readonly string[]): Change {
+    const entries = this.#entries.filter(({ range }) => overlap(range, revisions));
+    const names = keys.length > 0 ? new Set(keys.map(cleanKey)) : this.#namesOf(revisions, entries);
+    const hasKeyIn = names === undefined ? () => true : subtreeTest(names);
+    // A commit may include other callers' revisions.
+    const isOwn = (mark: Mark): boolean =>
+      'item' in mark ? hasKeyIn(mark.item) : mark.names.some((name) => names?.has(name) ?? true);
+    return { names, hasKeyIn, marks: entries.flatMap(({ marks }) => marks.filter(isOwn)) };
+  }
+
+  #add(range: Range, commit: Commit | undefined, marks: readonly Mark[]): void {
+    const entries = this.#entries;
+    let size = commit?.names?.size ?? 0;
+    for (const mark of marks) size += 'item' in mark ? 1 : mark.names.length;
+    entries.push({ range, commit, marks, size });
+    this.#size += size;
+    while (entries.length > 1 && (entries.length > MAX_ENTRIES || this.#size > MAX_SIZE))
+      this.#size -= entries.shift()?.size ?? 0;
+  }
+
+  #commitOf(revision: number): Commit | undefined {
+    return this.#entries.findLast(
+      ({ range, commit }) => commit !== undefined && range.from <= revision && revision <= range.to,
+    )?.commit;
+  }
+
+  /** The keys that these revisions have changed; undefined if that isn't known for one of them. */
+  #namesOf({ from, to }: Range, entries: readonly Entry[]): ReadonlySet<string> | undefined {
+    if (from > to) return new Set();
+    if (this.#commitOf(from) === undefined || this.#commitOf(to) === undefined) return undefined;
+    const parts = entries
+      .flatMap(({ commit }) => commit ?? [])
+      .flatMap(({ names, namesByRevision }) =>
+        namesByRevision === undefined
+          ? [names]
+          : [...namesByRevision].filter(([one]) => from <= one && one <= to).map(([, some]) => some),
+      );
+    if (parts.length === 1) return parts[0];
+    return parts.includes(undefined) ? undefined : new Set(parts.flatMap((some) => [...(some ?? [])]));
+  }
+}
+
+function overlap(a: Range, b: Range): boolean {
+  return Math.max(a.from, b.from) <= Math.min(a.to, b.to);
+}
+
+/** Returns a test of whether a subtree has one of the names, whose cost doesn't depend on their number. */
+function subtreeTest(names: ReadonlySet<string>): (subtree: string) => boolean {
+  const paths = new Set<string>(names.size === 0 ? [] : ['']);
+  for (const name of names)
+    for (
+      let end = name.length;
+      end > 0 && !paths.has(name.slice(0, end));
+      end = name.lastIndexOf('/', end - 1)
+    )
+      paths.add(name.slice(0, end));
+  return (subtree) =>
+    textPrefix(subtree) === undefined
+      ? paths.has(subtree)
+      : [...names].some((name) => inSubtrees([subtree], name));
+}

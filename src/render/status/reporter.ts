@@ -1,0 +1,367 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { Clock, Log } from '../../lib/io/index.js';
+import type { Mirror } from '../backends/index.js';
+import type { Resource } from '../confdir/index.js';
+import {
+  type Evaluation,
+  isForeign,
+  type ManagedFile,
+  numberOfLines,
+  type Sensitivity,
+} from '../desired/index.js';
+import {
+  type Activity,
+  activationWarning,
+  type CommandKind,
+  crashOf,
+  describeReason,
+  failureInPlace,
+  type Policy,
+  type Reason,
+  type Reload,
+  type RenderEvent,
+  type RenderOptions,
+  type ServiceSummary,
+  type ShownWarning,
+  stateOf,
+  type Warning,
+} from '../model/index.js';
+import type { Change, FileReport, GroupReport, Listener, ReportedGroup } from '../reconcile/index.js';
+import { unifiedDiff } from './diff.js';
+import { Meters } from './meters.js';
+import { missedChange } from './missed-change.js';
+
+export interface ReporterDeps {
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly sensitivity: Pick<Sensitivity, 'isSensitive'>;
+  readonly policy: Pick<Policy, 'logsLikeConfd' | 'retries'>;
+  readonly options: Pick<RenderOptions, 'diffs' | 'diffContext' | 'startsCommand'>;
+  /** Neither may throw. */
+  readonly onEvent?: ((event: RenderEvent) => void) | undefined;
+  readonly onActivity?: ((activity: Activity) => void) | undefined;
+}
+
+/** Says what happens to files: in the log, as events, in their histories and in metrics. A repeated failure is logged at debug level. */
+export class Reporter implements Listener {
+  readonly meters = new Meters();
+  readonly #deps: ReporterDeps;
+  /** Why the last reload of each group has failed, if it has. */
+  readonly #reloadFailures = new WeakMap<ReportedGroup, Reason | undefined>();
+  readonly #reportedRestartRequired = new WeakSet<ManagedFile>();
+  #awaitsCommand: boolean;
+
+  constructor(deps: ReporterDeps) {
+    this.#deps = deps;
+    this.#awaitsCommand = deps.options.startsCommand;
+  }
+
+  emit(event: RenderEvent): void {
+    if (event.type === 'complete') this.#awaitsCommand = false;
+    this.#deps.onEvent?.(event);
+  }
+
+  activity(activity: Activity): void {
+    this.#deps.onActivity?.(activity);
+  }
+
+  onCommandEnded(kind: CommandKind, durationMs: number): void {
+    this.meters.observe(kind, durationMs);
+  }
+
+  onWarning({ resource }: ManagedFile, warning: Warning): void {
+    this.#warn(resource, warning);
+  }
+
+  onEvaluated(file: ManagedFile, { reason, desired, observed, differences }: Readonly<Evaluation>): void {
+    const { log, policy, sensitivity } = this.#deps;
+    const { dest, resource, history, renderer } = file;
+    if (desired !== undefined) history.isPrivate ||= renderer.inputs.isPrivate;
+    if (differences.length > 0 || reason?.code === 'Modified')
+      history.replacesForeign = observed?.file !== undefined && isForeign(file, observed.file.content);
+    if (reason?.code === 'Modified')
+      history.recordExcerpt(observed?.file?.content, desired?.content, sensitivity.isSensitive(resource));
+    if (reason !== undefined) return;
+    const level = policy.logsLikeConfd ? 'info' : 'debug';
+    for (const difference of differences) log[level]({ dest }, difference);
+    if (differences.length === 0) log.debug({ dest }, `Target config ${dest} in sync`);
+    else log[level]({ dest, resource: resource.name }, `Target config ${dest} out of sync`);
+  }
+
+  onReloaded(files: readonly ManagedFile[], { result, isRuntimeUpdate, isInterrupted }: Reload): void {
+    if (isRuntimeUpdate || isInterrupted) return;
+    for (const { history } of files)
+      history.totals[result.status === 'rejected' ? 'failedReloads' : 'reloads']++;
+  }
+
+  onTakeover({ name, dest }: Resource, path: string): void {
+    this.#deps.log.info(
+      { dest, resource: name, path },
+      `confetd takes over ${dest}: the original is kept as ${path}`,
+    );
+    this.emit({ type: 'original kept', dest, path });
+  }
+
+  onSwapped(change: Change, awaitsService: boolean): void {
+    const { clock, log } = this.#deps;
+    const { file, dirty, desired, isDrift } = change;
+    const { resource, history } = file;
+    const { name, dest } = resource;
+    history.totals.swaps++;
+    history.totals.swappedAt = clock.wallMs();
+    const because = isDrift ? 'the file was edited by hand' : history.because(dirty);
+    const what = desired.content === undefined ? 'removed' : 'updated';
+    log.info(
+      { dest, resource: name, revision: desired.revision, because },
+      `Target config ${dest} has been ${what}`,
+    );
+    // The event of a service's file follows at the end of the reconcile, because it says what the service did.
+    if (!awaitsService) this.#reportWritten(change, undefined);
+  }
+
+  #reportWritten(change: Change, service: ServiceSummary | undefined): void {
+    const { sensitivity, options } = this.#deps;
+    const { file, dirty, desired, observed, isDrift, swappedAtMs = 0 } = change;
+    const { content: after, revision } = desired;
+    const before = observed.file?.content;
+    const common = { resource: file.resource.name, dest: file.dest, revision };
+    const latencyMs = dirty.commits && swappedAtMs - dirty.commits.lastAtMs;
+    if (latencyMs !== undefined) this.meters.observe('latency', latencyMs);
+    if (after === undefined) {
+      this.emit({ type: 'pruned', ...common });
+      return;
+    }
+    const hasDiff = options.diffs && before !== undefined && !sensitivity.isSensitive(file.resource);
+    this.emit({
+      type: 'written',
+      ...common,
+      latencyMs,
+      causes: dirty.commits?.keys ?? [],
+      causeCount: dirty.cause?.count ?? 0,
+      drift: isDrift,
+      createdLines: before === undefined ? numberOfLines(after) : undefined,
+      service,
+      diff: hasDiff ? unifiedDiff(file.dest, before, after, { context: options.diffContext }) : undefined,
+    });
+  }
+
+  onReconciled(
+    group: ReportedGroup,
+    { files, reloads, loop, beganAtMs }: GroupReport,
+    retryAtMs: (file: ManagedFile) => number | undefined,
+    keys: () => Mirror,
+  ): void {
+    const { sensitivity } = this.#deps;
+    const [first] = group.members;
+    if (loop !== undefined && first !== undefined) this.#warn(first.resource, loop);
+    for (const { file, change, revision } of files)
+      if (change !== undefined)
+        file.history.recordChange(
+          change.observed.file?.content,
+          change.desired.content,
+          sensitivity.isSensitive(file.resource),
+          revision,
+        );
+
+    const service = reloads.find(
+      (reload) => reload.isService && !reload.isInterrupted && failureInPlace(reload) === undefined,
+    );
+    const outcomes = files.filter(({ result }) => result.type !== 'deferred');
+    const unchanged: string[] = [];
+    for (const outcome of outcomes) {
+      const { file, result, dirty, change, swappedAtMs } = outcome;
+      const reason = 'reason' in result ? result.reason : undefined;
+      const isFirst = file.history.isEmpty;
+      const isNew = !isDeepStrictEqual(file.history.entries[0]?.reason, reason) || dirty?.request === 'retry';
+      // A file that has only been recovered has yet to be compared with its keys.
+      if (dirty !== undefined || !isFirst) this.#addToHistory(outcome, reason, beganAtMs, keys);
+      if (service !== undefined && change !== undefined && swappedAtMs !== undefined)
+        this.#reportWritten(change, this.#isBeforeStart(service) ? undefined : summaryOf(service, file));
+      if (reason !== undefined) this.#reportProblem(outcome, reason, isNew, retryAtMs(file));
+      // The reload was given up by an earlier process.
+      else if (isFirst && file.isReloadExhausted)
+        this.#deps.log.warn(
+          { dest: file.dest },
+          describeReason({ code: 'ReloadInterrupted', isRepeated: true }, file.dest),
+        );
+      if (result.type === 'unchanged' && (isFirst || isNew)) unchanged.push(file.dest);
+    }
+    if (unchanged.length > 0) this.emit({ type: 'unchanged', dests: unchanged });
+    const isRetry = outcomes.every(({ dirty }) => dirty?.cause === undefined);
+    for (const reload of reloads)
+      if (!this.#isBeforeStart(reload)) this.#reportReload(group, reload, isRetry);
+  }
+
+  /** Whether a service was only left alone because the command that may run it has yet to start. */
+  #isBeforeStart({ result }: Reload): boolean {
+    return this.#awaitsCommand && result.status === 'stopped';
+  }
+
+  onHealthChanged({ members, health }: ReportedGroup): void {
+    const [file] = members;
+    const service = file?.resource.service?.name;
+    if (file === undefined || service === undefined || health === undefined) return;
+    const crash = crashOf(service, health);
+    const message = crash === undefined ? `${service}: ${health.reason}` : describeReason(crash, file.dest);
+    this.#deps.log[crash === undefined ? 'info' : 'error']({ service, status: health.status }, message);
+    this.emit({ type: 'service', service, status: health.status, message });
+  }
+
+  onRestartChecked(file: ManagedFile): void {
+    if (file.restartRequired === undefined) return;
+    // An earlier process has left the file in this state.
+    if (!this.#reportedRestartRequired.has(file)) this.#reportRestartRequired(file);
+  }
+
+  /** A file that awaited a restart of its service is now in effect, although it hasn't changed. */
+  onInEffect(file: ManagedFile): void {
+    this.#onResolved(file, `${file.dest} is now in effect`);
+  }
+
+  onIncluded(file: ManagedFile): void {
+    this.#onResolved(file, `${file.resource.service?.name} now includes ${file.dest}`);
+  }
+
+  onServiceWarning({ resource }: ManagedFile, { text: output, revision: since }: ShownWarning): void {
+    this.#warn(resource, { code: 'ServiceWarning', service: resource.service?.name ?? '', output, since });
+  }
+
+  #onResolved({ dest, resource: { name, service } }: ManagedFile, message: string): void {
+    this.#deps.log.info({ dest, resource: name }, message);
+    this.emit({ type: 'service', service: service?.name ?? '', status: 'running', message });
+  }
+
+  #reportRestartRequired(file: ManagedFile): void {
+    const { dest, restartRequired, resource, record } = file;
+    if (restartRequired === undefined) return;
+    this.#reportedRestartRequired.add(file);
+    const error = describeReason(restartRequired, dest);
+    this.#deps.log.error({ dest, resource: resource.name }, error);
+    const revision = record.value.applied?.revision ?? 0;
+    if (!this.#deps.policy.logsLikeConfd)
+      this.emit({ type: 'failed', resource: resource.name, dest, revision, error, retryInMs: undefined });
+  }
+
+  #warn({ name, dest }: Resource, warning: Warning): void {
+    const message = describeReason(warning, dest);
+    this.#deps.log.warn({ dest, resource: name }, message);
+    this.emit({ type: 'warning', resource: name, dest, message });
+  }
+
+  #addToHistory(
+    outcome: FileReport,
+    reason: Reason | undefined,
+    beganAtMs: number,
+    keys: () => Mirror,
+  ): void {
+    const { file, dirty, revision, swappedAtMs, endedAtMs } = outcome;
+    const { history, resource, record, renderer } = file;
+    const { trigger = 'retry', cause } = dirty ?? {};
+    const hasFailed = stateOf(reason) === 'Failed';
+    if (hasFailed) history.totals.failures++;
+    const missed =
+      history.isEmpty && hasFailed && cause === undefined
+        ? missedChange(resource, record.value, renderer.dependencies, keys())
+        : undefined;
+    const at = this.#deps.clock.wallMs();
+    const written = swappedAtMs !== undefined;
+    history.record(
+      { at, durationMs: endedAtMs - beganAtMs, trigger, revision, written, reason },
+      cause,
+      cause ?? missed,
+    );
+  }
+
+  #reportProblem(
+    { file, dirty = {}, revision }: FileReport,
+    reason: Reason,
+    isNew: boolean,
+    retryAtMs: number | undefined,
+  ): void {
+    const { clock, log } = this.#deps;
+    const { name: resource, dest } = file.resource;
+    const state = stateOf(reason);
+    const retryInMs = retryAtMs === undefined ? undefined : Math.max(0, retryAtMs - clock.monotonicMs());
+    const message = describeReason(reason, dest);
+    const because = file.history.because(dirty);
+    // The errors of a one-shot run are its result.
+    if (this.#deps.policy.logsLikeConfd) log[isNew ? 'error' : 'debug']({ dest, resource }, message);
+    else if (state === 'Failed') {
+      // Every change that doesn't reach the file is logged, even if the last one failed for the same reason.
+      const level = isNew || dirty.cause !== undefined ? 'error' : 'debug';
+      log[level]({ dest, resource, revision, because, retryInMs: rounded(retryInMs) }, message);
+      if (isNew) this.emit({ type: 'failed', resource, dest, revision, error: message, retryInMs });
+    } else if (isNew) {
+      log.warn({ dest, resource, because }, message);
+      this.emit({ type: state === 'Paused' ? 'paused' : 'blocked', resource, dest, reason: message });
+    }
+  }
+
+  #reportReload(group: ReportedGroup, reload: Reload, isRetry: boolean): void {
+    const { clock, log, policy } = this.#deps;
+    const { reloader: command, isService, dests, durationMs, result } = reload;
+    const [dest = ''] = dests;
+    const file = group.members.get(dest);
+    const failure: Reason | undefined = reload.isInterrupted
+      ? {
+          code: 'ReloadInterrupted',
+          isRepeated: dests.every((one) => group.members.get(one)?.isReloadExhausted),
+        }
+      : failureInPlace(reload);
+    const retryAtMs = policy.retries ? failure && file && group.retryAtMs(file) : undefined;
+    const retryInMs = retryAtMs === undefined ? undefined : retryAtMs - clock.monotonicMs();
+    const service = isService ? summaryOf(reload) : undefined;
+    const { reason: outcome, output } = result;
+    this.emit({
+      type: 'reload',
+      command,
+      dests,
+      ok: failure === undefined,
+      outcome,
+      output,
+      durationMs,
+      retryInMs,
+      service,
+    });
+
+    const ms = Math.round(durationMs);
+    const success = policy.logsLikeConfd ? 'debug' : 'info';
+    const isKnown = isRetry && isDeepStrictEqual(this.#reloadFailures.get(group), failure);
+    this.#reloadFailures.set(group, failure);
+    const warning = activationWarning(command, result);
+    for (const other of result.restartRequired?.keys() ?? []) {
+      const member = group.members.get(other);
+      if (member !== undefined) this.#reportRestartRequired(member);
+    }
+    const isUnused = (one: string): boolean =>
+      failure === undefined && group.members.get(one)?.isUnused === true;
+    const used = dests.filter((one) => result.restartRequired?.has(one) !== true && !isUnused(one));
+    if (used.length === 0 && dests.length > 0) return;
+    if (failure !== undefined && policy.logsLikeConfd)
+      log.error({ command, dests }, describeReason(failure, dest));
+    else if (failure !== undefined) {
+      const level = isKnown ? 'debug' : failure.code === 'ReloadInterrupted' ? 'warn' : 'error';
+      log[level]({ command, dests, ms, retryInMs: rounded(retryInMs) }, describeReason(failure, dest));
+    } else if (!isService) log[success]({ command, dests, ms }, 'reloaded');
+    else if (warning === undefined)
+      log[success]({ service: command, dests: used, ms }, `${command} uses the files: ${outcome}`);
+    else log.warn({ service: command, dests, status: result.status }, describeReason(warning, dest));
+  }
+}
+
+/** With a `file`, what the service did with that. */
+function summaryOf({ reloader: name, result, durationMs }: Reload, file?: ManagedFile): ServiceSummary {
+  if (file?.isUnused)
+    return { name, status: 'unverified', reason: "it doesn't include the file", durationMs };
+  const restartRequired = file && result.restartRequired?.get(file.dest);
+  return {
+    name,
+    status: restartRequired ? 'restartRequired' : result.status,
+    reason: restartRequired?.reason ?? result.reason,
+    durationMs,
+  };
+}
+
+function rounded(ms: number | undefined): number | undefined {
+  return ms === undefined ? undefined : Math.round(ms);
+}

@@ -1,0 +1,276 @@
+import { ConfetdError } from '../../lib/index.js';
+import type { Clock, Timer } from '../../lib/io/index.js';
+import type { RenderWaitResponse } from '../../proto/generated/render.js';
+import type { KeysChanged, ManagedFile, Mark, Range } from '../desired/index.js';
+import { type Reason, reasonOfFile, stateOf } from '../model/index.js';
+import { editBeforeLoad, factsOf, type Schedule, unitOf } from '../reconcile/index.js';
+import { Concern, type ConcernDeps } from './concern.js';
+import { type Change, RecentChanges } from './recent-changes.js';
+
+const MAX_WAITING = 1_024;
+
+export interface WaitedFiles extends ConcernDeps {
+  scheduleOf(file: ManagedFile): Schedule;
+}
+
+export interface WaitedKeys {
+  /** The newest revision for which the controller has all files. */
+  knownRevision(): number;
+  /** Whether the keys of a revision have been received, from a source that is still connected. */
+  hasArrived(revision: number): boolean;
+}
+
+/** Describes the caller's change further. See `RenderWaitRequest`. */
+export interface WaitOptions {
+  /** The keys of the change. Without any, they are those that its revisions have changed. */
+  readonly keys?: readonly string[];
+  /** The first revision of the change; by default, its only one. */
+  readonly since?: number;
+  /** Also waits for files that only earlier revisions have affected. */
+  readonly includesEarlier?: boolean;
+}
+
+export interface WaitRequest extends WaitOptions {
+  readonly revision: number;
+  readonly timeoutMs: number;
+  /**
+   * Looks for what no event reports about some files, such as an edit by hand, or a reload by somebody else. It must
+   * end soon, since the timeout doesn't interrupt it. Without it, what is known already decides.
+   */
+  readonly examine?: (files: readonly ManagedFile[]) => Promise<void>;
+}
+
+/** What has become of the files that a wait concerns. */
+export interface RevisionReport
+  extends Pick<RenderWaitResponse, 'files' | 'latencyMs' | 'timedOut' | 'unread' | 'unreadKeys'> {
+  readonly change: Change;
+  /** The files that the change concerns, whether or not they had to be written. */
+  readonly affected: ReadonlySet<ManagedFile>;
+  readonly problems: readonly { readonly dest: string; readonly reason: Reason }[];
+}
+
+interface Waiter {
+  readonly request: WaitRequest;
+  /** Whether its revision has been seen to arrive. It then doesn't matter if the source is lost. */
+  hasArrived: boolean;
+  /** Undefined until the files of the revision are known. */
+  concern: Concern | undefined;
+  /** The files that haven't been seen to be done. */
+  open: ManagedFile[];
+  /** The files that have been passed to `examine`, and whether that call is still running. */
+  readonly examined: Set<ManagedFile>;
+  isExamining: boolean;
+  isOverdue: boolean;
+  answer(timedOut: boolean): void;
+  fail(error: unknown): void;
+}
+
+/**
+ * Answers callers that wait for a revision. `concern.ts` decides which files count. The answer is derived from their
+ * state, so a late caller gets their current results.
+ */
+export class Waits {
+  readonly #clock: Clock;
+  readonly #controller: WaitedFiles;
+  readonly #keys: WaitedKeys;
+  readonly #changes = new RecentChanges();
+  readonly #waiting = new Set<Waiter>();
+  #isClosed = false;
+
+  constructor(clock: Clock, controller: WaitedFiles, keys: WaitedKeys) {
+    this.#clock = clock;
+    this.#controller = controller;
+    this.#keys = keys;
+  }
+
+  onCommitted(keys: KeysChanged, marks: readonly Mark[]): void {
+    this.#changes.addCommit(keys, marks);
+    for (const waiter of this.#waiting)
+      waiter.hasArrived =
+        (waiter.hasArrived && !keys.isOtherHistory) || this.#keys.hasArrived(waiter.request.revision);
+  }
+
+  /** Records the files whose `for_each` items have come or gone in these revisions. */
+  onItemsChanged(range: Range, marks: readonly Mark[]): void {
+    this.#changes.addItems(range, marks);
+  }
+
+  /** Must be called when a file may have become done. */
+  update(): void {
+    for (const waiter of this.#waiting) this.#advance(waiter);
+  }
+
+  /** Resolves once the files are done, or after the timeout with what is known by then. Fails with `resource_exhausted`. */
+  wait(request: WaitRequest): Promise<RevisionReport> {
+    return new Promise((resolve, reject) => {
+      let timer: Timer | undefined;
+      const end = (): void => {
+        this.#waiting.delete(waiter);
+        timer?.cancel();
+      };
+      const waiter: Waiter = {
+        request,
+        hasArrived: false,
+        concern: undefined,
+        open: [],
+        examined: new Set(),
+        isExamining: false,
+        isOverdue: this.#isClosed,
+        answer: (timedOut) => {
+          end();
+          resolve(this.#report(waiter, timedOut));
+        },
+        fail: (error) => {
+          end();
+          reject(error);
+        },
+      };
+      this.#waiting.add(waiter);
+      this.#advance(waiter);
+      if (this.#waiting.size > MAX_WAITING)
+        waiter.fail(
+          new ConfetdError(
+            'resource_exhausted',
+            `confetd: more than ${MAX_WAITING} callers wait for renders`,
+          ),
+        );
+      if (!this.#waiting.has(waiter) || this.#isClosed) return;
+      timer = this.#clock.schedule(request.timeoutMs, () => {
+        waiter.isOverdue = true;
+        this.#advance(waiter);
+      });
+    });
+  }
+
+  /** Answers all callers, also later ones, since nothing more will be done. */
+  close(): void {
+    this.#isClosed = true;
+    for (const waiter of this.#waiting) waiter.answer(true);
+  }
+
+  /** Answers a caller if its files are done, or its time is up. */
+  #advance(waiter: Waiter): void {
+    if (waiter.isExamining || !this.#waiting.has(waiter)) return;
+    if (this.#isDone(waiter)) waiter.answer(false);
+    else if (waiter.isOverdue && !waiter.isExamining) waiter.answer(true);
+  }
+
+  #isDone(waiter: Waiter): boolean {
+    const { revision, includesEarlier } = waiter.request;
+    // While the source is lost, the store may have been restored, so that the caller's revision is another one of the
+    // same number.
+    waiter.hasArrived ||= this.#keys.hasArrived(revision);
+    if (!waiter.hasArrived || this.#keys.knownRevision() < revision) return false;
+    if (waiter.concern === undefined) {
+      waiter.concern = new Concern(this.#changeOf(waiter.request), revision, this.#controller);
+      if (includesEarlier) waiter.open = [...this.#controller.files];
+      if (this.#beginExamination(waiter, waiter.open)) return false;
+    }
+    const { concern, open } = waiter;
+    const isOpen = (file: ManagedFile): boolean =>
+      this.#isPending(file, revision) && (includesEarlier || concern.includes(file));
+    for (let file = open.at(-1); file !== undefined && !isOpen(file); file = open.at(-1)) open.pop();
+    if (open.length > 0) return false;
+    // Renders may have changed which files are concerned, and a reload may have become due for a file that was done.
+    const files = concern.find();
+    if (this.#beginExamination(waiter, files)) return false;
+    waiter.open = files.filter(isOpen);
+    return waiter.open.length === 0 && (includesEarlier || !this.#awaitsBisection(files, revision));
+  }
+
+  /** Has those of the files examined that haven't been for this caller. Returns whether there are any. */
+  #beginExamination(waiter: Waiter, files: readonly ManagedFile[]): boolean {
+    const { request, examined } = waiter;
+    if (request.examine === undefined) return false;
+    const unseen = files.filter((file) => !examined.has(file) && this.#controller.files.has(file));
+    if (unseen.length === 0) return false;
+    for (const file of unseen) examined.add(file);
+    waiter.isExamining = true;
+    void request
+      .examine(unseen)
+      .then(() => {
+        waiter.isExamining = false;
+        this.#advance(waiter);
+      })
+      .catch(waiter.fail);
+    return true;
+  }
+
+  /** Whether one of the files has only failed in a batch with unrelated units, one of which may be at fault. */
+  #awaitsBisection(files: readonly ManagedFile[], revision: number): boolean {
+    const units = new Set<string>();
+    let largest = 0;
+    for (const file of files) {
+      const result = file.finished?.result;
+      if (result?.type !== 'failedInBatch' || file.matchedRevision >= revision) continue;
+      units.add(file.sharedUnit ?? unitOf(file.resource));
+      largest = Math.max(largest, result.batchSize);
+    }
+    return largest > units.size;
+  }
+
+  /** Whether a file has yet to be reconciled for a revision, or its service has yet to be reloaded. */
+  #isPending(file: ManagedFile, revision: number): boolean {
+    if (!this.#controller.files.has(file)) return false;
+    if (file.finished === undefined || (file.pendingRevision ?? Number.POSITIVE_INFINITY) <= revision)
+      return true;
+    // What has happened after it has matched the revision, such as a pause, doesn't stand in for the reload.
+    const result = file.matchedRevision >= revision ? undefined : file.reason;
+    const hasFailed = (result ?? file.reloadFailure) !== undefined;
+    // The service may have loaded an edit instead, which the next reconcile either replaces or reports.
+    const isInDoubt =
+      file.isDirty && file.resource.service !== undefined && file.record.value.loaded?.is === 'Unknown';
+    return !hasFailed && (isInDoubt || this.#controller.scheduleOf(file).dueReload !== undefined);
+  }
+
+  #changeOf({ revision, since = revision, keys = [] }: WaitRequest): Change {
+    return this.#changes.changeOf({ from: since, to: revision }, keys);
+  }
+
+  #report({ request, concern }: Waiter, timedOut: boolean): RevisionReport {
+    const { revision, since: first = revision, keys = [] } = request;
+    const change = concern?.change ?? this.#changeOf(request);
+    const affected = concern?.find() ?? [];
+    const done = affected.filter((file) => !this.#isPending(file, revision));
+    const judged = request.includesEarlier
+      ? [...this.#controller.files].filter((file) => !this.#isPending(file, revision))
+      : done;
+    const committedAtMs = this.#changes.committedAtMs(revision);
+    const since = (atMs = 0): number => (committedAtMs === undefined ? 0 : Math.max(0, atMs - committedAtMs));
+    return {
+      files: done.flatMap(({ dest, written }) =>
+        written === undefined || written.revision < first
+          ? []
+          : { dest, revision: written.revision, latencyMs: since(written.swappedAtMs) },
+      ),
+      latencyMs: done.reduce((longest, { finished }) => Math.max(longest, since(finished?.endedAtMs)), 0),
+      timedOut,
+      change,
+      unread: !timedOut && affected.length === 0,
+      unreadKeys: timedOut || keys.length === 0 ? [] : (concern?.unreadKeys(affected) ?? []),
+      affected: new Set(affected),
+      problems: judged.flatMap((file) => {
+        const reason = this.#problemOf(file, revision);
+        return reason === undefined ? [] : { dest: file.dest, reason };
+      }),
+    };
+  }
+
+  /** Why a file that is done isn't in use with a revision. What later revisions have made of it doesn't count. */
+  #problemOf(file: ManagedFile, revision: number): Reason | undefined {
+    const facts = factsOf(file, this.#controller.scheduleOf(file));
+    const hasMatched = file.matchedRevision >= revision;
+    const reason = reasonOfFile({
+      ...facts,
+      result: hasMatched ? undefined : facts.result,
+      edit: hasMatched
+        ? file.isDirty
+          ? undefined
+          : editBeforeLoad(file, facts)
+        : (facts.edit ?? (facts.result?.code === 'Modified' ? facts.result : undefined)),
+      pending: undefined,
+      isSuperseded: false,
+    });
+    return stateOf(reason) === 'Pending' ? undefined : reason;
+  }
+}

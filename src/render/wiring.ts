@@ -1,0 +1,212 @@
+import pLimit from 'p-limit';
+import type { Log, Random } from '../lib/io/index.js';
+import type { RunCommand } from '../lib/subprocess/index.js';
+import type { History, Mirror } from './backends/index.js';
+import type { ReservedDirectory } from './confdir/index.js';
+import {
+  type Definition,
+  Definitions,
+  type DesiredDeps,
+  Evaluator,
+  Expansion,
+  FileSet,
+  type KnownItem,
+  ManagedFile,
+  Pauses,
+  PemParser,
+  type Redactions,
+  Sensitivity,
+  type Templates,
+} from './desired/index.js';
+import {
+  type Accounts,
+  Backups,
+  FileWriter,
+  type HostLocks,
+  Journals,
+  Locks,
+  type ReadonlyRecord,
+  Records,
+  StateDirectory,
+} from './disk/index.js';
+import {
+  DEFAULT_OPTIONS,
+  type FileVersion,
+  type Policy,
+  type RenderEvent,
+  type RenderOptions,
+} from './model/index.js';
+import {
+  Activator,
+  Checker,
+  Controller,
+  type ControllerDeps,
+  type ReloadGroupDeps,
+  type RolloutSlots,
+  skippingMissingPrograms,
+} from './reconcile/index.js';
+import type { Services } from './service/index.js';
+import { Reporter, type ReporterDeps } from './status/index.js';
+import { LastAnswers } from './template/index.js';
+
+/** Maximum number of commands of each kind that run at the same time. No reload waits for other groups' checks. */
+const MAX_COMMANDS = 64;
+
+/** What the renderer needs from outside. */
+export interface RenderDeps extends DesiredDeps {
+  readonly random: Random;
+  readonly log: Log;
+  /** Creates a directory that only this user can enter. Without it and a state directory, no edit is kept. */
+  readonly makeTemporaryDirectory?: (prefix: string) => Promise<string>;
+  /** Undefined if no other process can reach these files. */
+  readonly createLocks?: (log: Log) => HostLocks;
+  readonly accounts: Accounts;
+  readonly run: RunCommand;
+  readonly services: Services;
+  /** Undefined if other hosts can't be asked: rollouts then have no effect. */
+  readonly slots?: RolloutSlots | undefined;
+}
+
+export interface AssemblySettings extends Pick<ReporterDeps, 'onEvent' | 'onActivity'> {
+  readonly policy: Policy;
+  readonly options: Partial<RenderOptions> | undefined;
+  readonly templates: Templates;
+  /** Undefined if nothing outlives the process. */
+  readonly stateDirectory: string | undefined;
+  /** Directories where no file may be whose name comes from a key. */
+  readonly reserved: readonly ReservedDirectory[];
+  /** The current keys, and earlier revisions if the source can be asked for them. */
+  readonly mirror: Mirror;
+  readonly history?: History | undefined;
+  /** The keys that conf.d registers. */
+  readonly registeredKeys?: () => ReadonlySet<string>;
+  /** Undefined if nobody can ask for what was redacted. */
+  readonly redactions?: Redactions;
+  /** Ends lookups, checks and verify commands, and prevents further swaps. */
+  readonly stopping: AbortSignal;
+  /** Ends running reloads too. The same as `stopping` by default. */
+  readonly stopped?: AbortSignal;
+}
+
+/** What an entry point adds to a controller: where its keys come from, and what it wants to be told. */
+export type ControllerSettings = Omit<ControllerDeps, 'files' | 'groups' | 'createFile'> &
+  Pick<ReloadGroupDeps, 'snapshot' | 'covers' | 'defersReload'>;
+
+export type Assembly = ReturnType<typeof assemble>;
+
+/** Creates the parts that a daemon, a one-shot run and a preview have in common. */
+export function assemble(deps: RenderDeps, settings: AssemblySettings) {
+  const { files, clock, random, log, accounts, services, slots } = deps;
+  const { policy, templates, stateDirectory, mirror, history, onEvent, onActivity } = settings;
+  const { stopping, stopped = stopping } = settings;
+  const options = { ...DEFAULT_OPTIONS, ...settings.options };
+  const sensitivity = new Sensitivity(deps.isWorldReadable, settings.redactions);
+  const listener = new Reporter({ clock, log, sensitivity, policy, options, onEvent, onActivity });
+
+  // The destinations and the state directory.
+  const locks = new Locks({
+    host: policy.isDryRun ? undefined : deps.createLocks?.(log),
+    clock,
+    random,
+    log,
+  });
+  const directory = new StateDirectory(files, stateDirectory, log);
+  const records = new Records({ directory, clock, log });
+  const pauses = new Pauses({ directory, clock, log });
+  const backups = new Backups(files, stateDirectory, deps.makeTemporaryDirectory);
+  const writer = new FileWriter({ files, backups, stateDirectory, random, log });
+  const journals = new Journals(directory, writer, log);
+
+  // What the files should be.
+  const emit = (event: RenderEvent): void => listener.emit(event);
+  const definitions = new Definitions({ templates, records, backups, sensitivity, clock, log, emit });
+  const expansion = new Expansion(
+    { files, mirror, knownItems: () => knownItems(records, journals) },
+    settings.reserved,
+  );
+  const evaluator = new Evaluator({
+    ...{ files, accounts, clock, log, pauses, sensitivity, policy, options },
+    onActivity: (activity) => listener.activity(activity),
+    hasStateDirectory: stateDirectory !== undefined,
+  });
+  const pemParser = new PemParser(clock);
+  const { memory, resolver, env } = deps;
+  const fileDeps = {
+    ...{ clock, log, memory, resolver, env, sensitivity, pemParser, history, stopping },
+    lastAnswers: new LastAnswers(),
+    distrustsEmptyStore: policy.distrustsEmptyStore,
+    acceptsSource: options.acceptSource,
+    registeredKeys: settings.registeredKeys ?? (() => new Set<string>()),
+    onRendered: (durationMs: number) => listener.meters.observe('render', durationMs),
+  };
+  const createFile = (
+    definition: Definition,
+    record: ReadonlyRecord = records.of(definition.resource.dest),
+  ): ManagedFile => new ManagedFile(definition, record, fileDeps);
+
+  // How they get there.
+  const check = options.skipsUnavailable ? skippingMissingPrograms(deps.run) : deps.run;
+  const [runCheck, runVerify, run] = [limited(check), limited(check), limited(deps.run)];
+  const checker = new Checker({ runCheck, runVerify, services, clock, log, sensitivity, listener, stopping });
+  const activator = new Activator({ run, services, clock, sensitivity, listener, stopping, stopped });
+  const createController = ({
+    snapshot,
+    covers,
+    defersReload,
+    ...callbacks
+  }: ControllerSettings): Controller => {
+    const index = new FileSet();
+    const groups: ReloadGroupDeps = {
+      ...{ clock, random, log, policy, listener, stopping, snapshot, covers, defersReload },
+      ...{ records, pauses, checker, activator, services, sensitivity, pemParser },
+      disk: { files, accounts, clock },
+      evaluation: { clock, evaluator, locks, writer, listener, index, policy },
+      transactions: {
+        files,
+        locks,
+        writer,
+        backups,
+        journals,
+        checker,
+        listener,
+        log,
+        keepsStage: options.keepStage,
+      },
+      rollouts: { clock, log, history, slots, expansion, policy, stopping },
+    };
+    return new Controller({ ...callbacks, files: index, groups, createFile });
+  };
+
+  return {
+    ...{ options, sensitivity, reporter: listener, locks, directory, records, journals, pauses, writer },
+    ...{ definitions, expansion, evaluator, checker, createFile, createController },
+  };
+}
+
+function limited(run: RunCommand): RunCommand {
+  const limit = pLimit(MAX_COMMANDS);
+  return (...command) => limit(() => run(...command));
+}
+
+async function knownItems(records: Records, journals: Journals): Promise<readonly KnownItem[]> {
+  const recorded = (await records.ofItems()).map(({ dest, value }) => ({
+    dest,
+    item: value.item,
+    scope: scopeOfFile(value.applied),
+    isUnfinished: value.loaded?.is === 'Outdated',
+  }));
+  const begun = journals.entries.map(({ dest, item, before, after }) => ({
+    dest,
+    item,
+    scope: scopeOfFile(after) ?? scopeOfFile(before),
+    isUnfinished: true,
+  }));
+  return [...recorded, ...begun].flatMap(({ item, ...known }) =>
+    item === undefined ? [] : { ...known, item },
+  );
+}
+
+/** The scope of a removal isn't that of the file which the item had. */
+function scopeOfFile(version: FileVersion | undefined): string | undefined {
+  return version?.sha256 === '' ? undefined : version?.scope;
+}

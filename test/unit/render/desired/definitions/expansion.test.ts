@@ -1,0 +1,195 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { compileGlob } from '../../../../../src/lib/path-match.js';
+import { Mirror } from '../../../../../src/render/backends/mirror.js';
+import type { Change } from '../../../../../src/render/backends/source.js';
+import { instantiate } from '../../../../../src/render/confdir/for-each.js';
+import type { Item, Resource } from '../../../../../src/render/confdir/types.js';
+import {
+  type Expanded,
+  Expansion,
+  MAX_ITEMS,
+} from '../../../../../src/render/desired/definitions/expansion.js';
+import { MemoryFiles } from '../../scenarios/support/memory-files.js';
+import { resource } from '../../scenarios/support/rig.js';
+
+function parent(name: string, glob: string, more: Partial<Resource> = {}, prune = true): Resource {
+  const root = (more.prefix ?? '') + glob.slice(0, glob.indexOf('/*'));
+  return resource(name, { dest: '/out/{{name}}', forEach: { glob, root, subtrees: [''], prune }, ...more });
+}
+
+/** Keeps a list of files up to date with an expansion, as the renderer does with its targets. */
+class Follower {
+  readonly mirror = new Mirror();
+  readonly disk = new MemoryFiles(['/out', '/reserved']);
+  readonly expansion: Expansion;
+  readonly files = new Map<string, Resource>();
+  last: Expanded = { resources: [], errors: [], warnings: [] };
+
+  constructor(declared: readonly Resource[]) {
+    const deps = { files: this.disk, mirror: this.mirror, knownItems: async () => [] };
+    this.expansion = new Expansion(deps, [{ directory: '/reserved', name: 'conf.d' }]);
+    this.expansion.declare(declared);
+  }
+
+  /** Puts the keys that are paired with true, and deletes the others. Returns whether an update is needed. */
+  change(keys: readonly (readonly [string, boolean])[]): boolean {
+    const revision = this.mirror.revision + 1;
+    const changes = keys.map(
+      ([key, exists]): Change =>
+        exists
+          ? { type: 'put', pair: { key, value: '', modRevision: revision } }
+          : { type: 'delete', key, modRevision: revision },
+    );
+    return this.expansion.onChange(this.mirror.apply({ revision, changes, committedAtMs: 0 }));
+  }
+
+  async update(): Promise<void> {
+    const update = await this.expansion.update();
+    this.last = update ?? (await this.expansion.expand(() => true));
+    for (const dest of update?.removed ?? [...this.files.keys()]) this.files.delete(dest);
+    for (const file of this.last.resources) this.files.set(file.dest, file);
+  }
+}
+
+const lineOf = ({ dest, name, absent }: Resource): string => `${dest} ${name}${absent ? ' absent' : ''}`;
+
+/** Computes the files from all keys. `made` has the items that files were given to earlier, and is updated. */
+function naiveFiles(
+  declared: readonly Resource[],
+  { mirror, disk }: Follower,
+  made: Map<string, Item>,
+): string[] {
+  const itemsOf = (one: Resource): Resource[] => {
+    const glob = one.forEach?.glob ?? '';
+    const keys = mirror
+      .withPrefix(`${one.prefix}/`)
+      .map(({ key }) => key.slice(one.prefix.length).split('/', glob.split('/').length).join('/'))
+      .filter((key) => key !== '/' && compileGlob(glob).matches(key));
+    return [...new Set(keys)].flatMap((key) => instantiate(one, key) ?? []);
+  };
+  const real = ({ dest }: Resource): string => disk.links.get(dest) ?? dest;
+  const wanted = declared.flatMap((one) => (one.forEach === undefined ? [one] : itemsOf(one)));
+  const isUncontested = (one: Resource): boolean =>
+    !real(one).startsWith('/reserved/') &&
+    wanted.every((other) => other === one || real(other) !== real(one));
+  const granted = wanted.filter((one) => one.item === undefined || isUncontested(one));
+  for (const { dest, item } of granted) if (item !== undefined) made.set(dest, item);
+  const pruning = declared.filter(
+    (one) => one.forEach?.prune === true && itemsOf(one).length >= one.minEntries,
+  );
+  const orphans = [...made]
+    .filter(
+      ([dest, { of }]) => pruning.some(({ name }) => name === of) && !wanted.some((one) => one.dest === dest),
+    )
+    .map(([dest, { of, key }]) => `${dest} ${of}[${key}] absent`);
+  return [...granted.map(lineOf), ...orphans].sort();
+}
+
+it('updates agree with a computation from all keys', async () => {
+  const name = fc.constantFrom('a', 'b', 'c', 'link', 'plain', 'reserved', 'not allowed');
+  const key = fc.tuple(fc.constantFrom('', '/p', '/p/x', '/p/y'), name, fc.constantFrom('', '', '/port'));
+  const batch = fc.array(
+    fc.tuple(
+      fc.oneof(
+        { weight: 20, arbitrary: key.map(([up, own, down]) => `${up}/${own}${down}`) },
+        { weight: 1, arbitrary: fc.constant('/') },
+      ),
+      fc.boolean(),
+    ),
+    { maxLength: 6 },
+  );
+  const step = fc.record({
+    batches: fc.array(batch, { maxLength: 3 }),
+    deletesAll: fc.constantFrom('', '/p/x', '/p/y', '/none', '/none'),
+    prunes: fc.boolean(),
+    reloads: fc.constantFrom(false, false, false, true),
+  });
+  const settings = fc.record({
+    glob: fc.constantFrom('/*', '/x/*', '/*/*', '/*/[ab]'),
+    prefix: fc.constantFrom('', '/p'),
+    minEntries: fc.nat(3),
+    prune: fc.constantFrom(true, true, false),
+  });
+  const messages = ({ errors, warnings }: Expanded): string[] =>
+    [...errors, ...warnings].map(({ message }) => message).sort();
+
+  await fc.assert(
+    fc.asyncProperty(
+      fc.array(settings, { minLength: 1, maxLength: 2 }),
+      fc.array(step),
+      async (all, steps) => {
+        const parents = all.map(({ glob, prune, ...more }, at) => parent(`r${at}`, glob, more, prune));
+        const declared = [resource('plain'), ...parents];
+        const [incremental, full] = [new Follower(declared), new Follower(declared)] as const;
+        for (const follower of [incremental, full]) {
+          follower.disk.links.set('/out/link', '/out/a').set('/out/reserved', '/reserved/file');
+          await follower.update();
+        }
+        const made = new Map<string, Item>();
+        for (const { batches, deletesAll, prunes, reloads } of steps) {
+          const deletions = full.mirror.withPrefix(deletesAll).map((pair) => [pair.key, false] as const);
+          const isNeeded = [deletions, ...batches].map((keys) => incremental.change(keys)).includes(true);
+          if (reloads) incremental.expansion.invalidate();
+          if (isNeeded || reloads) await incremental.update();
+          for (const keys of [deletions, ...batches]) full.change(keys);
+          full.expansion.invalidate();
+          await full.update();
+
+          expect([...incremental.files.values()].map(lineOf).sort()).toEqual(
+            naiveFiles(declared, full, made),
+          );
+          expect(incremental.files).toEqual(full.files);
+          expect(messages(incremental.last)).toEqual(messages(full.last));
+
+          for (const { dest } of [...full.files.values()].filter(({ absent }) => absent && prunes)) {
+            made.delete(dest);
+            for (const { expansion, files } of [incremental, full]) {
+              expansion.forget(dest);
+              files.delete(dest);
+            }
+          }
+        }
+      },
+    ),
+    { numRuns: 300 },
+  );
+});
+
+describe('with more items than the maximum', () => {
+  const sites = (count: number) => Array.from({ length: count }, (_, at) => [`/sites/${at}`, true] as const);
+
+  it('the known ones keep their files and can be pruned; new ones wait until there is room', async () => {
+    const follower = new Follower([parent('web', '/sites/*')]);
+    const apply = async (key: string, exists: boolean): Promise<void> => {
+      follower.change([[key, exists]]);
+      await follower.update();
+    };
+    follower.change(sites(MAX_ITEMS));
+    await follower.update();
+
+    await apply('/sites/x', true);
+    const { errors } = follower.last;
+    expect(errors).toMatchObject([
+      { message: expect.stringContaining('more than 10000 items'), subtrees: ['/sites/x'] },
+    ]);
+    await apply('/sites/y', true);
+    expect(follower.last.errors).toMatchObject([{ message: errors[0]?.message }]);
+    follower.expansion.invalidate();
+    await follower.update();
+    expect(follower.files.size).toBe(MAX_ITEMS);
+
+    await apply('/sites/0', false);
+    expect(follower.last.resources.map(lineOf)).toEqual(['/out/0 web[/sites/0] absent']);
+    await apply('/sites/y', false);
+    expect(follower.last.errors).toEqual([]);
+    expect(follower.files.has('/out/x')).toBe(true);
+  });
+
+  it('a new for_each makes no file', async () => {
+    const follower = new Follower([parent('web', '/sites/*')]);
+    follower.change(sites(MAX_ITEMS + 1));
+    await follower.update();
+    expect(follower.last).toMatchObject({ resources: [], errors: [{ subtrees: [''] }] });
+  });
+});

@@ -1,0 +1,143 @@
+import { describe, expect, it } from 'vitest';
+import { storeOrigin } from '../../../../src/lib/index.js';
+import {
+  absentKeys,
+  emptyOutput,
+  type KeysInput,
+  type KeyUse,
+  keysMissing,
+  modified,
+  paused,
+  type SourceInput,
+  sourceBehind,
+  sourceChanged,
+  tooFewKeys,
+  unusedKeys,
+} from '../../../../src/render/desired/guards.js';
+
+describe('paused', () => {
+  it.each([
+    [undefined, undefined, undefined],
+    [0, undefined, { code: 'Paused', all: false }],
+    [200, 0, { code: 'Paused', until: 200, all: false }],
+    [100, undefined, undefined],
+    [100, 300, { code: 'Paused', until: 300, all: true }],
+    [undefined, 0, { code: 'Paused', all: true }],
+  ])('at 100, with its own pause until %s and that of all until %s', (own, all, expected) => {
+    expect(paused({ own, all, nowMs: 100 })).toEqual(expected);
+  });
+});
+
+describe('sourceChanged and sourceBehind', () => {
+  const ORIGIN = storeOrigin(1n, 2);
+  const RESTORED = storeOrigin(1n, 2 ** 48);
+  interface Case extends Partial<Omit<SourceInput, 'file' | 'source'>> {
+    readonly file?: Partial<SourceInput['file']>;
+    readonly source?: Partial<SourceInput['source']>;
+  }
+
+  // biome-ignore format: one case per line
+  it.each<[string, Case, string | undefined]>([
+    ['the same revision', {}, undefined],
+    ['a later revision', { source: { revision: 11 } }, undefined],
+    ['a copy that lags', { source: { revision: 9, newest: 10 } }, 'SourceBehind older'],
+    ['a copy that lags, without a leader', { source: { revision: 9 } }, 'SourceBehind older'],
+    ['a store that went back', { source: { revision: 9, newest: 9 } }, 'SourceChanged lostRevision'],
+    ['a store that went back, and has grown since', { source: { revision: 20 }, lostRevision: true }, 'SourceChanged lostRevision'],
+    ['a restored snapshot', { source: { origin: RESTORED, revision: 20 } }, 'SourceChanged restored'],
+    ['another cluster', { source: { origin: 'ff', revision: 20 } }, 'SourceChanged otherCluster'],
+    ['another cluster after an unused one', { file: { revision: 1, foundKeys: false }, source: { origin: 'ff' } }, undefined],
+    ['an accepted source', { file: { origin: '' }, source: { revision: 1 } }, undefined],
+    ['a backend without a history', { file: { origin: 'redis:a' }, source: { origin: 'redis:a', revision: 1 } }, undefined],
+    ['a changed file, without a leader', { changedWhileStopped: true }, 'SourceBehind changedWhileStopped'],
+    ['a changed file, while catching up', { changedWhileStopped: true, source: { newest: 11 } }, 'SourceBehind changedWhileStopped'],
+    ['a changed file, after catching up', { changedWhileStopped: true, source: { newest: 10 } }, undefined],
+  ])('%s', (_case, { file, source, ...rest }, expected) => {
+    const input = {
+      file: { origin: ORIGIN, revision: 10, foundKeys: true, ...file },
+      source: { origin: ORIGIN, revision: 10, newest: undefined, ...source },
+      lostRevision: false,
+      changedWhileStopped: false,
+      ...rest,
+    };
+    const reason = sourceChanged(input) ?? sourceBehind(input);
+    expect(reason && `${reason.code} ${reason.kind}`).toBe(expected);
+  });
+});
+
+describe('tooFewKeys', () => {
+  it.each([
+    [0, 0, undefined],
+    [2, 2, undefined],
+    [1, 2, { code: 'TooFewKeys', count: 1, minimum: 2, keys: ['/s'] }],
+  ])('%d of %d', (count, minEntries, expected) => {
+    expect(tooFewKeys({ count, minEntries, subtrees: ['/s'] })).toEqual(expected);
+  });
+});
+
+describe('emptyOutput', () => {
+  it.each([
+    ['', true, 'EmptyOutput'],
+    [' \t\r\n', true, 'EmptyOutput'],
+    [' x', true, undefined],
+    ['', false, undefined],
+  ])('%j with refuse_empty = %s', (text, refuseEmpty, expected) => {
+    expect(emptyOutput({ refuseEmpty, content: Buffer.from(text) })?.code).toBe(expected);
+  });
+});
+
+describe('keysMissing', () => {
+  const subtrees = ['/name', '/s'];
+  const useOf = (more: Partial<KeyUse>): KeyUse => ({
+    subtrees,
+    populated: subtrees,
+    named: ['/name'],
+    listed: ['/s'],
+    relative: [],
+    found: 'some',
+    ...more,
+  });
+  const takeover = (use: Partial<KeyUse>, wasBlocked = false, emptyLists: string[] = []) => ({
+    takeover: { use: useOf(use), wasBlocked, emptyLists },
+  });
+
+  // biome-ignore format: one case per line
+  it.each<[string, Partial<KeysInput>, string | undefined]>([
+    ['nothing is missing', {}, undefined],
+    ['a takeover finds its keys', takeover({}), undefined],
+    ['a takeover finds no key', takeover({ found: 'none', populated: [] }), 'emptyStore'],
+    ['a takeover reads no key', takeover({ found: 'none', named: [], listed: [] }), undefined],
+    ['a takeover finds only the keys of this host', takeover({ found: 'own' }), 'onlyOwnKeys'],
+    ['a store that is being filled lacks a listed entry', takeover({ populated: ['/name'] }, true), 'emptyEntry /s'],
+    ['a store that is being filled lacks a named key', takeover({ populated: ['/s'] }, true), undefined],
+    ['a store that was never empty lacks a listed entry', takeover({ populated: ['/name'] }), undefined],
+    ['a takeover finds empty lists', takeover({}, false, ['/s/a/*', '/s/b/*']), 'emptyList /s/a/* /s/b/*'],
+    ['keys have vanished', { vanished: ['/s'] }, 'vanished /s'],
+  ])('%s', (_case, input, expected) => {
+    const reason = keysMissing({ origin: 'c1', vanished: [], ...input });
+    expect(reason && [reason.kind, ...reason.keys].join(' ')).toBe(expected);
+  });
+
+  it('leaves an unused or optional entry to a warning', () => {
+    expect(unusedKeys(useOf({ listed: [] }), subtrees)).toEqual({ code: 'KeysUnused', keys: ['/s'] });
+    expect(unusedKeys(useOf({ listed: [] }), ['/name'])).toBeUndefined();
+    expect(unusedKeys(useOf({}), subtrees)).toBeUndefined();
+    expect(unusedKeys(useOf({ found: 'none' }), subtrees)?.keys).toEqual(subtrees);
+    expect(unusedKeys(useOf({ subtrees: ['/name'], populated: ['/name'] }), subtrees)?.keys).toEqual(['/s']);
+    expect(absentKeys(useOf({ populated: ['/s'] }), subtrees)).toEqual({
+      code: 'KeysAbsent',
+      keys: ['/name'],
+    });
+    expect(absentKeys(useOf({}), subtrees)).toBeUndefined();
+  });
+});
+
+describe('modified', () => {
+  it.each([
+    [true, 'report', { code: 'Modified', detail: 'mode, content' }],
+    [true, 'repair', undefined],
+    [false, 'report', undefined],
+  ] as const)('drift: %s, on_drift = %s', (isDrift, onDrift, expected) => {
+    expect(modified({ isDrift, onDrift, differences: ['mode', 'content'] })).toEqual(expected);
+  });
+});

@@ -1,0 +1,67 @@
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { Mirror } from '../../../../../src/render/backends/mirror.js';
+import { inSubtrees } from '../../../../../src/render/backends/subtree.js';
+import type { Selector } from '../../../../../src/render/desired/keys/key-index.js';
+import { selectorOf } from '../../../../../src/render/desired/keys/selector.js';
+import { MirrorView } from '../../../../../src/render/desired/keys/view.js';
+
+const PARTS = ['a', 'ab', 'b'];
+const below = (paths: readonly string[]): string[] =>
+  paths.flatMap((path) => PARTS.map((part) => `${path}/${part}`));
+const NAMES = ['/', ...below(['', ...below(['', ...below([''])])])];
+
+const pathOf = (parts: readonly string[], minLength: number) =>
+  fc
+    .array(fc.constantFrom(...parts), { minLength, maxLength: 2 })
+    .map((some) => some.map((part) => `/${part}`).join(''));
+
+const selectedBy = ({ keys, prefixes }: Selector): string[] =>
+  NAMES.filter((name) => keys.includes(name) || prefixes.some((prefix) => name.startsWith(prefix)));
+
+it('selects every key that affects a render, and without lookups exactly the visible ones', () => {
+  const subtree = fc.oneof(
+    pathOf(PARTS, 0),
+    pathOf(PARTS, 1).map((path) => `${path}//`),
+  );
+  const lookup = fc.oneof(
+    fc.tuple(fc.constantFrom('get', 'ls', 'lsdir'), fc.oneof(pathOf(PARTS, 0), fc.constant('/'))),
+    fc.tuple(
+      fc.constant('glob'),
+      fc.oneof(pathOf([...PARTS, '*', 'a*', '?', '[ab]', '\\a'], 1), fc.constantFrom('/', '*/a')),
+    ),
+  );
+  const subtrees = fc.array(subtree, { minLength: 1, maxLength: 3 });
+  fc.assert(
+    fc.property(
+      fc.constantFrom('', '/a'),
+      subtrees,
+      fc.array(lookup, { maxLength: 3 }),
+      (prefix, keys, lookups) => {
+        const visible = { prefix, subtrees: keys.map((key) => prefix + key) };
+        const view = new MirrorView(new Mirror(), visible);
+        for (const [method, argument] of lookups) view[method](argument);
+        const affecting = NAMES.filter((name) => view.dependencies.isAffectedBy(name));
+        expect(selectedBy(selectorOf(visible, view.dependencies))).toEqual(expect.arrayContaining(affecting));
+        expect(selectedBy(selectorOf(visible, undefined))).toEqual(
+          NAMES.filter((name) => inSubtrees(visible.subtrees, name)),
+        );
+      },
+    ),
+    { numRuns: 2_000 },
+  );
+});
+
+it('narrows a wide search to the visible keys', () => {
+  const visible = { prefix: '', subtrees: ['/a/b'] };
+  const view = new MirrorView(new Mirror(), visible);
+  view.glob('/*/*/a');
+  expect(selectedBy(selectorOf(visible, view.dependencies))).toEqual(['/a/b', ...below(['/a/b'])]);
+});
+
+it('falls back to the subtrees after very many lookups', () => {
+  const visible = { prefix: '', subtrees: ['/a'] };
+  const view = new MirrorView(new Mirror(), visible);
+  for (let at = 0; at < 1_000; at++) view.get(`/a/${at}`);
+  expect(selectorOf(visible, view.dependencies)).toEqual({ keys: ['/a'], prefixes: ['/a/'] });
+});

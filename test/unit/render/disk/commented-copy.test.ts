@@ -1,0 +1,22 @@
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { decodeCopy, encodeCopy } from '../../../../src/render/disk/commented-copy.js';
+
+it('encodes any content as short comment lines, and decodes it', () => {
+  fc.assert(
+    fc.property(fc.uint8Array({ maxLength: 1_000, size: 'max' }), (bytes) => {
+      const copy = encodeCopy(Buffer.from(bytes));
+      expect(copy.toString('latin1')).toMatch(/^(#[ -~]{1,200}\n)+$/);
+      expect(decodeCopy(copy)).toEqual(Buffer.from(bytes));
+    }),
+    { examples: [[new Uint8Array(0)], [new Uint8Array(150)], [new Uint8Array(151)]] },
+  );
+});
+
+it('takes nothing from a copy that is cut off in its header', () => {
+  expect(decodeCopy(encodeCopy(Buffer.from('secret')).subarray(0, 6))).toHaveLength(0);
+});
+
+it('leaves a copy that has been decoded in place', () => {
+  expect(decodeCopy(Buffer.from('# comment\nlisten 80\n')).toString()).toBe('# comment\nlisten 80\n');
+});

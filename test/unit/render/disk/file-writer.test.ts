@@ -1,0 +1,274 @@
+import { describe, expect, it } from 'vitest';
+import type { Resource } from '../../../../src/render/confdir/types.js';
+import { renderOnce } from '../../../../src/render/once.js';
+import { MemoryFiles, type Survivors, systemError } from '../scenarios/support/memory-files.js';
+import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
+
+const SETTINGS = { verifyCmd: 'verify', reloadCmd: 'reload' };
+
+describe('the copy of the previous file', () => {
+  it.each<[string, string | undefined, Partial<Resource>, string]>([
+    ['the state directory', '/state', {}, '/state/previous'],
+    ['stage_dir', '/state', { stageDir: '/stage' }, '/stage'],
+    ['the same place with in_place', '/state', { inPlace: true }, '/state/previous'],
+  ])('is in %s, and restores the file on a full disk', async (_where, stateDirectory, more, directory) => {
+    const files = new MemoryFiles(['/c/templates', '/out', '/stage']);
+    files.mounts.add('/mount');
+    const rig = new Rig({ files, stateDirectory, source: sourceOf({ '/a': 'old' }) }).template('x', '$/a');
+    await rig.start(resource('x', { ...SETTINGS, ...more, mode: 0o640 }));
+    const hidden = (): string[] =>
+      ['/out', '/stage', '/state/previous']
+        .flatMap((one) => files.paths(one))
+        .filter((path) => path !== '/out/x');
+    let copies: unknown[] = [];
+    rig.onRun = () => {
+      if (rig.out('x') !== 'bad') return 0;
+      copies = hidden().map((path) => [path.split('/.')[0], files.text(path), files.mode(path)]);
+      // Overwriting needs the space that the copy has.
+      files.fail = (step, path) =>
+        step === 'create' || (step === 'overwrite' && hidden().length > 0)
+          ? systemError('ENOSPC', path)
+          : undefined;
+      return 1;
+    };
+    await rig.put({ '/a': 'bad' });
+    expect(copies).toEqual([[directory, 'old', 0o640]]);
+    expect([rig.out('x'), files.mode('/out/x'), hidden()]).toEqual(['old', 0o640, []]);
+  });
+
+  describe.each<[string, string | undefined, Partial<Resource>]>([
+    ['if the state is on another mount', '/mount', {}],
+    ['without a state directory', undefined, {}],
+    ['with in_place', undefined, { inPlace: true }],
+    ['with a stage_dir that is the same directory', '/state', { stageDir: '/out' }],
+  ])('is next to dest %s, and', (_when, stateDirectory, more) => {
+    async function start(keys: Record<string, string>) {
+      const files = new MemoryFiles(['/c/templates', '/out']);
+      files.mounts.add('/mount');
+      const rig = new Rig({ files, stateDirectory, source: sourceOf(keys) }).template('x', '$/a');
+      const hidden = (): string[] => files.paths('/out').filter((path) => path !== '/out/x');
+      const seen: string[] = [];
+      rig.onRun = () => {
+        seen.push(...hidden().map((path) => files.text(path) ?? ''));
+        return rig.out('x') === 'bad' ? 1 : 0;
+      };
+      await rig.start(resource('x', { ...SETTINGS, ...more, mode: 0o640 }));
+      return { rig, files, hidden, seen };
+    }
+
+    it('is nothing but comments for a service that loads hidden files', async () => {
+      const { rig, hidden, seen } = await start({ '/a': 'first\rline\n'.repeat(100) });
+      await rig.put({ '/a': 'new' });
+      await rig.put({ '/a': 'bad' });
+      expect([rig.out('x'), hidden(), seen.length > 2]).toEqual(['new', [], true]);
+      for (const text of seen) expect(text).toMatch(/^(#[ -~]{1,200}\n)+$/);
+    });
+
+    // Without a journal, the copy can't give up its blocks: see below.
+    it.each([
+      ['overwrites its blocks', false] as const,
+      ...(stateDirectory === undefined ? [] : [['copies on write', true] as const]),
+    ])('restores the file on a full disk that %s', async (_how, isCopyOnWrite) => {
+      const { rig, files, hidden } = await start({ '/a': 'old' });
+      rig.onRun = () => {
+        if (rig.out('x') !== 'bad') return 0;
+        const [copy = ''] = hidden();
+        const needsSpace = (step: string, path: string): boolean =>
+          step === 'create' || (step === 'overwrite' && (isCopyOnWrite || path !== copy));
+        // Another process takes the free space, unless that is the only way.
+        const hasSpace = (): boolean => (isCopyOnWrite || more.inPlace === true) && !hidden().includes(copy);
+        files.fail = (step, path) =>
+          path.startsWith('/out/') && needsSpace(step, path) && !hasSpace()
+            ? systemError('ENOSPC', path)
+            : undefined;
+        return 1;
+      };
+      await rig.put({ '/a': 'bad' });
+      expect([rig.out('x'), files.mode('/out/x'), hidden()]).toEqual(['old', 0o640, []]);
+    });
+  });
+
+  it('gives its ACL to the restored file, if the rejected one has lost it', async () => {
+    const rig = new Rig({ stateDirectory: undefined, source: sourceOf({ '/a': 'old' }) }).template(
+      'x',
+      '$/a',
+    );
+    await rig.start(resource('x', SETTINGS));
+    rig.files.setAcl('/out/x', 'user:nginx:r');
+    rig.onRun = () => {
+      if (rig.out('x') !== 'bad') return 0;
+      rig.files.put('/out/x', 'bad');
+      return 1;
+    };
+    await rig.put({ '/a': 'bad' });
+    expect([rig.out('x'), rig.files.acl('/out/x')]).toEqual(['old', 'user:nginx:r']);
+  });
+
+  it('must be written before the swap', async () => {
+    const rig = new Rig({ source: sourceOf({ '/a': 'old' }) }).template('x', '$/a');
+    await rig.start(resource('x', SETTINGS));
+    rig.files.fail = (step, path) =>
+      step === 'write' && path.startsWith('/state/previous/') ? systemError('ENOSPC', path) : undefined;
+    await rig.put({ '/a': 'new' });
+    expect([rig.status('x').state, [...(rig.files.seen.get('/out/x') ?? [])]]).toEqual(['failed', ['old']]);
+    expect(rig.files.paths('/out')).toEqual(['/out/x']);
+  });
+});
+
+describe('a service that loads hidden files', () => {
+  /** Adds the hidden files that aren't comments to `found` whenever the service reads the directory. */
+  function rigOf(files: MemoryFiles, value: string, found: string[]): Rig {
+    const rig = new Rig({ files, source: sourceOf({ '/a': value }) })
+      .template('x', '$/a')
+      .template('y', '$/a');
+    rig.onRun = (command) => {
+      const hidden = files.paths('/out').filter((path) => path.startsWith('/out/.'));
+      if (command === 'check')
+        files.fail = (step, path) =>
+          step === 'rename' && path.includes('/.y-') ? systemError('EIO', path) : undefined;
+      else found.push(...hidden.filter((path) => !files.text(path)?.startsWith('#')));
+      return 0;
+    };
+    return rig;
+  }
+
+  it('finds no staged file that has been left out of the change', async () => {
+    const files = new MemoryFiles(['/c/templates', '/out']);
+    for (const name of ['x', 'y']) files.put(`/out/${name}`, 'old');
+    const found: string[] = [];
+    const rig = rigOf(files, 'new', found);
+    await rig.start(resource('x', SETTINGS), resource('y', { ...SETTINGS, checkCmd: 'check' }));
+    expect([rig.out('x'), rig.out('y'), rig.commands.includes('reload'), found]).toEqual([
+      'new',
+      'old',
+      true,
+      [],
+    ]);
+  });
+
+  it('finds no staged file of a process that was killed at any step', async () => {
+    for (let step = 0, isFinished = false; !isFinished; step++) {
+      const files = new MemoryFiles(['/c/templates', '/out']);
+      files.put('/out/x', 'old');
+      files.crashAt = step;
+      isFinished = await Promise.race([
+        files.crashed.then(() => false),
+        rigOf(files, 'new', [])
+          .start(resource('x', SETTINGS))
+          .then(() => true),
+      ]);
+      const found: string[] = [];
+      const rig = await rigOf(files.reboot('all'), 'new', found).start(resource('x', SETTINGS));
+      expect([rig.out('x'), found], `step ${step}`).toEqual(['new', []]);
+    }
+  });
+});
+
+describe('a one-shot run without a state directory', () => {
+  /** Adds what each reload loads to `loaded`. Resolves with undefined if the run has crashed. */
+  function run(files: MemoryFiles, value: string, loaded: unknown[] = []): Promise<boolean | undefined> {
+    const rig = new Rig({ files, source: sourceOf({ '/a': value }) }).template('x', '$/a');
+    rig.onRun = (command) => {
+      if (command === 'reload') loaded.push(rig.out('x'));
+      return command === 'verify' && rig.out('x') === 'bad' ? 1 : 0;
+    };
+    const settings = {
+      templates: '/c/templates',
+      stateDirectory: undefined,
+      signal: new AbortController().signal,
+    };
+    const result = renderOnce([resource('x', SETTINGS)], rig.source, rig.deps, settings);
+    return Promise.race([result.then(({ ok }) => ok), files.crashed.then(() => undefined)]);
+  }
+
+  function host(previous: string | undefined, mode = 0o644): MemoryFiles {
+    const files = new MemoryFiles(['/c/templates', '/out']);
+    if (previous !== undefined) files.put('/out/x', previous, mode);
+    return files;
+  }
+
+  describe.each<[string, Survivors]>([
+    ['is killed', 'all'],
+    ['loses power', () => false],
+  ])('that %s at any step', (_how, survivors) => {
+    it.each([
+      ['bad', 'old', 0o644],
+      ['bad', 'old', 0o600],
+      ['bad', undefined, 0],
+      ['new', 'old', 0o644],
+      ['new', 'old', 0o600],
+      ['new', undefined, 0],
+    ])('leaves %s over %s with mode %d to the next run', async (value, previous, mode) => {
+      for (let step = 0, isFinished = false; !isFinished; step++) {
+        const loaded: unknown[] = [];
+        const files = host(previous, mode);
+        files.crashAt = step;
+        isFinished = (await run(files, value, loaded)) !== undefined;
+        const next = files.reboot(survivors);
+        const ok = await run(next, value, loaded);
+        const expected = value === 'new' ? 'new' : previous;
+        expect([ok, next.text('/out/x'), loaded.at(-1) ?? previous], `step ${step}`).toEqual([
+          value === 'new',
+          expected,
+          expected,
+        ]);
+        expect(next.paths('/out'), `step ${step}`).toEqual(expected === undefined ? [] : ['/out/x']);
+      }
+    });
+  });
+
+  async function killedAfterSwap(): Promise<MemoryFiles> {
+    const files = host('old');
+    files.fail = (step) => {
+      if (step === 'run') files.crashAt = 0;
+      return undefined;
+    };
+    await run(files, 'bad');
+    expect(files.text('/out/x')).toBe('bad');
+    return files.reboot('all');
+  }
+
+  it('keeps the copy for the next run if the disk has no space for a restore', async () => {
+    const files = host('old');
+    files.fail = (step, path) =>
+      files.text('/out/x') === 'bad' && ['create', 'overwrite'].includes(step)
+        ? systemError('ENOSPC', path)
+        : undefined;
+    expect([await run(files, 'bad'), await run(files, 'bad'), files.text('/out/x')]).toEqual([
+      false,
+      false,
+      'bad',
+    ]);
+    files.fail = () => undefined;
+    expect([await run(files, 'bad'), files.text('/out/x'), files.paths('/out')]).toEqual([
+      false,
+      'old',
+      ['/out/x'],
+    ]);
+  });
+
+  it('takes a file that was repaired by hand after the interruption for the previous one', async () => {
+    const files = await killedAfterSwap();
+    files.put('/out/x', 'fix');
+    expect([await run(files, 'bad'), files.text('/out/x'), files.paths('/out')]).toEqual([
+      false,
+      'fix',
+      ['/out/x'],
+    ]);
+  });
+
+  it('reloads nothing for a copy that it may not read', async () => {
+    const files = host('old');
+    files.put('/out/.x.00000002cafe000~', '');
+    files.fail = (step, path) =>
+      step === 'read' && path.endsWith('~') ? systemError('EACCES', path) : undefined;
+    const loaded: unknown[] = [];
+    expect([await run(files, 'old', loaded), loaded]).toEqual([true, []]);
+  });
+
+  it('restores no copy that another account has planted, and fails', async () => {
+    const files = await killedAfterSwap();
+    Object.assign(files.inode(files.paths('/out')[0] ?? '') ?? {}, { uid: 1000 });
+    expect([await run(files, 'bad'), files.text('/out/x')]).toEqual([false, 'bad']);
+  });
+});

@@ -1,0 +1,65 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import type { Log } from '../../../../src/lib/io/log.js';
+import { NodeClock } from '../../../../src/lib/node/clock.js';
+import { NodeRenderFiles } from '../../../../src/render/disk/node-files.js';
+import { Records } from '../../../../src/render/disk/records.js';
+import { StateDirectory } from '../../../../src/render/disk/state-directory.js';
+import { OUTDATED } from '../../../../src/render/model/loaded.js';
+
+const warnings: string[] = [];
+const quiet = (): void => {};
+const log: Log = {
+  debug: quiet,
+  info: quiet,
+  warn: (_fields, message) => void warnings.push(message),
+  error: quiet,
+};
+const clock = new NodeClock();
+const files = new NodeRenderFiles(clock, log);
+let parent: string;
+
+beforeEach(() => {
+  warnings.length = 0;
+  parent = mkdtempSync(join(tmpdir(), 'confetd-state-'));
+});
+
+afterEach(() => rmSync(parent, { recursive: true, force: true }));
+
+async function open(path: string): Promise<Records> {
+  const directory = new StateDirectory(files, path, log);
+  await directory.open({ lockStateDirectory: async () => {} });
+  return new Records({ directory, clock, log });
+}
+
+async function loaded(records: Records, dest: string) {
+  const record = records.of(dest);
+  await record.load();
+  return record;
+}
+
+async function saveDue(records: Records, dest: string): Promise<void> {
+  const record = await loaded(records, dest);
+  record.set({ ...record.value, loaded: OUTDATED });
+  await record.save();
+}
+
+describe('a state directory that is removed while confetd runs', () => {
+  it('is created again, with one warning', async () => {
+    const path = join(parent, 'render');
+    const records = await open(path);
+    rmSync(path, { recursive: true });
+    await Promise.all([saveDue(records, '/a'), saveDue(records, '/b')]);
+    const next = await open(path);
+    for (const dest of ['/a', '/b']) expect((await loaded(next, dest)).value.loaded).toEqual(OUTDATED);
+    expect(warnings).toEqual([expect.stringContaining(`${path} was removed`)]);
+  });
+
+  it('is an error if what it lies in is gone too', async () => {
+    const records = await open(join(parent, 'data', 'render'));
+    rmSync(join(parent, 'data'), { recursive: true });
+    await expect(saveDue(records, '/a')).rejects.toThrow('ENOENT');
+  });
+});

@@ -1,0 +1,48 @@
+import { describe, expect, it } from 'vitest';
+import {
+  causesOf,
+  type FoundWarning,
+  MAX_NEW_WARNINGS,
+  newWarnings,
+} from '../../../../src/render/model/service-warnings.js';
+
+const warning = (id: string, more: Partial<FoundWarning> = {}): FoundWarning => ({
+  id,
+  count: 1,
+  text: id,
+  path: undefined,
+  quoted: [],
+  ...more,
+});
+const a = { dest: '/a', content: Buffer.from('x') };
+const b = { dest: '/b', content: Buffer.from('y') };
+
+describe('newWarnings', () => {
+  it('returns the warnings that the previous output had less often, whichever file they name', () => {
+    const previous = new Map(Object.entries({ old: 1, repeated: 1, rarer: 2 }));
+    const fresh = [warning('repeated', { count: 2 }), warning('new', { path: '/other' })];
+    const found = [warning('old', { path: '/a' }), warning('rarer'), ...fresh];
+    expect(newWarnings(found, previous, [a])).toEqual(fresh);
+  });
+
+  it('without a previous output, leaves out only the warnings about other files', () => {
+    const fresh = [warning('own', { path: '/enabled/a' }), warning('any')];
+    expect(newWarnings([warning('other', { path: '/other' }), ...fresh], undefined, [a])).toEqual(fresh);
+  });
+
+  it('returns none if no file has changed', () => {
+    expect(newWarnings([warning('w')], undefined, [])).toEqual([]);
+    expect(newWarnings([warning('w')], new Map(), [])).toEqual([]);
+  });
+
+  it('returns a bounded number', () => {
+    const found = Array.from({ length: 100 }, (_, index) => warning(`w${index}`));
+    expect(newWarnings(found, new Map(), [a])).toHaveLength(MAX_NEW_WARNINGS);
+  });
+});
+
+it('the causes of a warning are the files that it names or quotes, or else all changed ones', () => {
+  expect(causesOf(warning('named', { path: '/a' }), [a, b])).toEqual([a]);
+  expect(causesOf(warning('quoted', { quoted: ['y'] }), [a, b])).toEqual([b]);
+  expect(causesOf(warning('any'), [a, b])).toEqual([a, b]);
+});

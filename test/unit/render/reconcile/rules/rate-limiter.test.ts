@@ -1,0 +1,49 @@
+import { describe, expect, it } from 'vitest';
+import {
+  countReload,
+  detectLoop,
+  endReload,
+  NO_LOOP,
+  reloadDelay,
+} from '../../../../../src/render/reconcile/rules/rate-limiter.js';
+import { change, NOW, POLICY } from './fixtures.js';
+
+describe('reloadDelay', () => {
+  it.each<[string, number | undefined, number | undefined, number, number]>([
+    ['without a pressure, one second', undefined, undefined, 100, 900],
+    ['below a pressure of 1, nothing', undefined, 0.99, 0, 0],
+    ['at a pressure of 1, one second', undefined, 1, 100, 900],
+    ['under more pressure, until it is measured again', undefined, 1.5, 100, 1_000],
+    ['under more pressure, its fourth power', undefined, 1.5, 5_000, 62.5],
+    ['under any pressure, at most ten seconds', undefined, 100, 10_000, 0],
+    ['min_reload_interval instead of no pressure', 5_000, 0, 100, 4_900],
+    ['min_reload_interval instead of much pressure', 0, 100, 0, 0],
+  ])('waits for: %s', (_what, minIntervalMs, pressure, sinceMs, expected) => {
+    const policy = { ...POLICY, minIntervalMs, reloadedAtMs: NOW - sinceMs };
+    const delay = reloadDelay([change('a')], policy, pressure, NO_LOOP, NOW);
+    expect((delay?.untilMs ?? NOW) - NOW).toBe(expected);
+  });
+});
+
+it('a loop is delayed from its fifth reload on, reported at its sixth, and ended by another change', () => {
+  let loop = endReload(countReload(NO_LOOP, [], 0), 10);
+  const seen: unknown[] = [];
+  for (let reload = 0; reload < 7; reload++) {
+    const own = [
+      change('a', { cause: { firstAtMs: loop.beganAtMs, lastAtMs: loop.beganAtMs, keys: ['/k'] } }),
+    ];
+    const endedAtMs = loop.endedAtMs ?? 0;
+    loop = detectLoop(loop, own, POLICY);
+    const untilMs = reloadDelay(own, POLICY, undefined, loop, endedAtMs)?.untilMs ?? endedAtMs;
+    seen.push([untilMs - endedAtMs, loop.warning?.keys]);
+    loop = endReload(countReload(loop, own, untilMs), untilMs + 10);
+  }
+  expect(seen).toEqual([
+    ...Array(4).fill([0, undefined]),
+    [2_000, undefined],
+    [4_000, ['/k']],
+    [8_000, ['/k']],
+  ]);
+  expect(reloadDelay([change('a')], POLICY, undefined, loop, loop.endedAtMs ?? 0)).toBeUndefined();
+  expect(countReload(loop, [change('a')], NOW)).toMatchObject({ count: 0, warning: undefined });
+});

@@ -1,0 +1,145 @@
+import { EventEmitter, once } from 'node:events';
+import { describe, expect, it } from 'vitest';
+import { systemError } from '../support/memory-files.js';
+import { Rig, resource, sourceOf } from '../support/rig.js';
+
+async function rigOf(): Promise<Rig> {
+  const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').template('y', '$/a');
+  return rig.start(resource('x', { reloadCmd: 'reload x' }), resource('y'));
+}
+
+const both = (rig: Rig): (string | undefined)[] => [rig.out('x'), rig.out('y')];
+
+describe('a paused destination', () => {
+  it('is left alone, says so, and catches up when it is resumed', async () => {
+    const rig = await rigOf();
+    await rig.renderer.pause('/out/x', 0);
+    await rig.put({ '/a': '2' });
+    expect(both(rig)).toEqual(['1', '2']);
+    expect(rig.status('x')).toMatchObject({ state: 'paused' });
+    expect(rig.status('x').lastError).toBe('paused: confetctl render resume /out/x ends it');
+    rig.files.put('/out/x', 'by hand');
+    await rig.renderer.resync();
+    expect(rig.out('x')).toBe('by hand');
+    await rig.renderer.resume('/out/x');
+    await rig.renderer.idle();
+    expect(both(rig)).toEqual(['2', '2']);
+    expect(rig.commands).toEqual(['reload x', 'reload x']);
+  });
+
+  it('is pending, not paused, for a caller that waits right after it is resumed', async () => {
+    const rig = await rigOf();
+    await rig.renderer.pause('/out/x', 0);
+    const revision = await rig.put({ '/a': '2' });
+    await rig.renderer.resume('/out/x');
+    const { problems } = await rig.renderer.wait(revision, 1_000);
+    expect([problems, rig.out('x')]).toEqual([[], '2']);
+  });
+
+  it('emits an event when it is resumed without a change, so that reports of the host follow', async () => {
+    const rig = await rigOf();
+    await rig.renderer.pause('/out/x', 0);
+    await rig.renderer.idle();
+    const before = rig.events.length;
+    await rig.renderer.resume('/out/x');
+    await rig.renderer.idle();
+    expect(rig.events.slice(before)).toMatchObject([{ type: 'unchanged', dests: ['/out/x'] }]);
+  });
+
+  it('goes on by itself when its time is over', async () => {
+    const rig = await rigOf();
+    await rig.renderer.pause('', 3_600_000);
+    await rig.put({ '/a': '2' });
+    expect(both(rig)).toEqual(['1', '1']);
+    expect(rig.status('y').lastError).toMatch(/^paused until \d{4}-.*Z: confetctl render resume ends it$/);
+    await rig.advance(3_599_000);
+    expect(both(rig)).toEqual(['1', '1']);
+    await rig.advance(1_000);
+    await rig.clock.yield();
+    await rig.renderer.idle();
+    expect(both(rig)).toEqual(['2', '2']);
+  });
+
+  it('has the end of its pause saved before a shutdown resolves', async () => {
+    const rig = await rigOf();
+    await rig.renderer.pause('/out/x', 1_000);
+    await rig.renderer.idle();
+    const disk = new EventEmitter();
+    const remove = rig.files.remove.bind(rig.files);
+    rig.files.remove = async (path) => {
+      if (path === '/state/pauses') await once(disk, 'ready');
+      return remove(path);
+    };
+    await rig.advance(1_000);
+    const saved = rig.renderer.shutdown().then(() => rig.files.read('/state/pauses'));
+    await rig.clock.yield();
+    disk.emit('ready');
+    expect(await saved).toBeUndefined();
+  });
+
+  it('stays paused across a restart, and in a one-shot of the same state directory', async () => {
+    const rig = await rigOf();
+    await rig.renderer.pause('/out/x', 0);
+    const again = new Rig({ source: rig.source, files: rig.files.reboot('all') });
+    again.source.put({ '/a': '3' });
+    await again.start(resource('x', { reloadCmd: 'reload x' }), resource('y'));
+    expect(both(again)).toEqual(['1', '3']);
+    await again.renderer.resume('');
+    await again.renderer.idle();
+    expect(both(again)).toEqual(['3', '3']);
+    const third = new Rig({ source: rig.source, files: again.files.reboot('all') });
+    third.source.put({ '/a': '4' });
+    await third.start(resource('x'));
+    expect(third.out('x')).toBe('4');
+  });
+
+  it('is not reloaded either, and its reload stays due', async () => {
+    const rig = await rigOf();
+    rig.onRun = () => 1;
+    await rig.put({ '/a': '2' });
+    const before = rig.commands.length;
+    await rig.renderer.pause('/out/x', 0);
+    rig.onRun = () => 0;
+    await rig.advance(600_000);
+    expect(rig.commands.length).toBe(before);
+    await rig.renderer.resume('');
+    await rig.renderer.idle();
+    expect(rig.commands.length).toBe(before + 1);
+    expect(rig.status('x')).toMatchObject({ state: 'up_to_date', pending: '' });
+  });
+
+  it.each(['create', 'sync directory'])(
+    'is not paused, not even after a restart, if the step %s fails',
+    async (failing) => {
+      const rig = await rigOf();
+      rig.files.fail = (step, path) => (step === failing ? systemError('ENOSPC', path) : undefined);
+      await expect(rig.renderer.pause('/out/x', 0)).rejects.toThrow('nothing was paused');
+      rig.files.fail = () => undefined;
+      await rig.put({ '/a': '2' });
+      expect([rig.out('x'), rig.files.text('/state/pauses')]).toEqual(['2', undefined]);
+    },
+  );
+
+  it('stays paused if resuming it fails, but ending the last pause needs no free space', async () => {
+    const rig = await rigOf();
+    await Promise.all([rig.renderer.pause('/out/x', 0), rig.renderer.pause('/out/y', 0)]);
+    await rig.put({ '/a': '2' });
+    rig.files.fail = (step, path) =>
+      step === 'create' && path.startsWith('/state/pauses') ? systemError('ENOSPC', path) : undefined;
+    await expect(rig.renderer.resume('/out/y')).rejects.toThrow('nothing was resumed');
+    await rig.renderer.resync();
+    expect(both(rig)).toEqual(['1', '1']);
+    await rig.renderer.resume('');
+    await rig.renderer.idle();
+    expect(both(rig)).toEqual(['2', '2']);
+  });
+
+  it('must exist, and must be paused to be resumed', async () => {
+    const rig = await rigOf();
+    await expect(rig.renderer.pause('/out/z', 0)).rejects.toThrow(
+      'no resource has dest /out/z; there are: /out/x',
+    );
+    await expect(rig.renderer.resume('/out/x')).rejects.toThrow('/out/x is not paused');
+    await expect(rig.renderer.resume('')).rejects.toThrow('nothing is paused');
+  });
+});

@@ -1,0 +1,101 @@
+import { describe, expect, it, vi } from 'vitest';
+import type { Resource } from '../../../../../src/render/confdir/types.js';
+import { Rig, resource, sourceOf } from '../support/rig.js';
+
+const TIMEOUT_MS = 10_000;
+
+/** A renderer on the disk of `earlier`, whose source stays silent. */
+async function withoutKeys({ files }: Rig, ...resources: readonly Resource[]): Promise<Rig> {
+  const rig = new Rig({
+    files: files.reboot('all'),
+    source: sourceOf({ '/a': '2' }, 9),
+    keysTimeoutMs: TIMEOUT_MS,
+  });
+  await rig.renderer.start();
+  await rig.configure(...resources);
+  return rig;
+}
+
+async function verdictOf(rig: Rig): Promise<string | undefined> {
+  await rig.advance(TIMEOUT_MS);
+  const line = () => rig.log.findLast((text) => text.includes('no keys have arrived'));
+  await vi.waitUntil(line, { timeout: 30_000, interval: 1 });
+  return line();
+}
+
+const isComplete = ({ events }: Rig): boolean => events.some(({ type }) => type === 'complete');
+const rendered = (...resources: readonly Resource[]): Promise<Rig> =>
+  new Rig({ source: sourceOf({ '/a': '1', '/sites/one': '' }) }).template('x', '$/a').start(...resources);
+
+describe('a supervised command whose keys don’t arrive', () => {
+  it('may start with the files in place after the timeout, which change when the keys do arrive', async () => {
+    const rig = await withoutKeys(await rendered(resource('x')), resource('x'));
+    await rig.advance(TIMEOUT_MS - 1);
+    expect(isComplete(rig)).toBe(false);
+    expect(await verdictOf(rig)).toContain('starts with the last good files');
+    expect(isComplete(rig)).toBe(true);
+    rig.source.sendSnapshot();
+    await rig.renderer.idle();
+    expect(rig.out('x')).toBe('2');
+  });
+
+  it('waits while a file is missing', async () => {
+    const rig = await withoutKeys(new Rig().template('x', '$/a'), resource('x'));
+    expect(await verdictOf(rig)).toContain("/out/x doesn't exist");
+    expect(isComplete(rig)).toBe(false);
+    rig.files.put('/out/x', '1');
+    await rig.advance(TIMEOUT_MS);
+    await vi.waitUntil(() => isComplete(rig), { timeout: 30_000, interval: 1 });
+  });
+
+  it.each<Partial<Resource>>([{ checkCmd: 'check {{src}}' }, { verifyCmd: 'verify' }])(
+    'waits while a file fails %j',
+    async (more) => {
+      const rig = await withoutKeys(await rendered(resource('x', more)), resource('x', more));
+      rig.onRun = () => 1;
+      expect(await verdictOf(rig)).toMatch(/waits for them: \/out\/x: .*exit 1/);
+      expect(isComplete(rig)).toBe(false);
+    },
+  );
+
+  it.each(['/state', undefined])(
+    'never starts with half of a swap; state directory: %s',
+    async (stateDirectory) => {
+      const pair = ['x', 'y'].map((name) => resource(name, { groupName: 'pair', reloadCmd: 'reload' }));
+      const found = new Set<string>();
+      for (let step = 0, isFinished = false; !isFinished; step++) {
+        const first = new Rig({ source: sourceOf({ '/a': '1' }), stateDirectory });
+        await first
+          .template('x', '$/a')
+          .template('y', '$/a')
+          .start(...pair);
+        first.files.crashAt = first.files.steps + step;
+        isFinished = await Promise.race([
+          first.files.crashed.then(() => false),
+          first.put({ '/a': '2' }).then(() => true),
+        ]);
+        const rig = new Rig({ files: first.files.reboot('all'), stateDirectory, keysTimeoutMs: TIMEOUT_MS });
+        const crashed = `${rig.out('x')}${rig.out('y')}`;
+        found.add(crashed);
+        await rig.renderer.start();
+        await rig.configure(...pair);
+        const verdict = await verdictOf(rig);
+        if (isComplete(rig)) expect(rig.out('x'), `after step ${step}, from ${crashed}`).toBe(rig.out('y'));
+        else
+          expect([stateDirectory, verdict]).toEqual([undefined, expect.stringContaining('was interrupted')]);
+      }
+      expect(found.size).toBeGreaterThan(2);
+    },
+  );
+
+  it('needs the records and the files of the items of a for_each', async () => {
+    const forEach = { glob: '/sites/*', root: '/sites', subtrees: ['/a'], prune: true };
+    const sites = resource('x', { dest: '/out/{{name}}', subtrees: ['/sites', '/a'], forEach });
+    const unknown = await withoutKeys(new Rig().template('x', '$/a'), sites);
+    expect(await verdictOf(unknown)).toContain('no state directory shows');
+    expect(await verdictOf(await withoutKeys(await rendered(sites), sites))).toContain('last good files');
+    const lost = await withoutKeys(await rendered(sites), sites);
+    await lost.files.remove('/out/one');
+    expect(await verdictOf(lost)).toContain("/out/one doesn't exist");
+  });
+});

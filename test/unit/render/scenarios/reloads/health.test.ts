@@ -1,0 +1,68 @@
+import { expect, it } from 'vitest';
+import { Reason_Code as Code, Status_State as State } from '../../../../../src/proto/generated/render.js';
+import type { Health } from '../../../../../src/render/service/types.js';
+import type { Rig } from '../support/rig.js';
+import { started } from '../support/service-pair.js';
+
+async function statusWhen(rig: Rig, status: Health['status']) {
+  rig.service.reportedHealth = { status, reason: `it is ${status}` };
+  await rig.renderer.checkHealth();
+  return rig.status('x').status;
+}
+
+it.each([
+  ['running', { state: State.UP_TO_DATE, warnings: [] }],
+  ['stopped', { state: State.UP_TO_DATE, warnings: [{ code: Code.NOT_RUNNING }] }],
+  ['unknown', { state: State.UP_TO_DATE, warnings: [{ code: Code.UNVERIFIED }] }],
+  ['crashed', { state: State.FAILED, reason: { code: Code.SERVICE_CRASHED, service: 'web' } }],
+] as const)('the status shows that a service is %s, until it runs', async (status, expected) => {
+  const rig = await started();
+  expect(await statusWhen(rig, status)).toMatchObject(expected);
+  expect(await statusWhen(rig, 'running')).toMatchObject({ state: State.UP_TO_DATE, warnings: [] });
+});
+
+it.each([
+  ['is stopped', []],
+  ['shows nothing', [{ code: Code.UNVERIFIED }]],
+] as const)('a service that %s at a change, and runs now', async (atChange, warnings) => {
+  const rig = await started();
+  rig.service.status = atChange;
+  await rig.put({ '/a': '2' });
+  expect((await statusWhen(rig, 'running'))?.warnings).toMatchObject(warnings);
+});
+
+it('a wait fails if the service was stopped at the change, and has crashed since', async () => {
+  const rig = await started();
+  rig.service.status = 'is stopped';
+  const revision = await rig.put({ '/a': '2' });
+  await statusWhen(rig, 'crashed');
+  const { problems, notices } = await rig.renderer.wait(revision, 1);
+  expect(problems).toMatchObject([{ dest: '/out/x', reason: { code: Code.SERVICE_CRASHED } }]);
+  expect(notices).not.toContainEqual(expect.objectContaining({ dest: '/out/x' }));
+});
+
+it('a crash is reported once within seconds, without anybody asking', async () => {
+  const rig = await started();
+  rig.service.reportedHealth = { status: 'crashed', reason: 'it has exited' };
+  for (let poll = 0; poll < 3; poll++) {
+    await rig.advance(5_000);
+    await rig.clock.yield();
+  }
+  expect(rig.events.filter(({ type }) => type === 'service')).toMatchObject([{ status: 'crashed' }]);
+});
+
+it('a retry starts a service that has crashed', async () => {
+  const rig = await started();
+  await statusWhen(rig, 'crashed');
+  expect(rig.renderer.retry('')).toEqual(['/out/x', '/out/y']);
+  await rig.renderer.idle();
+  expect([rig.service.reloads, rig.status('x').state]).toEqual([2, 'up_to_date']);
+});
+
+it('a service that does not answer delays the status by a second at most', async () => {
+  const rig = await started();
+  rig.service.health = () => new Promise(() => {});
+  const checked = rig.renderer.checkHealth();
+  rig.clock.advance(1_000);
+  await expect(checked).resolves.toBeUndefined();
+});

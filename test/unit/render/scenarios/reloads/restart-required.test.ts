@@ -1,0 +1,87 @@
+import { expect, it } from 'vitest';
+import { Reason_Code as Code } from '../../../../../src/proto/generated/render.js';
+import { renderOnce } from '../../../../../src/render/once.js';
+import { Rig, resource, sourceOf } from '../support/rig.js';
+import { pair, started, WEB } from '../support/service-pair.js';
+
+const RESTART_REQUIRED = {
+  state: 'failed',
+  status: { reason: { code: Code.RESTART_REQUIRED, service: 'web' } },
+};
+
+async function withIgnoredChange(): Promise<Rig> {
+  const rig = await started();
+  rig.service.status = 'needs a restart';
+  const revision = await rig.put({ '/a': '2' });
+  const { problems } = await rig.renderer.wait(revision, 1);
+  expect(problems).toMatchObject([{ dest: '/out/x', reason: { code: Code.RESTART_REQUIRED } }]);
+  return rig;
+}
+
+it('a file that is not in effect stays, fails alone, and isn’t reloaded again and again', async () => {
+  const rig = await withIgnoredChange();
+  const { reloads } = rig.service;
+  await rig.advance(3_600_000);
+  expect([rig.out('x'), rig.service.reloads]).toEqual(['2', reloads]);
+  expect([rig.status('x'), rig.status('y')]).toMatchObject([RESTART_REQUIRED, { state: 'up_to_date' }]);
+  expect(rig.log.filter((line) => line.includes('not in effect: web: the port is still 80'))).toHaveLength(1);
+});
+
+it('it is up to date once the service has been restarted', async () => {
+  const rig = await withIgnoredChange();
+  rig.service.restart();
+  await rig.renderer.checkHealth();
+  expect(rig.status('x')).toMatchObject({ state: 'up_to_date' });
+  expect(rig.log.join('\n')).toContain('/out/x is now in effect');
+});
+
+it('it is up to date after a change that is in effect', async () => {
+  const rig = await withIgnoredChange();
+  await rig.put({ '/a': '1' });
+  expect(rig.status('x')).toMatchObject({ state: 'up_to_date' });
+});
+
+it('no runtime update starts from it', async () => {
+  const rig = await withIgnoredChange();
+  rig.service.status = 'runs';
+  rig.service.needsReload = async ([file]) => file?.isBeforeAssumed === true;
+  const { reloads } = rig.service;
+  await rig.put({ '/a': '3' });
+  expect(rig.service.reloads).toBe(reloads + 1);
+});
+
+it('a retry gives it to the service again', async () => {
+  const rig = await withIgnoredChange();
+  rig.service.status = 'runs';
+  expect(rig.renderer.retry('')).toEqual(['/out/x']);
+  await rig.renderer.idle();
+  expect(rig.status('x')).toMatchObject({ state: 'up_to_date' });
+});
+
+it('a removed file is listed until its removal is in effect', async () => {
+  const rig = new Rig({ source: sourceOf({ '/sites/a/port': '1', '/sites/b/port': '1' }) });
+  const forEach = { glob: '/sites/*', root: '/sites', subtrees: [''], prune: true };
+  await rig.template('web', '#ITEM').start(resource('web', { ...WEB, dest: '/out/{{name}}', forEach }));
+  const listed = () => rig.renderer.status().resources.map(({ dest }) => dest);
+  rig.service.status = 'needs a restart';
+  await rig.put({ '/sites/b/port': null });
+  expect([rig.out('b'), listed()]).toEqual([undefined, ['/out/a', '/out/b']]);
+  rig.service.restart();
+  await rig.renderer.checkHealth();
+  await rig.renderer.idle();
+  expect(listed()).toEqual(['/out/a']);
+});
+
+it('each one-shot run fails until the service has been restarted', async () => {
+  const rig = new Rig({ source: sourceOf({ '/a': '1', '/b': '1' }) })
+    .template('x', '$/a')
+    .template('y', '$/b');
+  const { signal } = new AbortController();
+  const settings = { templates: '/c/templates', stateDirectory: '/state', signal };
+  const isOk = async () => (await renderOnce(pair(), rig.source, rig.deps, settings)).ok;
+  rig.service.status = 'needs a restart';
+  expect([await isOk(), await isOk()]).toEqual([false, false]);
+  expect(rig.log.filter((line) => line.includes('not in effect'))).toHaveLength(4);
+  rig.service.restart();
+  expect(await isOk()).toBe(true);
+});

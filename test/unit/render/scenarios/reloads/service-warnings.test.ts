@@ -1,0 +1,56 @@
+import { describe, expect, it } from 'vitest';
+import type { WarningSource } from '../../../../../src/render/service/types.js';
+import { started } from '../support/service-pair.js';
+import { SPEC } from '../support/simulated-service.js';
+
+const CHECK = 'web -t';
+
+/** A service that warns of a file that contains `odd` when it is checked, and of one with `late` only when it reloads. */
+async function warningService() {
+  const rig = await started(
+    {},
+    { service: { ...SPEC, deferrableCheck: CHECK }, verifyCmd: CHECK, checkUser: '' },
+  );
+  const causes = { check: 'odd', reload: 'late' };
+  Object.assign(rig.service, {
+    checkContext: async () => ({ secrets: {} }),
+    readWarnings: (_output: string, source: WarningSource) =>
+      [causes.check, causes[source]]
+        .filter((word, index) => (index === 0 || source === 'reload') && rig.out('x')?.includes(word))
+        .map((text) => ({ text, path: undefined, fingerprint: text })),
+  });
+  rig.ran.length = 0;
+  const warningsOf = async (keys: Record<string, string>) =>
+    (await rig.wait(await rig.put(keys), 1)).warnings;
+  return { rig, warningsOf, causes };
+}
+
+describe('the warnings of a service', () => {
+  it('are reported once, whether they come from the check, the reload or both, and cost no parse', async () => {
+    const { rig, warningsOf } = await warningService();
+    expect(await warningsOf({ '/a': 'odd' })).toEqual(['/out/x: web warns: odd']);
+    await rig.advance(60_000);
+    expect(await warningsOf({ '/a': 'odd late' })).toEqual(['/out/x: web warns: late']);
+    await rig.advance(60_000);
+    expect(await warningsOf({ '/a': 'odd late 2' })).toEqual([]);
+    await rig.advance(60_000);
+    expect(rig.commands).toEqual([CHECK, CHECK, CHECK]);
+  });
+
+  it("are shown until the next check, which somebody else's reload doesn't cause", async () => {
+    const { rig, warningsOf } = await warningService();
+    const shown = () => rig.renderer.status().resources[0]?.status?.warnings;
+    await warningsOf({ '/a': 'odd' });
+    rig.service.restart();
+    await rig.advance(60_000);
+    expect([rig.commands, shown()?.length]).toEqual([[CHECK], 1]);
+    await warningsOf({ '/a': 'odd 2' });
+    expect(shown()).toEqual([]);
+  });
+
+  it('of a change that is rolled back are dropped', async () => {
+    const { rig } = await warningService();
+    await rig.put({ '/a': 'odd bad' });
+    expect(rig.renderer.status().resources[0]?.status?.warnings).toEqual([]);
+  });
+});

@@ -1,0 +1,186 @@
+import { basename } from 'node:path';
+import type { Activation, Preparation, Service } from '../../../../../src/render/service/service.js';
+import { singleStep } from '../../../../../src/render/service/single-step.js';
+import type {
+  FileChange,
+  Health,
+  RecheckRequest,
+  RestartRequired,
+  ServiceChange,
+  ServiceResult,
+  ServiceSpec,
+  ServiceStep,
+} from '../../../../../src/render/service/types.js';
+import type { MemoryFiles } from './memory-files.js';
+
+export const SPEC: ServiceSpec = {
+  name: 'web',
+  id: 'web /out',
+  programs: ['web'],
+  pidFile: undefined,
+  unit: undefined,
+  logFile: undefined,
+  reload: { signal: 'SIGHUP' },
+  restartFor: [],
+  startCmd: undefined,
+  listen: [],
+  proof: { type: 'exit' },
+  probe: undefined,
+  reloadTimeoutMs: 1000,
+  proofTimeoutMs: 1000,
+  healthyForMs: 500,
+};
+
+const NEEDS_RESTART: RestartRequired = {
+  cause: 'comparison',
+  reason: 'the port is still 80',
+  role: 'main',
+  process: '100',
+  settings: '',
+  content: '',
+};
+
+/** Its random letters may spell any word. */
+const PEM_BLOCK = /-----BEGIN .*?-----END /gs;
+
+type Contents = Readonly<Record<string, string>>;
+
+/**
+ * A service that reads all files in /out. It goes on running when confetd ends, and refuses files that contain `bad`,
+ * or ends because of them.
+ */
+export class SimulatedService implements Service {
+  /** The contents that it runs with; undefined if it has ended. */
+  running: Contents | undefined = {};
+  /** Each attempt, such as `change x=1 y=2`. */
+  readonly applied: string[] = [];
+  /** The request of each attempt. */
+  readonly changes: ServiceChange[] = [];
+  /** What it was told last. */
+  isResumed: boolean | undefined;
+  /** As it was last configured. */
+  spec = SPEC;
+  /** Number of reloads and starts. */
+  reloads = 0;
+  status: 'runs' | 'is stopped' | 'shows nothing' | 'needs a restart' = 'runs';
+  endsWhenBad = false;
+  refuses = (contents: Contents): boolean =>
+    Object.values(contents).some((content) => content.replace(PEM_BLOCK, '').includes('bad'));
+  obstacleIn: (content: string) => string | undefined = () => undefined;
+  /** Called while it reloads. */
+  during: (signal: AbortSignal) => void | Promise<void> = () => {};
+  /** Called with the files that it has taken. */
+  onTaken: (dests: readonly string[]) => void = () => {};
+  needsReload?: (files: readonly FileChange[]) => Promise<boolean>;
+  /** Whether confetd has to stop and start it for a change. */
+  isRestartedFor: (change: ServiceChange) => boolean = () => false;
+  pressure: number | undefined;
+  /** When it runs a deferred check. With `never`, its runtime updates succeed. */
+  checks: 'first' | 'beside' | 'never' = 'first';
+  /** The files of the last call of `prepare`. */
+  prepared: readonly FileChange[] = [];
+  /** Overrides the result of `health()`, which otherwise follows `status` and `running`. */
+  reportedHealth: Health | undefined;
+  calls = 0;
+  #generation = 0;
+  #files: MemoryFiles | undefined;
+
+  /** The file system of the next start of confetd. */
+  on(files: MemoryFiles): this {
+    this.#files = files;
+    this.calls = 0;
+    return this;
+  }
+
+  async health(): Promise<Health> {
+    if (this.reportedHealth !== undefined) return this.reportedHealth;
+    if (this.status === 'is stopped') return { status: 'stopped', reason: 'it was stopped' };
+    if (this.running === undefined) return { status: 'crashed', reason: 'it has exited' };
+    return { status: 'running', reason: 'process 100', generation: String(this.#generation) };
+  }
+
+  async prepare(files: readonly FileChange[]): Promise<Preparation> {
+    const conflicts = new Map<string, string>();
+    for (const { dest, after } of files) {
+      const found = this.obstacleIn(after?.toString() ?? '');
+      if (found !== undefined) conflicts.set(dest, found);
+    }
+    const method = (await this.needsReload?.(files)) === false ? 'runtime' : 'reload';
+    this.prepared = files;
+    const defersCheck = this.checks !== 'first';
+    const staysStopped = this.status === 'is stopped';
+    const { pressure } = this;
+    return { method, triesUpdate: method === 'runtime', pressure, conflicts, defersCheck, staysStopped };
+  }
+
+  async begin(change: ServiceChange, signal: AbortSignal): Promise<Activation> {
+    const activation = singleStep(() => this.apply(change, signal));
+    const restart = this.isRestartedFor(change) && {
+      first: 'stopAndStart' as const,
+      stopAndStart: activation.reload,
+    };
+    return { ...activation, checksFirst: this.checks === 'beside', ...restart };
+  }
+
+  /** Loads the files. Tests replace this method to observe a change, or to give it another result. */
+  async apply(change: ServiceChange, signal: AbortSignal): Promise<ServiceResult> {
+    const { files, purpose, isResumed } = change;
+    if (++this.calls > 1) throw new Error('two calls at a time');
+    await this.#files?.step('apply', purpose);
+    const contents = this.#read();
+    this.isResumed = isResumed;
+    this.changes.push(change);
+    this.applied.push([purpose, ...Object.entries(contents).map((entry) => entry.join('='))].join(' '));
+    await this.during(signal);
+    const isUpdate =
+      purpose === 'change' && this.needsReload !== undefined && !(await this.needsReload(files));
+    const result = this.#take(contents, isUpdate ? 'update' : 'reload', signal);
+    if (result.status === 'active') this.onTaken(files.map(({ dest }) => dest));
+    await this.#files?.step('applied', purpose);
+    this.calls--;
+    if (result.status !== 'active') return result;
+    const ignored = files.filter((file) => this.#isIgnored(file));
+    return { ...result, restartRequired: new Map(ignored.map(({ dest }) => [dest, NEEDS_RESTART])) };
+  }
+
+  async recheck({ files }: RecheckRequest): Promise<ReadonlyMap<string, RestartRequired>> {
+    return new Map(
+      files
+        .filter((file) => this.#isIgnored(file))
+        .map(({ dest, restartRequired }) => [dest, restartRequired]),
+    );
+  }
+
+  /** A restart or a reload by an operator. */
+  restart(): void {
+    this.#generation++;
+    this.running = this.#read();
+  }
+
+  #isIgnored({ dest }: FileChange): boolean {
+    return this.status === 'needs a restart' && this.running?.[basename(dest)] !== this.#files?.text(dest);
+  }
+
+  #take(contents: Contents, type: ServiceStep['type'], signal: AbortSignal): ServiceResult {
+    const answer = (status: ServiceResult['status'], reason: string, output = ''): ServiceResult => {
+      const step = { type, ok: status !== 'rejected', text: reason, durationMs: 1 };
+      return { status, reason, output, notified: true, steps: status === 'stopped' ? [] : [step] };
+    };
+    if (this.status === 'is stopped') return answer('stopped', 'it was stopped');
+    if (signal.aborted) return answer('unverified', 'confetd stops');
+    if (type === 'reload') this.reloads++;
+    if (this.refuses(contents)) {
+      if (this.endsWhenBad) this.running = undefined;
+      return answer('rejected', 'no new workers', 'web: [emerg] bad line');
+    }
+    if (this.status === 'needs a restart') return answer('active', 'new workers');
+    this.running = contents;
+    if (type === 'reload') this.#generation++;
+    return this.status === 'runs' ? answer('active', 'new workers') : answer('unverified', 'nothing to see');
+  }
+
+  #read(): Contents {
+    const paths = this.#files?.paths('/out').filter((path) => !basename(path).startsWith('.')) ?? [];
+    return Object.fromEntries(paths.map((path) => [basename(path), this.#files?.text(path) ?? '']));
+  }
+}

@@ -1,0 +1,137 @@
+import { describe, expect, it, vi } from 'vitest';
+import type { Resource } from '../../../../src/render/confdir/types.js';
+import type { Template } from '../../../../src/render/template/types.js';
+import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
+import { started } from '../scenarios/support/service-pair.js';
+
+/** Reads the key that `/mode` names. */
+const SWITCH: Template = {
+  files: ['/c/templates/x.hbs'],
+  render: ({ keys }) => ({ text: keys.get(keys.get('/mode')?.value ?? '')?.value ?? '', warnings: [] }),
+};
+
+function switching(more: Partial<Resource>): Promise<Rig> {
+  const rig = new Rig({ source: sourceOf({ '/mode': '/a', '/a': '1', '/b': '1' }) }).template('x', 'unused');
+  rig.engine.compile = () => Promise.resolve(SWITCH);
+  return rig.start(resource('x', more));
+}
+
+/** Two sites that can see each other's keys. The check rejects a site with the port `bad`. */
+async function sites(template = '~port'): Promise<Rig> {
+  const rig = new Rig({ source: sourceOf({ '/sites/a/port': '1', '/sites/b/port': '1' }) });
+  const forEach = { glob: '/sites/*', root: '/sites', subtrees: ['/sites'], prune: true };
+  const more = { dest: '/out/{{name}}', subtrees: ['/sites'], forEach, verifyCmd: 'verify' };
+  rig.onRun = () =>
+    rig.files.paths('/out').some((path) => /^\/out\/\w$/.test(path) && rig.files.text(path) === 'bad')
+      ? 1
+      : 0;
+  return rig.template('web', template).start(resource('web', more));
+}
+
+async function failures(rig: Rig, ...args: Parameters<Rig['wait']>): Promise<readonly string[]> {
+  const { problems, timedOut } = await rig.wait(...args);
+  expect(timedOut).toBe(false);
+  return problems.map(({ dest }) => dest);
+}
+
+describe('a file that could be rendered', () => {
+  it('fails the waits for the keys that it has read, also unchanged ones, and is a warning in others', async () => {
+    const rig = await sites();
+    expect(await failures(rig, await rig.put({ '/sites/a/port': 'bad' }), 1)).toEqual(['/out/a']);
+    const revision = await rig.put({ '/sites/b/port': '2' });
+    expect(await rig.wait(revision, 1)).toMatchObject({ problems: [], notices: [{ dest: '/out/a' }] });
+    const unchanged = { keys: ['/sites/a/port'], since: revision + 1 };
+    expect(await failures(rig, revision, 1, unchanged)).toEqual(['/out/a']);
+  });
+
+  it.each(['a', 'c'])('fails no wait for a key that changes while the site %s is evaluated', async (name) => {
+    const rig = await sites();
+    let revision = 0;
+    rig.files.fail = (step, path) => {
+      if (step === 'read' && path === `/out/${name}`) revision ||= rig.source.put({ '/sites/b/port': '2' });
+      return undefined;
+    };
+    await rig.put({ [`/sites/${name}/port`]: 'bad' });
+    expect(await rig.wait(revision, 1)).toMatchObject({ problems: [], files: [{ dest: '/out/b' }] });
+  });
+
+  it('stays concerned by a change that has marked it, although it reads other keys by now', async () => {
+    const rig = await switching({ checkCmd: 'check' });
+    rig.onRun = () => 1;
+    const from = await rig.put({ '/a': '2' });
+    const to = await rig.put({ '/mode': '/b', '/b': '3' });
+    expect(await failures(rig, from, 1)).toEqual(['/out/x']);
+    expect(await rig.renderer.forHooks.verdict(['/a'], { from, to })).toEqual({
+      is: 'rejected',
+      by: '/out/x',
+    });
+  });
+
+  it('is waited for if an earlier change that it has yet to get makes it read the key', async () => {
+    const rig = await switching({ wait: { minMs: 1_000, maxMs: 1_000 } });
+    await rig.put({ '/mode': '/b' });
+    const waiting = rig.wait(await rig.put({ '/b': '2' }), 5_000);
+    await rig.advance(1_000);
+    expect(await waiting).toMatchObject({ unread: false, files: [{ dest: '/out/x' }] });
+  });
+});
+
+describe("a file that couldn't be rendered", () => {
+  it.each([
+    ['has never been rendered', {}],
+    ['has been rendered before', { '/a': '1' }],
+  ])('fails the waits for all of its keys, and no others, if it %s', async (_what, keys) => {
+    const rig = new Rig({ source: sourceOf({ '/b': '1', ...keys }) }).template('x', '$/a $/b');
+    await rig.start(resource('x', { subtrees: ['/a', '/b'] }));
+    await rig.put({ '/a': null });
+    const revision = await rig.put({ '/b': '2' });
+    expect(await failures(rig, revision, 1)).toEqual(['/out/x']);
+    const verdict = await rig.renderer.forHooks.verdict(['/b'], { from: revision, to: revision });
+    expect(verdict).toEqual({ is: 'rejected', by: '/out/x' });
+    expect(await rig.wait(await rig.put({ '/c': '1' }), 1)).toMatchObject({ problems: [], unread: true });
+  });
+});
+
+it('a wait covers the file of an item that comes or goes, even if its template reads no key', async () => {
+  const rig = await sites('fixed');
+  for (const value of ['1', null]) {
+    const waiting = rig.wait(rig.source.put({ '/sites/c/port': value }), 1_000);
+    expect(await waiting).toMatchObject({ unread: false, files: [{ dest: '/out/c' }] });
+    expect(rig.out('c')).toBe(value === null ? undefined : 'fixed');
+  }
+});
+
+describe('a wait examines', () => {
+  it('the files that it concerns for edits, and all files only if it has no change', async () => {
+    const rig = await started();
+    const revision = await rig.put({ '/a': '2' });
+    rig.files.put('/out/y', 'by hand');
+    const version = vi.spyOn(rig.files, 'version');
+    expect(await failures(rig, revision, 1)).toEqual([]);
+    expect(version.mock.calls).toEqual([['/out/x']]);
+    rig.files.put('/out/x', 'by hand');
+    expect(await failures(rig, revision, 1)).toEqual(['/out/x']);
+    expect(await failures(rig, revision, 1, { includesEarlier: true })).toEqual(['/out/x', '/out/y']);
+  });
+
+  it('the service of those files, which somebody may have reloaded with an edit', async () => {
+    const rig = await started();
+    const revision = await rig.put({ '/a': '2' });
+    rig.files.put('/out/x', 'by hand');
+    rig.service.restart();
+    rig.files.put('/out/x', '2');
+    const loaded = rig.wait(revision, 60_000).then(({ timedOut }) => timedOut || rig.service.running?.x);
+    await rig.clock.yield();
+    await rig.advance(5_000);
+    expect(await loaded).toBe('2');
+  });
+
+  it('no other service, but warns of one that is known to have crashed', async () => {
+    const rig = await started();
+    const other = await rig.put({ '/other': '1' });
+    rig.service.reportedHealth = { status: 'crashed', reason: 'it has exited' };
+    expect(await rig.wait(other, 1)).toMatchObject({ problems: [], notices: [] });
+    expect(await failures(rig, other, 1, { keys: ['/a'] })).toEqual(['/out/x']);
+    expect(await rig.wait(other, 1)).toMatchObject({ notices: [{ dest: '/out/x' }, { dest: '/out/y' }] });
+  });
+});

@@ -1,0 +1,21 @@
+import { expect, it } from 'vitest';
+import { Mirror } from '../../../../src/render/backends/mirror.js';
+import { parseRecord } from '../../../../src/render/disk/record.js';
+import { missedChange } from '../../../../src/render/status/missed-change.js';
+import { resource } from '../scenarios/support/rig.js';
+
+it('blames no key if there are too many to look at, also with several subtrees', () => {
+  const record = parseRecord({ applied: { revision: 1 } });
+  const blamedAmong = (length: number) => {
+    const pairs = Array.from({ length }, (_, at) => ({ key: `/a/${at}`, value: '', modRevision: 1 }));
+    pairs.push({ key: '/a/z', value: '', modRevision: 2 }, { key: '/b/a', value: '', modRevision: 3 });
+    return missedChange(
+      resource('x', { subtrees: ['/a', '/b'] }),
+      record,
+      undefined,
+      new Mirror({ origin: 'c1', revision: 3, pairs }),
+    )?.keys[0]?.key;
+  };
+  expect(blamedAmong(10)).toBe('/a/z');
+  expect(blamedAmong(10_000)).toBeUndefined();
+});

@@ -1,0 +1,36 @@
+import { expect, it } from 'vitest';
+import { FileSet } from '../../../../src/render/desired/file/file-set.js';
+import { Waits } from '../../../../src/render/status/waits.js';
+import { Rig } from '../scenarios/support/rig.js';
+
+it.each([
+  ['after', true],
+  ['before', false],
+])('a wait whose source is lost %s its revision has arrived is answered: %s', async (_when, isAnswered) => {
+  const { clock } = new Rig();
+  const keys = { known: 1, isConnected: isAnswered };
+  const waits = new Waits(
+    clock,
+    { files: new FileSet(), scheduleOf: () => expect.unreachable(), awaitingRedefinition: () => [] },
+    { knownRevision: () => keys.known, hasArrived: () => keys.isConnected },
+  );
+  const report = waits.wait({ revision: 2, timeoutMs: 1_000 });
+  // The items of a for_each become known only now.
+  Object.assign(keys, { known: 2, isConnected: false });
+  waits.update();
+  clock.advance(1_000);
+  expect((await report).timedOut).toBe(!isAnswered);
+});
+
+it('a wait that begins after the shutdown is answered at once', async () => {
+  const waits = new Waits(
+    new Rig().clock,
+    { files: new FileSet(), scheduleOf: () => expect.unreachable(), awaitingRedefinition: () => [] },
+    { knownRevision: () => 1, hasArrived: () => false },
+  );
+  waits.close();
+  const report = waits.wait({ revision: 2, timeoutMs: 1_000 });
+  expect(await Promise.race([report, Promise.resolve().then(() => 'open')])).toMatchObject({
+    timedOut: true,
+  });
+});
