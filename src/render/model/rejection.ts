@@ -8,17 +8,21 @@ import type { ChangeFacts, Result } from './types.js';
 
 /**
  * Returns the results of the changes that a stopped service must not get. A change that only brings the last good content
- * back is safe. Otherwise a unit is kept as a whole, unless an operator insists on it, or one of its good files is gone:
+ * back is safe. Otherwise a changeset is kept as a whole, unless an operator insists on it, or one of its good files is gone:
  * the service may not start without that file either.
  */
 export function keptWhileStopped(all: readonly ChangeFacts[]): readonly Result[] {
   const changes = all.filter(({ isRepair }) => !isRepair);
-  const released = new Set(changes.flatMap(({ unit, isForced, isGone }) => (isForced || isGone ? unit : [])));
-  const rejected = new Map(changes.flatMap((change) => (change.rejection ? [[change.unit, change]] : [])));
+  const released = new Set(
+    changes.flatMap(({ changeset, isForced, isGone }) => (isForced || isGone ? changeset : [])),
+  );
+  const rejected = new Map(
+    changes.flatMap((change) => (change.rejection ? [[change.changeset, change]] : [])),
+  );
   return changes.flatMap((change): Result[] => {
-    const { dest, unit } = change;
-    const { dest: by, rejection } = change.rejection ? change : (rejected.get(unit) ?? change);
-    if (rejection === undefined || released.has(unit)) return [];
+    const { dest, changeset } = change;
+    const { dest: by, rejection } = change.rejection ? change : (rejected.get(changeset) ?? change);
+    if (rejection === undefined || released.has(changeset)) return [];
     const cause = { ...rejection, awaitsStart: true };
     return [{ dest, type: 'skipped', reason: by === dest ? cause : { code: 'GroupBlocked', by, cause } }];
   });

@@ -6,8 +6,8 @@ import type { RecordUpdate, Rejection } from './record.js';
 export interface ChangeFacts {
   readonly type: 'change';
   readonly dest: string;
-  /** Files of one unit are applied all together or not at all. It is a `[[group]]`, or else the file alone. */
-  unit: string;
+  /** Files of one changeset are applied all together or not at all. It is a `[[group]]`, or else the file alone. */
+  changeset: string;
   /** Identifies the desired content together with the settings of its resource. */
   readonly digest: string;
   /** Whether the previous version is restored if the reload fails. */
@@ -52,7 +52,7 @@ export type Result = { readonly dest: string } & (
   | {
       readonly type: 'failedInBatch';
       readonly reason: Reason;
-      /** The number of units in the smallest batch that it has failed in. */
+      /** The number of changesets in the smallest batch that it has failed in. */
       readonly batchSize: number;
       readonly wasTried: boolean;
     }
@@ -61,7 +61,7 @@ export type Result = { readonly dest: string } & (
 /** What rendering a file and comparing it with its destination has found. */
 export type Finding<Change extends ChangeFacts = ChangeFacts> =
   | Change
-  | ((Unchecked | Result) & Pick<ChangeFacts, 'unit'>);
+  | ((Unchecked | Result) & Pick<ChangeFacts, 'changeset'>);
 
 /** How and when a reload group reloads. */
 export interface ReloadSettings {

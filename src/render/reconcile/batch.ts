@@ -22,7 +22,7 @@ export class Batch {
   settings: ReloadSettings;
   /** The keys that the files were rendered from; undefined if the batch comes from a journal. */
   readonly keys: Mirror | undefined;
-  /** The failed units that are tried again, if the batch is a retry, and the kind of batch that goes first next time. */
+  /** The failed changesets that are tried again, if the batch is a retry, and the kind of batch that goes first next time. */
   readonly retry: RetryBatch | undefined;
   readonly next: BatchKind;
   /** Files that match their keys, but have yet to pass their checks. */

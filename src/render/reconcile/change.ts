@@ -3,7 +3,7 @@ import { inRole, type Resource } from '../confdir/index.js';
 import { type Desired, type Dirty, fingerprint, type ManagedFile } from '../desired/index.js';
 import { type JournalEntry, type Observed, sha256 } from '../disk/index.js';
 import type { ChangeFacts } from '../model/index.js';
-import { unitOf } from './members.js';
+import { changesetOf } from './members.js';
 
 /** A file that differs from what its template yields. The same object goes from the evaluation to the record. */
 export interface Change extends ChangeFacts {
@@ -40,7 +40,7 @@ export function newChange(
     desired,
     observed,
     isDrift,
-    unit: unitOf(file.resource),
+    changeset: changesetOf(file.resource),
     digest: hash('sha256', `${fingerprint(file.resource)}\n${desired.version.sha256}`),
     restoreOnFailure: resource.service !== undefined || resource.rollbackOnReloadFailure,
     hasCombinedCheck: resource.combinedVerifyCmd !== undefined,

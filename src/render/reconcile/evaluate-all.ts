@@ -15,7 +15,7 @@ import type { FileWriter, Locks } from '../disk/index.js';
 import { type Finding, type Policy, type RecordUpdate, stateOf } from '../model/index.js';
 import { type Change, newChange } from './change.js';
 import { type Listener, setWarning } from './listener.js';
-import { type Members, unitOf } from './members.js';
+import { changesetOf, type Members } from './members.js';
 import { SLICE } from './work-queue.js';
 
 export interface EvaluateDeps {
@@ -74,10 +74,10 @@ export async function evaluateAll(
   const findingOf = (file: ManagedFile, dirty: Dirty, evaluation: Readonly<Evaluation>): Finding<Change> => {
     const { dest, resource, record } = file;
     const { reason, desired, observed, differences, isUsable } = evaluation;
-    const common = { dest, unit: unitOf(resource) };
+    const common = { dest, changeset: changesetOf(resource) };
     if (reason === undefined ? differences.length === 0 : isUsable) all.usable.add(file);
     // A file that isn't confetd's to remove is about to be forgotten, so it must not block its [[group]].
-    if (reason?.code === 'NotPruned') return { dest, unit: dest, type: 'skipped', reason };
+    if (reason?.code === 'NotPruned') return { dest, changeset: dest, type: 'skipped', reason };
     const retryInMs = reason && retryDelayOf(reason, clock.wallMs());
     if (reason !== undefined && retryInMs !== undefined)
       return { ...common, type: 'skipped', reason, retryInMs };
@@ -148,10 +148,10 @@ export async function evaluateAll(
   const found = await Promise.all(findings);
   // A file that has failed may not have been restored, and a [[group]] is never reloaded in parts.
   const failed = new Set(
-    found.flatMap(({ type, unit, dest }) => (type === 'failed' && unit !== dest ? unit : [])),
+    found.flatMap(({ type, changeset, dest }) => (type === 'failed' && changeset !== dest ? changeset : [])),
   );
   for (const file of taken.keys())
-    if (file.takeover === 'restored' && !failed.has(unitOf(file.resource))) {
+    if (file.takeover === 'restored' && !failed.has(changesetOf(file.resource))) {
       file.takeover = 'done';
       all.updates.push({ dest: file.dest, type: 'Outdated', item: file.resource.item });
     }

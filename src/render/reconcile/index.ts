@@ -20,7 +20,7 @@ export { Controller, type ControllerDeps } from './controller.js';
 export { changeWarnings, editBeforeLoad, factsOf } from './facts.js';
 export { problemOfFilesInPlace } from './last-good.js';
 export type { Listener } from './listener.js';
-export { groupKeyOf, unitOf } from './members.js';
+export { changesetOf, groupKeyOf } from './members.js';
 export type { ReloadGroup, ReloadGroupDeps } from './reload-group.js';
 export type { FileReport, GroupReport, ReportedGroup, Schedule } from './reports.js';
 export type {

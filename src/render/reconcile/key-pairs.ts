@@ -57,12 +57,12 @@ export class KeyPairs {
 
   /**
    * Returns undefined if the changes have no certificate or key. Otherwise it fails those that would leave a pair
-   * unusable, and makes one unit of the halves that change together, so that no retry separates them.
+   * unusable, and makes one changeset of the halves that change together, so that no retry separates them.
    */
   check(findings: readonly Finding<Change>[]): Promise<readonly Finding<Change>[]> | undefined {
-    const blocked = new Set(findings.flatMap((finding) => ('reason' in finding ? finding.unit : [])));
+    const blocked = new Set(findings.flatMap((finding) => ('reason' in finding ? finding.changeset : [])));
     const changed = findings
-      .flatMap((finding) => (finding.type === 'change' && !blocked.has(finding.unit) ? finding : []))
+      .flatMap((finding) => (finding.type === 'change' && !blocked.has(finding.changeset) ? finding : []))
       .map(({ resource, desired, observed }) => ({
         resource,
         content: desired.content,
@@ -79,31 +79,35 @@ export class KeyPairs {
     const parse = (path: string, content: Buffer) =>
       (this.#members.get(path)?.certificates ?? pemParser).parse(content);
     const { problems, together } = await checkPairs(changed, { ...this.#deps, parse });
-    const unitOf = mergeUnits(findings, together);
+    const changesetOf = mergeChangesets(findings, together);
     return findings.map((finding): Finding<Change> => {
       const { dest } = finding;
-      const [file, problem, unit] = [this.#members.get(dest), problems.get(dest), unitOf(finding.unit)];
-      if (file !== undefined) file.sharedUnit = unit === finding.unit ? undefined : unit;
-      finding.unit = unit;
+      const [file, problem, changeset] = [
+        this.#members.get(dest),
+        problems.get(dest),
+        changesetOf(finding.changeset),
+      ];
+      if (file !== undefined) file.sharedChangeset = changeset === finding.changeset ? undefined : changeset;
+      finding.changeset = changeset;
       if (file === undefined || problem === undefined) return finding;
       // Any other path is a quotation of the service's configuration.
       const isQuoted = problem.other !== undefined && this.#members.get(problem.other) === undefined;
       const other = isQuoted ? sensitivity.outputRedactor([file.resource])(problem.other) : problem.other;
       const reason: Reason = { code: 'KeyUnusable', ...problem, other };
-      return { dest, unit, type: 'failed', reason };
+      return { dest, changeset, type: 'failed', reason };
     });
   }
 }
 
-/** Returns the new name of each unit, once those of each of these pairs of destinations are one. */
-function mergeUnits(
+/** Returns the new name of each changeset, once those of each of these pairs of destinations are one. */
+function mergeChangesets(
   findings: readonly Finding<Change>[],
   together: readonly (readonly [string, string])[],
-): (unit: string) => string {
-  const byDest = new Map(findings.map(({ dest, unit }) => [dest, unit]));
+): (changeset: string) => string {
+  const byDest = new Map(findings.map(({ dest, changeset }) => [dest, changeset]));
   const merged = new Map<string, string>();
-  const nameOf = (unit: string): string => {
-    let name = unit;
+  const nameOf = (changeset: string): string => {
+    let name = changeset;
     for (let next = merged.get(name); next !== undefined; next = merged.get(name)) name = next;
     return name;
   };

@@ -12,8 +12,8 @@ export function groupKeyOf({ dest, service, reloadCmd, groupName }: Resource): s
     : `reload ${JSON.stringify(substituteDest(reloadCmd, dest))}`;
 }
 
-/** See `ChangeFacts.unit`. */
-export function unitOf({ dest, groupName }: Resource): string {
+/** See `ChangeFacts.changeset`. */
+export function changesetOf({ dest, groupName }: Resource): string {
   return groupName === undefined ? dest : `group ${groupName}`;
 }
 

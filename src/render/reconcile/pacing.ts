@@ -66,7 +66,7 @@ export class Pacing {
     return this.#retries;
   }
 
-  /** The failed units whose retry is due now. */
+  /** The failed changesets whose retry is due now. */
   get dueRetry(): RetryBatch | undefined {
     return dueBatch(this.#retries, { nowMs: this.#clock.monotonicMs(), random: 0 });
   }
@@ -126,8 +126,8 @@ export class Pacing {
 
   /** These changes have left their batch with results of their own, so the group doesn't retry them. */
   forget(changes: readonly ChangeFacts[]): void {
-    const units = changes.map(({ unit }) => unit);
-    this.#retries = forget(this.#retries, units, this.#now());
+    const changesets = changes.map(({ changeset }) => changeset);
+    this.#retries = forget(this.#retries, changesets, this.#now());
   }
 
   onSucceeded(batch: Batch): void {
@@ -150,13 +150,13 @@ export class Pacing {
     this.#retries = afterFailure(this.#retries, attempt, failure, at);
     const { isCombinedDue, failed } = this.#retries;
     if (wasCombined || isCombinedDue) this.#first = 'retry';
-    // The changes are tried together with the other failed units at once, and callers wait for that result.
+    // The changes are tried together with the other failed changesets at once, and callers wait for that result.
     if (isCombinedDue) return defer(batch, APPLYING, at.nowMs);
-    return changes.map(({ dest, unit }) => ({
+    return changes.map(({ dest, changeset }) => ({
       dest,
       type: 'failedInBatch',
-      reason: failed.get(unit)?.reason ?? reason,
-      batchSize: failed.get(unit)?.batchSize ?? 1,
+      reason: failed.get(changeset)?.reason ?? reason,
+      batchSize: failed.get(changeset)?.batchSize ?? 1,
       wasTried: true,
     }));
   }

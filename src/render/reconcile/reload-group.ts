@@ -36,7 +36,7 @@ import { GroupRecords } from './group-records.js';
 import { GroupService } from './group-service.js';
 import { KeyPairs } from './key-pairs.js';
 import { type Listener, setWarning } from './listener.js';
-import { Members, unitOf } from './members.js';
+import { changesetOf, Members } from './members.js';
 import { Pacing } from './pacing.js';
 import type { FileReport, GroupReport } from './reports.js';
 import { GroupRollout, type GroupRolloutDeps } from './rollout/rollout.js';
@@ -238,7 +238,7 @@ export class ReloadGroup {
     const { retries, reloadAtMs } = this.#pacing;
     const isDue = this.dueReloadOf(file) !== undefined && !file.isReloadExhausted;
     const atMs = Math.min(
-      retryAtMs(retries, file.sharedUnit ?? unitOf(file.resource)),
+      retryAtMs(retries, file.sharedChangeset ?? changesetOf(file.resource)),
       isDue && Number.isFinite(reloadAtMs) ? reloadAtMs : Number.POSITIVE_INFINITY,
     );
     return Number.isFinite(atMs) ? atMs : undefined;
@@ -441,7 +441,7 @@ export class ReloadGroup {
   #candidates(due: RetryBatch | undefined): Candidates<ManagedFile> {
     const { failed } = this.#pacing.retries;
     const queued = this.queue.peek();
-    const dests = due?.units.flatMap((unit) => failed.get(unit)?.dests ?? []) ?? [];
+    const dests = due?.changesets.flatMap((changeset) => failed.get(changeset)?.dests ?? []) ?? [];
     const retried = new Set(dests.flatMap((dest) => this.members.get(dest) ?? []));
     const files = new Set([...queued.files, ...retried]);
     for (const file of this.#pairs.companionsOf(files)) files.add(file);
@@ -464,13 +464,13 @@ export class ReloadGroup {
     const { files: candidates, scanned } = earlier
       ? { ...earlier, scanned: new Set() }
       : this.#candidates(due);
-    const uncovered = new Set(members.resources.filter(({ subtrees }) => !covers(subtrees)).map(unitOf));
-    const retried = new Set(due?.units);
+    const uncovered = new Set(members.resources.filter(({ subtrees }) => !covers(subtrees)).map(changesetOf));
+    const retried = new Set(due?.changesets);
     for (const file of candidates) {
-      const unit = unitOf(file.resource);
+      const changeset = changesetOf(file.resource);
       queue.delete(file);
-      if (retried.has(unit)) file.markDirty({ trigger: 'retry' });
-      if (covers(file.resource.subtrees) && !uncovered.has(unit)) taken.set(file, file.take());
+      if (retried.has(changeset)) file.markDirty({ trigger: 'retry' });
+      if (covers(file.resource.subtrees) && !uncovered.has(changeset)) taken.set(file, file.take());
     }
 
     const snapshot = earlier?.snapshot ?? currentKeys();
@@ -546,7 +546,7 @@ export class ReloadGroup {
       const file = this.members.get(result.dest);
       // A change that has failed halts the rollout even if it is about to be tried with other files. This host still
       // gets a slot for that attempt.
-      const failure = isCombinedDue && file ? failed.get(unitOf(file.resource))?.reason : undefined;
+      const failure = isCombinedDue && file ? failed.get(changesetOf(file.resource))?.reason : undefined;
       // Nothing shows that a file which awaits a restart is safe for the other hosts.
       const reason = failure ?? (result.type === 'written' ? file?.restartRequired : undefined);
       return reason === undefined ? result : { dest: result.dest, type: 'failed', reason };

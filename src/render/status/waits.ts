@@ -3,7 +3,7 @@ import type { Clock, Timer } from '../../lib/io/index.js';
 import type { RenderWaitResponse } from '../../proto/generated/render.js';
 import type { KeysChanged, ManagedFile, Mark, Range } from '../desired/index.js';
 import { type Reason, reasonOfFile, stateOf } from '../model/index.js';
-import { editBeforeLoad, factsOf, type Schedule, unitOf } from '../reconcile/index.js';
+import { changesetOf, editBeforeLoad, factsOf, type Schedule } from '../reconcile/index.js';
 import { Concern, type ConcernDeps } from './concern.js';
 import { type Change, RecentChanges } from './recent-changes.js';
 
@@ -196,17 +196,17 @@ export class Waits {
     return true;
   }
 
-  /** Whether one of the files has only failed in a batch with unrelated units, one of which may be at fault. */
+  /** Whether one of the files has only failed in a batch with unrelated changesets, one of which may be at fault. */
   #awaitsBisection(files: readonly ManagedFile[], revision: number): boolean {
-    const units = new Set<string>();
+    const changesets = new Set<string>();
     let largest = 0;
     for (const file of files) {
       const result = file.finished?.result;
       if (result?.type !== 'failedInBatch' || file.matchedRevision >= revision) continue;
-      units.add(file.sharedUnit ?? unitOf(file.resource));
+      changesets.add(file.sharedChangeset ?? changesetOf(file.resource));
       largest = Math.max(largest, result.batchSize);
     }
-    return largest > units.size;
+    return largest > changesets.size;
   }
 
   /** Whether a file has yet to be reconciled for a revision, or its service has yet to be reloaded. */

@@ -75,8 +75,8 @@ export class ManagedFile {
   readonly lookupGuard: LookupGuard;
   readonly drift = new DriftTracker();
   readonly history = new FileHistory();
-  /** The unit of another file, if that is the other half of its key pair, and they last changed together. */
-  sharedUnit: string | undefined;
+  /** The changeset of another file, if that is the other half of its key pair, and they last changed together. */
+  sharedChangeset: string | undefined;
   /** Set by `ServiceFindings`, and never saved. */
   serviceWarnings: readonly ShownWarning[] = [];
   /** The command that is running for the file. `sinceMs` is in terms of Clock.monotonicMs(). */
@@ -326,7 +326,7 @@ export class ManagedFile {
     this.#taken = { dirty: { ...dirty, trigger }, differs: false };
     this.#dirty = undefined;
     this.#dependsOn = 'subtrees';
-    this.sharedUnit = undefined;
+    this.sharedChangeset = undefined;
     return this.#taken.dirty;
   }
 

@@ -2,8 +2,8 @@
 
 export interface ChangedTogether {
   readonly dest: string;
-  /** See `ChangeFacts.unit`. */
-  readonly unit: string;
+  /** See `ChangeFacts.changeset`. */
+  readonly changeset: string;
   /** The revisions that have changed its keys; undefined if they aren't all known, or if something else has changed. */
   readonly revisions: readonly number[] | undefined;
 }
@@ -20,15 +20,15 @@ export function atomicSets(files: readonly ChangedTogether[]): ReadonlyMap<strin
     if (root !== revision) parents.set(revision, root);
     return root;
   };
-  const firstOfUnit = new Map<string, number>();
-  for (const { unit, revisions = [] } of files) {
-    const first = firstOfUnit.get(unit) ?? revisions[0];
+  const firstOfChangeset = new Map<string, number>();
+  for (const { changeset, revisions = [] } of files) {
+    const first = firstOfChangeset.get(changeset) ?? revisions[0];
     if (first === undefined || revisions.length === 0) return new Map(files.map(({ dest }) => [dest, 0]));
-    firstOfUnit.set(unit, first);
+    firstOfChangeset.set(changeset, first);
     for (const revision of revisions) {
       const [a, b] = [rootOf(first), rootOf(revision)];
       if (a !== b) parents.set(Math.max(a, b), Math.min(a, b));
     }
   }
-  return new Map(files.map(({ dest, unit }) => [dest, rootOf(firstOfUnit.get(unit) ?? 0)]));
+  return new Map(files.map(({ dest, changeset }) => [dest, rootOf(firstOfChangeset.get(changeset) ?? 0)]));
 }

@@ -1,10 +1,17 @@
 /** The planner: decides which of the files that differ are applied together now, and what becomes of the others. */
 
 import type { ChangeFacts, Finding, Moment, Reason, Result, Unchecked } from '../../model/index.js';
-import { type FailedUnit, forget, type Retries, type RetryBatch, reconsider, unitsOf } from './retries.js';
+import {
+  changesetsOf,
+  type FailedChangeset,
+  forget,
+  type Retries,
+  type RetryBatch,
+  reconsider,
+} from './retries.js';
 
 /**
- * The kinds of batches, in the order of their priority. `correction`: new content for a unit that has failed alone. It is
+ * The kinds of batches, in the order of their priority. `correction`: new content for a changeset that has failed alone. It is
  * kept apart from the changes of healthy files, since it may well fail again.
  */
 const KINDS = ['new', 'correction', 'retry'] as const;
@@ -23,7 +30,7 @@ export interface BatchPlan<Change extends ChangeFacts = ChangeFacts> {
 }
 
 export interface PlanInput<Change extends ChangeFacts = ChangeFacts> {
-  /** With each file, all files of its unit that aren't up to date. */
+  /** With each file, all files of its changeset that aren't up to date. */
   readonly files: readonly Finding<Change>[];
   readonly retries: Retries;
   /** The batch whose files were evaluated because its retry is due. */
@@ -42,36 +49,48 @@ export function plan<Change extends ChangeFacts>(
     files.filter((file): file is Change => file.type === 'change'),
     done.filter((result) => 'reason' in result),
   );
-  const units = unitsOf(changes);
-  const resolved = [...files.map(({ unit }) => unit), ...(due?.units ?? [])].filter(
-    (unit) => !units.has(unit),
+  const changesets = changesetsOf(changes);
+  const resolved = [...files.map(({ changeset }) => changeset), ...(due?.changesets ?? [])].filter(
+    (changeset) => !changesets.has(changeset),
   );
   const remaining = forget(known, resolved, at);
-  // Units that have failed together may pass without the one that is gone.
+  // Changesets that have failed together may pass without the one that is gone.
   const hasShrunk = remaining.failed.size < known.failed.size && remaining.failed.size > 1;
   const isResumed = changes.some(({ request }) => request === 'resume');
   const retries = hasShrunk || isResumed ? reconsider(remaining, at) : remaining;
 
-  const requested = new Set(changes.filter(({ request }) => request === 'retry').map(({ unit }) => unit));
-  const dueUnits = new Set(due?.units);
-  const kindOf = (unit: string, digest: string, failed: FailedUnit | undefined): BatchKind | undefined => {
-    if (failed === undefined || (requested.has(unit) && !retries.isCombinedDue)) return 'new';
-    if (dueUnits.has(unit) && (failed.digest === digest || retries.isCombinedDue)) return 'retry';
+  const requested = new Set(
+    changes.filter(({ request }) => request === 'retry').map(({ changeset }) => changeset),
+  );
+  const dueChangesets = new Set(due?.changesets);
+  const kindOf = (
+    changeset: string,
+    digest: string,
+    failed: FailedChangeset | undefined,
+  ): BatchKind | undefined => {
+    if (failed === undefined || (requested.has(changeset) && !retries.isCombinedDue)) return 'new';
+    if (dueChangesets.has(changeset) && (failed.digest === digest || retries.isCombinedDue)) return 'retry';
     // It is known to fail, and isn't due.
     if (failed.digest === digest) return undefined;
     return failed.batchSize === 1 ? 'correction' : 'new';
   };
   const kinds = new Map(
-    [...units].map(([unit, { digest }]) => [unit, kindOf(unit, digest, retries.failed.get(unit))]),
+    [...changesets].map(([changeset, { digest }]) => [
+      changeset,
+      kindOf(changeset, digest, retries.failed.get(changeset)),
+    ]),
   );
   const present = KINDS.filter((kind) => [...kinds.values()].includes(kind));
   const chosen = present.find((kind) => KINDS.indexOf(kind) >= KINDS.indexOf(first)) ?? present[0];
-  const isChosen = ({ unit }: ChangeFacts): boolean => chosen !== undefined && kinds.get(unit) === chosen;
+  const isChosen = ({ changeset }: ChangeFacts): boolean =>
+    chosen !== undefined && kinds.get(changeset) === chosen;
   const others = changes
     .filter((change) => !isChosen(change))
-    .map(({ dest, unit }): Result => {
-      const failed = retries.failed.get(unit);
-      return failed !== undefined && failed.digest === units.get(unit)?.digest && kinds.get(unit) !== 'new'
+    .map(({ dest, changeset }): Result => {
+      const failed = retries.failed.get(changeset);
+      return failed !== undefined &&
+        failed.digest === changesets.get(changeset)?.digest &&
+        kinds.get(changeset) !== 'new'
         ? { dest, type: 'failedInBatch', reason: failed.reason, batchSize: failed.batchSize, wasTried: false }
         : { dest, type: 'deferred', reason: { code: 'Applying' } };
     });
@@ -88,15 +107,15 @@ export function plan<Change extends ChangeFacts>(
 /** Separates the changes that must not be applied without one of the `blockers`, because it is of their `[[group]]`. */
 export function withoutBlocked<Change extends ChangeFacts>(
   changes: readonly Change[],
-  blockers: readonly { readonly dest: string; readonly unit: string; readonly reason: Reason }[],
+  blockers: readonly { readonly dest: string; readonly changeset: string; readonly reason: Reason }[],
 ): { readonly changes: readonly Change[]; readonly blocked: readonly Result[] } {
-  const byUnit = new Map(blockers.toReversed().map((blocker) => [blocker.unit, blocker]));
-  const blocked = changes.flatMap(({ dest, unit }): Result[] => {
-    const blocker = byUnit.get(unit);
+  const byChangeset = new Map(blockers.toReversed().map((blocker) => [blocker.changeset, blocker]));
+  const blocked = changes.flatMap(({ dest, changeset }): Result[] => {
+    const blocker = byChangeset.get(changeset);
     if (blocker === undefined) return [];
     return [
       { dest, type: 'skipped', reason: { code: 'GroupBlocked', by: blocker.dest, cause: blocker.reason } },
     ];
   });
-  return { changes: changes.filter(({ unit }) => !byUnit.has(unit)), blocked };
+  return { changes: changes.filter(({ changeset }) => !byChangeset.has(changeset)), blocked };
 }

@@ -1,10 +1,10 @@
 /**
- * Decides when failed changes are tried again. A batch consists of *units*: a `[[group]]`, or a single file. One that
- * fails doesn't tell which unit is at fault, or whether one is missing. So:
+ * Decides when failed changes are tried again. A batch consists of *changesets*: a `[[group]]`, or a single file. One that
+ * fails doesn't tell which changeset is at fault, or whether one is missing. So:
  *
- * 1. New changes are tried without the failed units, so that a broken file delays no other.
- * 2. If they fail too, all failed units are tried together at once. That applies a certificate and its key.
- * 3. A batch that fails is followed by its halves, down to single units.
+ * 1. New changes are tried without the failed changesets, so that a broken file delays no other.
+ * 2. If they fail too, all failed changesets are tried together at once. That applies a certificate and its key.
+ * 3. A batch that fails is followed by its halves, down to single changesets.
  * 4. Content that has been found to be at fault is tried again only if something else has changed, or if an operator
  *    asks for it. Other failures are repeated with a backoff, also if the content only lacks something on the host.
  */
@@ -20,9 +20,9 @@ export const REST_FACTOR = 10;
 const MAX_FAST_FAILURES = 64;
 
 export interface Retries {
-  /** By unit, in the order in which they have failed. */
-  readonly failed: ReadonlyMap<string, FailedUnit>;
-  /** All failed units are due together (rule 2). */
+  /** By changeset, in the order in which they have failed. */
+  readonly failed: ReadonlyMap<string, FailedChangeset>;
+  /** All failed changesets are due together (rule 2). */
   readonly isCombinedDue: boolean;
   /** In the order of their times. */
   readonly queue: readonly RetryBatch[];
@@ -34,20 +34,20 @@ export interface Retries {
   readonly restsUntilMs: number;
 }
 
-export interface FailedUnit {
+export interface FailedChangeset {
   readonly dests: readonly string[];
   readonly digest: string;
   /** The failure of the smallest batch that it was part of, which says the most about it, and the size of that batch. */
   readonly reason: Reason;
   readonly batchSize: number;
-  /** Whether the unit is retried even while nothing changes (rule 4). */
+  /** Whether the changeset is retried even while nothing changes (rule 4). */
   readonly isRepeated: boolean;
-  /** The unit's last failure may have been an outage of the verification, which the next clear result ends. */
+  /** The changeset's last failure may have been an outage of the verification, which the next clear result ends. */
   readonly isUndecided: boolean;
 }
 
 export interface RetryBatch {
-  readonly units: readonly string[];
+  readonly changesets: readonly string[];
   readonly dueAtMs: number;
 }
 
@@ -73,26 +73,26 @@ export function dueBatch(
   { failed, isCombinedDue, queue }: Retries,
   { nowMs }: Moment,
 ): RetryBatch | undefined {
-  if (isCombinedDue) return { units: [...failed.keys()], dueAtMs: nowMs };
+  if (isCombinedDue) return { changesets: [...failed.keys()], dueAtMs: nowMs };
   return queue.find(({ dueAtMs }) => dueAtMs <= nowMs);
 }
 
-/** When a unit, or any, is retried next; Infinity if it isn't. */
-export function retryAtMs({ queue }: Retries, unit?: string): number {
-  const next = queue.find(({ units }) => unit === undefined || units.includes(unit));
+/** When a changeset, or any, is retried next; Infinity if it isn't. */
+export function retryAtMs({ queue }: Retries, changeset?: string): number {
+  const next = queue.find(({ changesets }) => changeset === undefined || changesets.includes(changeset));
   return next?.dueAtMs ?? Number.POSITIVE_INFINITY;
 }
 
-/** The changes of each unit: their destinations, and a digest of all of them. */
-export function unitsOf(
+/** The changes of each changeset: their destinations, and a digest of all of them. */
+export function changesetsOf(
   changes: readonly ChangeFacts[],
-): ReadonlyMap<string, Pick<FailedUnit, 'dests' | 'digest'>> {
+): ReadonlyMap<string, Pick<FailedChangeset, 'dests' | 'digest'>> {
   const digests = new Map<string, Map<string, string>>();
-  for (const { unit, dest, digest } of changes)
-    digests.set(unit, (digests.get(unit) ?? new Map()).set(dest, digest));
+  for (const { changeset, dest, digest } of changes)
+    digests.set(changeset, (digests.get(changeset) ?? new Map()).set(dest, digest));
   return new Map(
-    [...digests].map(([unit, own]) => [
-      unit,
+    [...digests].map(([changeset, own]) => [
+      changeset,
       { dests: [...own.keys()], digest: [...own.values()].sort().join() },
     ]),
   );
@@ -102,13 +102,13 @@ export function afterFailure(known: Retries, attempt: BatchAttempt, failure: Fai
   const { batch } = attempt;
   const { cause } = failure;
   const failed = withFailed(known.failed, attempt, failure);
-  const tried = unitsOf(attempt.changes);
+  const tried = changesetsOf(attempt.changes);
   // The check of a staged file doesn't show that the verification works.
   const isClear = cause !== 'unknown' && failure.reason.code !== 'CheckFailed';
   const endsOutage = isClear && [...known.failed.values()].some(({ isUndecided }) => isUndecided);
   // The previous files may fail only because they lack the first version of a pair, of which the other half is undecided.
   const mayNeedOthers = [...failed].some(
-    ([unit, { isUndecided }]) => !tried.has(unit) && (cause !== 'unknown' || isUndecided),
+    ([changeset, { isUndecided }]) => !tried.has(changeset) && (cause !== 'unknown' || isUndecided),
   );
   const failures = batch === undefined ? 0 : endsOutage ? known.clearFailures : known.failures + 1;
   const clearFailures = batch === undefined ? 0 : known.clearFailures + (isClear ? 1 : 0);
@@ -135,14 +135,14 @@ export function afterFailure(known: Retries, attempt: BatchAttempt, failure: Fai
   if (retries.isCombinedDue) return retries;
   if (isSlow && cause === 'rejection') return withRepetitions({ ...retries, queue: [] }, repeatAtMs);
 
-  const isDecided = ([unit = '', ...others]: readonly string[]): boolean =>
+  const isDecided = ([changeset = '', ...others]: readonly string[]): boolean =>
     known.isCombinedDue &&
     others.length === 0 &&
-    failed.get(unit)?.batchSize === 1 &&
-    known.failed.get(unit)?.isRepeated !== true;
-  const halves = halvesOf([...failed.keys()].filter((unit) => tried.has(unit)))
-    .filter((units) => !isDecided(units))
-    .map((units) => ({ units, dueAtMs }));
+    failed.get(changeset)?.batchSize === 1 &&
+    known.failed.get(changeset)?.isRepeated !== true;
+  const halves = halvesOf([...failed.keys()].filter((changeset) => tried.has(changeset)))
+    .filter((changesets) => !isDecided(changesets))
+    .map((changesets) => ({ changesets, dueAtMs }));
   // A new change doesn't delay the queue, or a file that keeps changing would starve the others.
   const isPaced = !known.isCombinedDue && batch !== undefined;
   const others = withoutBatch(known.queue, attempt).map((other) =>
@@ -156,76 +156,85 @@ export function afterSuccess(known: Retries, attempt: BatchAttempt, at: Moment):
   if (known.failed.size === 0) return known;
   const retries =
     attempt.batch === undefined ? known : { ...known, isCombinedDue: false, failures: 0, clearFailures: 0 };
-  const remaining = forget(retries, [...unitsOf(attempt.changes).keys()], at);
-  // The failed units may have lacked what has just been applied.
+  const remaining = forget(retries, [...changesetsOf(attempt.changes).keys()], at);
+  // The failed changesets may have lacked what has just been applied.
   return reconsider(afterOutage(remaining, at.nowMs), at);
 }
 
-/** Drops units that no longer count as failed, whatever has become of them. */
-export function forget(known: Retries, units: readonly string[], at: Moment): Retries {
-  if (!units.some((unit) => known.failed.has(unit))) return known;
+/** Drops changesets that no longer count as failed, whatever has become of them. */
+export function forget(known: Retries, changesets: readonly string[], at: Moment): Retries {
+  if (!changesets.some((changeset) => known.failed.has(changeset))) return known;
   const failed = new Map(known.failed);
-  for (const unit of units) failed.delete(unit);
+  for (const changeset of changesets) failed.delete(changeset);
   if (failed.size === 0) return NO_RETRIES;
   const queue = known.queue.map((batch) => ({
     ...batch,
-    units: batch.units.filter((unit) => failed.has(unit)),
+    changesets: batch.changesets.filter((changeset) => failed.has(changeset)),
   }));
   return withRepetitions({ ...known, failed, queue }, at.nowMs + RETRY_BACKOFF.initialMs);
 }
 
-/** Something has changed that the failed units may depend on. Makes sure that each is tried again. */
+/** Something has changed that the failed changesets may depend on. Makes sure that each is tried again. */
 export function reconsider(known: Retries, { nowMs }: Moment): Retries {
   if (known.failed.size === 0) return known;
   const dueAtMs = Math.max(nowMs, known.restsUntilMs);
   const { queue } = known;
   const soon = new Set(
-    queue.flatMap((batch) => (batch.dueAtMs <= dueAtMs + RETRY_BACKOFF.initialMs ? batch.units : [])),
+    queue.flatMap((batch) => (batch.dueAtMs <= dueAtMs + RETRY_BACKOFF.initialMs ? batch.changesets : [])),
   );
-  const all = soon.size === known.failed.size ? [] : [{ units: [...known.failed.keys()], dueAtMs }];
+  const all = soon.size === known.failed.size ? [] : [{ changesets: [...known.failed.keys()], dueAtMs }];
   return { ...known, queue: ordered([...queue, ...all]) };
 }
 
 /** A clear result shows that the verification works, so what has failed during its outage is tried together. */
 function afterOutage(known: Retries, dueAtMs: number): Retries {
-  const units = [...known.failed].filter(([, { isUndecided }]) => isUndecided).map(([unit]) => unit);
-  if (units.length === 0) return known;
-  const failed = new Map([...known.failed].map(([unit, one]) => [unit, { ...one, isUndecided: false }]));
-  const undecided = new Set(units);
-  const others = known.queue.filter((batch) => !batch.units.every((unit) => undecided.has(unit)));
-  return { ...known, failed, queue: ordered([...others, { units, dueAtMs }]) };
+  const changesets = [...known.failed]
+    .filter(([, { isUndecided }]) => isUndecided)
+    .map(([changeset]) => changeset);
+  if (changesets.length === 0) return known;
+  const failed = new Map(
+    [...known.failed].map(([changeset, one]) => [changeset, { ...one, isUndecided: false }]),
+  );
+  const undecided = new Set(changesets);
+  const others = known.queue.filter(
+    (batch) => !batch.changesets.every((changeset) => undecided.has(changeset)),
+  );
+  return { ...known, failed, queue: ordered([...others, { changesets, dueAtMs }]) };
 }
 
-/** Once the units that are repeated have all had their turn, they begin again as one batch. */
+/** Once the changesets that are repeated have all had their turn, they begin again as one batch. */
 function withRepetitions(known: Retries, dueAtMs: number): Retries {
-  const queued = new Set(known.queue.flatMap(({ units }) => units));
-  const units = [...known.failed].filter(([, { isRepeated }]) => isRepeated).map(([unit]) => unit);
-  const repetition = units.some((unit) => queued.has(unit)) ? [] : [{ units, dueAtMs }];
+  const queued = new Set(known.queue.flatMap(({ changesets }) => changesets));
+  const changesets = [...known.failed]
+    .filter(([, { isRepeated }]) => isRepeated)
+    .map(([changeset]) => changeset);
+  const repetition = changesets.some((changeset) => queued.has(changeset)) ? [] : [{ changesets, dueAtMs }];
   return { ...known, queue: ordered([...known.queue, ...repetition]) };
 }
 
-/** Removes the batch that was tried, and any other with just the same units. */
+/** Removes the batch that was tried, and any other with just the same changesets. */
 function withoutBatch(queue: readonly RetryBatch[], { changes, batch }: BatchAttempt): readonly RetryBatch[] {
-  const tried = [[...unitsOf(changes).keys()], batch?.units ?? []].map(idOf);
-  return queue.filter(({ units }) => !tried.includes(idOf(units)));
+  const tried = [[...changesetsOf(changes).keys()], batch?.changesets ?? []].map(idOf);
+  return queue.filter(({ changesets }) => !tried.includes(idOf(changesets)));
 }
 
 /** Sorts by time, and drops empty batches and later repetitions. */
 function ordered(queue: readonly RetryBatch[]): readonly RetryBatch[] {
-  const byUnits = new Map<string, RetryBatch>();
+  const byChangesets = new Map<string, RetryBatch>();
   for (const batch of queue.toSorted((a, b) => a.dueAtMs - b.dueAtMs))
-    if (batch.units.length > 0 && !byUnits.has(idOf(batch.units))) byUnits.set(idOf(batch.units), batch);
-  return [...byUnits.values()];
+    if (batch.changesets.length > 0 && !byChangesets.has(idOf(batch.changesets)))
+      byChangesets.set(idOf(batch.changesets), batch);
+  return [...byChangesets.values()];
 }
 
-function idOf(units: readonly string[]): string {
-  return JSON.stringify(units.toSorted());
+function idOf(changesets: readonly string[]): string {
+  return JSON.stringify(changesets.toSorted());
 }
 
 /** The newer half comes first, and is the larger one: files that belong together tend to change one after another. */
-function halvesOf(units: readonly string[]): readonly (readonly string[])[] {
-  const middle = Math.floor(units.length / 2);
-  return units.length < 2 ? [] : [units.slice(middle), units.slice(0, middle)];
+function halvesOf(changesets: readonly string[]): readonly (readonly string[])[] {
+  const middle = Math.floor(changesets.length / 2);
+  return changesets.length < 2 ? [] : [changesets.slice(middle), changesets.slice(0, middle)];
 }
 
 function withFailed(
@@ -234,29 +243,30 @@ function withFailed(
   { reason, cause }: Failure,
 ): Retries['failed'] {
   const failed = new Map(known);
-  const units = unitsOf(changes);
+  const changesets = changesetsOf(changes);
   const isAtFault =
     (cause === 'content' || cause === 'rejection') && !('mayHeal' in reason && reason.mayHeal);
-  for (const [unit, { dests, digest }] of units) {
-    const before = batch !== undefined && known.get(unit)?.digest === digest ? known.get(unit) : undefined;
-    const now: FailedUnit = {
+  for (const [changeset, { dests, digest }] of changesets) {
+    const before =
+      batch !== undefined && known.get(changeset)?.digest === digest ? known.get(changeset) : undefined;
+    const now: FailedChangeset = {
       dests,
       digest,
       reason,
-      batchSize: units.size,
+      batchSize: changesets.size,
       isRepeated: !isAtFault,
       isUndecided: cause === 'unknown',
     };
-    if (before === undefined) failed.delete(unit);
-    failed.set(unit, before === undefined ? now : merged(before, now));
+    if (before === undefined) failed.delete(changeset);
+    failed.set(changeset, before === undefined ? now : merged(before, now));
   }
   return failed;
 }
 
-/** A unit that has failed again with the same content. */
-function merged(before: FailedUnit, now: FailedUnit): FailedUnit {
+/** A changeset that has failed again with the same content. */
+function merged(before: FailedChangeset, now: FailedChangeset): FailedChangeset {
   const batchSize = Math.min(before.batchSize, now.batchSize);
   if (now.batchSize === batchSize) return now;
-  // A larger batch says less about the unit, unless there has been no clear result.
+  // A larger batch says less about the changeset, unless there has been no clear result.
   return now.isUndecided || before.isRepeated ? { ...now, batchSize, reason: before.reason } : before;
 }

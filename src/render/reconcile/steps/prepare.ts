@@ -85,9 +85,9 @@ export async function admit(
 /** Describes changes to a service. A `reload_cmd` doesn't get the previous contents, since finding them costs a digest. */
 export function filesForService(changes: readonly Change[], hasRecipe: boolean): readonly FileChange[] {
   const sets = atomicSets(
-    changes.map(({ dest, unit, file, dirty: { revisions } }) => ({
+    changes.map(({ dest, changeset, file, dirty: { revisions } }) => ({
       dest,
-      unit,
+      changeset,
       // A file that was behind its keys also gets the changes of earlier revisions, which aren't known.
       revisions: revisions === 'unknown' || file.reason ? undefined : revisions,
     })),

@@ -49,9 +49,9 @@ export async function stage(
   throwIfStopping(stopping);
   records.write(updates);
 
-  const failed = changes.flatMap(({ dest, unit }) => {
+  const failed = changes.flatMap(({ dest, changeset }) => {
     const reason = unstaged.get(dest) ?? uncopied.get(dest);
-    return reason === undefined ? [] : { dest, unit, reason };
+    return reason === undefined ? [] : { dest, changeset, reason };
   });
   // A main file may fail its check only because another file is missing, so it is retried together with failed ones.
   const reason = changes.length === 1 && changes[0]?.hasCombinedCheck ? failed[0]?.reason : undefined;
@@ -124,7 +124,7 @@ export async function journal(
 
 /**
  * Renames the staged files over their destinations. A rename that has failed may still have taken effect, so any failure
- * rolls back the whole batch. The units that weren't at fault are then tried again at once.
+ * rolls back the whole batch. The changesets that weren't at fault are then tried again at once.
  */
 export async function swap(
   batch: Batch,
@@ -148,11 +148,11 @@ export async function swap(
 }
 
 function resultsOfFailedSwap(changes: readonly Change[], failures: ReadonlyMap<string, Reason>): Result[] {
-  const failedOfUnit = new Map(
-    changes.flatMap(({ unit, dest }) => (failures.has(dest) ? [[unit, dest]] : [])),
+  const failedOfChangeset = new Map(
+    changes.flatMap(({ changeset, dest }) => (failures.has(dest) ? [[changeset, dest]] : [])),
   );
-  return changes.flatMap(({ dest, unit }): Result[] => {
-    const by = failures.has(dest) ? dest : (failedOfUnit.get(unit) ?? '');
+  return changes.flatMap(({ dest, changeset }): Result[] => {
+    const by = failures.has(dest) ? dest : (failedOfChangeset.get(changeset) ?? '');
     const cause = failures.get(by);
     if (cause === undefined) return [];
     return [{ dest, type: 'failed', reason: by === dest ? cause : { code: 'GroupRolledBack', by, cause } }];

@@ -2,8 +2,10 @@ import { expect, test } from 'vitest';
 import { atomicSets } from '../../../../../src/render/reconcile/rules/atomic-sets.js';
 import { started } from '../../scenarios/support/service-pair.js';
 
-const setsOf = (...files: readonly (readonly [unit: string, revisions: number[] | undefined])[]) => [
-  ...atomicSets(files.map(([unit, revisions], index) => ({ dest: `/${index}`, unit, revisions }))).values(),
+const setsOf = (...files: readonly (readonly [changeset: string, revisions: number[] | undefined])[]) => [
+  ...atomicSets(
+    files.map(([changeset, revisions], index) => ({ dest: `/${index}`, changeset, revisions })),
+  ).values(),
 ];
 
 test('files switch together only if a transaction or a [[group]] connects them', () => {

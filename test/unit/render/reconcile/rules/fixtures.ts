@@ -17,7 +17,7 @@ export function change(dest: string, more: Partial<ChangeFacts> = {}): ChangeFac
   return {
     type: 'change',
     dest,
-    unit: dest,
+    changeset: dest,
     digest: '1',
     restoreOnFailure: true,
     hasCombinedCheck: false,

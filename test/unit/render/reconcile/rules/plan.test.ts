@@ -11,15 +11,15 @@ const retries = afterFailure(
   at(),
 );
 const [a, x] = [change('a'), change('x')];
-const due = { units: ['x'], dueAtMs: NOW };
+const due = { changesets: ['x'], dueAtMs: NOW };
 const corrected = change('x', { digest: '2' });
-const failed = { dest: 'f', unit: 'f', type: 'failed', reason: WRITE_FAILED } as const;
+const failed = { dest: 'f', changeset: 'f', type: 'failed', reason: WRITE_FAILED } as const;
 
 it.each<[string, Partial<PlanInput>, string]>([
   ['a failure drops only its file', { files: [a, failed] }, 'a | f=failed | then new'],
   [
     'a failure blocks its [[group]], and no other file',
-    { files: [a, change('g', { unit: 'f' }), failed] },
+    { files: [a, change('g', { changeset: 'f' }), failed] },
     'a | f=failed g=skipped | then new',
   ],
   ['a failed change is not tried again early', { files: [a, x] }, 'a | x=failedInBatch | then new'],
@@ -42,7 +42,7 @@ it.each<[string, Partial<PlanInput>, string]>([
   ],
   [
     'a new change takes along all of a [[group]]',
-    { files: [change('a', { unit: 'x' }), x] },
+    { files: [change('a', { changeset: 'x' }), x] },
     'a,x |  | then new',
   ],
 ])('%s', (_what, input, expected) => {
@@ -55,7 +55,7 @@ it.each<[string, Partial<PlanInput>, string]>([
 });
 
 it.each<[string, Partial<PlanInput>]>([
-  ['no longer differs', { files: [{ dest: 'x', unit: 'x', type: 'unchanged' }] }],
+  ['no longer differs', { files: [{ dest: 'x', changeset: 'x', type: 'unchanged' }] }],
   ['is due, but has left the group', { due }],
 ])('a failed change is forgotten if it %s', (_what, input) => {
   expect(plan({ files: [], retries, due: undefined, first: 'new', ...input }, at()).retries).toBe(NO_RETRIES);

@@ -49,7 +49,7 @@ class Search {
     while (this.retries.isCombinedDue || retryAtMs(this.retries) <= endMs) {
       if (!this.retries.isCombinedDue) this.#nowMs = Math.max(this.#nowMs, retryAtMs(this.retries));
       const batch = dueBatch(this.retries, at(this.#nowMs)) as RetryBatch;
-      this.#try(batch.units, batch);
+      this.#try(batch.changesets, batch);
     }
     this.#nowMs = endMs;
     return this;
@@ -170,7 +170,7 @@ it("a failed check of a staged file doesn't end the backoff of an outage", () =>
     durationMs: 0,
   });
   const during = { ...afterFailure(NO_RETRIES, attempt('a'), UNKNOWN, at()), failures: 5 };
-  const retried = attempt('main', { units: ['main'], dueAtMs: NOW });
+  const retried = attempt('main', { changesets: ['main'], dueAtMs: NOW });
   expect(afterFailure(during, retried, { reason: CHECK_FAILED, cause: 'command' }, at()).failures).toBe(6);
 });
 
@@ -247,7 +247,7 @@ it('a failed change keeps the reason that it has got alone', () => {
   ]);
 });
 
-it('a unit that fails alone gets its own reason in place of that of its batch', () => {
+it('a changeset that fails alone gets its own reason in place of that of its batch', () => {
   const attempt = {
     changes: [change('a'), change('b')],
     batch: undefined,
