@@ -5,7 +5,7 @@ export const NOW = 100_000;
 /** Delays with jitter take their full length. */
 export const at = (nowMs = NOW): Moment => ({ nowMs, random: 1 });
 
-export const POLICY: ReloadSettings = {
+export const SETTINGS: ReloadSettings = {
   reload: 'now',
   service: 'web',
   minIntervalMs: undefined,

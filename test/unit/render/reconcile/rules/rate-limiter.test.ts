@@ -6,7 +6,7 @@ import {
   NO_LOOP,
   reloadDelay,
 } from '../../../../../src/render/reconcile/rules/rate-limiter.js';
-import { change, NOW, POLICY } from './fixtures.js';
+import { change, NOW, SETTINGS } from './fixtures.js';
 
 describe('reloadDelay', () => {
   it.each<[string, number | undefined, number | undefined, number, number]>([
@@ -19,7 +19,7 @@ describe('reloadDelay', () => {
     ['min_reload_interval instead of no pressure', 5_000, 0, 100, 4_900],
     ['min_reload_interval instead of much pressure', 0, 100, 0, 0],
   ])('waits for: %s', (_what, minIntervalMs, pressure, sinceMs, expected) => {
-    const policy = { ...POLICY, minIntervalMs, reloadedAtMs: NOW - sinceMs };
+    const policy = { ...SETTINGS, minIntervalMs, reloadedAtMs: NOW - sinceMs };
     const delay = reloadDelay([change('a')], policy, pressure, NO_LOOP, NOW);
     expect((delay?.untilMs ?? NOW) - NOW).toBe(expected);
   });
@@ -33,8 +33,8 @@ it('a loop is delayed from its fifth reload on, reported at its sixth, and ended
       change('a', { cause: { firstAtMs: loop.beganAtMs, lastAtMs: loop.beganAtMs, keys: ['/k'] } }),
     ];
     const endedAtMs = loop.endedAtMs ?? 0;
-    loop = detectLoop(loop, own, POLICY);
-    const untilMs = reloadDelay(own, POLICY, undefined, loop, endedAtMs)?.untilMs ?? endedAtMs;
+    loop = detectLoop(loop, own, SETTINGS);
+    const untilMs = reloadDelay(own, SETTINGS, undefined, loop, endedAtMs)?.untilMs ?? endedAtMs;
     seen.push([untilMs - endedAtMs, loop.warning?.keys]);
     loop = endReload(countReload(loop, own, untilMs), untilMs + 10);
   }
@@ -44,6 +44,6 @@ it('a loop is delayed from its fifth reload on, reported at its sixth, and ended
     [4_000, ['/k']],
     [8_000, ['/k']],
   ]);
-  expect(reloadDelay([change('a')], POLICY, undefined, loop, loop.endedAtMs ?? 0)).toBeUndefined();
+  expect(reloadDelay([change('a')], SETTINGS, undefined, loop, loop.endedAtMs ?? 0)).toBeUndefined();
   expect(countReload(loop, [change('a')], NOW)).toMatchObject({ count: 0, warning: undefined });
 });
