@@ -5,7 +5,7 @@
  *
  * Invalid input never throws. It becomes a `Problem` that says what was expected and, where that is known, at which
  * line and column. An invalid file doesn't affect the others, its last valid version stays in effect, and no two
- * resources in effect have the same destination (the items of a `for_each` are expanded later, by the engine).
+ * resources in effect have the same destination (the items of a `for_each` are expanded later, in `desired/`).
  *
  * Start with load.ts, which lists the files. file.ts and resource.ts read their tables through toml/fields.ts, and
  * resolve.ts decides which version of each file is in effect. watch.ts reports changes on disk, and schema/

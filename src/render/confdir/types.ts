@@ -149,7 +149,7 @@ export interface ReloadSettings {
   readonly reloadTimeoutMs: number;
   /**
    * Minimum time between two reloads of the same service or `reloadCmd`; an earlier change waits. 0 means no limit. If
-   * undefined, the engine chooses the interval.
+   * undefined, the rate limiter chooses the interval.
    */
   readonly minReloadIntervalMs: number | undefined;
   readonly wait: Wait | undefined;

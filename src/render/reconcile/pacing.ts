@@ -47,7 +47,7 @@ const NO_BACKOFF = { failures: 0, retryAtMs: Number.NEGATIVE_INFINITY };
  */
 export class Pacing {
   readonly #clock: Clock;
-  readonly #random: Random;
+  readonly #random: Pick<Random, 'float'>;
   #retries = NO_RETRIES;
   /** The kind of batch that goes first in the next plan. */
   #first: BatchKind = 'new';
@@ -57,7 +57,7 @@ export class Pacing {
   /** Consecutive failures to reload the files that are in place, and the time of the next attempt. */
   #backoff = NO_BACKOFF;
 
-  constructor(clock: Clock, random: Random) {
+  constructor(clock: Clock, random: Pick<Random, 'float'>) {
     this.#clock = clock;
     this.#random = random;
   }

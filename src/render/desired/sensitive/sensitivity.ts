@@ -114,8 +114,8 @@ export function sharingGroups({
 }: Resource): readonly string[] {
   return [
     `resource ${item?.of ?? name}`,
-    // Two instances that share a PID file or a changeset are one program.
-    ...(service === undefined ? [] : [`service ${service.pidFile ?? service.changeset ?? service.id}`]),
+    // Two instances that share a PID file or a unit are one program.
+    ...(service === undefined ? [] : [`service ${service.pidFile ?? service.unit ?? service.id}`]),
     ...(groupName === undefined ? [] : [`group ${groupName}`]),
     ...(reloadCmd === undefined ? [] : [`reload ${JSON.stringify(substituteDest(reloadCmd, dest))}`]),
   ];

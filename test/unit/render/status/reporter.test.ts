@@ -75,7 +75,7 @@ test('a change that fails its check is logged with its keys, a retry only if it 
 
 test('a failed reload is logged once for each change, and its success once', async () => {
   const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
-  rig.output = () => 'no such changeset\n';
+  rig.output = () => 'no such unit\n';
   rig.onRun = () => 1;
   await rig.start(resource('x', { reloadCmd: 'reload' }));
   await rig.advance(120_000);
@@ -87,7 +87,7 @@ test('a failed reload is logged once for each change, and its success once', asy
     command: 'reload',
     dests: ['/out/x'],
     ms: 0,
-    message: 'reload failed: exit 1: no such changeset',
+    message: 'reload failed: exit 1: no such unit',
   };
   const updated = { level: 'info', message: 'Target config /out/x has been updated' };
   expect(rig.lines.splice(0)).toMatchObject([updated, failed, updated, failed]);

@@ -4,7 +4,7 @@ import { commonEnds } from '../../../../../src/render/desired/file/common-ends.j
 
 it('agrees with a comparison of single bytes, also at the ends of blocks', () => {
   const run = fc.constantFrom(0, 1, 1023, 1024, 1025, 2048, 3000).map((length) => 'a'.repeat(length));
-  const middle = fc.string({ changeset: fc.constantFrom('a', 'b'), maxLength: 3 });
+  const middle = fc.string({ unit: fc.constantFrom('a', 'b'), maxLength: 3 });
   fc.assert(
     fc.property(run, middle, middle, run, (start, one, other, end) => {
       const [a, b] = [start + one + end, start + other + end];

@@ -17,7 +17,7 @@ it('counts lines that only one text has, as often as it has them', () => {
 });
 
 it('agrees with a count of all lines', () => {
-  const text = fc.string({ changeset: fc.constantFrom('a', 'b', '\n'), maxLength: 6 });
+  const text = fc.string({ unit: fc.constantFrom('a', 'b', '\n'), maxLength: 6 });
   const linesOf = (whole: string): string[] => (whole === '' ? [] : whole.replace(/\n$/, '').split('\n'));
   fc.assert(
     fc.property(text, text, text, text, (start, one, other, end) => {
