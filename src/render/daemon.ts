@@ -438,7 +438,7 @@ export class Renderer {
     await this.idle();
     await Promise.all([this.#retention.idle(), this.#parts.pauses.idle()]);
     timer.cancel();
-    this.#progress.close();
+    await this.#progress.close();
   }
 
   /** Like {@link checkDrift} and {@link checkHealth}, but only for some files and their services. */

@@ -181,8 +181,8 @@ export class Progress {
   }
 
   /** Answers all waiting callers, since there will be no more outcomes. */
-  close(): void {
-    this.#waits.close();
+  close(): Promise<void> {
+    return this.#waits.close();
   }
 
   #respond(report: RevisionReport, request: WaitRequest): RenderWaitResponse {

@@ -75,6 +75,7 @@ export class Waits {
   readonly #keys: WaitedKeys;
   readonly #changes = new RecentChanges();
   readonly #waiting = new Set<Waiter>();
+  readonly #examinations = new Set<Promise<void>>();
   #isClosed = false;
 
   constructor(clock: Clock, controller: WaitedFiles, keys: WaitedKeys) {
@@ -142,10 +143,11 @@ export class Waits {
     });
   }
 
-  /** Answers all callers, also later ones, since nothing more will be done. */
-  close(): void {
+  /** Answers all callers, also later ones, since nothing more will be done. Resolves once no examination runs. */
+  async close(): Promise<void> {
     this.#isClosed = true;
     for (const waiter of this.#waiting) waiter.answer(true);
+    await Promise.all(this.#examinations);
   }
 
   /** Answers a caller if its files are done, or its time is up. */
@@ -186,13 +188,15 @@ export class Waits {
     if (unseen.length === 0) return false;
     for (const file of unseen) examined.add(file);
     waiter.isExamining = true;
-    void request
+    const examination = request
       .examine(unseen)
       .then(() => {
         waiter.isExamining = false;
         this.#advance(waiter);
       })
-      .catch(waiter.fail);
+      .catch(waiter.fail)
+      .finally(() => this.#examinations.delete(examination));
+    this.#examinations.add(examination);
     return true;
   }
 
