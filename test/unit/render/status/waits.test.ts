@@ -28,7 +28,7 @@ it('a wait that begins after the shutdown is answered at once', async () => {
     { files: new FileSet(), scheduleOf: () => expect.unreachable(), awaitingRedefinition: () => [] },
     { knownRevision: () => 1, hasArrived: () => false },
   );
-  waits.close();
+  void waits.close();
   const report = waits.wait({ revision: 2, timeoutMs: 1_000 });
   expect(await Promise.race([report, Promise.resolve().then(() => 'open')])).toMatchObject({
     timedOut: true,
