@@ -65,7 +65,7 @@ export const hideRolloutFailure: PlantedBug = {
 export const exemptNewHosts: PlantedBug = {
   name: 'exempt new hosts from a halt',
   profile: 'rollouts',
-  seeds: 10,
+  seeds: 30,
   plant: () =>
     wrap(
       SlotCoordinator.prototype,
