@@ -23,6 +23,7 @@ import { change } from './scenarios/render/change.js';
 import { onetime } from './scenarios/render/onetime.js';
 import { render } from './scenarios/render/render.js';
 import { scale } from './scenarios/render/scale.js';
+import { waits } from './scenarios/render/waits.js';
 import { tls } from './scenarios/tls.js';
 import { users } from './scenarios/users.js';
 import { v2 } from './scenarios/v2.js';
@@ -38,6 +39,7 @@ const PARTS: Readonly<Record<PartName, Scenario>> = {
   deployment,
   render,
   scale,
+  waits,
   hooks,
   fleet,
   kv,

@@ -6,6 +6,7 @@ export const PATHS = {
   txn: '/etcdserverpb.KV/Txn',
   status: '/etcdserverpb.Maintenance/Status',
   renderStatus: '/confetdpb.Render/Status',
+  renderWait: '/confetdpb.Render/Wait',
 } as const;
 
 const NOTHING = Buffer.alloc(0);

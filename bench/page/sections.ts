@@ -44,6 +44,11 @@ The first two rows [drain each server](how-to/deploy.md). The others stop it 2 s
     about:
       'A `for_each` with one reload command, with 100 files and with almost 10,000: the time from the start of a put until the file is written, and the processor time of the daemon, which includes its store. After a restart, a key is changed as soon as the store responds, while the daemon still compares its files with the keys. confd has no `for_each`.',
   },
+  waits: {
+    title: 'Waiting for one file among thousands',
+    about:
+      'The processor time of the daemon, which includes its store, for a change that one file reads, beside 100 unrelated files and beside 5,000. In the first rows, a client waits for the change as `put --wait` does. In the others, a hook runs after the file.',
+  },
   hooks: {
     title: 'Hooks',
     about: `A \`[[hook]]\` on confetd’s own store, compared with \`etcdctl watch -- sh -c …\` on an etcd. First the time from the start of a put until a shell has written the value to a file, with 20 ms between the puts. Then 20 clients put 500 values, until the last one is in a file. etcdctl starts a shell for each event. The hook gets all that are waiting in one run, and saves its position after each run.

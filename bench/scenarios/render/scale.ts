@@ -9,7 +9,7 @@ import { sleep } from '../../timeout.js';
 import { writeConfdir } from './confdir.js';
 import { Destinations } from './daemon.js';
 
-const FEW = 100;
+export const FEW = 100;
 /** Leaves room for the new items below the maximum of 10,000. */
 const MANY = 9_950;
 const CHANGES = 40;
@@ -19,7 +19,7 @@ const KEYS_PER_TXN = 100;
 const QUIET_MS = 200;
 const TIMEOUT_MS = 200_000;
 
-const SITES = {
+export const SITES = {
   name: '{{name}}',
   keys: ['/sites/{{name}}'],
   engine: 'tmpl',
@@ -46,7 +46,7 @@ interface Costs {
   readonly restart: Restart;
 }
 
-function figure(name: string, unit: string, limit?: number): Figure {
+export function figure(name: string, unit: string, limit?: number): Figure {
   return { name, unit, better: 'lower', ...(limit !== undefined && { target: atMost(limit, unit) }) };
 }
 
@@ -106,11 +106,7 @@ async function measure(count: number): Promise<Costs> {
   };
 
   try {
-    for (let first = 0; first < count; first += KEYS_PER_TXN) {
-      const length = Math.min(KEYS_PER_TXN, count - first);
-      const pairs = Array.from({ length }, (_, at) => [`/sites/site-${first + at}/port`, '80'] as const);
-      await client.call(PATHS.txn, putAll(pairs));
-    }
+    await putSites(client, count);
     await setPort(`site-${count - 1}`, 81);
     await cpuMsOnceIdle(server);
 
@@ -134,7 +130,15 @@ async function measure(count: number): Promise<Costs> {
   }
 }
 
-async function cpuMsOnceIdle(server: Server): Promise<number> {
+export async function putSites(client: LoadClient, count: number): Promise<void> {
+  for (let first = 0; first < count; first += KEYS_PER_TXN) {
+    const length = Math.min(KEYS_PER_TXN, count - first);
+    const pairs = Array.from({ length }, (_, at) => [`/sites/site-${first + at}/port`, '80'] as const);
+    await client.call(PATHS.txn, putAll(pairs));
+  }
+}
+
+export async function cpuMsOnceIdle(server: Server): Promise<number> {
   for (let waitedMs = 0; waitedMs < TIMEOUT_MS; waitedMs += QUIET_MS) {
     const before = server.cpuMs();
     await sleep(QUIET_MS);
