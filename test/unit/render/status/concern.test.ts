@@ -20,11 +20,8 @@ function switching(more: Partial<Resource>): Promise<Rig> {
 async function sites(template = '~port'): Promise<Rig> {
   const rig = new Rig({ source: sourceOf({ '/sites/a/port': '1', '/sites/b/port': '1' }) });
   const forEach = { glob: '/sites/*', root: '/sites', subtrees: ['/sites'], prune: true };
-  const more = { dest: '/out/{{name}}', subtrees: ['/sites'], forEach, verifyCmd: 'verify' };
-  rig.onRun = () =>
-    rig.files.paths('/out').some((path) => /^\/out\/\w$/.test(path) && rig.files.text(path) === 'bad')
-      ? 1
-      : 0;
+  const more = { dest: '/out/{{name}}', subtrees: ['/sites'], forEach, checkCmd: 'check {{.src}}' };
+  rig.onRun = (command) => (rig.files.text(/\/out\/[^\s']+/.exec(command)?.[0] ?? '') === 'bad' ? 1 : 0);
   return rig.template('web', template).start(resource('web', more));
 }
 
