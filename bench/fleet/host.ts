@@ -113,7 +113,7 @@ export class SimulatedHost {
     ];
     this.#rig.template('app', '$/app').template('web', '$/web');
     await this.#renderer.start();
-    await this.#renderer.setGeneration({ resources, hooks: [], registers: [], problems: [] });
+    await this.#renderer.setConfiguration({ resources, hooks: [], registers: [], problems: [] });
     await this.#hooks.setHooks([hook('hook', ['/hook'], { once: 'cluster', onUnchanged: 'run' })]);
     await this.#requests.start();
   }

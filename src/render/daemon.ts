@@ -3,7 +3,7 @@ import { withTimeout } from '../lib/io/index.js';
 import type { RenderStatusResponse, RenderWaitResponse } from '../proto/generated/render.js';
 import { cleanKey, Mirror, type Source } from './backends/index.js';
 import {
-  type Generation,
+  type Configuration,
   NO_DEFINITIONS,
   QUIET_PERIOD_MS,
   type ReservedDirectory,
@@ -61,7 +61,7 @@ export interface RendererSettings {
   readonly reserved?: readonly ReservedDirectory[];
   /** Milliseconds between two resyncs; 0 disables them. */
   readonly intervalMs: number;
-  /** If false, a changed template is loaded only with the next generation, not before it is rendered. */
+  /** If false, a changed template is loaded only with the next configuration, not before it is rendered. */
   readonly watchFiles?: boolean;
   readonly options?: Partial<RenderOptions>;
   /** How long a supervised command waits for the keys, before it may start with the files in place. Undefined without one. */
@@ -106,8 +106,8 @@ export class Renderer {
   readonly #progress: Progress;
   readonly #timers: TimerQueue<() => void>;
   #snapshot: KeySnapshot | undefined;
-  /** The generation whose keys the feed follows. */
-  #followed: Generation | undefined;
+  /** The configuration whose keys the feed follows. */
+  #followed: Configuration | undefined;
   readonly #checkService = coalesced(async (group: ReloadGroup) => {
     if (this.#stopping.signal.aborted) return;
     if (await group.checkHealth()) this.#parts.reporter.onHealthChanged(group);
@@ -143,7 +143,7 @@ export class Renderer {
       ...{ policy: this.#policy, options, stateDirectory, reserved, mirror, onEvent, stopping },
       templates: this.#templates,
       history: source.history,
-      registeredKeys: () => new Set(this.#loader.generation?.registers.map(({ key }) => key)),
+      registeredKeys: () => new Set(this.#loader.configuration?.registers.map(({ key }) => key)),
       redactions: this.#redactions,
       stopped: this.#stopped.signal,
     });
@@ -189,7 +189,7 @@ export class Renderer {
   }
 
   /**
-   * Locks and loads the state directory, and schedules resyncs. Rendering begins once there is a generation and a snapshot.
+   * Locks and loads the state directory, and schedules resyncs. Rendering begins once there is a configuration and a snapshot.
    * Resolves with the files of conf.d that were in use before the restart.
    */
   async start(): Promise<readonly ConfdCopy[]> {
@@ -244,12 +244,12 @@ export class Renderer {
   }
 
   /**
-   * Applies a generation, and reports its errors. If a template has an error, its last valid version stays in use (for
-   * files of conf.d, see `resolveGeneration` in confdir/). The file of a removed resource stays; a renamed resource
+   * Applies a configuration, and reports its errors. If a template has an error, its last valid version stays in use (for
+   * files of conf.d, see `resolveConfiguration` in confdir/). The file of a removed resource stays; a renamed resource
    * keeps its record. A group that is busy gets its new definitions afterwards, which this doesn't wait for.
    */
-  setGeneration(generation: Generation): Promise<void> {
-    return this.#loader.load(generation);
+  setConfiguration(configuration: Configuration): Promise<void> {
+    return this.#loader.load(configuration);
   }
 
   /** Compares every destination now. Resolves once that has ended. */
@@ -281,14 +281,14 @@ export class Renderer {
   }
 
   status(): RenderStatusResponse {
-    const sensitiveSubtrees = this.#parts.sensitivity.subtrees(this.#loader.generation ?? NO_DEFINITIONS);
+    const sensitiveSubtrees = this.#parts.sensitivity.subtrees(this.#loader.configuration ?? NO_DEFINITIONS);
     return { ...this.#progress.status(), sensitiveSubtrees };
   }
 
   origins(): ReturnType<typeof originsOf> {
     return originsOf(
       [...this.#controller.files],
-      this.#loader.generation?.resources ?? [],
+      this.#loader.configuration?.resources ?? [],
       this.#parts.sensitivity,
     );
   }
@@ -511,7 +511,7 @@ export class Renderer {
     if (!isNeeded()) return;
     await this.idle();
     const problem =
-      this.#loader.generation === undefined
+      this.#loader.configuration === undefined
         ? "conf.d hasn't been loaded"
         : await problemOfFilesInPlace(this.#controller, expansion.parents, deps);
     if (!isNeeded()) return;
@@ -534,10 +534,10 @@ export class Renderer {
   }
 
   #onLoaded(): void {
-    const { generation } = this.#loader;
-    if (generation !== this.#followed && generation !== undefined) {
-      this.#followed = generation;
-      this.#feed.follow(generation.resources.flatMap(({ subtrees }) => subtrees));
+    const { configuration } = this.#loader;
+    if (configuration !== this.#followed && configuration !== undefined) {
+      this.#followed = configuration;
+      this.#feed.follow(configuration.resources.flatMap(({ subtrees }) => subtrees));
     }
     this.#retention.accept(this.#loader.undeclared(this.#retention.dests));
     this.#schedulePoll();

@@ -10,7 +10,7 @@ import {
 import { givenEnvironment } from '../../lib/index.js';
 import { NodeClock } from '../../lib/node/index.js';
 import { combinedSubtrees, type Source, storeOf } from '../../render/backends/index.js';
-import { type Generation, load, logProblems, type Resource } from '../../render/confdir/index.js';
+import { type Configuration, load, logProblems, type Resource } from '../../render/confdir/index.js';
 import { type OnceFile, type OnceResult, type OnceSettings, usesColor } from '../../render/index.js';
 import { execAtExit } from './exec.js';
 import { commandLog } from './log.js';
@@ -36,13 +36,13 @@ async function renderAll(config: Config): Promise<number> {
   const flags = await waitForSrvNodes(config.flags, log);
   const spec = onetimeSourceSpec(flags);
   logSource(flags, spec, log);
-  const [source, generation] = await Promise.all([
+  const [source, configuration] = await Promise.all([
     openCommandSource(spec, givenEnvironment(), clock),
     load(flags.confdir, confdirOptions(flags)),
   ]);
-  const isConfdirBroken = logProblems(generation, flags.strict, log) > 0;
+  const isConfdirBroken = logProblems(configuration, flags.strict, log) > 0;
   const hasCommand = config.command !== undefined;
-  if (generation.resources.length === 0) {
+  if (configuration.resources.length === 0) {
     if (hasCommand) log.error({}, 'there is nothing to render, so the command is not run');
     return isConfdirBroken || hasCommand ? 1 : 0;
   }
@@ -57,12 +57,15 @@ async function renderAll(config: Config): Promise<number> {
   let rollouts: Awaited<ReturnType<typeof openRollouts>> | undefined;
   try {
     progress.loading(spec);
-    const prefetched = prefetch(source, generation, abort.signal, () => timeout.cancel());
+    const prefetched = prefetch(source, configuration, abort.signal, () => timeout.cancel());
     const { renderOnce, depsFor, terminal } = await import('./onetime-renderer.js');
     const store = storeOf(spec);
-    if (store.type === 'etcdv3' && generation.resources.some(({ rollout }) => rollout !== undefined))
+    if (store.type === 'etcdv3' && configuration.resources.some(({ rollout }) => rollout !== undefined))
       rollouts = await (await import('./onetime-rollouts.js')).openRollouts(store, clock, log);
-    const deps = { ...(await depsFor(generation.resources, hasCommand, clock, log)), slots: rollouts?.slots };
+    const deps = {
+      ...(await depsFor(configuration.resources, hasCommand, clock, log)),
+      slots: rollouts?.slots,
+    };
     const settings: OnceSettings = {
       templates: resolve(flags.confdir, 'templates'),
       stateDirectory: flags['state-dir'] === '' ? undefined : resolve(flags['state-dir']),
@@ -79,10 +82,10 @@ async function renderAll(config: Config): Promise<number> {
     };
     const result =
       flags['failure-mode'] === 'fail-fast'
-        ? await renderUntilFailure(generation.resources, (resource) =>
-            renderOnce([resource], prefetched, deps, { ...settings, declared: generation.resources }),
+        ? await renderUntilFailure(configuration.resources, (resource) =>
+            renderOnce([resource], prefetched, deps, { ...settings, declared: configuration.resources }),
           )
-        : await renderOnce(generation.resources, prefetched, deps, settings);
+        : await renderOnce(configuration.resources, prefetched, deps, settings);
     progress.done();
     // Each of the other files has had its line.
     const { length } = result.files.filter(({ state, written }) => state === 'UpToDate' && !written);
@@ -97,12 +100,12 @@ async function renderAll(config: Config): Promise<number> {
 }
 
 /**
- * Requests the keys for the loaded configuration (`Generation`) now, so that they arrive while the renderer's modules
+ * Requests the keys for the loaded configuration now, so that they arrive while the renderer's modules
  * are loaded. Returns a source with these keys.
  */
 function prefetch(
   source: Source,
-  { resources }: Generation,
+  { resources }: Configuration,
   signal: AbortSignal,
   onLoaded: () => void,
 ): Pick<Source, 'load' | 'history'> {
@@ -114,7 +117,7 @@ function prefetch(
 
 /** Implements `--failure-mode fail-fast`: stops after the first resource that fails. */
 async function renderUntilFailure(
-  resources: Generation['resources'],
+  resources: Configuration['resources'],
   render: (resource: Resource) => Promise<OnceResult>,
 ): Promise<Pick<OnceResult, 'ok' | 'files'>> {
   const files: OnceFile[] = [];

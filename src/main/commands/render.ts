@@ -115,9 +115,9 @@ export async function runRender(
   for (const warning of commandLine.warnings) log.warn({}, warning);
   const hostDeps = { ...renderDeps(clock, log), env };
   const loadConfdir = async () => {
-    const generation = await load(flags.confdir, confdirOptions(flags));
-    if (!commandFlags['exit-code']) return generation;
-    return { ...generation, problems: requireDefinitions(flags.confdir, generation) };
+    const configuration = await load(flags.confdir, confdirOptions(flags));
+    if (!commandFlags['exit-code']) return configuration;
+    return { ...configuration, problems: requireDefinitions(flags.confdir, configuration) };
   };
   const isFromArguments = commandFlags.template.length > 0;
   const { resources, problems, deps } = isFromArguments

@@ -1,6 +1,6 @@
 import { EXEC_DEFAULTS, type ExecSettings, supervisedSpec } from '../service/index.js';
 import type { Fields } from './toml/fields.js';
-import type { Generation } from './types.js';
+import type { Configuration } from './types.js';
 
 /**
  * Reads `[exec]`. `command` has the words after `--` on the command line, which take precedence. Returns undefined if
@@ -23,15 +23,18 @@ export function readExec(fields: Fields, command?: readonly string[]): ExecSetti
 }
 
 /** Makes the supervised command the service of the files that have neither a `service` nor a `reload_cmd`. */
-export function withSupervisedCommand(generation: Generation, exec: ExecSettings | undefined): Generation {
+export function withSupervisedCommand(
+  configuration: Configuration,
+  exec: ExecSettings | undefined,
+): Configuration {
   const service = exec && supervisedSpec(exec);
-  if (exec === undefined || service === undefined) return generation;
-  const resources = generation.resources.map((resource) =>
+  if (exec === undefined || service === undefined) return configuration;
+  const resources = configuration.resources.map((resource) =>
     (resource.service ?? resource.reloadCmd) === undefined
       ? { ...resource, service, reloadSplayMs: Math.max(resource.reloadSplayMs, exec.splayMs) }
       : resource,
   );
-  return { ...generation, resources };
+  return { ...configuration, resources };
 }
 
 /** `SIGNULL` is consul-template's name for no signal. */

@@ -5,7 +5,7 @@ import { environmentReader, readProbe } from './recipes/probe.js';
 import { type FileContext, readGroup, readResource } from './resource.js';
 import { Fields, openDocument } from './toml/fields.js';
 import type { TomlTable } from './toml/parse.js';
-import { type Generation, NO_DEFINITIONS, type Problem, type Register, type Resource } from './types.js';
+import { type Configuration, NO_DEFINITIONS, type Problem, type Register, type Resource } from './types.js';
 
 const DEFAULT_TTL_MS = 10_000;
 const DEFAULT_PROBE_INTERVAL_MS = 2_000;
@@ -14,7 +14,7 @@ const MIN_PROBE_INTERVAL_MS = 100;
 const DEFAULT_PROBE_TIMEOUT_MS = 2_000;
 
 /** Parses one file of conf.d. If it has an error, only its problems are returned. Never throws. */
-export function parseFile(bytes: Buffer, context: FileContext): Generation {
+export function parseFile(bytes: Buffer, context: FileContext): Configuration {
   const problems: Problem[] = [];
   const document = openDocument(bytes, context.file, problems);
   if (document === undefined) return { ...NO_DEFINITIONS, problems };
@@ -40,7 +40,7 @@ export function readDefinitions(
   root: Fields,
   table: TomlTable,
   context: FileContext,
-): Pick<Generation, 'resources' | 'hooks' | 'registers'> {
+): Pick<Configuration, 'resources' | 'hooks' | 'registers'> {
   const resources = [
     ...readTemplates(root, table, context),
     ...root.tables('group').flatMap((fields, index) => readGroup(fields, index + 1, context)),

@@ -1,6 +1,6 @@
 /**
  * Reads the configuration directory: the resources, hooks and registrations in conf.d, and the recipes in services/,
- * which say how to check and reload a kind of service. The result is a `Generation` (types.ts), with absolute paths,
+ * which say how to check and reload a kind of service. The result is a `Configuration` (types.ts), with absolute paths,
  * defaults applied and recipes filled in.
  *
  * Invalid input never throws. It becomes a `Problem` that says what was expected and, where that is known, at which
@@ -36,7 +36,7 @@ export { Recipes, readCustomRecipes } from './recipes/recipes.js';
 export { fillService, readService } from './recipes/service.js';
 export type { Recipe, RecipeOrError } from './recipes/types.js';
 export { BUILT_IN_DEFAULTS, defaultWait } from './reloading.js';
-export { resolveGeneration } from './resolve.js';
+export { resolveConfiguration } from './resolve.js';
 export { MAX_OUTPUT_BYTES } from './resource.js';
 export { checkUserOf, inRole } from './roles.js';
 export { confdSchema } from './schema/schema.js';
@@ -47,8 +47,8 @@ export { parseToml, type TomlTable } from './toml/parse.js';
 export { Positions } from './toml/positions.js';
 export {
   type ConfdFile,
+  type Configuration,
   fileProblem,
-  type Generation,
   type Header,
   type Hook,
   type Item,

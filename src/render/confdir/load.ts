@@ -12,13 +12,13 @@ import type { KeyMatching, PrefixMode } from './keys.js';
 import type { ReservedDirectory } from './ownership.js';
 import { isRecipe, type Recipes, readCustomRecipes, recipesFromCopies } from './recipes/recipes.js';
 import { BUILT_IN_DEFAULTS } from './reloading.js';
-import { resolveGeneration } from './resolve.js';
+import { resolveConfiguration } from './resolve.js';
 import type { Secrets } from './resource.js';
 import {
   type ConfdFile,
   type ConfdFiles,
+  type Configuration,
   fileProblem,
-  type Generation,
   NO_DEFINITIONS,
   type Problem,
   type ResourceDefaults,
@@ -54,15 +54,15 @@ export interface LoadOptions {
  * Reads the `.toml` files under `CONFDIR/conf.d`. Never fails: errors are returned as problems, and a file with an
  * error contributes nothing else.
  */
-export async function load(confdir: string, options: LoadOptions = {}): Promise<Generation> {
-  const generation = await resolveGeneration(await readFiles(confdir, options), {
+export async function load(confdir: string, options: LoadOptions = {}): Promise<Configuration> {
+  const configuration = await resolveConfiguration(await readFiles(confdir, options), {
     reserved: reservedDirectories(confdir, options),
   });
-  return withSupervisedCommand(generation, options.exec);
+  return withSupervisedCommand(configuration, options.exec);
 }
 
 /**
- * The first half of {@link load}: parses each file separately, for {@link resolveGeneration}. The recipes (service
+ * The first half of {@link load}: parses each file separately, for {@link resolveConfiguration}. The recipes (service
  * definitions) in CONFDIR/services are among the files. `previous` are the files that were in effect until now.
  */
 export async function readFiles(
@@ -175,7 +175,7 @@ export function isFatal({ severity }: Problem, strict: boolean): boolean {
 }
 
 /** Logs the problems of conf.d. Returns the number of fatal ones. */
-export function logProblems({ problems }: Generation, strict: boolean, log: Log): number {
+export function logProblems({ problems }: Configuration, strict: boolean, log: Log): number {
   for (const problem of problems)
     log[problem.severity === 'error' ? 'error' : 'warn']({}, formatProblem(problem));
   return problems.filter((problem) => isFatal(problem, strict)).length;
@@ -203,8 +203,8 @@ function unreadableDirectory(directory: string, error: unknown): Problem {
  * The problems of a configuration, with an error if it defines nothing. For commands whose success is a gate, which a
  * wrong --confdir must not open.
  */
-export function requireDefinitions(confdir: string, generation: Generation): readonly Problem[] {
-  const { resources, hooks, registers, problems } = generation;
+export function requireDefinitions(confdir: string, configuration: Configuration): readonly Problem[] {
+  const { resources, hooks, registers, problems } = configuration;
   const isEmpty = resources.length + hooks.length + registers.length === 0;
   if (!isEmpty || problems.some(({ severity }) => severity === 'error')) return problems;
   const directory = join(resolve(confdir), 'conf.d');

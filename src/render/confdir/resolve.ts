@@ -3,7 +3,7 @@ import { findSettingConflicts, mergeInstances } from './instances.js';
 import { Ownership, type ReservedDirectory } from './ownership.js';
 import { isRecipe } from './recipes/recipes.js';
 import { templateId } from './template-spec.js';
-import type { ConfdFile, ConfdFiles, Generation, Problem, Register, Resource } from './types.js';
+import type { ConfdFile, ConfdFiles, Configuration, Problem, Register, Resource } from './types.js';
 
 export interface ResolveOptions {
   readonly reserved: readonly ReservedDirectory[];
@@ -19,10 +19,10 @@ export interface ResolveOptions {
  * invalid, its previous version stays in effect as a whole; without a previous version, its resources that have no
  * error are used. A removed file is no longer in effect.
  */
-export async function resolveGeneration(
+export async function resolveConfiguration(
   { files, problems: readProblems, missing }: ConfdFiles,
   { reserved, previous = [], templateErrors }: ResolveOptions,
-): Promise<Generation> {
+): Promise<Configuration> {
   const hadDefinitions = previous.some(
     ({ resources, hooks, registers }) => resources.length + hooks.length + registers.length > 0,
   );

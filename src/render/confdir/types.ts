@@ -310,10 +310,10 @@ export interface ConfdFiles {
 }
 
 /**
- * One version of the whole configuration in conf.d, and its problems. Each reload of conf.d creates a new generation.
+ * One version of everything in conf.d, and its problems. Each reload of conf.d creates a new configuration.
  * Files with an error contribute nothing but their problems.
  */
-export interface Generation {
+export interface Configuration {
   readonly resources: readonly Resource[];
   readonly hooks: readonly Hook[];
   readonly registers: readonly Register[];

@@ -172,7 +172,7 @@ export class Evaluator {
         tooFewKeys({ count: countKeys(keys, subtrees, minEntries), minEntries, subtrees }),
     );
 
-    const state = { hasKeyChange, isEdited: isRedefined(definition, record.applied) };
+    const state = { hasKeyChange, wasRedefined: isRedefined(definition, record.applied) };
     const { content, stamp, mistakes } = await renderer
       .render({ resource, template, keys }, record.applied, state)
       .catch(async (error: unknown) => {
@@ -278,10 +278,10 @@ export class Evaluator {
       isShown && !sensitivity.isSensitive(resource),
     );
     const differs = found.differences.length > 0;
-    const isEdited = isRedefined(definition, record.applied);
+    const wasRedefined = isRedefined(definition, record.applied);
     if (differs && file !== undefined)
-      enforce(await guard.checkReplacement(record, lookups, renderer.skipped, file, isEdited));
-    const { populated, unused, absent } = guard.pass(record, lookups, isEdited);
+      enforce(await guard.checkReplacement(record, lookups, renderer.skipped, file, wasRedefined));
+    const { populated, unused, absent } = guard.pass(record, lookups, wasRedefined);
     found.updates.push({ dest, type: 'Evaluated', reason: undefined, populated });
     found.warnings
       .set('unused keys', unused)

@@ -118,7 +118,7 @@ export class FileRenderer {
   async render(
     input: RenderInput,
     applied: Stamp | undefined,
-    { hasKeyChange, isEdited }: { readonly hasKeyChange: boolean; readonly isEdited: boolean },
+    { hasKeyChange, wasRedefined }: { readonly hasKeyChange: boolean; readonly wasRedefined: boolean },
   ): Promise<Rendered> {
     // A render blocks the thread, so each repetition would delay all other files by the whole timeout.
     if (this.#timeout !== undefined) throw this.#timeout.error;
@@ -127,7 +127,7 @@ export class FileRenderer {
     if (!hasKeyChange && stamp !== undefined && stamp.sha256 !== '') {
       const rendered = await this.#renderAt(input, stamp);
       const isSame = rendered.stamp.sha256 === stamp.sha256;
-      this.#unstable = isSame || isEdited ? 0 : this.#unstable + 1;
+      this.#unstable = isSame || wasRedefined ? 0 : this.#unstable + 1;
       if (isSame) return rendered;
     }
     return this.#renderAt(input, { revision: input.keys.revision, nowMs: this.#deps.clock.wallMs() });

@@ -85,13 +85,13 @@ export class KeyGuard {
     return sourceChanged(input) ?? sourceBehind(input);
   }
 
-  /** Decides whether an existing file that differs may be replaced. `isEdited`: its definition has changed. */
+  /** Decides whether an existing file that differs may be replaced. `wasRedefined`: its resource or template has changed. */
   async checkReplacement(
     record: FileRecord,
     lookups: KeyLookups,
     skipped: ReadonlyMap<string, SkippedKey>,
     file: FileNow,
-    isEdited: boolean,
+    wasRedefined: boolean,
   ): Promise<GuardReason | undefined> {
     const { applied, lostKeys } = record;
     // If an old copy of the data directory was put back, the file is newer than the keys until the member has caught up.
@@ -105,7 +105,7 @@ export class KeyGuard {
     if (behind !== undefined) return behind;
 
     const isTakeover = this.#appliesTo(lookups) && isUnknown(record);
-    const vanished = await this.#vanished(record, lookups, isEdited);
+    const vanished = await this.#vanished(record, lookups, wasRedefined);
     return keysMissing({
       origin: vanished?.origin ?? lookups.keys.origin,
       takeover: isTakeover
@@ -124,14 +124,14 @@ export class KeyGuard {
   pass(
     record: FileRecord,
     lookups: KeyLookups,
-    isEdited: boolean,
+    wasRedefined: boolean,
   ): EntryWarnings & Pick<FileRecord, 'populated'> {
     const { resource, keys, dependencies } = lookups;
     const read = dependencies?.found === true ? entriesRead(lookups) : [];
     if (resource.subtrees.length > 1)
       for (const subtree of populatedEntries(keys, resource)) this.#everPopulated.add(subtree);
     this.#epoch = keys.epoch;
-    this.#warnings = this.#warningsOf(record, lookups, isEdited);
+    this.#warnings = this.#warningsOf(record, lookups, wasRedefined);
     return { ...this.#warnings, populated: populatedIn(keys, read) };
   }
 
@@ -175,7 +175,7 @@ export class KeyGuard {
   async #vanished(
     { applied, populated }: FileRecord,
     { resource, keys, dependencies }: KeyLookups,
-    isEdited: boolean,
+    wasRedefined: boolean,
   ) {
     const isAccepted = applied === undefined || applied.origin === '' || this.#acceptsSource;
     if (isAccepted || this.#epoch === keys.epoch) return undefined;
@@ -187,7 +187,8 @@ export class KeyGuard {
             (resource.absent && layer === keys) || populated.includes(entryIn(layer, keys, subtree)),
         )
         .filter(
-          (subtree) => !hasKeys(layer, subtree) || (!resource.absent && !isEdited && foundNone(dependencies)),
+          (subtree) =>
+            !hasKeys(layer, subtree) || (!resource.absent && !wasRedefined && foundNone(dependencies)),
         );
       if (lost.length === 0 || origin === ENVIRONMENT) continue;
       if (hasHistory(origin) && (await this.#existedAt(origin, lost, this.#upToDateAt || applied.revision)))
@@ -213,10 +214,13 @@ export class KeyGuard {
   }
 
   /** Each warning lasts until its cause is gone, or until a restart. */
-  #warningsOf(record: FileRecord, lookups: KeyLookups, isEdited: boolean): EntryWarnings {
+  #warningsOf(record: FileRecord, lookups: KeyLookups, wasRedefined: boolean): EntryWarnings {
     const { applied, lostKeys } = record;
     const { unused, absent } = this.#warnings;
-    const read = new Set([...(unused?.keys ?? []), ...(isEdited && applied?.foundKeys ? applied.read : [])]);
+    const read = new Set([
+      ...(unused?.keys ?? []),
+      ...(wasRedefined && applied?.foundKeys ? applied.read : []),
+    ]);
     const expected = isUnknown(record) && lostKeys ? lookups.resource.subtrees : (absent?.keys ?? []);
     if (lookups.resource.absent || read.size + expected.length === 0) return this.#warnings;
     const use = this.#keyUse(record, lookups);

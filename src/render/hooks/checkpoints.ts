@@ -92,7 +92,7 @@ const MATCHES: readonly (readonly (keyof HookIdentity)[])[] = [
   ['name'],
 ];
 
-/** Finds the predecessor of each hook that was kept, renamed or edited. New hooks have none. */
+/** Finds the predecessor of each hook that was kept, renamed or redefined. New hooks have none. */
 export function matchHooks<Previous extends HookIdentity>(
   hooks: readonly Hook[],
   previous: readonly Previous[],

@@ -56,7 +56,7 @@ export class HookSet {
   }
 
   /**
-   * Replaces the hooks. One that was renamed or edited continues where it was. New hooks, and keys that were added to a
+   * Replaces the hooks. One that was renamed or redefined continues where it was. New hooks, and keys that were added to a
    * hook, start at `declaredAt`, or if that is undefined, at the present.
    */
   setHooks(hooks: readonly Hook[], declaredAt?: Promise<SourcePosition | undefined>): Promise<void> {
@@ -197,7 +197,7 @@ export class HookSet {
 }
 
 /**
- * Where a hook continues. If its `keys` were edited, it has got past `declaredAt` only with the old ones, so it goes back
+ * Where a hook continues. If its `keys` were redefined, it has got past `declaredAt` only with the old ones, so it goes back
  * there, and may get a few changes twice.
  */
 function resumePoint(

@@ -120,7 +120,7 @@ export type PairProblem = (
   | { readonly kind: 'unreadable'; readonly user: string }
 ) & { readonly other?: string | undefined };
 
-/** Entries of `keys` in which the file finds no key since its definition was edited, or that have no key yet. */
+/** Entries of `keys` in which the file finds no key since it was redefined, or that have no key yet. */
 export interface EntryWarning {
   readonly code: 'KeysUnused' | 'KeysAbsent';
   readonly keys: readonly string[];

@@ -69,8 +69,8 @@ export async function validateConfdir(request: ValidationRequest): Promise<Valid
   const onlyFile =
     request.resourceFile === '' ? undefined : resolveResourceFile(confdir, request.resourceFile);
   const isSelected = (file: string): boolean => onlyFile === undefined || file === onlyFile;
-  const generation = await load(confdir, request.loadOptions);
-  const resources = [...generation.resources, ...(generation.rejected ?? [])].filter(({ position }) =>
+  const configuration = await load(confdir, request.loadOptions);
+  const resources = [...configuration.resources, ...(configuration.rejected ?? [])].filter(({ position }) =>
     isSelected(position.file),
   );
   const {
@@ -79,7 +79,7 @@ export async function validateConfdir(request: ValidationRequest): Promise<Valid
     failed,
   } = await validateTemplates({ deps, confdir, resources, all: onlyFile === undefined });
   const confdirProblems =
-    onlyFile === undefined ? requireDefinitions(confdir, generation) : generation.problems;
+    onlyFile === undefined ? requireDefinitions(confdir, configuration) : configuration.problems;
   const problems = [...confdirProblems.filter(({ file }) => isSelected(file)), ...templateProblems];
   if (request.checksDests)
     for (const resource of resources) problems.push(...(await checkDestDirectory(resource, deps.files)));
@@ -90,12 +90,12 @@ export async function validateConfdir(request: ValidationRequest): Promise<Valid
   if (checkMock === undefined) {
     files.push(...valid.map((resource) => unrenderedFile(resource, 'ok', templateProblems)));
   } else {
-    const others = generation.resources.filter(({ position }) => !isSelected(position.file));
+    const others = configuration.resources.filter(({ position }) => !isSelected(position.file));
     const isComplete = problems.every(({ severity }) => severity !== 'error');
     const rendered = await checkMock(valid, {
       others,
       // What has an error may read any key.
-      otherReaders: isComplete ? [...others, ...generation.hooks] : [{ subtrees: [''] }],
+      otherReaders: isComplete ? [...others, ...configuration.hooks] : [{ subtrees: [''] }],
     });
     files.push(...rendered.files);
     problems.push(...rendered.problems);

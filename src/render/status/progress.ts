@@ -34,7 +34,7 @@ export interface ProgressDeps {
   readonly feed: Pick<KeyFeed, 'loaded' | 'state'>;
   readonly loader: Pick<
     Loader,
-    'generation' | 'errors' | 'warnings' | 'parents' | 'pendingRevision' | 'isEmpty' | 'isCurrent'
+    'configuration' | 'errors' | 'warnings' | 'parents' | 'pendingRevision' | 'isEmpty' | 'isCurrent'
   >;
   readonly controller: WaitedFiles & {
     readonly serviceGroups: Iterable<Pick<ReloadGroup, 'health' | 'members'>>;
@@ -117,7 +117,7 @@ export class Progress {
       resources: [...controller.files].map((file) => this.statusOf(file, errors)),
       ...feed.state.fields,
       configErrors: errors.map(({ message }) => message),
-      declared: (loader.generation?.resources ?? []).map(({ dest, subtrees, forEach }) => ({
+      declared: (loader.configuration?.resources ?? []).map(({ dest, subtrees, forEach }) => ({
         dest,
         subtrees: [...subtrees],
         forEach: forEach !== undefined,

@@ -42,7 +42,7 @@ export class Quarantine {
   readonly #current: CurrentTemplate;
   /**
    * The quarantined paths, each with whether this thread has compiled it. A second compilation means that the template
-   * was edited, and releases it.
+   * was redefined, and releases it.
    */
   readonly #templates: Map<string, boolean>;
   /** The template of each destination that has failed because of the quarantine. */

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { SETTINGS } from '../../../docs/generator/conf.d/settings.js';
 import { formatProblem, load } from '../../../src/render/confdir/load.js';
-import type { Generation, Problem, Resource } from '../../../src/render/confdir/types.js';
+import type { Configuration, Problem, Resource } from '../../../src/render/confdir/types.js';
 import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
 import { type Fence, fencesOf } from './resource-page.js';
 
@@ -22,11 +22,11 @@ function completeToml({ info, text }: Fence): string {
 
 async function loadToml(
   toml: string,
-): Promise<{ readonly generation: Generation; readonly directory: string }> {
+): Promise<{ readonly configuration: Configuration; readonly directory: string }> {
   const directory = scratch();
   writeFiles(directory, { 'conf.d/app.toml': toml.replaceAll(HERE, directory), 'templates/.keep': '' });
   mkdirSync(join(directory, 'out'));
-  return { generation: await load(directory, { env: {}, cwd: directory }), directory };
+  return { configuration: await load(directory, { env: {}, cwd: directory }), directory };
 }
 
 /** Formats problems as the log does, with the paths that the page uses. */
@@ -53,20 +53,20 @@ function next(fence: Fence): Fence {
 
 describe('examples', () => {
   test.each(found('toml', /^(\[template\])?$/))('line %i loads without problems', async (_, fence) => {
-    const { generation, directory } = await loadToml(completeToml(fence));
-    expect(formatProblems(generation.problems, directory)).toBe('');
+    const { configuration, directory } = await loadToml(completeToml(fence));
+    expect(formatProblems(configuration.problems, directory)).toBe('');
     expect(
-      generation.resources.length + generation.hooks.length + generation.registers.length,
+      configuration.resources.length + configuration.hooks.length + configuration.registers.length,
     ).toBeGreaterThan(0);
   });
 
   test.each(found('toml', /\bwrong$/))(
     'line %i: the loader reports the documented problems',
     async (_, fence) => {
-      const { generation, directory } = await loadToml(completeToml(fence));
+      const { configuration, directory } = await loadToml(completeToml(fence));
       expect(next(fence)).toMatchObject({ language: 'text', info: '' });
-      expect(formatProblems(generation.problems, directory)).toBe(next(fence).text);
-      expect(generation.problems.length).toBeGreaterThan(0);
+      expect(formatProblems(configuration.problems, directory)).toBe(next(fence).text);
+      expect(configuration.problems.length).toBeGreaterThan(0);
     },
   );
 
@@ -162,8 +162,8 @@ function fileWith(table: string, keys: Readonly<Record<string, string>> = {}): s
 }
 
 async function loadProblems(table: string, keys: Readonly<Record<string, string>>): Promise<string> {
-  const { generation, directory } = await loadToml(fileWith(table, keys));
-  return formatProblems(generation.problems, directory);
+  const { configuration, directory } = await loadToml(fileWith(table, keys));
+  return formatProblems(configuration.problems, directory);
 }
 
 /** Extracts the known keys of a table from the loader's error for an unknown one. */
@@ -252,7 +252,7 @@ function formatDefault(value: unknown): string {
 }
 
 async function onlyResource(toml: string): Promise<Resource> {
-  const [resource] = (await loadToml(toml)).generation.resources;
+  const [resource] = (await loadToml(toml)).configuration.resources;
   if (resource === undefined) throw new Error('it makes no resource');
   return resource;
 }
@@ -280,8 +280,8 @@ describe('defaults', () => {
       'register.value',
       'wait.min',
     ]);
-    const { generation, directory } = await loadToml('[template]\nwait = {}\n[[hook]]\n[[register]]\n');
-    const messages = formatProblems(generation.problems, directory);
+    const { configuration, directory } = await loadToml('[template]\nwait = {}\n[[hook]]\n[[register]]\n');
+    const messages = formatProblems(configuration.problems, directory);
     for (const { key } of required) expect(messages).toMatch(`${key} is missing`);
   });
 
@@ -302,7 +302,7 @@ describe('defaults', () => {
     ]);
     const { rollout } = await onlyResource(fileWith('rollout'));
     expect(rollout).toEqual({ name: 'nginx', parallel: 1, healthyForMs: 10_000 });
-    const [register] = (await loadToml(fileWith('register'))).generation.registers;
+    const [register] = (await loadToml(fileWith('register'))).configuration.registers;
     expect(register).toMatchObject({ key: '/a', ttl: 10, probe: undefined, checkIntervalMs: 2_000 });
     const prefixed = { env: {}, prefix: '/global' };
     const directory = scratch();
@@ -313,7 +313,7 @@ describe('defaults', () => {
     const { resources, hooks } = await load(directory, prefixed);
     expect(resources[0]).toMatchObject({ prefix: '/global', wait: { minMs: 2000, maxMs: 8000 } });
     expect(hooks[0]).toMatchObject({ prefix: '/global', timeoutMs: 60_000, once: 'host' });
-    const [hook] = (await loadToml(fileWith('hook'))).generation.hooks;
+    const [hook] = (await loadToml(fileWith('hook'))).configuration.hooks;
     expect(hook).toMatchObject({ prefix: '', subtrees: [''] });
     const each = await onlyResource(
       '[template]\nsrc = "a"\ndest = "/srv/out/{{name}}"\nfor_each = "/sites/*"\n',

@@ -2,7 +2,7 @@ import { parseFile } from '../../../src/render/confdir/file.js';
 import { mergeInstances } from '../../../src/render/confdir/instances.js';
 import { Recipes } from '../../../src/render/confdir/recipes/recipes.js';
 import { BUILT_IN_DEFAULTS } from '../../../src/render/confdir/reloading.js';
-import type { Generation } from '../../../src/render/confdir/types.js';
+import type { Configuration } from '../../../src/render/confdir/types.js';
 import { ITEMS_KEY, keyOf, SHARED_KEY } from './content.js';
 import type { Dice } from './dice.js';
 
@@ -182,7 +182,7 @@ export function parseToml(name: string, text: string, recipes = new Recipes()) {
   return parsed;
 }
 
-export function toGeneration(confd: Confd): Generation {
+export function toConfiguration(confd: Confd): Configuration {
   const recipes = new Recipes();
   const resources = [...toToml(confd)].flatMap(([name, text]) => parseToml(name, text, recipes).resources);
   // No simulated content selects a role, and the search for one would take a sixth of the time.

@@ -6,7 +6,7 @@ import type { HookSet } from '../../../src/render/hooks/index.js';
 import { type OnceResult, type RenderDeps, Renderer, renderOnce } from '../../../src/render/index.js';
 import type { Resolver } from '../../../src/render/template/lookups.js';
 import { commandRunner } from './commands.js';
-import { TEMPLATES, toGeneration } from './confd.js';
+import { TEMPLATES, toConfiguration } from './confd.js';
 import { templateEngine } from './content.js';
 import type { Dice } from './dice.js';
 import { MAX_RETRY_MS, SimulatedFiles } from './files.js';
@@ -96,7 +96,7 @@ export class Host {
     const deps = this.#deps(process, undefined);
     const result = await process
       .call('one-shot', () =>
-        renderOnce(toGeneration(confd).resources, keys.source(process.clock), deps, {
+        renderOnce(toConfiguration(confd).resources, keys.source(process.clock), deps, {
           templates: TEMPLATES,
           stateDirectory: this.hasState ? STATE_DIRECTORY : undefined,
           signal: interrupt.signal,
@@ -174,7 +174,7 @@ export class Host {
     hooks?.setHooks(this.#world.hooks?.definitions ?? []).catch(this.#world.onError);
     const failures = diskFaults.count;
     try {
-      await process.call('setGeneration', () => renderer.setGeneration(toGeneration(confd)));
+      await process.call('setConfiguration', () => renderer.setConfiguration(toConfiguration(confd)));
     } catch (error) {
       if (diskFaults.count === failures) throw error;
       trace.add('host', `conf.d can't be applied: ${messageOf(error)}`);

@@ -18,15 +18,15 @@ import {
   type SourcePosition,
 } from '../../../render/backends/index.js';
 import {
+  type Configuration,
   configDigest,
-  type Generation,
   NO_DEFINITIONS,
   type PathWatcher,
   parseSavedCopies,
   QUIET_PERIOD_MS,
   readFiles,
   reservedDirectories,
-  resolveGeneration,
+  resolveConfiguration,
   watchConfdir,
   watchPaths,
   withSupervisedCommand,
@@ -213,7 +213,7 @@ class RendererSession {
   readonly hooks: HookSet;
   readonly #main: Rpc<MainThreadMethods>;
   /** The configuration as it was last loaded from conf.d. */
-  #generation: Generation = { ...NO_DEFINITIONS, problems: [] };
+  #configuration: Configuration = { ...NO_DEFINITIONS, problems: [] };
   /** The digest of the files before they were read, and the revision of the keys after they were applied. */
   #loaded = { digest: '', revision: 0 };
   #confdirWatcher: PathWatcher | undefined;
@@ -261,8 +261,8 @@ class RendererSession {
     this.#noticed = { position: Promise.resolve(settings.startPosition), attempt: new AbortController() };
   }
 
-  get problems(): Generation['problems'] {
-    return this.#generation.problems;
+  get problems(): Configuration['problems'] {
+    return this.#configuration.problems;
   }
 
   get digest(): string {
@@ -322,7 +322,7 @@ class RendererSession {
     const { confdir, watchFiles } = this.#settings;
     const copies = await this.renderer.start();
     const files = parseSavedCopies(copies, confdir, { ...this.#settings, env: this.#deps.env });
-    this.#generation = { ...NO_DEFINITIONS, problems: [], files };
+    this.#configuration = { ...NO_DEFINITIONS, problems: [], files };
     // Start watching before reading, so that no change in between is missed.
     if (watchFiles) {
       this.#confdirWatcher = await watchConfdir(confdir, {
@@ -371,26 +371,27 @@ class RendererSession {
   async #load(declaredAt: NoticedChange['position']): Promise<void> {
     const { confdir } = this.#settings;
     const options = { ...this.#settings, env: this.#deps.env };
-    const found = await readFiles(confdir, options, this.#generation.files);
+    const found = await readFiles(confdir, options, this.#configuration.files);
     const declared = found.files.flatMap(({ resources }) => resources);
-    this.#generation = await resolveGeneration(found, {
+    this.#configuration = await resolveConfiguration(found, {
       reserved: reservedDirectories(confdir, options),
-      previous: this.#generation.files ?? [],
+      previous: this.#configuration.files ?? [],
       templateErrors: await this.renderer.templateErrors(declared),
     });
     const isFirstLoad = !this.#hasLoaded;
     this.#hasLoaded = true;
     // With --strict, the daemon is about to exit because of these problems, so nothing may be rendered or run.
-    if (isFirstLoad && this.#settings.options.strict === true && this.#generation.problems.length > 0) return;
+    if (isFirstLoad && this.#settings.options.strict === true && this.#configuration.problems.length > 0)
+      return;
     this.hooks
-      .setHooks(this.#generation.hooks, declaredAt)
+      .setHooks(this.#configuration.hooks, declaredAt)
       .catch((error) => this.#deps.log.error({}, `hooks: ${messageOf(error)}`));
     // Copying the source positions to the main thread would load the parser that looks them up.
     this.#main.notify(
       'registrations',
-      this.#generation.registers.map(({ position: _position, ...spec }) => spec),
+      this.#configuration.registers.map(({ position: _position, ...spec }) => spec),
     );
-    await this.renderer.setGeneration(withSupervisedCommand(this.#generation, this.#settings.exec));
+    await this.renderer.setConfiguration(withSupervisedCommand(this.#configuration, this.#settings.exec));
   }
 
   async shutdown(reloadTimeoutMs: number): Promise<void> {

@@ -1,6 +1,6 @@
 import { type ErrorPosition, isWithin } from '../../../lib/index.js';
 import { outermostSubtrees, type Subtree } from '../../backends/index.js';
-import { formatProblem, type Generation, type Resource } from '../../confdir/index.js';
+import { type Configuration, formatProblem, type Resource } from '../../confdir/index.js';
 
 /** An error in conf.d, a template or a `for_each` item. */
 export interface ConfigError {
@@ -35,7 +35,7 @@ export class ConfigErrorList {
 /**
  * Returns the errors in conf.d and services. If the keys of a broken file of conf.d are unknown, it may depend on any.
  */
-export function errorsOf({ problems, resources, rejected = [] }: Generation): readonly ConfigError[] {
+export function errorsOf({ problems, resources, rejected = [] }: Configuration): readonly ConfigError[] {
   const subtrees = new Map<string, Subtree[]>();
   for (const resource of [...resources, ...rejected]) {
     const { file } = resource.position;

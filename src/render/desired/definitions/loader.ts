@@ -1,7 +1,7 @@
 import { Mutex, messageOf } from '../../../lib/index.js';
 import type { Clock, Log } from '../../../lib/io/index.js';
 import type { Mirror } from '../../backends/index.js';
-import { formatProblem, type Generation, type Resource, templateId } from '../../confdir/index.js';
+import { type Configuration, formatProblem, type Resource, templateId } from '../../confdir/index.js';
 import type { Journals } from '../../disk/index.js';
 import type { RenderEvent } from '../../model/index.js';
 import type { KeysChanged, Range } from '../keys/changes.js';
@@ -36,7 +36,7 @@ export class Loader {
   readonly #deps: LoaderDeps;
   readonly #mutex = new Mutex();
   #tasks = 0;
-  #generation: Generation | undefined;
+  #configuration: Configuration | undefined;
   #confdErrors: readonly ConfigError[] = [];
   #templateErrors: readonly ConfigError[] = [];
   #itemErrors: readonly ConfigError[] = [];
@@ -49,9 +49,9 @@ export class Loader {
     this.#deps = deps;
   }
 
-  /** The generation in use; undefined before the first. */
-  get generation(): Generation | undefined {
-    return this.#generation;
+  /** The configuration in use; undefined before the first. */
+  get configuration(): Configuration | undefined {
+    return this.#configuration;
   }
 
   /** The current errors in conf.d, templates and items. */
@@ -76,13 +76,13 @@ export class Loader {
 
   /** Whether conf.d and all keys known so far have been applied. */
   get isCurrent(): boolean {
-    return this.#generation !== undefined && this.pendingRevision === undefined;
+    return this.#configuration !== undefined && this.pendingRevision === undefined;
   }
 
   /** Whether conf.d asks for no file, whatever the keys are. */
   get isEmpty(): boolean {
     const { definitions, expansion } = this.#deps;
-    return this.#generation !== undefined && definitions.size === 0 && !expansion.isNeeded;
+    return this.#configuration !== undefined && definitions.size === 0 && !expansion.isNeeded;
   }
 
   get isIdle(): boolean {
@@ -103,9 +103,9 @@ export class Loader {
     );
   }
 
-  /** Applies a generation, reports its errors, and saves it for the next start, which may find errors in conf.d. */
-  load(generation: Generation): Promise<void> {
-    return this.#run(() => this.#load(generation));
+  /** Applies a configuration, reports its errors, and saves it for the next start, which may find errors in conf.d. */
+  load(configuration: Configuration): Promise<void> {
+    return this.#run(() => this.#load(configuration));
   }
 
   /**
@@ -117,9 +117,9 @@ export class Loader {
     return this.#run(async () => {
       const files = await templates.changedFiles();
       // The watcher or another group may have noticed the same change.
-      if (files.size === 0 || this.#generation === undefined) return true;
+      if (files.size === 0 || this.#configuration === undefined) return true;
       if (await templates.areBeingWritten(files, clock)) return false;
-      await this.#load(this.#generation);
+      await this.#load(this.#configuration);
       return true;
     }).catch((error: unknown) => {
       log.error({ error: messageOf(error) }, 'a changed template could not be loaded');
@@ -170,7 +170,7 @@ export class Loader {
     });
   }
 
-  async #load(generation: Generation): Promise<void> {
+  async #load(configuration: Configuration): Promise<void> {
     const {
       definitions,
       expansion,
@@ -185,16 +185,16 @@ export class Loader {
       onLoaded,
     } = this.#deps;
     if (stopping.aborted) return;
-    const { resources, problems, files } = generation;
+    const { resources, problems, files } = configuration;
     expansion.declare(resources);
     definitions.unloadTemplates();
     const update = await this.#expandAll([]);
-    this.#generation = generation;
+    this.#configuration = configuration;
     // Templates of a for_each are kept while it has no items, since the keys may not be loaded yet.
     templates.keepOnly(new Set(resources.map(templateId)));
     for (const problem of problems)
       log[problem.severity === 'error' ? 'error' : 'warn']({ file: problem.file }, formatProblem(problem));
-    this.#confdErrors = errorsOf(generation);
+    this.#confdErrors = errorsOf(configuration);
     const messages = [...this.#confdErrors, ...this.#templateErrors].map(({ message }) => message);
     emit({ type: 'configuration', resources: resources.length, problems: messages });
     // This may have found the items that a queued update was meant for, so their callers wait for it instead.

@@ -1,6 +1,6 @@
 import { ConfetdError, codeOf, messageOf, positionOf } from '../../../lib/index.js';
 import { substituteDest } from '../../../lib/subprocess/index.js';
-import type { Generation, Resource } from '../../confdir/index.js';
+import type { Configuration, Resource } from '../../confdir/index.js';
 import { OTHERS_READ } from '../../disk/index.js';
 import type { DesiredDeps } from '../deps.js';
 import { discard, type Redact, type Redactions } from './redactions.js';
@@ -84,7 +84,7 @@ export class Sensitivity {
   }
 
   /** The keys that sensitive files and hooks may read. A `for_each` counts with the keys of its future items. */
-  subtrees({ resources, hooks }: Pick<Generation, 'resources' | 'hooks'>): string[] {
+  subtrees({ resources, hooks }: Pick<Configuration, 'resources' | 'hooks'>): string[] {
     const sensitive = [
       ...resources.filter((one) => declaredAs(one) === true || this.#counts.has(`resource ${one.name}`)),
       ...hooks.filter((hook) => hook.sensitive),

@@ -4,7 +4,7 @@ import type { CheckContext, ServiceSpec } from '../types.js';
 import { contextOfProcess, contextOfUnit, privilegedContext, UNIT_USER } from './context.js';
 import { readUnitSettings, type UnitSettings } from './unit-settings.js';
 
-/** The checks of one change share a query to systemd, but a unit that was edited counts for the next change. */
+/** The checks of one change share a query to systemd, but a unit that was changed counts for the next change. */
 const UNIT_SETTINGS_TTL_MS = 250;
 
 export interface CommandAccount {

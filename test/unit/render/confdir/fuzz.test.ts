@@ -74,11 +74,11 @@ describe('broken TOML', () => {
     for (let round = 0; round < INPUTS; round++) {
       const bytes = Buffer.from(mutate(seeds[round % seeds.length] ?? '', random));
       if (round % 10 === 0 && bytes.length > 0) bytes[random.below(bytes.length)] = random.below(256);
-      const generation = parseFile(bytes, context);
-      const errors = generation.problems.filter(({ severity }) => severity === 'error');
+      const configuration = parseFile(bytes, context);
+      const errors = configuration.problems.filter(({ severity }) => severity === 'error');
       if (errors.length === 0) continue;
       broken++;
-      expect(generation.resources.length + generation.hooks.length).toBe(0);
+      expect(configuration.resources.length + configuration.hooks.length).toBe(0);
       for (const { line, column, message } of errors) {
         expect(line, message).toBeGreaterThan(0);
         expect(column).toBeGreaterThan(0);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { load, readFiles } from '../../../../src/render/confdir/load.js';
-import { resolveGeneration } from '../../../../src/render/confdir/resolve.js';
-import type { Generation } from '../../../../src/render/confdir/types.js';
+import { resolveConfiguration } from '../../../../src/render/confdir/resolve.js';
+import type { Configuration } from '../../../../src/render/confdir/types.js';
 import { root, useDirectory, write } from './temporary-confdir.js';
 
 useDirectory();
@@ -15,9 +15,9 @@ const declareCertificate = (settings = '') =>
 const declareMain = (settings = '', more = '') =>
   declare('main', MAIN, `{ name = "nginx"${settings} }`, more);
 
-const reload = async ({ files: previous = [] }: Generation) =>
-  resolveGeneration(await readFiles(root, {}, previous), { reserved: [], previous });
-const pidFiles = ({ resources }: Generation) => resources.map(({ service }) => service?.pidFile);
+const reload = async ({ files: previous = [] }: Configuration) =>
+  resolveConfiguration(await readFiles(root, {}, previous), { reserved: [], previous });
+const pidFiles = ({ resources }: Configuration) => resources.map(({ service }) => service?.pidFile);
 
 test('config alone identifies an instance', async () => {
   await declareCertificate();

@@ -7,8 +7,8 @@ import {
   readFiles,
   reservedDirectories,
 } from '../../../../src/render/confdir/load.js';
-import { resolveGeneration } from '../../../../src/render/confdir/resolve.js';
-import type { Generation } from '../../../../src/render/confdir/types.js';
+import { resolveConfiguration } from '../../../../src/render/confdir/resolve.js';
+import type { Configuration } from '../../../../src/render/confdir/types.js';
 import { root, template, useDirectory, write } from './temporary-confdir.js';
 
 useDirectory();
@@ -17,7 +17,7 @@ const at = (dest: string, more = '') => `${template().replace('/tmp/a.conf', des
 
 /** A daemon's configuration, read again after each change. */
 class Daemon {
-  #generation: Generation = { resources: [], hooks: [], registers: [], problems: [] };
+  #configuration: Configuration = { resources: [], hooks: [], registers: [], problems: [] };
   readonly options: LoadOptions;
 
   constructor(options: LoadOptions = {}) {
@@ -26,16 +26,16 @@ class Daemon {
 
   /** Returns `NAME DEST` for each resource in effect. */
   async read(templateErrors?: ReadonlyMap<string, string>): Promise<readonly string[]> {
-    this.#generation = await resolveGeneration(await readFiles(root, this.options), {
+    this.#configuration = await resolveConfiguration(await readFiles(root, this.options), {
       reserved: reservedDirectories(root, this.options),
-      previous: this.#generation.files ?? [],
+      previous: this.#configuration.files ?? [],
       ...(templateErrors === undefined ? {} : { templateErrors }),
     });
-    return this.#generation.resources.map(({ name, dest }) => `${name} ${dest}`).sort();
+    return this.#configuration.resources.map(({ name, dest }) => `${name} ${dest}`).sort();
   }
 
   get errors(): readonly string[] {
-    return this.#generation.problems
+    return this.#configuration.problems
       .filter(({ severity }) => severity === 'error')
       .map(({ file, line, message }) =>
         `${file.slice(root.length + 8)}:${line}: ${message}`.replaceAll(root, ''),
@@ -43,14 +43,14 @@ class Daemon {
   }
 
   get hooks(): readonly string[] {
-    return this.#generation.hooks.map(({ name }) => name);
+    return this.#configuration.hooks.map(({ name }) => name);
   }
 
   /** Simulates a restart, which starts from copies of the files that were in effect. */
   restarted(options: LoadOptions = this.options): Daemon {
     const next = new Daemon(options);
-    const copies = (this.#generation.files ?? []).map(({ name, text, env }) => ({ name, text, env }));
-    next.#generation = {
+    const copies = (this.#configuration.files ?? []).map(({ name, text, env }) => ({ name, text, env }));
+    next.#configuration = {
       resources: [],
       hooks: [],
       registers: [],
@@ -189,7 +189,7 @@ describe('which version of a file of conf.d is in effect', () => {
     const numbers = Array.from({ length: 2_000 }, (_, index) => index);
     const previous = numbers.map((index) => file(index, index)) as never[];
     const files = numbers.map((index) => file(index, Math.min(index + 1, 1_999))) as never[];
-    const { resources } = await resolveGeneration(
+    const { resources } = await resolveConfiguration(
       { files, problems: [], missing: false },
       { reserved: [], previous },
     );

@@ -145,7 +145,7 @@ describe('gaps', () => {
 
 describe.each(['while it runs', 'while it is stopped'])('conf.d is edited %s', (when) => {
   /** Edits the hooks while `a` fails on /a/1 and after a change of /b/1. Returns the runs that succeed then. */
-  async function edited(...hooks: readonly Hook[]): Promise<readonly string[]> {
+  async function redefined(...hooks: readonly Hook[]): Promise<readonly string[]> {
     const { source, clock, host } = await setup(A);
     host.fails = () => true;
     await source.put('/a/1');
@@ -160,17 +160,17 @@ describe.each(['while it runs', 'while it is stopped'])('conf.d is edited %s', (
   }
 
   test('a renamed hook, and one with another command, get what is pending and nothing older', async () => {
-    expect(await edited({ ...A, name: 'z' })).toEqual(['a: /a/1']);
-    expect(await edited({ ...A, target: 'fixed' })).toEqual(['fixed: /a/1']);
+    expect(await redefined({ ...A, name: 'z' })).toEqual(['a: /a/1']);
+    expect(await redefined({ ...A, target: 'fixed' })).toEqual(['fixed: /a/1']);
   });
 
   test('added keys count from now on', async () => {
-    expect(await edited({ ...A, subtrees: ['/a', '/b'] })).toEqual(['a: /a/1', 'a: /b/2']);
+    expect(await redefined({ ...A, subtrees: ['/a', '/b'] })).toEqual(['a: /a/1', 'a: /b/2']);
   });
 
   test('a new hook starts at the present, even if it takes the name of another one', async () => {
     const inserted = hook('a', ['/a', '/b'], { target: 'new' });
-    expect(await edited(inserted, { ...A, name: 'a#2' })).toEqual(['a: /a/1', 'new: /b/2']);
+    expect(await redefined(inserted, { ...A, name: 'a#2' })).toEqual(['a: /a/1', 'new: /b/2']);
   });
 });
 

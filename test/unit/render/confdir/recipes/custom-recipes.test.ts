@@ -7,8 +7,8 @@ import {
   readFiles,
   reservedDirectories,
 } from '../../../../../src/render/confdir/load.js';
-import { resolveGeneration } from '../../../../../src/render/confdir/resolve.js';
-import type { ConfdFile, Generation } from '../../../../../src/render/confdir/types.js';
+import { resolveConfiguration } from '../../../../../src/render/confdir/resolve.js';
+import type { ConfdFile, Configuration } from '../../../../../src/render/confdir/types.js';
 import { Page } from '../../../../e2e/operations/lan.js';
 import { root, template, useDirectory, write } from '../temporary-confdir.js';
 
@@ -19,19 +19,19 @@ const recipe = (name: string, ...lines: readonly string[]) =>
 const options: LoadOptions = {};
 const PROGRAMS = 'programs = ["billingd"]';
 
-async function read(previous: readonly ConfdFile[] = []): Promise<Generation> {
+async function read(previous: readonly ConfdFile[] = []): Promise<Configuration> {
   const reserved = reservedDirectories(root, options);
-  return resolveGeneration(await readFiles(root, options, previous), { reserved, previous });
+  return resolveConfiguration(await readFiles(root, options, previous), { reserved, previous });
 }
 
 /** Simulates a restart, which starts from copies of the files that were in effect. */
-function restored({ files = [] }: Generation): readonly ConfdFile[] {
+function restored({ files = [] }: Configuration): readonly ConfdFile[] {
   const copies = files.map(({ name, text, env }) => ({ name, text, env }));
   return parseSavedCopies(copies, root, options);
 }
 
-const reloads = ({ resources }: Generation) => resources.map(({ service }) => service?.reload);
-const messages = ({ problems }: Generation) =>
+const reloads = ({ resources }: Configuration) => resources.map(({ service }) => service?.reload);
+const messages = ({ problems }: Configuration) =>
   problems.map(({ file, line, message }) => `${file.slice(root.length + 1)}:${line}: ${message}`);
 
 describe('a recipe in CONFDIR/services', () => {

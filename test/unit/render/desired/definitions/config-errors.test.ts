@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { inSubtrees } from '../../../../../src/render/backends/subtree.js';
-import type { Generation, Resource } from '../../../../../src/render/confdir/types.js';
+import type { Configuration, Resource } from '../../../../../src/render/confdir/types.js';
 import { errorsOf } from '../../../../../src/render/desired/definitions/config-errors.js';
 
 const resource = (file: string, service: string | undefined, subtree: string) =>
@@ -13,7 +13,7 @@ const problem = (file: string, service?: string) =>
   ({ severity: 'error', file, line: 1, column: 1, message: 'wrong', ...(service && { service }) }) as const;
 
 it('an error concerns the keys of its file, or of the services that use the recipe', () => {
-  const generation: Generation = {
+  const configuration: Configuration = {
     resources: [resource('/c/a.toml', 'web', '/a'), resource('/c/b.toml', undefined, '/b')],
     hooks: [],
     registers: [],
@@ -25,7 +25,7 @@ it('an error concerns the keys of its file, or of the services that use the reci
     ],
   };
   const read = ['/a/1', '/b/1', '/c/1'].map((key) =>
-    errorsOf(generation)
+    errorsOf(configuration)
       .filter(({ subtrees }) => inSubtrees(subtrees, key))
       .map(({ file }) => file),
   );

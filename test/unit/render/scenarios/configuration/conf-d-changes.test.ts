@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 
-describe('generations', () => {
+describe('configurations', () => {
   it('keeps the last version of a template that was truncated, but accepts one that was always empty', async () => {
     const source = sourceOf({ '/a': '1' });
     const rig = await new Rig({ source })

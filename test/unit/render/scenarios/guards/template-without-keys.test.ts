@@ -43,7 +43,7 @@ describe('a new template or resource that misses keys which the previous one has
     async (_what, template, more, missed) => {
       const rig = await started();
       await rig.renderer.shutdown();
-      const edited = resource('x', { ...KEYS, ...more });
+      const redefined = resource('x', { ...KEYS, ...more });
       rig.template('x', template);
       const preview = new DryRun(rig.source.snapshotNow(), rig.deps, {
         templates: new Templates('/c/templates', rig.deps),
@@ -53,12 +53,12 @@ describe('a new template or resource that misses keys which the previous one has
         signal: new AbortController().signal,
         onActivity: undefined,
       });
-      await preview.expand([edited]);
-      expect(await preview.preview(edited, true)).toMatchObject({
+      await preview.expand([redefined]);
+      expect(await preview.preview(redefined, true)).toMatchObject({
         blocked: undefined,
         warnings: [{ code: 'KeysUnused', message: warning(missed) }],
       });
-      const again = await new Rig({ source: rig.source, files: rig.files.reboot('all') }).start(edited);
+      const again = await new Rig({ source: rig.source, files: rig.files.reboot('all') }).start(redefined);
       expect(again.status('x')).toMatchObject({ state: 'up_to_date', warning: warning(missed) });
     },
   );
@@ -96,7 +96,7 @@ describe('a store that has only the keys which this host registers itself', () =
       probe: undefined,
       checkIntervalMs: 100,
     };
-    await rig.renderer.setGeneration({ resources: [x], hooks: [], registers: [own], problems: [] });
+    await rig.renderer.setConfiguration({ resources: [x], hooks: [], registers: [own], problems: [] });
     await rig.put({ '/s/me': 'me', '/unread': '1' });
     return rig;
   }
