@@ -86,7 +86,7 @@ const TIMERS = { resync: {}, poll: {}, templates: {}, pauses: {}, keys: {} };
 
 /**
  * The renderer of a daemon. It connects the sources of change to the controller: the keys, conf.d, timers and the
- * operator. Each only marks files dirty, and the controller does the rest.
+ * operator. Each source only marks files dirty, and the controller does the rest.
  */
 export class Renderer {
   readonly #deps: RenderDeps;
@@ -112,7 +112,7 @@ export class Renderer {
     if (this.#stopping.signal.aborted) return;
     if (await group.checkHealth()) this.#parts.reporter.onHealthChanged(group);
   });
-  /** These two read files, so they are kept apart from {@link #checkService}, which a mount that hangs must not delay. */
+  /** The two rechecks read files. They are separate from {@link #checkService}, so that a hung mount can't delay a health check. */
   readonly #recheckInclusion = coalesced(async (group: ReloadGroup) => {
     if (!this.#stopping.signal.aborted) await group.recheckInclusion();
   });
@@ -252,7 +252,7 @@ export class Renderer {
     return this.#loader.load(configuration);
   }
 
-  /** Compares every destination now. Resolves once that has ended. */
+  /** Compares every destination now. Resolves once the resulting reconciles have ended. */
   async resync(): Promise<void> {
     const files = [...this.#controller.files];
     this.#controller.markDirty(files, { trigger: 'resync' }, files);
@@ -270,12 +270,12 @@ export class Renderer {
     await Promise.all([...this.#controller.serviceGroups].map((group) => group.exclusively(async () => {})));
   }
 
-  /** Looks at all destinations, so that later responses take edits into account. It repairs none: see {@link resync}. */
+  /** Looks at all destinations, so that later responses take edits into account. Repairs no file: see {@link resync}. */
   checkDrift(): Promise<void> {
     return scan([...this.#controller.files], this.#deps);
   }
 
-  /** Asks all services whether they run, so that later responses are true now. */
+  /** Asks all services whether they run, so that later responses report their current health. */
   checkHealth(): Promise<void> {
     return this.#checkServices(this.#controller.serviceGroups, (group) => this.#recheckInclusion(group));
   }
@@ -293,7 +293,7 @@ export class Renderer {
     );
   }
 
-  /** `status` is the renderer's own, with the hooks added. */
+  /** Summarizes `status`, which is the result of {@link status} with the hooks added. */
   summary(status: RenderStatusResponse): RenderSummary {
     const controller = this.#controller;
     const nowMs = this.#deps.clock.monotonicMs();
@@ -501,7 +501,7 @@ export class Renderer {
     }
   }
 
-  /** Lets a supervised command start with the last good files if no keys have arrived. Tries again until one of both happens. */
+  /** Lets a supervised command start with the last good files if no keys have arrived. Repeats until it may start, or the keys arrive. */
   async #completeWithoutKeys(reported?: string): Promise<void> {
     const { reporter, expansion, locks, writer, records, checker } = this.#parts;
     const { log, files } = this.#deps;
@@ -544,7 +544,7 @@ export class Renderer {
     this.#progress.update();
   }
 
-  /** No file is rendered from an old template. */
+  /** Reloads changed templates before a group is reconciled, so that no file is rendered from an old one. */
   async #refreshTemplates(group: ReloadGroup): Promise<void> {
     // File system events miss some changes, such as a link on the way to a template that is switched.
     const ids = new Set(group.candidates.map(({ resource }) => templateId(resource)));
@@ -556,8 +556,8 @@ export class Renderer {
   }
 
   /**
-   * No file is rendered for an item that is gone, or without the new items of its group, and none is removed for an item
-   * that is back.
+   * Returns what a group must wait for while its `for_each` items are being updated. Without the wait, a file could be
+   * rendered for an item that is gone or without the group's new items, or be removed for an item that is back.
    */
   #pendingItems(group: ReloadGroup): Promise<void> | undefined {
     if (this.#loader.pendingRevision === undefined) return undefined;
@@ -604,7 +604,7 @@ export class Renderer {
     this.#controller.markDirty(files, { trigger: 'resume', request: 'resume', range: this.#now() });
   }
 
-  /** Until their next reconcile has ended, the files are pending, also for callers that wait. */
+  /** Marks files dirty for another attempt. They count as pending, also for waiting callers, until that reconcile has ended. */
   #tryAgain(files: readonly ManagedFile[], trigger: Trigger): void {
     this.#controller.markDirty(files, {
       trigger,
@@ -676,7 +676,7 @@ export class Renderer {
     return [...dests].flatMap((dest) => this.#controller.files.get(dest) ?? []);
   }
 
-  /** '' stands for all destinations. Fails with `not_found`. */
+  /** Returns the file at `dest`, or all files if `dest` is ''. Fails with `not_found`. */
   #named(dest: string): readonly ManagedFile[] {
     return dest === '' ? [...this.#controller.files] : [this.#controller.files.find(dest)];
   }

@@ -29,7 +29,7 @@ import { type Assembly, assemble, type RenderDeps } from './wiring.js';
 
 const LOCK_TIMEOUT_MS = 10_000;
 
-/** A one-shot run has no later chance, and nothing else to do meanwhile. Like confd, it trusts an empty store. */
+/** The policy of a one-shot run, which can't postpone work and has nothing else to do meanwhile. Like confd, it trusts an empty store. */
 const ONCE: Policy = {
   runsCommands: true,
   retries: false,
@@ -52,7 +52,7 @@ export interface OnceSettings {
   readonly onEvent?: (event: RenderEvent) => void;
   /** Called when an activity starts. */
   readonly onActivity?: (activity: Activity) => void;
-  /** How long it waits for other processes that use its state directory or its destinations; by default 10 s. */
+  /** How long the run waits for other processes that use its state directory or its destinations; by default 10 s. */
   readonly lockTimeoutMs?: number;
   /** Ends the run early. */
   readonly signal: AbortSignal;
@@ -157,9 +157,9 @@ async function run(
     controller.define(await definitions.replace(expanded.resources)),
     deferred,
   );
-  // The service may have been restarted since an earlier run.
+  // Recheck the files that await a restart, because their service may have been restarted since an earlier run.
   await Promise.all([...controller.serviceGroups].map((group) => group.recheckRestartRequired()));
-  // Only this tells whether the service of an unchanged file runs.
+  // With --strict, check each service's health, because nothing else tells whether the service of an unchanged file runs.
   if (parts.options.strict)
     await Promise.all([...controller.serviceGroups].map((group) => group.checkHealth()));
   const managed = [...controller.files];
@@ -176,7 +176,7 @@ async function run(
   );
   for (const { dest, warning } of fatal)
     log.error({ dest }, `--strict: ${dest}: ${describeReason(warning, dest)}`);
-  // Otherwise the file would wait for its service, and the command that starts the service for the file.
+  // Excuse a file whose service the following command will start, or the file and the command would wait for each other.
   const awaitsCommand = ({ reason }: ManagedFile): boolean => startsCommand && !strict && awaitsStart(reason);
   const excused = new Set(
     managed

@@ -43,25 +43,25 @@ export interface Desired {
   /** Undefined if the file is to be removed, because its item is gone. */
   readonly content: Buffer | undefined;
   readonly version: FileVersion;
-  /** Of the keys that it was rendered from. That of `version` is older if they haven't changed since. */
+  /** The revision of the keys that were rendered. The revision in `version` is older if the file's keys haven't changed since. */
   readonly revision: number;
 }
 
 /** What a file should be, how it differs from that, and whether it may be replaced. */
 export interface Evaluation {
-  /** The failure, guard or pause that keeps the old file. Then the next two are only set if it has got that far. */
+  /** The failure, guard or pause that keeps the old file. `desired` and `differences` are then set only if the evaluation got that far. */
   reason: Reason | undefined;
   desired: Desired | undefined;
   observed: Observed | undefined;
-  /** In confd's words; empty if the file is as desired. */
+  /** How the destination differs from `desired`, in confd's words; empty if it doesn't. */
   differences: readonly string[];
-  /** It differs although nothing that it is rendered from has changed. */
+  /** The destination differs although nothing that it is rendered from has changed. */
   isDrift: boolean;
   /** With a `reason`: a file exists, and is the last valid one, so a service may start with it. */
   isUsable: boolean;
-  /** The topics that it has examined, each with its warning if there is one. */
+  /** The topics that the evaluation has examined, each with its warning if there is one. */
   readonly warnings: Map<WarningTopic, Warning | undefined>;
-  /** What the guards have to remember. */
+  /** Updates of the file's record that the guards need for later decisions. The caller applies them. */
   readonly updates: RecordUpdate[];
 }
 
@@ -232,7 +232,7 @@ export class Evaluator {
     ): void => {
       found.warnings.set(topic, undefined);
       if (problem === undefined) return;
-      // Finding the line loads another parser.
+      // Read `position.line` only when there is a problem, because finding the line loads another parser.
       const what = `${position.file}:${position.line}: ${problem}`;
       if (options.strict) throw new ConfetdError('config', `${what}: ${advice}`);
       found.warnings.set(topic, { code: 'ConfigIgnored', detail: `${what}: ${effect}` });

@@ -36,7 +36,7 @@ export interface Rendered {
   readonly mistakes: RenderResult['mistakes'];
 }
 
-/** The keys must not change, because a render with lookups is asynchronous. */
+/** The input of one render. Its keys must not change meanwhile, because a render with lookups is asynchronous. */
 export interface RenderInput {
   readonly resource: Resource;
   readonly template: Template;
@@ -65,7 +65,7 @@ export class FileRenderer {
   #unanswered: readonly Unanswered[] = [];
   /** Renders in a row whose text was new only because of what they looked up. */
   #unstable = 0;
-  /** The error of a render that ran into its timeout. With the same inputs, it would only do so again. */
+  /** The error of a render that ran into its timeout. It is rethrown until the inputs change, since the render would time out again. */
   #timeout: { readonly error: unknown } | undefined;
 
   constructor(deps: FileRendererDeps) {
@@ -113,14 +113,14 @@ export class FileRenderer {
 
   /**
    * `@revision` and `datetime` change only if a key has changed or the text differs anyway, so that neither they nor a
-   * restart change a file by themselves. `applied` provides them at first.
+   * restart change a file by themselves. The first render takes both from `applied`.
    */
   async render(
     input: RenderInput,
     applied: Stamp | undefined,
     { hasKeyChange, wasRedefined }: { readonly hasKeyChange: boolean; readonly wasRedefined: boolean },
   ): Promise<Rendered> {
-    // A render blocks the thread, so each repetition would delay all other files by the whole timeout.
+    // Don't repeat a render that has timed out: it blocks the thread, and would delay all other files by the whole timeout.
     if (this.#timeout !== undefined) throw this.#timeout.error;
     if (hasKeyChange) this.lookups.clear();
     const stamp = this.#stamp ?? applied;

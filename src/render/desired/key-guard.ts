@@ -23,7 +23,7 @@ import {
 } from './guards.js';
 import { MirrorView } from './keys/view.js';
 
-/** What follows the directory in which a pattern searches. */
+/** Matches a pattern from its first segment with a wildcard. The part before is the directory in which it searches. */
 const FROM_FIRST_WILDCARD = /\/[^/]*[*?[].*/;
 /** The number of empty lists that a reason names. */
 const MAX_LISTS = 5;
@@ -35,7 +35,7 @@ export interface KeyLookups {
   readonly dependencies: Dependencies | undefined;
 }
 
-/** Entries of `keys` that an edit has left unused, or that had no key when a blocked file was taken over. */
+/** Entries of `keys` that a redefinition has left unused, or that had no key when a blocked file was taken over. */
 type EntryWarnings = Readonly<Record<'unused' | 'absent', EntryWarning | undefined>>;
 
 export interface KeyGuardDeps {
@@ -156,7 +156,7 @@ export class KeyGuard {
     return hasFoundNone && countKeys(lookups.keys, lookups.resource.subtrees, 1) === 0;
   }
 
-  /** The flag only applies until the file is up to date for the first time: it doesn't accept later changes. */
+  /** `--accept-source` applies only until the file is up to date for the first time, so that it accepts no later change. */
   get #acceptsSource(): boolean {
     return this.#deps.acceptsSource && this.#upToDateAt === undefined;
   }
@@ -213,7 +213,7 @@ export class KeyGuard {
     }
   }
 
-  /** Each warning lasts until its cause is gone, or until a restart. */
+  /** Returns the warnings about entries of `keys`. Each lasts until its cause is gone, or until a restart. */
   #warningsOf(record: FileRecord, lookups: KeyLookups, wasRedefined: boolean): EntryWarnings {
     const { applied, lostKeys } = record;
     const { unused, absent } = this.#warnings;

@@ -2,7 +2,7 @@ import { fstatSync } from 'node:fs';
 import { messageOf, systemCode } from '../../lib/index.js';
 import { ACL, attributeNames, getAttribute, setAttribute } from '../../lib/linux/index.js';
 
-/** These describe the old content, or would give the new content privileges. */
+/** Attributes that aren't copied, because they describe the old content, or would give the new content privileges. */
 const NOT_COPIED: ReadonlySet<string> = new Set(['security.capability', 'security.ima', 'security.evm']);
 
 // The format of an ACL, from linux/posix_acl_xattr.h: a version, then entries in the order of their tags.

@@ -16,7 +16,7 @@ interface WriteTarget extends Pick<Resource, 'stageDir' | 'inPlace'> {
   readonly path: string;
 }
 
-/** What is ready to replace a destination. */
+/** New content that is ready to replace a destination. */
 export interface Staged extends WriteTarget {
   /** Undefined if the directory takes no new file: the destination is overwritten then. */
   readonly temporary: string | undefined;
@@ -24,7 +24,7 @@ export interface Staged extends WriteTarget {
   readonly content: Buffer;
 }
 
-/** Its content is durable, its name isn't. */
+/** Staged content in a temporary file. The content is synced to disk, but the directory entry isn't. */
 interface StagedFile extends Staged {
   readonly temporary: string;
 }
@@ -134,7 +134,7 @@ export class FileWriter {
     });
     if (staged === undefined) return undefined;
     try {
-      // It gets its name only when it is complete.
+      // Name the copy only once it is complete, so that a recovery never finds a partial one.
       await files.rename(staged.temporary, copy);
       if (stateDirectory === undefined) await files.syncDirectory(directory);
     } catch (error) {
@@ -147,16 +147,16 @@ export class FileWriter {
   /** Removes the copy of a previous version when its change has ended. Never fails. */
   async release(copy: string, isOfRemoval = false): Promise<void> {
     await this.discard({ temporary: copy });
-    // After a power loss, it would make the next process repeat the change, unless a record says that it has ended.
+    // Sync the removal if no record says that the change has ended: a copy that survives a power loss would repeat the change.
     if (this.#deps.stateDirectory === undefined || isOfRemoval) await this.sync(copy).catch(() => undefined);
   }
 
-  /** Never fails: a temporary file that remains is removed at the next start. */
+  /** Removes a temporary file. Never fails: a file that remains is removed at the next start. */
   async discard({ temporary }: Pick<Staged, 'temporary'>): Promise<void> {
     if (temporary !== undefined) await this.#deps.files.remove(temporary).catch(() => undefined);
   }
 
-  /** Replaces the destination. That is durable after {@link sync}. */
+  /** Replaces the destination. The swap is durable after {@link sync}. */
   async swap(staged: Staged): Promise<void> {
     const { files } = this.#deps;
     const { path, temporary, attributes, content, inPlace, stageDir } = staged;
@@ -179,7 +179,7 @@ export class FileWriter {
     await this.discard(staged);
   }
 
-  /** Removes a destination. That is durable after {@link sync}. */
+  /** Removes a destination. The removal is durable after {@link sync}. */
   remove(path: string): Promise<void> {
     return this.#deps.files.remove(path);
   }
@@ -326,7 +326,7 @@ export class FileWriter {
     return stateDirectory && join(stateDirectory, 'previous');
   }
 
-  /** No service loads a copy in the state directory, so it needs no encoding there. But it must be renamed from there. */
+  /** Chooses the state directory for the copy if a rename from there is possible. No service loads a copy there, so it needs no encoding. */
   async #copyDirectoryFor(path: string): Promise<string | undefined> {
     const { files, stateDirectory } = this.#deps;
     const directory = this.#copyDirectory;
@@ -341,7 +341,7 @@ export class FileWriter {
     }
   }
 
-  /** A file is also missing if its directory is. */
+  /** Reads a file. Returns undefined if the file or its directory is missing. */
   #read(path: string): Promise<FileNow | undefined> {
     return this.#deps.files.read(path).catch(unlessMissing);
   }
@@ -362,7 +362,7 @@ export class FileWriter {
     });
   }
 
-  /** The file inherits the ACL and extended attributes of `original`. */
+  /** Creates a temporary file, which inherits the ACL and extended attributes of `original`. */
   async #stage(
     { path, stageDir, inPlace }: WriteTarget,
     original: string | undefined,
@@ -393,7 +393,7 @@ export class FileWriter {
     return join(directory, `${beginning}${hex(files.process)}${hex(random.uint32())}`);
   }
 
-  /** Without a rename the service could read half a file, so a directory that doesn't allow one is an error. */
+  /** Fails if a file can't be renamed from the staging directory, because the service could then read half a file. */
   async #checkStageDir(
     { dest, position, inPlace, createDestDirs }: Resource,
     stageDir: string,
@@ -413,7 +413,7 @@ export class FileWriter {
   }
 }
 
-/** By default next to the destination, so that relative includes work and the swap is a rename. */
+/** Where a file is staged: by default next to the destination, so that relative includes work and the swap is a rename. */
 function placeOf(path: string, stageDir: string | undefined): StagingPlace {
   const name = basename(path);
   if (stageDir === undefined) return { directory: dirname(path), beginning: `.${name}.` };

@@ -12,7 +12,7 @@ import { nameOf, type StateDirectory } from './state-directory.js';
 const EXTENSION = '.journal';
 
 /**
- * The files that a reload group is swapping. It is durable before the first rename, never modified, and deleted once
+ * The files that a reload group is swapping. A journal is durable before the first rename, never modified, and deleted once
  * their records are saved. So whoever finds one can finish the change or roll it back, without any keys.
  */
 export interface Journal {
@@ -61,7 +61,7 @@ export class Journals {
   readonly #directory: StateDirectory;
   readonly #writer: Pick<FileWriter, 'release'>;
   readonly #log: Log;
-  /** By the name of the file; undefined if it is damaged. */
+  /** The journals that earlier processes have left, by file name; undefined for a damaged one. */
   readonly #left = new Map<string, Journal | undefined>();
   readonly #groupByDest = new Map<string, string>();
 
@@ -71,7 +71,7 @@ export class Journals {
     this.#log = log;
   }
 
-  /** Fails if a journal can't be read. */
+  /** Reads the journals that earlier processes have left. Fails if one can't be read. */
   async load(): Promise<void> {
     for (const name of await this.#directory.list(EXTENSION)) {
       const file = await this.#directory.read(name).catch((error: unknown) => {
@@ -125,7 +125,7 @@ export class Journals {
     }
   }
 
-  /** Fails with `data_dir`. The journal may exist even then. */
+  /** Makes a journal durable. Fails with `data_dir`, in which case the journal may still exist. */
   async save(journal: Journal): Promise<void> {
     if (this.#directory.path === undefined) return;
     await this.#directory
@@ -137,7 +137,7 @@ export class Journals {
       });
   }
 
-  /** Also removes the copies of the previous files. Fails with `data_dir`. */
+  /** Deletes a journal, and the copies of the previous files. Fails with `data_dir`. */
   async delete(journal: Journal): Promise<void> {
     const { group, entries } = journal;
     await this.#releaseCopies(journal);

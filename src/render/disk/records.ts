@@ -17,7 +17,7 @@ export interface RecordDeps {
   readonly log: Log;
 }
 
-/** A record for all but the reload group of its file, which alone changes it. */
+/** A record without `set`. Only the reload group of the file may change its record. */
 export type ReadonlyRecord = Pick<StoredRecord, 'dest' | 'value' | 'load' | 'save'>;
 
 /** The record of one destination: its current value, and the JSON file in which it is saved. */
@@ -26,7 +26,7 @@ export class StoredRecord {
   readonly #deps: RecordDeps;
   readonly #writing = new Mutex();
   #value = EMPTY_RECORD;
-  /** Undefined until the file has been read. */
+  /** The value that is on disk; undefined until the file has been read. */
   #saved: FileRecord | undefined;
 
   constructor(dest: string, deps: RecordDeps) {
@@ -42,7 +42,7 @@ export class StoredRecord {
   get isUnsaved(): boolean {
     const [saved, value] = [this.#saved, this.#value];
     if (saved === undefined || saved === value) return false;
-    // Field by field, because most are the same object: a scan asks this for each file.
+    // Compare field by field, which is fast because most fields are the same object. A scan does this for every file.
     return SAVED_FIELDS.some((field) => {
       const [before, after] = [durable(saved, field), durable(value, field)];
       return before !== after && !isDeepStrictEqual(before, after);
@@ -175,7 +175,7 @@ export class Records {
     return found;
   }
 
-  /** One unreadable record must not keep all other items from being rendered. */
+  /** Reads a record, and only warns if that fails, so that one unreadable record doesn't keep the other items from being rendered. */
   async #readOrWarn(name: string): Promise<string | undefined> {
     const { directory, log } = this.#deps;
     return directory.readText(name).catch((error: unknown) => {

@@ -147,7 +147,7 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
     return started ?? Promise.reject(new ConfetdError('failed_precondition', 'the renderer was not started'));
   }
 
-  /** Edits by hand and crashes of services must be detected first, so that the response reflects them. */
+  /** Returns the session after looking for edits by hand and crashed services, so that the response reflects them. */
   async function refreshedSession(): Promise<RendererSession> {
     const current = await session();
     await Promise.all([current.renderer.checkDrift(), current.renderer.checkHealth()]);
@@ -189,7 +189,7 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
   }
 }
 
-/** After a change was lost, the keys would stay wrong. The thread that replaces this one loads them again. */
+/** Ends the thread after a change of keys was lost, since its keys would stay wrong. The replacement thread loads them again. */
 function crashThread(error: unknown): void {
   queueMicrotask(() => {
     throw error;
@@ -311,7 +311,7 @@ class RendererSession {
     return this.#noticed;
   }
 
-  /** A change that is noticed from now on may come too late for the load that is beginning. */
+  /** Takes the noticed change for a load that is beginning. A later change needs its own load, since this one may miss it. */
   #takeNoticed(): NoticedChange {
     const noticed = this.#notice();
     this.#noticed = undefined;
@@ -358,7 +358,7 @@ class RendererSession {
     });
   }
 
-  /** Invalid content in conf.d is reported as a problem and never thrown, so an error here may be temporary. */
+  /** Retries a failed load. The error may be temporary, because invalid content in conf.d is reported as a problem, never thrown. */
   #scheduleRetry(reason: string): void {
     if (this.#isClosing) return;
     const delayMs = backoffMs(this.#failures++, RELOAD_BACKOFF);
@@ -386,7 +386,7 @@ class RendererSession {
     this.hooks
       .setHooks(this.#configuration.hooks, declaredAt)
       .catch((error) => this.#deps.log.error({}, `hooks: ${messageOf(error)}`));
-    // Copying the source positions to the main thread would load the parser that looks them up.
+    // Omit the source positions, because copying them to the main thread would load the parser that looks them up.
     this.#main.notify(
       'registrations',
       this.#configuration.registers.map(({ position: _position, ...spec }) => spec),

@@ -12,7 +12,7 @@ export interface Certificate {
   /** Unix milliseconds. */
   readonly validFromMs: number;
   readonly validToMs: number;
-  /** Its host names in lower case, and its IP addresses. Without any, its common name. */
+  /** The certificate's host names in lower case, and its IP addresses. Without any, its common name. */
   readonly names: readonly string[];
   readonly isAuthority: boolean;
   readonly isSelfIssued: boolean;

@@ -25,7 +25,7 @@ export interface KnownItem {
   readonly item: Item;
   /** See `scopeOf`; undefined if the file has never been applied, or was removed. */
   readonly scope: string | undefined;
-  /** Its swap or its reload was interrupted. Finishing that must not wait for the keys. */
+  /** The file's swap or reload was interrupted, and must be finished without waiting for the keys. */
   readonly isUnfinished: boolean;
 }
 

@@ -94,7 +94,7 @@ export class Loader {
     return this.#mutex.idle();
   }
 
-  /** Those of `dests` that conf.d and the keys no longer ask for. Empty as long as conf.d or any items are unknown. */
+  /** Returns the `dests` that conf.d and the keys no longer ask for. Empty as long as conf.d or any items are unknown. */
   undeclared(dests: ReadonlySet<string>): ReadonlySet<string> {
     const { definitions, expansion } = this.#deps;
     if (dests.size === 0 || !this.#isComplete) return new Set();

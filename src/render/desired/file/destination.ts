@@ -16,7 +16,7 @@ type Observation =
 /** What was last seen at one destination. Observations may overlap with each other, and with confetd's own writes. */
 export class Destination {
   #last: Observation | undefined;
-  /** Counts the observations that have begun. Those up to `#newest` are older than what is known. */
+  /** Counts the observations that have begun. A result is discarded if its number isn't above `#newest`, because it is outdated. */
   #begun = 0;
   #newest = 0;
   /** The newest observation that has ended, and the one that a scan has stopped waiting for. */
@@ -28,7 +28,7 @@ export class Destination {
     return this.#last;
   }
 
-  /** Undefined if it isn't known. */
+  /** The file's `stat` and digest at the last observation; undefined if there is none, or the file was unreadable. */
   get disk(): DiskState | undefined {
     return this.#last?.is === 'Read' ? this.#last.disk : undefined;
   }
@@ -66,7 +66,7 @@ export class Destination {
       const content = observed.file?.content;
       store({
         is: 'Read',
-        // Two observations without a status prove nothing about the time between them.
+        // Give an unknown `stat` a unique value, so that two such observations never suggest that the file was untouched.
         disk: {
           stat: observed.version === 'unknown' ? `unknown ${number}` : observed.version,
           sha256: sha256(content),
@@ -89,7 +89,7 @@ export class Destination {
       return this.disk;
     }
     await this.read(resource, deps, true).catch(() => undefined);
-    // A write by confetd has overtaken it.
+    // Read again if a write by confetd has invalidated the observation meanwhile.
     if (this.#last === undefined) await this.read(resource, deps, true).catch(() => undefined);
     return this.disk;
   }

@@ -22,7 +22,7 @@ const MAX_REVISIONS = 256;
 
 /** Why a file has to be reconciled: everything that has accumulated since it last was. */
 export interface Dirty {
-  /** The revisions whose callers wait for it. */
+  /** The revisions whose callers wait for the file. */
   readonly range?: Range | undefined;
   readonly trigger?: Trigger | undefined;
   readonly request?: ChangeFacts['request'];
@@ -30,13 +30,13 @@ export interface Dirty {
   readonly isForced?: boolean | undefined;
   /** The relevant changes of keys, newest first. */
   readonly cause?: RenderCause | undefined;
-  /** Their revisions, unless those are too many, or something other than keys has changed too. */
+  /** The revisions of the changes in `cause`; 'unknown' if there are too many, or if something other than keys has changed too. */
   readonly revisions?: readonly number[] | 'unknown' | undefined;
-  /** When those changes were committed, and their first few keys. */
+  /** When the changes in `cause` were committed, and their first few keys. */
   readonly commits?: ChangeFacts['cause'];
 }
 
-/** `names`: the relevant ones of the changed keys, in order; at least one. */
+/** Describes a change of keys for one file. `names` are the changed keys that the file depends on, in order; at least one. */
 export function dirtyFrom(keys: KeysChanged, names: readonly string[]): Dirty {
   const { range, committedAt: at, committedAtMs } = keys;
   const newest = names

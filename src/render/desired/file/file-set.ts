@@ -60,7 +60,7 @@ export class FileSet {
     return this.#byDest.get(file.dest) === file;
   }
 
-  /** Must be called again after the file was redefined. */
+  /** Adds a file to the set and its indexes. Must be called again after the file was redefined. */
   add(file: ManagedFile): void {
     if (!this.has(file)) this.#order.set(file, this.#added++);
     this.#byDest.set(file.dest, file);
@@ -75,7 +75,7 @@ export class FileSet {
     for (const files of [this.#behind, this.#withKeyWarnings, this.#reportingDrift]) files.delete(file);
   }
 
-  /** What the file depends on is unknown until {@link endEvaluation}. */
+  /** Makes a file see every change until {@link endEvaluation}, because its dependencies are unknown while it is rendered. */
   beginEvaluation(file: ManagedFile): void {
     this.#unindexed.add(file);
   }

@@ -28,7 +28,7 @@ import { Destination } from './destination.js';
 import { type Dirty, dirtyFrom, merge } from './dirty.js';
 import { FileHistory } from './history.js';
 
-/** A file has at most one warning on each of these. */
+/** A file has at most one warning on each topic. */
 export type WarningTopic =
   | 'owner'
   | 'backup'
@@ -46,11 +46,11 @@ export type WarningTopic =
 /** How a reconcile has ended for a file. */
 export interface FileOutcome {
   readonly result: Result;
-  /** Why it was reconciled; undefined if the result is only that of a journal. */
+  /** Why the file was reconciled; undefined if the result only comes from recovering a journal. */
   readonly dirty: Dirty | undefined;
-  /** Of the keys that it was evaluated with. */
+  /** The revision of the keys that the file was evaluated with. */
   readonly revision: number;
-  /** In terms of Clock.monotonicMs(). There is a swap only if the new file has stayed in place. */
+  /** When the file was swapped, in terms of Clock.monotonicMs(); undefined unless the new file has stayed in place. */
   readonly swappedAtMs: number | undefined;
   readonly endedAtMs: number;
   /** A file exists, and is the last valid one, so a service may start with it. */
@@ -88,7 +88,7 @@ export class ManagedFile {
   takeover: 'due' | 'restored' | 'done' = 'due';
   #definition: Definition;
   #dirty: Dirty | undefined;
-  /** What the running reconcile has taken from `#dirty`, and whether it has found something to do. */
+  /** The changes that the running reconcile has taken from `#dirty`, and whether it has found that the file differs. */
   #taken: { readonly dirty: Dirty; readonly differs: boolean } | undefined;
   /** The last reconcile, the last that wasn't deferred, and the last that has written the file. */
   #latest: FileOutcome | undefined;
@@ -100,7 +100,7 @@ export class ManagedFile {
   /** Which keys may change the result of the last evaluation. Until one ends, all that the resource can see may. */
   #dependsOn: 'lookups' | 'subtrees' | 'revision' = 'subtrees';
   #lastRead: Dependencies | undefined;
-  /** Its keys or its template have changed since the last render, so the next one may look up other keys. */
+  /** The file's keys or template have changed since the last render, so the next one may look up other keys. */
   #hasStaleLookups = false;
   readonly #warnings = new Map<WarningTopic, Warning>();
 
@@ -136,7 +136,7 @@ export class ManagedFile {
     return this.record.dest;
   }
 
-  /** The last reconcile that didn't defer it; undefined if there has been none in this process. */
+  /** The last reconcile that didn't defer the file; undefined if there has been none in this process. */
   get finished(): FileOutcome | undefined {
     return this.#finished;
   }
@@ -145,13 +145,13 @@ export class ManagedFile {
     return this.#written;
   }
 
-  /** Why that reconcile hasn't brought it up to date; undefined if it has, or if there has been none. */
+  /** Why the {@link finished} reconcile hasn't brought the file up to date; undefined if it has, or if there has been none. */
   get reason(): Reason | undefined {
     const result = this.#finished?.result;
     return result !== undefined && 'reason' in result ? result.reason : undefined;
   }
 
-  /** Why the last reconcile has deferred it; undefined if it hasn't. */
+  /** Why the last reconcile has deferred the file; undefined if it hasn't. */
   get deferral(): Reason | undefined {
     const result = this.#latest?.result;
     return result?.type === 'deferred' ? result.reason : undefined;
@@ -161,12 +161,12 @@ export class ManagedFile {
     return this.#latest?.isUsable === true || awaitsStart(this.reason);
   }
 
-  /** Whether anything has accumulated that no reconcile has finished. */
+  /** Whether the file has been marked dirty, and no reconcile has finished that work yet. */
   get isDirty(): boolean {
     return (this.#dirty ?? this.#taken) !== undefined;
   }
 
-  /** Whether it is known that {@link finished} is about to be replaced. A mere retry leaves a failure in sight. */
+  /** True while a reconcile is about to replace {@link finished}. A retry after a backoff leaves the failure visible. */
   get isSuperseded(): boolean {
     const accumulated = [this.#taken?.dirty, this.#dirty];
     if (accumulated.some((dirty) => dirty?.request === 'retry')) return true;
@@ -182,7 +182,7 @@ export class ManagedFile {
     return this.#taken?.dirty.range?.from ?? this.#dirty?.range?.from;
   }
 
-  /** The newest revision that it is known to have matched before it became dirty; 0 if there is none in this process. */
+  /** The newest revision that the file is known to have matched before it became dirty; 0 if there is none in this process. */
   get matchedRevision(): number {
     return this.#matchedRevision;
   }
@@ -215,7 +215,7 @@ export class ManagedFile {
     return this.#hasStaleLookups;
   }
 
-  /** Whether any new revision may release it, whatever keys that changes. */
+  /** Whether any new revision may unblock the file, whichever keys the revision changes. */
   get awaitsRevision(): boolean {
     return this.#dependsOn === 'revision';
   }
@@ -226,7 +226,7 @@ export class ManagedFile {
     return loaded?.is === 'Outdated' && reloaderOf(this.resource) !== undefined ? loaded : undefined;
   }
 
-  /** Set if its present service has rejected its last change. This is known across restarts. */
+  /** Set if the file's current service has rejected its last change. This is known across restarts. */
   get rejection(): Rejection | undefined {
     const { rejection } = this.record.value;
     return rejection?.reason.service === this.resource.service?.name ? rejection : undefined;
@@ -253,7 +253,7 @@ export class ManagedFile {
     );
   }
 
-  /** Whether its service is known not to include it. */
+  /** Whether the service's configuration is known not to include the file. */
   get isUnused(): boolean {
     return this.#warnings.has('inclusion');
   }
@@ -267,7 +267,7 @@ export class ManagedFile {
     return this.#lastRead?.isAffectedBy(name) ?? inSubtrees(decidingSubtrees(this.resource), name);
   }
 
-  /** Must be called between two reconciles, so that each sees one version. */
+  /** Replaces the definition. Must be called between two reconciles, so that each reconcile sees one version. */
   redefine(definition: Definition): void {
     this.#definition = definition;
     this.#hasStaleLookups = true;
@@ -301,7 +301,7 @@ export class ManagedFile {
     return names;
   }
 
-  /** Forgets the revisions that it has seen, which can't be compared with those of a restored store or another one. */
+  /** Forgets the file's revisions, because they can't be compared with those of a restored store or another one. */
   onOtherHistory(): void {
     this.#matchedRevision = 0;
     this.#changedRevision = 0;
@@ -316,7 +316,7 @@ export class ManagedFile {
     if (dirty.cause !== undefined) trigger = 'change';
     else if (this.#finished === undefined) trigger = 'start';
     if (dirty.trigger === 'resync' || dirty.trigger === 'retry') this.renderer.lookups.clear();
-    // Nothing reports that the result of a lookup has changed.
+    // A template that has timed out runs again only if its inputs may differ. At a resync, lookups may: nothing reports their changes.
     const mayDiffer =
       trigger === 'resync'
         ? this.renderer.inputs.lookups.length > 0
@@ -330,7 +330,7 @@ export class ManagedFile {
     return this.#taken.dirty;
   }
 
-  /** `reason` is what has ended the evaluation, if anything has. `content` is what the template has yielded, if it has. */
+  /** Records which keys the file depends on after an evaluation. `reason` is its failure or guard; `content` is the rendered text. */
   onEvaluated(reason: Reason | undefined, content: Buffer | undefined, differs: boolean): void {
     const code = reason?.code;
     if (this.#taken !== undefined) this.#taken = { ...this.#taken, differs };
@@ -345,13 +345,13 @@ export class ManagedFile {
     this.#lastRead = content && this.relevantLookups;
   }
 
-  /** Takes the place of an evaluation, if the template hasn't been run. */
+  /** Called instead of {@link onEvaluated} if the template hasn't been run. */
   onSkipped(): void {
     this.#dependsOn = this.#hasStaleLookups ? 'subtrees' : 'lookups';
     if (this.#hasStaleLookups) this.#lastRead = undefined;
   }
 
-  /** Ends a reconcile. If it has deferred the file, what it had taken is left to the next one. */
+  /** Ends a reconcile. If the file was deferred, it stays dirty with the same changes for the next reconcile. */
   finish(outcome: FileOutcome, content: Buffer | undefined): void {
     const { result, dirty, revision, swappedAtMs } = outcome;
     if (result.type === 'deferred' && this.#taken !== undefined)

@@ -22,7 +22,7 @@ export interface KeysChanged {
   readonly range: Range;
   /** The changed keys; undefined if all were loaded again. */
   readonly names: ReadonlySet<string> | undefined;
-  /** Those of the names that each revision has changed; undefined if they all belong to one, or if that isn't known. */
+  /** The changed names, grouped by revision; undefined if they all belong to one revision, or if their revisions aren't known. */
   readonly namesByRevision?: ReadonlyMap<number, ReadonlySet<string>> | undefined;
   /** The revisions don't continue the previous ones, because the source is another one or was restored. */
   readonly isOtherHistory: boolean;

@@ -30,7 +30,7 @@ export interface KeyObserver {
   apply(batch: ChangeBatch): void;
 }
 
-/** One call of Source.follow. */
+/** The subtrees and the result of one call of `Source.subscribe`. */
 interface Subscription {
   readonly subtrees: readonly Subtree[];
   following: SourceSubscription;
@@ -109,7 +109,7 @@ export class KeyFeed {
     if (this.#current !== next) this.#next = next;
   }
 
-  /** Brings the mirror to a revision that may not concern it, unless the signal aborts first. Never rejects. */
+  /** Advances the mirror to a revision, even if that changed none of its keys, unless the signal aborts first. Never rejects. */
   async catchUp(revision: number, signal: AbortSignal): Promise<void> {
     if (this.#mirror.revision >= revision) return;
     await (this.#next ?? this.#current)?.following.catchUp?.(revision, signal);
