@@ -8,7 +8,7 @@ import type { World } from '../world.js';
 
 /** Longer than confetd needs to notice a crash and to restore the files. */
 const ROLLBACK_MS = 10_000;
-/** confetd looks at a service at intervals, so it may miss a crash at the very end of its watch. */
+/** confetd looks at a service at intervals, so it may miss a crash at the very end of its monitoring. */
 const MARGIN_MS = 100;
 
 /** The engine takes an activation that it has cancelled for a rejection. */

@@ -117,7 +117,7 @@ export class SimulatedService implements Service {
     const activation = singleStep(() => this.apply(change, signal));
     const restart = this.isRestartedFor(change) && {
       first: 'stopAndStart' as const,
-      stopAndStart: activation.reload,
+      stopAndStart: () => activation.reload(),
     };
     return { ...activation, checksFirst: this.checks === 'beside', ...restart };
   }

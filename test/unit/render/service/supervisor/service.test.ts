@@ -18,7 +18,7 @@ async function supervised(settings: Partial<ExecSettings> = {}, y: Partial<Resou
     loads.push(`${how} ${rig.out('x')} ${rig.out('y')}`);
     state = rig.out('x') === 'bad' ? { is: 'exited', pid: 7, reason: 'exit 1' } : { is: 'running', pid: 7 };
   };
-  // The time for which the command is watched passes at once.
+  // The time for which the command is monitored passes at once.
   const clock = new ManualClock();
   const schedule = clock.schedule.bind(clock);
   clock.schedule = (ms, task) => {
