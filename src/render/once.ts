@@ -16,7 +16,6 @@ import {
 } from './model/index.js';
 import {
   type Controller,
-  changeWarnings,
   editBeforeLoad,
   factsOf,
   groupKeyOf,
@@ -25,6 +24,7 @@ import {
   orderOf,
   type Schedule,
 } from './reconcile/index.js';
+import { changeWarnings } from './status/index.js';
 import { type Assembly, assemble, type RenderDeps } from './wiring.js';
 
 const LOCK_TIMEOUT_MS = 10_000;

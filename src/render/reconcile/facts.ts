@@ -1,16 +1,7 @@
 /** Collects the facts about a file from which its status, the answer to a wait and a one-shot's result are derived. */
 
 import type { ManagedFile } from '../desired/index.js';
-import {
-  crashOf,
-  type FileFacts,
-  isEdited,
-  type Reason,
-  serviceWarning,
-  type Warning,
-} from '../model/index.js';
-import type { Health } from '../service/index.js';
-import { skippedProgram } from './commands/output.js';
+import { crashOf, type FileFacts, isEdited, type Reason } from '../model/index.js';
 import type { Schedule } from './reports.js';
 
 export function factsOf(
@@ -62,31 +53,4 @@ function editOf({
   ];
   if (differences.length === 0) return undefined;
   return { code: 'Modified', detail: differences.join(', '), awaitsRepair: onDrift === 'repair' };
-}
-
-/** The warnings that the last change of a file has brought, unless conf.d has since given the file another service. */
-function shownWarnings({ resource: { service }, serviceWarnings }: ManagedFile): readonly Warning[] {
-  return serviceWarnings.flatMap(({ service: id, text: output, revision: since }) =>
-    id === service?.id ? { code: 'ServiceWarning', service: service.name, output, since } : [],
-  );
-}
-
-/** What wasn't confirmed about the file in place: its check, and that its service has loaded it without a warning. */
-export function changeWarnings(
-  file: ManagedFile,
-  health: Health | undefined,
-  syncOnly: boolean,
-): readonly Warning[] {
-  const { resource, record, isUnused } = file;
-  const { checkCmd, verifyCmd, service } = resource;
-  const { check, verify } = record.value;
-  const skipped = (checkCmd && skippedProgram(check)) || (verifyCmd && skippedProgram(verify));
-  const warnings: (Warning | undefined)[] = [
-    // A stopped service won't read such a file when it starts either.
-    isUnused ? undefined : service && serviceWarning(service.name, record.value.service, health),
-    ...shownWarnings(file),
-  ];
-  if (syncOnly && (checkCmd ?? verifyCmd) !== undefined) warnings.unshift({ code: 'CheckSkipped' });
-  else if (skipped) warnings.unshift({ code: 'CheckSkipped', program: skipped });
-  return warnings.filter((warning) => warning !== undefined);
 }

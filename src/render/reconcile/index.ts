@@ -17,7 +17,7 @@ export { firstPosition } from './commands/diagnostics.js';
 export { lastLines, missingProgram, skippedProgram, skippingMissingPrograms } from './commands/output.js';
 export { findWarnings, isParse } from './commands/warnings.js';
 export { Controller, type ControllerDeps } from './controller.js';
-export { changeWarnings, editBeforeLoad, factsOf } from './facts.js';
+export { editBeforeLoad, factsOf } from './facts.js';
 export { problemOfFilesInPlace } from './last-good.js';
 export type { Listener } from './listener.js';
 export { changesetOf, groupKeyOf } from './members.js';

@@ -6,7 +6,8 @@ import {
 } from '../../proto/generated/render.js';
 import type { ManagedFile } from '../desired/index.js';
 import { reasonOfFile, stateOf } from '../model/index.js';
-import { changeWarnings, factsOf, type Schedule } from '../reconcile/index.js';
+import { factsOf, type Schedule } from '../reconcile/index.js';
+import { changeWarnings } from './change-warnings.js';
 import { encodeStatus } from './encode.js';
 import { encodeCommand, encodeService } from './encode-records.js';
 

@@ -5,6 +5,7 @@
  * `reporter.ts`, which the reconciler tells what happens, `progress.ts`, which derives the status, and `waits.ts`.
  */
 
+export { changeWarnings } from './change-warnings.js';
 export { type DiffOptions, redactedDiff, unifiedDiff, WHOLE } from './diff.js';
 export { COLOR_CHOICES, colored, usesColor } from './diff-colors.js';
 export { type DrainQuery, type HostDrainState, observeDrain } from './drain.js';

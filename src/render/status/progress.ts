@@ -21,7 +21,8 @@ import {
 } from '../desired/index.js';
 import type { FilesVerdict } from '../hooks/index.js';
 import { type RenderOptions, reasonOfFile, stateOf, type Warning } from '../model/index.js';
-import { changeWarnings, type FileReport, factsOf, type ReloadGroup } from '../reconcile/index.js';
+import { type FileReport, factsOf, type ReloadGroup } from '../reconcile/index.js';
+import { changeWarnings } from './change-warnings.js';
 import { statusOf } from './file-status.js';
 import { Milestones } from './milestones.js';
 import { encodeProblems, type Notice } from './problems.js';

@@ -194,7 +194,7 @@ export class Waits {
         waiter.isExamining = false;
         this.#advance(waiter);
       })
-      .catch(waiter.fail)
+      .catch((error: unknown) => waiter.fail(error))
       .finally(() => this.#examinations.delete(examination));
     this.#examinations.add(examination);
     return true;

@@ -22,7 +22,7 @@ async function start(recipe = '') {
     process.kill(worker, 'SIGKILL');
     await haproxy.master.exited;
   };
-  return { ...haproxy, read, crash };
+  return { ...haproxy, status: () => haproxy.status(), read, crash };
 }
 
 describe.skipIf(peer('haproxy') === undefined)('HAProxy dies just after its new worker has served', () => {

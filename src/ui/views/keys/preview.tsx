@@ -125,7 +125,7 @@ export function HistoricalDiff({ changes }: { readonly changes: Transaction }) {
   return (
     <div class="preview">
       {files.map((file) => (
-        <ChangeFacts key={file.dest} file={file} impact={{ changing: hostsWithFiles([file]), unchanged: [] }} />
+        <FileDiff key={file.dest} file={file} impact={{ changing: hostsWithFiles([file]), unchanged: [] }} />
       ))}
       {files.length === 0 && <p class="muted">This change didn’t affect any file.</p>}
       {toNumber(more) > 0 && <p class="muted">and {more} more files</p>}
@@ -154,7 +154,7 @@ function PreviewedFiles({ preview, impact, writes }: PreviewedFilesProps) {
             : 'No file changes'}
       </h2>
       {files.map((file) => (
-        <ChangeFacts key={file.dest} file={file} impact={impact.of(file)} />
+        <FileDiff key={file.dest} file={file} impact={impact.of(file)} />
       ))}
       {toNumber(more) > 0 && <p class="muted">and {more} more files</p>}
       {errors.map((error) => (
@@ -179,7 +179,7 @@ function PreviewedFiles({ preview, impact, writes }: PreviewedFilesProps) {
   );
 }
 
-function ChangeFacts({ file, impact }: { readonly file: PreviewedFile; readonly impact: FileImpact }) {
+function FileDiff({ file, impact }: { readonly file: PreviewedFile; readonly impact: FileImpact }) {
   const {
     dest = '',
     effect,

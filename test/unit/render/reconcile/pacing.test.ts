@@ -34,13 +34,13 @@ describe('the reload of files that stay in place', () => {
   it.each<[keyof typeof RESULTS, readonly number[]]>([
     ['failed', [1_000, 2_000, 4_000]],
     ['rejected', [60_000, 120_000, 240_000]],
-  ])('is repeated with a backoff, and not earlier, after it has %s', async (result, expected) => {
+  ])('is repeated with a backoff, and not earlier, after it has %s', (result, expected) => {
     const { clock, pacing, reload, delayMs } = setup();
     for (const expectedMs of expected) {
       pacing.onReloaded([], reload(result));
       pacing.onEnded();
       expect([delayMs(), pacing.mayReload(SETTINGS)]).toEqual([expectedMs, false]);
-      await clock.advance(expectedMs);
+      clock.advance(expectedMs);
       expect(pacing.mayReload(SETTINGS)).toBe(true);
     }
   });

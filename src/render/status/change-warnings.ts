@@ -1,0 +1,31 @@
+import type { ManagedFile } from '../desired/index.js';
+import { serviceWarning, type Warning } from '../model/index.js';
+import { skippedProgram } from '../reconcile/index.js';
+import type { Health } from '../service/index.js';
+
+/** The warnings that the last change of a file has brought, unless conf.d has since given the file another service. */
+function shownWarnings({ resource: { service }, serviceWarnings }: ManagedFile): readonly Warning[] {
+  return serviceWarnings.flatMap(({ service: id, text: output, revision: since }) =>
+    id === service?.id ? { code: 'ServiceWarning', service: service.name, output, since } : [],
+  );
+}
+
+/** What wasn't confirmed about the file in place: its check, and that its service has loaded it without a warning. */
+export function changeWarnings(
+  file: ManagedFile,
+  health: Health | undefined,
+  syncOnly: boolean,
+): readonly Warning[] {
+  const { resource, record, isUnused } = file;
+  const { checkCmd, verifyCmd, service } = resource;
+  const { check, verify } = record.value;
+  const skipped = (checkCmd && skippedProgram(check)) || (verifyCmd && skippedProgram(verify));
+  const warnings: (Warning | undefined)[] = [
+    // A stopped service won't read such a file when it starts either.
+    isUnused ? undefined : service && serviceWarning(service.name, record.value.service, health),
+    ...shownWarnings(file),
+  ];
+  if (syncOnly && (checkCmd ?? verifyCmd) !== undefined) warnings.unshift({ code: 'CheckSkipped' });
+  else if (skipped) warnings.unshift({ code: 'CheckSkipped', program: skipped });
+  return warnings.filter((warning) => warning !== undefined);
+}
