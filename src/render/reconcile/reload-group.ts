@@ -371,7 +371,7 @@ export class ReloadGroup {
     if (await this.#findings.onReconciled(batch, files, this.queue.isScanning)) await this.recheckInclusion();
     return {
       files,
-      revision: this.queue.isScanning ? undefined : batch.keys?.revision,
+      revision: this.queue.isScanning ? undefined : evaluated?.keys.revision,
       reloads: batch.reloads,
       loop: loopBefore ? undefined : this.loop,
       beganAtMs,
