@@ -5,7 +5,7 @@ import { blankRecord, parseCandidate, parseRollout, ROLLOUTS_PREFIX, type Rollou
 export interface Rollout {
   readonly name: string;
   readonly record: RolloutRecord;
-  /** That of the record's key, for a compare-and-swap; 0 if there is none. */
+  /** The mod revision of the record's key, for a compare-and-swap; 0 if there is none. */
   readonly modRevision: number;
   /** The hosts that hold a slot, and those that wait for one, the next one first. */
   readonly changing: readonly string[];

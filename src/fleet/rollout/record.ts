@@ -18,11 +18,11 @@ const TesterEntries = { host: v.string(), service: v.string() };
 const FailureSchema = v.object({
   ...TesterEntries,
   reason: v.string(),
-  /** That of the keys that it has failed with. */
+  /** The revision of the keys with which the host has failed. */
   revision: RevisionSchema,
   /** The files that have to recover. Empty if they are too many, so that all have to. */
   dests: TextsSchema,
-  /** They weren't rolled back, so they have to pass in a slot: matching the keys isn't enough. */
+  /** The files weren't rolled back, so they have to pass in a slot: matching the keys isn't enough. */
   isInPlace: v.boolean(),
   /** The service was stopped, so only a check has failed, and passing that is enough. */
   wasStopped: v.optional(v.boolean()),
@@ -40,7 +40,7 @@ const PhaseSchema = v.variant('state', [
    * need the change. `passed` has the templates and definitions of the first few kinds of host that have passed it.
    */
   v.object({ state: v.literal('running'), passed: v.pipe(v.array(DigestsSchema), v.readonly()) }),
-  /** It has failed on a host. Only that one may change. */
+  /** The change has failed on a host, and only that host may change its files. */
   v.object({ state: v.literal('halted'), failure: FailureSchema }),
 ]);
 

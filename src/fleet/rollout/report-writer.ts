@@ -86,7 +86,8 @@ export class ReportWriter {
     for (let conflicts = 0; conflicts < MAX_CONFLICTS; conflicts++) {
       const view = await this.#store.read(self.host);
       const change = outcome && (this.#change ?? this.#fromEarlierProcess(view, self));
-      // Its disk may have been copied from a host that is still changing.
+      // Don't end an earlier process's change while another process uses this host's name: this host's disk may have
+      // been copied from a host that is still changing.
       if (change !== undefined && this.#change === undefined && view.isNameTaken) return false;
       let { record } = view;
       if (outcome !== undefined && (change !== undefined || !view.isNameTaken))
@@ -125,7 +126,7 @@ export class ReportWriter {
   }
 }
 
-/** Drops the revisions of an attempt if a restore has lost them. They would make the record one that is ignored. */
+/** Drops the revisions of an attempt if a restore has lost them. A record with such revisions would be ignored. */
 function inHistory(attempt: Attempt, { storeRevision }: RolloutView): Attempt {
   return attempt.observedRevision <= storeRevision
     ? attempt

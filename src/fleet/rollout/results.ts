@@ -102,7 +102,10 @@ function afterFailure(
   };
 }
 
-/** Those that another host has rejected stay that one's, or each could wait for the other. */
+/**
+ * Records the digests that this host has rejected. One that another host rejected first stays with that host, so that two
+ * hosts never wait for each other.
+ */
 function withRejected(record: RolloutRecord, self: Tester, failed: readonly string[]): RolloutRecord {
   const { host, service } = self;
   const others = record.rejected.filter((tester) => !isSameTester(tester, self));

@@ -43,7 +43,7 @@ export class SlotCoordinator implements RolloutSlots {
 
   async acquire(request: SlotRequest): Promise<SlotDecision> {
     const { admission, writer } = this.#participant(request);
-    // That outcome may halt the rollout.
+    // Wait until the outcome of this host's last slot is recorded, because that outcome may halt the rollout.
     if (writer.isReleasing)
       return admission.retry("the release of this host's last rollout slot isn't recorded yet");
     return await admission.acquire(request, this.#name());

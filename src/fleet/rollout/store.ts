@@ -29,7 +29,7 @@ export interface SlotDeps extends QueueDeps {
 export interface RolloutView {
   readonly storeRevision: number;
   readonly record: RolloutRecord;
-  /** That of the record's key; 0 if there is none. */
+  /** The mod revision of the record's key; 0 if there is none. */
   readonly modRevision: number;
   readonly holders: readonly (Candidate & { readonly lease: bigint })[];
   readonly isBusy: boolean;

@@ -67,7 +67,7 @@ export type RenderEvent =
       readonly drift: boolean;
       /** Number of lines of a new file; undefined if it replaced another one. */
       readonly createdLines: number | undefined;
-      /** What its service did with it; undefined if it has none. */
+      /** What the service did with the file; undefined if the file has no service. */
       readonly service?: ServiceSummary | undefined;
       /** A unified diff of limited size; undefined if diffs are off, or if the file is new, sensitive or too large. */
       readonly diff: string | undefined;

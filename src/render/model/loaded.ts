@@ -20,9 +20,9 @@ export interface DiskState {
  * reload replaces those, and with each reload by confetd.
  */
 export type Loaded =
-  /** It had the applied content in this generation, and the file had this `stat`. */
+  /** The service had the applied content in this generation, and the file had this `stat`. */
   | { readonly is: 'Known'; readonly stat: string; readonly generation: string }
-  /** It may have loaded content that somebody else has written. */
+  /** The service may have loaded content that somebody else has written. */
   | { readonly is: 'Unknown' }
   | Outdated;
 
@@ -56,7 +56,7 @@ const UNKNOWN: Loaded = { is: 'Unknown' };
 /** A reload that was interrupted this often may be what ends confetd, and waits until the file or its command changes. */
 const MAX_INTERRUPTIONS = 2;
 
-/** The part of a file's record that this rule needs. Without an applied version, any content on disk counts as it. */
+/** The part of a file's record that this rule needs. Without an applied version, any content on disk counts as applied. */
 export interface LoadRecord {
   readonly applied: { readonly sha256: string } | undefined;
   readonly loaded: Loaded | undefined;

@@ -83,7 +83,7 @@ export type GuardReason =
   | { readonly code: 'SourceChanged'; readonly kind: 'lostRevision' }
   /** The members of the cluster disagree about the keys. This ends when the CORRUPT alarm is disarmed. */
   | { readonly code: 'SourceCorrupt' }
-  /** Its `for_each` item is gone, but the file isn't confetd's to remove. That is reported once, and the file is forgotten. */
+  /** The file's `for_each` item is gone, but the file isn't confetd's to remove. The file is reported once, then forgotten. */
   | { readonly code: 'NotPruned'; readonly detail: string }
   /** `backend` is undefined for a store with a history. */
   | (MissingKeys & { readonly code: 'KeysMissing'; readonly backend?: string | undefined });

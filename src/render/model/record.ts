@@ -77,7 +77,7 @@ export interface FileVersion {
   readonly attributes: string;
   /** The `ServiceSpec.id` of the service that the resource named; '' if it named none. */
   readonly service: string;
-  /** When its certificate expires, in Unix milliseconds; undefined if it has none. */
+  /** When the file's certificate expires, in Unix milliseconds; undefined if it has none. */
   readonly expiresAtMs?: number | undefined;
 }
 
@@ -112,7 +112,7 @@ export interface ServiceRecord extends ServiceAnswer {
   readonly at: number;
   /** The revision of the file; 0 if it isn't known. */
   readonly revision: number;
-  /** What it did with the previous files after a rollback; undefined if there was none. */
+  /** What the service did with the previous files after a rollback; undefined if there was none. */
   readonly restored: ServiceAnswer | undefined;
 }
 

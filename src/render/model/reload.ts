@@ -10,15 +10,15 @@ export interface Reload {
   readonly dests: readonly string[];
   /** See `ServiceChange`. */
   readonly purpose: 'change' | 'rollback';
-  /** Its output is redacted. */
+  /** The result of the reload, with its output redacted. */
   readonly result: ServiceResult;
   /** The process wasn't reloaded after all: it was updated while running, or it is stopped. */
   readonly isRuntimeUpdate: boolean;
-  /** It was given up because confetd is stopping, so `result` says nothing about the files. */
+  /** The reload was given up because confetd is stopping, so `result` says nothing about the files. */
   readonly isInterrupted: boolean;
   /** What a service has logged while it loaded the files, if its driver reads that. Unlike `result`, it isn't redacted. */
   readonly warnings?: readonly FoundWarning[];
-  /** Its start in terms of Clock.monotonicMs(), and its end in Unix milliseconds. */
+  /** The start of the reload in terms of Clock.monotonicMs(), and its end in Unix milliseconds. */
   readonly beganAtMs: number;
   readonly at: number;
   readonly durationMs: number;

@@ -5,7 +5,7 @@ export type StateName = 'UpToDate' | 'Pending' | 'Blocked' | 'Paused' | 'Failed'
 
 /** The status of a file or a hook. It has no state of its own: {@link stateOf} derives that from the reason. */
 export interface Status {
-  /** Undefined if it is up to date. */
+  /** Undefined if the file or hook is up to date. */
   readonly reason: Reason | undefined;
   readonly warnings: readonly Warning[];
   /** The newest revision that the file is known to match, or that the hook has received. */
@@ -65,11 +65,11 @@ const STATES: Readonly<Record<Reason['code'], Exclude<StateName, 'UpToDate'>>> =
 
 /** All that the status of a file follows from. */
 export interface FileFacts {
-  /** Why the last reconcile that has finished has left it behind its keys; undefined if none has. */
+  /** Why the last reconcile that has finished has left the file behind its keys; undefined if none has. */
   readonly result: Reason | undefined;
-  /** Set while it waits for a reconcile, or is in one, that callers wait for too. */
+  /** Set while the file waits for a reconcile, or is in one, that callers wait for too. */
   readonly pending: Reason | undefined;
-  /** That reconcile is known to replace the last result, so that the rest no longer matters. */
+  /** True while a reconcile is about to replace `result`. The file then counts as pending. */
   readonly isSuperseded: boolean;
   /** Set if the file on disk was seen to differ from the applied one, or couldn't be read. */
   readonly edit: Reason | undefined;

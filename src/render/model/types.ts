@@ -6,13 +6,13 @@ import type { RecordUpdate, Rejection } from './record.js';
 export interface ChangeFacts {
   readonly type: 'change';
   readonly dest: string;
-  /** Files of one changeset are applied all together or not at all. It is a `[[group]]`, or else the file alone. */
+  /** Names the files that are applied together or not at all: a `[[group]]`, or else this file alone. */
   changeset: string;
   /** Identifies the desired content together with the settings of its resource. */
   readonly digest: string;
   /** Whether the previous version is restored if the reload fails. */
   readonly restoreOnFailure: boolean;
-  /** Whether its check reads other files of the service, and so may fail only because one of them is missing. */
+  /** Whether the file's check reads other files of the service, and so may fail only because one of them is missing. */
   readonly hasCombinedCheck: boolean;
   /** Why the service has rejected the previous change of the file, if it has. */
   readonly rejection?: Rejection['reason'] | undefined;
@@ -20,11 +20,11 @@ export interface ChangeFacts {
   readonly isRepair?: boolean | undefined;
   /** Whether the file that was in place has vanished or been emptied, as on a tmpfs at a boot. */
   readonly isGone?: boolean | undefined;
-  /** Whether it follows `render retry`, so that it is written even if no service can judge it. */
+  /** Whether the change follows `render retry`, so that the file is written even if no service can judge it. */
   readonly isForced?: boolean | undefined;
-  /** An operator has asked to try it now, or has resumed a paused file that it may have needed. */
+  /** An operator has asked to try the change now, or has resumed a paused file that the change may have needed. */
   readonly request?: 'retry' | 'resume' | undefined;
-  /** The changes of keys that caused it: when the first and the last were committed, and a few of their names. */
+  /** The changes of keys that caused this change: when the first and the last were committed, and a few of their names. */
   readonly cause?:
     | { readonly firstAtMs: number; readonly lastAtMs: number; readonly keys: readonly string[] }
     | undefined;
@@ -34,7 +34,7 @@ export interface ChangeFacts {
 export interface Unchecked {
   readonly type: 'unchecked';
   readonly dest: string;
-  /** What is recorded if it passes. */
+  /** What is recorded if the file passes its checks. */
   readonly updates: readonly RecordUpdate[];
 }
 
@@ -42,17 +42,17 @@ export interface Unchecked {
 export type Result = { readonly dest: string } & (
   | { readonly type: 'unchanged' }
   | { readonly type: 'written' }
-  /** It stays dirty, and is part of the next reconcile. */
+  /** The file stays dirty, and is part of the next reconcile. */
   | { readonly type: 'deferred'; readonly reason: Reason }
-  /** It wasn't tried. That is reconsidered when it becomes dirty, or after `retryInMs`. */
+  /** The change wasn't tried. The file is evaluated again when it becomes dirty, or after `retryInMs`. */
   | { readonly type: 'skipped'; readonly reason: Reason; readonly retryInMs?: number }
-  /** It has failed by itself, and is retried with a backoff of its own, but not before `retryInMs`. */
+  /** The file has failed by itself, and is retried with a backoff of its own, but not before `retryInMs`. */
   | { readonly type: 'failed'; readonly reason: Reason; readonly retryInMs?: number }
-  /** It has failed in a batch, now or earlier, and `retries.ts` decides when it is retried. */
+  /** The file has failed in a batch, now or earlier, and `retries.ts` decides when it is retried. */
   | {
       readonly type: 'failedInBatch';
       readonly reason: Reason;
-      /** The number of changesets in the smallest batch that it has failed in. */
+      /** The number of changesets in the smallest batch that the file has failed in. */
       readonly batchSize: number;
       readonly wasTried: boolean;
     }

@@ -227,7 +227,7 @@ export class Controller {
     const areMany = isBulk && files.length - scanned.size > SLICE;
     for (const file of files) {
       const group = this.#groupOf.get(file);
-      // It was removed while it waited.
+      // Skip a file that has been removed since the caller chose it.
       if (group === undefined) continue;
       file.markDirty(dirty);
       this.files.refresh(file);

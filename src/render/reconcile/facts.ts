@@ -39,7 +39,7 @@ function editOf({
 }: ManagedFile): Reason | undefined {
   if (absent || record.value.applied === undefined) return undefined;
   if (last?.is === 'Unreadable') return last.reason;
-  // It may have been edited since it was last seen.
+  // A file whose scan has timed out isn't up to date, because it may have been edited since it was last seen.
   if (isOverdue) {
     const detail = `${dest} can't be read: its file system is slow or doesn't respond`;
     return { code: 'WriteFailed', errno: 'ETIMEDOUT', detail };

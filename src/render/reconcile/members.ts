@@ -48,7 +48,7 @@ export class Members {
     return this.#unloaded;
   }
 
-  /** Those of them whose reload becomes due once their applied content is on disk, so that they have to be watched. */
+  /** The unloaded files that have to be watched, because their reload becomes due once their applied content is on disk. */
   get unknown(): ReadonlySet<ManagedFile> {
     return this.#unknown;
   }

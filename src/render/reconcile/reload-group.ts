@@ -379,7 +379,7 @@ export class ReloadGroup {
     };
   }
 
-  /** Adds the files that it works on to `taken`. */
+  /** Evaluates the dirty files, and applies a batch of those that differ. Adds the evaluated files to `taken`. */
   async #evaluateAndApply(taken: Map<ManagedFile, Dirty>): Promise<{ batch: Batch; evaluated?: Evaluated }> {
     const { clock, log, transactions } = this.#deps;
     this.#state = { is: 'busy', batch: undefined };

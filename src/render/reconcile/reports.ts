@@ -13,7 +13,7 @@ export type FileReport = FileOutcome & {
 
 export interface GroupReport {
   readonly files: readonly FileReport[];
-  /** Of the keys; undefined if nothing was rendered, or if a scan has yet to end. */
+  /** The revision of the keys; undefined if nothing was rendered, or if a scan has yet to end. */
   readonly revision: number | undefined;
   readonly reloads: readonly Reload[];
   /** Set only when the loop has just been detected. */

@@ -78,7 +78,7 @@ export class Transaction {
     const { file, resource, desired, observed } = change;
     const { dest } = file;
     const { content } = desired;
-    // Its directory may have been created since it was locked.
+    // Lock the destination again, because its directory may have been created since the first attempt.
     await locks.lock(dest);
     if (content !== undefined) {
       const checked =
@@ -95,7 +95,7 @@ export class Transaction {
     if (copy !== undefined) this.#copies.set(dest, copy);
   }
 
-  /** Copies the edit that the swap would overwrite. It looks again, because one may have been made during the checks. */
+  /** Copies the edit that the swap would overwrite. Looks at the file again, since it may have been edited during the checks. */
   async keepEdit({ file, observed }: Change): Promise<void> {
     const { files, backups } = this.#deps;
     const isAsObserved =
@@ -271,7 +271,7 @@ export function appliedContent(
   inPlace: FileNow | undefined,
 ): Buffer | undefined {
   const { applied } = record.value;
-  // Before the first swap, it is whatever was there.
+  // Before the first swap, whatever is at the destination counts as applied.
   if (applied === undefined) return inPlace?.content;
   return [inPlace?.content, last].find(
     (content) => content !== undefined && sha256(content) === applied.sha256,
@@ -280,7 +280,7 @@ export function appliedContent(
 
 /**
  * Whether nothing shows that the service runs with the applied content, so that no runtime update can start from it.
- * That includes a file that has been written to: a reload that is still in progress may have read other content.
+ * A file that has been written to counts too: a reload that is still in progress may have read other content.
  */
 export function isLoadAssumed({ file, observed }: Pick<Change, 'file' | 'observed'>): boolean {
   const { applied, loaded, service, restartRequired } = file.record.value;

@@ -4,7 +4,7 @@ export const SLICE = 64;
 /** What one reconcile evaluates. */
 export interface Candidates<File> {
   readonly files: ReadonlySet<File>;
-  /** Those of them that are only scanned: if they differ, they are handed to {@link WorkQueue.onDiffers}. */
+  /** The `files` that are only scanned. One that differs is handed to {@link WorkQueue.onDiffers}. */
   readonly scanned: ReadonlySet<File>;
 }
 

@@ -13,7 +13,7 @@ import { encodeCommand, encodeService } from './encode-records.js';
 
 /** What the status of a file depends on, apart from the file. */
 export interface StatusInput extends Schedule {
-  /** Of the newest keys. */
+  /** The revision of the newest keys. */
   readonly revision: number;
   /** The error that keeps the current version of its resource from being used; '' if there is none. */
   readonly configError: string;
@@ -32,7 +32,7 @@ export function statusOf(file: ManagedFile, input: StatusInput, clock: Clock): R
     dueReload !== undefined || stateOf(reason) === 'Pending' ? loop : undefined,
     ...changeWarnings(file, health, syncOnly),
   ];
-  // Nothing that it reads has changed since its render, so the file matches the newest revision.
+  // No key that the file reads has changed since its render, so the file matches the newest revision.
   const isCurrent =
     file.finished !== undefined && (file.reason ?? file.pendingRevision) === undefined && !file.isSuperseded;
   const status = {

@@ -6,7 +6,7 @@ import { wasTried } from './milestones.js';
 /** A reload that takes this long may be waiting for confetd itself. Most are verified sooner. */
 const SLOW_RELOAD_MS = 2_000;
 
-/** The state of a renderer in brief. It names no file and quotes no output: every local user can read a unit's status. */
+/** The state of a renderer in brief. Names no file and quotes no output: any local user can read a systemd unit's status. */
 export interface RenderSummary {
   /** Such as `files: 2 up to date, 1 failed`. */
   readonly text: string;

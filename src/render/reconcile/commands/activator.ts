@@ -39,10 +39,10 @@ export interface Reloader {
 /** A file that is in place, and that the service has to load. */
 export interface LoadedFile extends FileChange {
   readonly file: ManagedFile;
-  /** Of the version that confetd has put in place. The digest is undefined if there is none. */
+  /** The revision and digest of the version that confetd has put in place. The digest is undefined if there is none. */
   readonly revision: number;
   readonly sha256: string | undefined;
-  /** Whether it is rolled back if this fails. */
+  /** Whether the file is rolled back if the reload fails. */
   readonly restoreOnFailure: boolean;
 }
 
@@ -123,7 +123,7 @@ async function operate(
 
 /**
  * Takes an activation through its operations, and ends it. If the deferred check refuses the files, the
- * result is `rejected`, whatever the service has made of the files. Its quotes aren't redacted yet.
+ * result is `rejected`, whatever the service has made of the files. The result isn't redacted yet.
  */
 export async function runActivation<Refusal>(
   activation: Activation,

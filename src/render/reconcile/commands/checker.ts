@@ -52,7 +52,7 @@ export interface CheckerDeps {
 /** A file at its destination. `isChecked` is false if its check was left to its `combinedVerifyCmd`. */
 export interface FileInPlace<File = ManagedFile> {
   readonly file: File;
-  /** That of the file in its role, if it has one. */
+  /** The file's resource with the settings of its role, if the file has a role. */
   readonly resource?: Resource;
   readonly revision: number;
   readonly isChecked: boolean;
@@ -316,11 +316,11 @@ export function checkFailure(
 interface VerifyCommand<File> {
   readonly command: CommandSpec;
   readonly files: File[];
-  /** That of the first file. */
+  /** The resource of the first of the `files`. */
   readonly resource: Resource;
   /** See `checkUserOf`. */
   readonly user: string | undefined;
-  /** It belongs to a `[[group]]`, and gets the paths of all files that were swapped. */
+  /** Whether the command belongs to a `[[group]]`, and so gets the paths of all files that were swapped. */
   readonly isOfGroup: boolean;
   timeoutMs: number;
   revision: number;

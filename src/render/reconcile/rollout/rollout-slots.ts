@@ -38,9 +38,9 @@ export interface SlotRequest extends RolloutMember, Digests {
   readonly keyCount: number;
   /** Whether a key is known to have changed since the files in place were rendered. */
   readonly hasKeyChange: boolean;
-  /** Those of the templates and definitions that the files in place weren't rendered from. */
+  /** The digests of the current templates and definitions that the files in place weren't rendered from. */
   readonly edits: readonly string[];
-  /** Of the files in place; undefined if confetd hasn't rendered them from this store, or if the service has crashed. */
+  /** What the files in place were rendered from; undefined if confetd hasn't rendered them from this store, or if the service has crashed. */
   readonly previous: Content | undefined;
   /**
    * The run can't show that the service stays healthy, because it is a one-shot or has `--sync-only`. It is treated like a

@@ -37,14 +37,14 @@ export type Admission =
   | { readonly deadlineMs: number }
   | { readonly reason: Reason; readonly retryInMs: number };
 
-/** What the running reconcile is to the rollout. */
+/** The part that the running reconcile has in the rollout. */
 type Turn =
   | { readonly is: 'None' }
-  /** It has asked for a slot for these files. */
+  /** The reconcile has asked for a slot for these files. */
   | { readonly is: 'Asking'; readonly files: readonly ManagedFile[] }
   | { readonly is: 'Changing'; readonly rollout: string; readonly dests: ReadonlySet<string> }
   | { readonly is: 'Ended'; readonly rollout: string; readonly outcome: SlotOutcome }
-  /** It renders the last good revision, which needs no slot. */
+  /** The reconcile renders the last good revision, which needs no slot. */
   | { readonly is: 'Earlier'; readonly revision: number };
 
 const NONE: Turn = { is: 'None' };

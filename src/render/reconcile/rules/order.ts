@@ -1,13 +1,13 @@
 /** The order in which a one-shot run handles its files. Like confd, it follows conf.d, which setups rely on. */
 
 export interface OrderedFile {
-  /** Its resource in conf.d. The items of a `for_each` share one. */
+  /** The file's resource in conf.d. The items of a `for_each` share one. */
   readonly resource: string;
   /** The key of its reload group. */
   readonly group: string;
-  /** Whether a command or a service has to do with it, and so may depend on earlier files or affect later ones. */
+  /** Whether the file has a command or a service, which may depend on earlier files or affect later ones. */
   readonly hasCommands: boolean;
-  /** Whether it may be replaced before the rest of its group, because nothing would roll it back with them. */
+  /** Whether the file may be replaced before the rest of its group, because a rollback of the rest would leave it in place. */
   readonly isSeparable: boolean;
 }
 

@@ -70,7 +70,7 @@ export function plan<Change extends ChangeFacts>(
   ): BatchKind | undefined => {
     if (failed === undefined || (requested.has(changeset) && !retries.isCombinedDue)) return 'new';
     if (dueChangesets.has(changeset) && (failed.digest === digest || retries.isCombinedDue)) return 'retry';
-    // It is known to fail, and isn't due.
+    // The same content has failed before, and its retry isn't due, so the changeset is left out.
     if (failed.digest === digest) return undefined;
     return failed.batchSize === 1 ? 'correction' : 'new';
   };

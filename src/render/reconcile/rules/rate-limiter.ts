@@ -9,7 +9,7 @@ import {
 } from '../../guards/index.js';
 import type { ChangeFacts, PendingReason, ReloadLoop, ReloadSettings } from '../../model/index.js';
 
-/** Applies where nothing shows what a reload costs. It may be a restart, and systemd limits those. */
+/** Applies where nothing shows what a reload costs. The reload may be a restart, and systemd limits those. */
 const DEFAULT_INTERVAL_MS = 1_000;
 /** The interval at a pressure of 1, its maximum, and how often the pressure is measured meanwhile. */
 const PRESSURE = { baseMs: 1_000, maxMs: 10_000, pollMs: 1_000 };

@@ -28,7 +28,7 @@ export interface Retries {
   readonly queue: readonly RetryBatch[];
   /** Retries in a row that have failed. */
   readonly failures: number;
-  /** Those of them that have had a clear result. When an outage ends, only they still count. */
+  /** How many of the `failures` have had a clear result. When an outage ends, only these still count. */
   readonly clearFailures: number;
   /** Until then, nothing is retried merely because another file has changed. */
   readonly restsUntilMs: number;
