@@ -26,7 +26,7 @@ interface FileEvent<Type> {
 interface HookRunEvent {
   readonly revision: number;
   readonly durationMs: number;
-  /** Why it has failed; undefined if it has succeeded. */
+  /** Why the run has failed; undefined if it has succeeded. */
   readonly error: string | undefined;
   readonly warning: string | undefined;
   readonly retryInMs: number | undefined;

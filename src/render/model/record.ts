@@ -33,8 +33,8 @@ export interface FileRecord {
   /** The digest of a content whose certificate an operator has accepted; '' if there is none. */
   readonly acceptedContent: string;
   /**
-   * The store has lost the revision that the file was rendered from. Its revisions will exceed that one again, so this
-   * blocks the file until an operator accepts the source.
+   * The store has lost the revision that the file was rendered from, as after a restore. The store's revision will
+   * soon exceed the lost one, which would hide the loss. So this flag blocks the file until an operator accepts the source.
    */
   readonly lostRevision: boolean;
   /** The file was blocked because the store had no keys for it, so the store may still be being filled. */

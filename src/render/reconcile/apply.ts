@@ -42,9 +42,11 @@ export async function apply(batch: Batch, group: GroupParts): Promise<Stall | un
     await journal(batch, group);
     // Rename the new files over their destinations.
     await swap(batch, group, preparation);
-    // Run `verify_cmd` on the files in place.
+    // Run `verify_cmd` on the files in place, and a service's check that needs all of them there, such as `nginx -t`.
     await verify(batch, group, preparation);
-    // Update or reload the service, and prove that it runs with the files. `nginx -t` runs beside this reload.
+    // Update or reload the service, and prove that it runs with the files. If invalid files can't harm the running
+    // service, its check runs beside this reload instead of before it. A rejection throws, and so leads to a rollback.
+    // Only after a failed `reload_cmd` do the files stay by default, as in confd.
     await load(batch, group, preparation);
     commit(batch, group);
   } catch (error) {
