@@ -31,6 +31,7 @@ import type { Change } from './change.js';
 import type { Activator } from './commands/activator.js';
 import type { Checker } from './commands/checker.js';
 import { type EvaluateDeps, type Evaluated, evaluateAll } from './evaluate-all.js';
+import { reportOf } from './file-report.js';
 import type { GroupParts } from './group-parts.js';
 import { GroupRecords } from './group-records.js';
 import { GroupService } from './group-service.js';
@@ -38,7 +39,7 @@ import { KeyPairs } from './key-pairs.js';
 import { type Listener, setWarning } from './listener.js';
 import { changesetOf, Members } from './members.js';
 import { Pacing } from './pacing.js';
-import type { FileReport, GroupReport } from './reports.js';
+import type { GroupReport } from './reports.js';
 import { GroupRollout, type GroupRolloutDeps } from './rollout/rollout.js';
 import { RETRY_BACKOFF, type RetryBatch, retryAtMs } from './rules/retries.js';
 import { ServiceFindings } from './service-findings.js';
@@ -621,38 +622,6 @@ export class ReloadGroup {
     }
     return results;
   }
-}
-
-/** `dirty` and `evaluated` are undefined if the reconcile has only finished a journal. */
-function reportOf(
-  file: ManagedFile,
-  result: Result,
-  dirty: Dirty | undefined,
-  batch: Batch,
-  evaluated: Evaluated | undefined,
-  endedAtMs: number,
-): FileReport {
-  const change = evaluated?.changes.get(file);
-  const applied = batch.hasSwapped ? batch.all.get(file.dest) : undefined;
-  // A new file stays in place even if its record can't be saved.
-  const isWritten =
-    applied !== undefined &&
-    file.record.value.applied?.sha256 === applied.desired.version.sha256 &&
-    (result.type === 'written' || (result.type === 'failed' && result.reason.code === 'StateFailed'));
-  const wasTried = result.type === 'failedInBatch' ? result.wasTried : result.type === 'failed';
-  const isKept = change?.observed.file !== undefined && !wasTried;
-  const isBroken = result.type === 'failed' && result.reason.code === 'CheckFailed';
-  const isAsFound = evaluated?.usable.has(file) === true && !isBroken;
-  return {
-    file,
-    change,
-    result,
-    dirty,
-    revision: evaluated?.keys.revision ?? 0,
-    swappedAtMs: isWritten ? change?.swappedAtMs : undefined,
-    endedAtMs,
-    isUsable: isKept || isWritten || isAsFound || (dirty === undefined && file.isUsable),
-  };
 }
 
 function hasFailedCheck(result: Result): boolean {

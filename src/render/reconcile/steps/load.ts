@@ -21,7 +21,7 @@ import {
 import type { GroupParts } from '../group-parts.js';
 import type { Members } from '../members.js';
 import { SLICE } from '../work-queue.js';
-import { filesForService, type Prepared } from './prepare.js';
+import { atomicSetsOf, describeChange, type Prepared } from './prepare.js';
 import { keep } from './record.js';
 import { asInPlace, findEditedFiles, resourceInPlace, runVerifyCommands } from './verify.js';
 
@@ -112,15 +112,16 @@ async function activateChanges(
   // it may have loaded an edit that the swap has overwritten since, so it has to be reloaded.
   const base = prepared?.baseGeneration;
   const hasLostBase = base !== undefined && base !== (await service.readGeneration());
-  const described = filesForService(changes, reloader.spec !== undefined);
+  const sets = atomicSetsOf(changes);
   const others = due.filter(({ dest }) => !changed.has(dest));
   const files = [
-    ...changes.map(({ dest, file, desired: { version }, restoreOnFailure }, index): LoadedFile => {
-      const { before, after, ...rest } = described[index] ?? { before: undefined, after: undefined };
+    ...changes.map((change): LoadedFile => {
+      const { file, desired, restoreOnFailure } = change;
+      const { revision, sha256 } = desired.version;
+      const described = describeChange(change, sets, reloader);
       // If an earlier change is still to be loaded, the service doesn't run with the applied content.
-      const loaded = file.outdated === undefined ? before : undefined;
-      const { revision, sha256 } = version;
-      return { ...rest, dest, before: loaded, after, file, revision, sha256, restoreOnFailure };
+      const before = file.outdated === undefined ? described.before : undefined;
+      return { ...described, before, file, revision, sha256, restoreOnFailure };
     }),
     ...(await Promise.all(others.map((file) => describeInPlace(file, batch, reloader, group)))),
   ].map((file) => (hasLostBase ? { ...file, isBeforeAssumed: true } : file));

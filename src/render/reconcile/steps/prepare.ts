@@ -5,6 +5,7 @@ import { keptWhileStopped, stateOf } from '../../model/index.js';
 import type { FileChange, Preparation } from '../../service/index.js';
 import { type Batch, BatchError, TRY_AGAIN, throwIfStopping } from '../batch.js';
 import type { Change } from '../change.js';
+import type { Reloader } from '../commands/activator.js';
 import type { GroupParts } from '../group-parts.js';
 import { atomicSets } from '../rules/atomic-sets.js';
 import { appliedContent, isLoadAssumed } from '../transaction.js';
@@ -82,9 +83,9 @@ export async function admit(
   throw new BatchError(TRY_AGAIN);
 }
 
-/** Describes changes to a service. A `reload_cmd` doesn't get the previous contents, since finding them costs a digest. */
-export function filesForService(changes: readonly Change[], hasRecipe: boolean): readonly FileChange[] {
-  const sets = atomicSets(
+/** By destination, the `FileChange.atomicSet` of each change. */
+export function atomicSetsOf(changes: readonly Change[]): ReadonlyMap<string, number> {
+  return atomicSets(
     changes.map(({ dest, changeset, file, dirty: { revisions } }) => ({
       dest,
       changeset,
@@ -92,21 +93,27 @@ export function filesForService(changes: readonly Change[], hasRecipe: boolean):
       revisions: revisions === 'unknown' || file.reason ? undefined : revisions,
     })),
   );
-  return changes.map((change) => {
-    const { dest, file, resource, desired, observed } = change;
-    const { applied, restartRequired } = file.record.value;
-    return {
-      dest,
-      atomicSet: sets.get(dest),
-      role: resource.role,
-      allowsRestart: resource.allowsRestart,
-      before: hasRecipe ? appliedContent(file, observed.file) : undefined,
-      isBeforeAssumed: isLoadAssumed(change),
-      isNew: observed.file === undefined && !applied?.sha256,
-      restartRequired,
-      after: desired.content,
-    };
-  });
+}
+
+/** Describes a change to a service. A `reload_cmd` doesn't get the previous content, since finding that costs a digest. */
+export function describeChange(
+  change: Change,
+  sets: ReadonlyMap<string, number>,
+  { spec }: Reloader,
+): FileChange {
+  const { dest, file, resource, desired, observed } = change;
+  const { applied, restartRequired } = file.record.value;
+  return {
+    dest,
+    atomicSet: sets.get(dest),
+    role: resource.role,
+    allowsRestart: resource.allowsRestart,
+    before: spec && appliedContent(file, observed.file),
+    isBeforeAssumed: isLoadAssumed(change),
+    isNew: observed.file === undefined && !applied?.sha256,
+    restartRequired,
+    after: desired.content,
+  };
 }
 
 async function askService(
@@ -114,7 +121,10 @@ async function askService(
   { service, disk }: Pick<GroupParts, 'service' | 'disk'>,
 ): Promise<Prepared> {
   const reloader = service.reloaderFor(changes);
-  const answer = await reloader.service.prepare(filesForService(changes, reloader.spec !== undefined));
+  const sets = atomicSetsOf(changes);
+  const answer = await reloader.service.prepare(
+    changes.map((change) => describeChange(change, sets, reloader)),
+  );
   // A due reload loads other files as well. The service hasn't examined those, so its check has to come first.
   const preparation = service.dueFiles.length === 0 ? answer : { ...answer, defersCheck: false };
   if (preparation.triesUpdate !== true) return preparation;

@@ -1,0 +1,37 @@
+import type { Dirty, ManagedFile } from '../desired/index.js';
+import type { Result } from '../model/index.js';
+import type { Batch } from './batch.js';
+import type { Evaluated } from './evaluate-all.js';
+import type { FileReport } from './reports.js';
+
+/** Says how a reconcile has ended for a file. `dirty` and `evaluated` are undefined if the reconcile has only finished a journal. */
+export function reportOf(
+  file: ManagedFile,
+  result: Result,
+  dirty: Dirty | undefined,
+  batch: Batch,
+  evaluated: Evaluated | undefined,
+  endedAtMs: number,
+): FileReport {
+  const change = evaluated?.changes.get(file);
+  const applied = batch.hasSwapped ? batch.all.get(file.dest) : undefined;
+  // A new file stays in place even if its record can't be saved.
+  const isWritten =
+    applied !== undefined &&
+    file.record.value.applied?.sha256 === applied.desired.version.sha256 &&
+    (result.type === 'written' || (result.type === 'failed' && result.reason.code === 'StateFailed'));
+  const wasTried = result.type === 'failedInBatch' ? result.wasTried : result.type === 'failed';
+  const isKept = change?.observed.file !== undefined && !wasTried;
+  const isBroken = result.type === 'failed' && result.reason.code === 'CheckFailed';
+  const isAsFound = evaluated?.usable.has(file) === true && !isBroken;
+  return {
+    file,
+    change,
+    result,
+    dirty,
+    revision: evaluated?.keys.revision ?? 0,
+    swappedAtMs: isWritten ? change?.swappedAtMs : undefined,
+    endedAtMs,
+    isUsable: isKept || isWritten || isAsFound || (dirty === undefined && file.isUsable),
+  };
+}
