@@ -117,7 +117,11 @@ export class Evaluator {
       await file.record.load();
       // A preview shows what the file would be without its pause.
       if (!policy.isDryRun) enforce(pauses.reason(dest));
-      await request.acquire?.();
+      await request.acquire?.().catch(async (error: unknown) => {
+        // The render shows which keys the file reads, so that a mount that hangs doesn't fail the waits for all its `keys`.
+        await this.#render(file, file.record.value, keys, request, found).catch(() => undefined);
+        throw error;
+      });
       const record = recordFor(file, keys, found);
       const desired = await this.#render(file, record, keys, request, found);
       if (request.isRenderOnly === true) {
