@@ -56,6 +56,26 @@ async function ctl(endpoint: string, ...args: readonly string[]): Promise<string
 
 const settled = (endpoint: string) => eventually(() => ctl(endpoint, 'render', 'wait'));
 
+/**
+ * Writes a declaration again and again, which keeps the daemon from loading conf.d, and runs `task` once the daemon has
+ * noticed the change. From then on a wait times out, because it includes that change.
+ */
+async function whileDeclaring(
+  endpoint: string,
+  declare: () => void,
+  task: () => Promise<unknown>,
+): Promise<void> {
+  declare();
+  const timer = setInterval(declare, 50);
+  try {
+    const request = { revision: 1, timeout_ms: 200 };
+    await eventually(async () => expect((await post(endpoint, 'render/wait', request)).timed_out).toBe(true));
+    await task();
+  } finally {
+    clearInterval(timer);
+  }
+}
+
 async function startDaemon(args: readonly string[]): Promise<Daemon> {
   const daemon = await Daemon.spawn({ args });
   onTestFinished(async () => void (await daemon.stop()));
@@ -108,13 +128,17 @@ test.each([
   const { endpoint } = await startDaemon(args);
   await put(endpoint, '/h/old');
   await settled(endpoint);
-  declare(settings);
-  // Further writes keep the daemon from loading conf.d before the put.
-  const timer = setInterval(() => declare(settings), 50);
-  const waited = ctl(endpoint, 'put', '/h/first', 'v', '--wait', ...flags);
-  await eventually(async () =>
-    expect((await post(endpoint, 'kv/range', { key: btoa('/h/first') })).count).toBe('1'),
-  ).finally(() => clearInterval(timer));
+  let waited: Promise<string> | undefined;
+  await whileDeclaring(
+    endpoint,
+    () => declare(settings),
+    () => {
+      waited = ctl(endpoint, 'put', '/h/first', 'v', '--wait', ...flags);
+      return eventually(async () =>
+        expect((await post(endpoint, 'kv/range', { key: btoa('/h/first') })).count).toBe('1'),
+      );
+    },
+  );
   await waited;
   expect(delivered()).toEqual(['/h/first']);
 });
@@ -138,9 +162,11 @@ test('a webhook that was just added, and keys that were just added to it, get th
     ['"/h"', '/h/first'],
     ['"/h", "/i"', '/i/first'],
   ] as const) {
-    declare('', keys, url);
-    const timer = setInterval(() => declare('', keys, url), 50);
-    await ctl(endpoint, 'put', key, 'v').finally(() => clearInterval(timer));
+    await whileDeclaring(
+      endpoint,
+      () => declare('', keys, url),
+      () => ctl(endpoint, 'put', key, 'v'),
+    );
     await settled(endpoint);
   }
   expect(bodies.join('').match(/\/[hi]\/\w+/g)).toEqual(['/h/first', '/i/first']);
@@ -186,9 +212,11 @@ describe.each(eachEtcd())('with $name', ({ etcd: program = '' }) => {
     onTestFinished(async () => void (await proxy.end('SIGTERM')));
     await put(endpoint, '/h/first');
     await settled(endpoint);
-    declare('', '"/h", "/i"');
-    const timer = setInterval(() => declare('', '"/h", "/i"'), 50);
-    await ctl(etcd.endpoint, 'put', '/i/first', 'v').finally(() => clearInterval(timer));
+    await whileDeclaring(
+      endpoint,
+      () => declare('', '"/h", "/i"'),
+      () => ctl(etcd.endpoint, 'put', '/i/first', 'v'),
+    );
     await settled(endpoint);
     expect(delivered()).toEqual(['/h/first', '/i/first']);
   });
