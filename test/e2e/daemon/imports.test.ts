@@ -58,7 +58,7 @@ const UNNEEDED_BY_MAIN =
 test('a member loads neither the client nor the proxy', async () => {
   const { loaded } = await startRecorded(await freeUrls());
   expect(loaded('main', /^store\/raft\//)).not.toEqual([]);
-  expect(loaded('renderer', /^render\/engine\//)).not.toEqual([]);
+  expect(loaded('renderer', /^render\/reconcile\//)).not.toEqual([]);
   expect(loaded('main', /^(client\/client|server\/proxy\/)|\/node_modules\/@grpc\//)).toEqual([]);
   expect(loaded('main', UNNEEDED_BY_MAIN)).toEqual([]);
   expect(loaded('renderer', UNNEEDED_BY_RENDERER)).toEqual([]);
