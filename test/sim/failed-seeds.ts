@@ -293,4 +293,9 @@ export const FAILED_SEEDS: readonly FailedSeed[] = [
     profile: 'hooks',
     bug: 'a wait succeeded before the run for a gap that a guard had held and released',
   },
+  {
+    seed: 2653,
+    profile: 'renderer',
+    bug: "the check_cmd of a removed file ran on its missing destination, and blocked its service's reload for ever",
+  },
 ];

@@ -72,12 +72,17 @@ export function asInPlace(
 ): Promise<readonly FileInPlace[]> {
   const revision = batch.keys?.revision ?? 0;
   return Promise.all(
-    files.map(async (file) => ({
-      file,
-      resource: await resourceInPlace(file, batch, disk),
-      revision,
-      isChecked: false,
-    })),
+    files.map(async (file) => {
+      const resource = await resourceInPlace(file, batch, disk);
+      // `check_cmd` needs a file, so only the verification can judge one that was removed.
+      const isRemoved = file.destination.disk?.sha256 === '';
+      return {
+        file,
+        resource: isRemoved ? { ...resource, checkCmd: undefined } : resource,
+        revision,
+        isChecked: false,
+      };
+    }),
   );
 }
 
@@ -105,12 +110,7 @@ export async function findEditedFiles(
   const edited = files.filter(
     ({ record, destination }) => destination.disk !== undefined && isEdited(record.value, destination.disk),
   );
-  // `check_cmd` needs a file, so only the verification can judge one that was removed.
-  return (await asInPlace(edited, batch, disk)).map(({ file, resource = file.resource, ...rest }) => ({
-    ...rest,
-    file,
-    resource: file.destination.disk?.sha256 === '' ? { ...resource, checkCmd: undefined } : resource,
-  }));
+  return await asInPlace(edited, batch, disk);
 }
 
 /** The files that `on_drift` allows to repair, and whose edits fail their checks. Never rejects. */
