@@ -229,8 +229,8 @@ export class RecipeActivation implements Activation {
   }
 
   /** Computes the last result, unless an error has ended the activation, and releases the service. */
-  async #close<Result>(conclude: () => Promise<Result>): Promise<Result | ServiceResult> {
-    const result = this.#failure ?? (await conclude().catch((error) => this.#fail(error)));
+  async #close<Result>(finish: () => Promise<Result>): Promise<Result | ServiceResult> {
+    const result = this.#failure ?? (await finish().catch((error) => this.#fail(error)));
     this.#options.release();
     return result;
   }

@@ -119,7 +119,7 @@ export class Attempt {
     const { lookup } = this.#options;
     if (lookup.state === 'oneshot') return this.#reloadUnit(lookup.unit);
     const failure = this.#hasTriedUpdate ? undefined : await this.#getReady(this.#main);
-    return failure ?? this.#conclude(await this.#reload(this.#main));
+    return failure ?? this.#finish(await this.#reload(this.#main));
   }
 
   async restart(): Promise<Outcome> {
@@ -127,17 +127,17 @@ export class Attempt {
     const main = this.#main;
     if (this.#isCrashLooping) {
       state.lastMain = main;
-      return this.#conclude(await this.#restart(main, await this.#captureStartBaseline()));
+      return this.#finish(await this.#restart(main, await this.#captureStartBaseline()));
     }
     const failure = await this.#getReady(main);
-    return failure ?? this.#conclude(await this.#restart(main, await this.#captureBaseline(main)));
+    return failure ?? this.#finish(await this.#restart(main, await this.#captureBaseline(main)));
   }
 
   async stopAndStart(): Promise<Outcome> {
     assert(this.#toStop !== undefined, 'only a restart stops a service');
     const { main, poll } = this.#toStop;
     const stopped = await this.#send(main);
-    return this.#conclude(
+    return this.#finish(
       await (stopped.ok ? this.#startAgain(main, poll, undefined) : this.#explainFailure(main, stopped)),
     );
   }
@@ -145,7 +145,7 @@ export class Attempt {
   async start(): Promise<Outcome> {
     assert(this.#toStart !== undefined, 'only a service without a process is started');
     const poll = await this.#captureStartBaseline();
-    return this.#conclude(await this.#start(poll, this.#toStart.lookup, this.#options.signal));
+    return this.#finish(await this.#start(poll, this.#toStart.lookup, this.#options.signal));
   }
 
   /** Runs the proof and then the probe. */
@@ -160,7 +160,7 @@ export class Attempt {
           ? proved
           : await this.#probe(await this.#correct(proved, proof.main));
       const output = (await unproved.launched?.poll())?.output ?? result.output;
-      return await this.#conclude({ ...result, output });
+      return await this.#finish({ ...result, output });
     } finally {
       await unproved.launched?.close();
     }
@@ -199,7 +199,7 @@ export class Attempt {
   }
 
   /** Completes a result with what the earlier operations of the attempt have found and done. */
-  async #conclude(outcome: Outcome): Promise<Outcome> {
+  async #finish(outcome: Outcome): Promise<Outcome> {
     if (typeof outcome === 'string') return outcome;
     const killed = await this.#findKilledByRollback(outcome);
     if (killed !== undefined) return this.#recover(killed, 'it was reloaded during its start');
