@@ -124,7 +124,7 @@ export class Pacing {
     this.#splayEndsAtMs = undefined;
   }
 
-  /** These changes have left their batch with results of their own, so the group doesn't retry them. */
+  /** Stops retrying changes that have left their batch with results of their own. */
   forget(changes: readonly ChangeFacts[]): void {
     const changesets = changes.map(({ changeset }) => changeset);
     this.#retries = forget(this.#retries, changesets, this.#now());
