@@ -102,6 +102,8 @@ export interface TemplateFunction {
   readonly arity: { readonly min: number; readonly max: number };
   /** Whether arguments may be absent values; all other functions reject those in Handlebars. */
   readonly acceptsAbsent: boolean;
+  /** What a conversion accepts besides text; see `conversions.ts`. Here, `int` stands for any number. */
+  readonly parsedTypes?: readonly ParamType[];
   readonly resultType: ResultType;
   /** Returns the type of argument `index`, which starts at 0 and is less than `arity.max`. */
   param(index: number): ParamType;

@@ -33,47 +33,77 @@ const TYPES: ReadonlyMap<string, StringFormat> = new Map([
 ]);
 
 /**
- * Parses the TYPE argument of `validGets` and `validGetv`: a type such as `ip:port` or `1..256`, or the fields of a
- * JSON object, such as `host=ip meta.zone=name weight?=1..256`. Throws a FunctionError if it is neither.
+ * Parses the TYPE argument of `validGets` and `validGetv`. The value of a key is text, so it has a list or fields as JSON.
+ * @throws {FunctionError} If there is no such type.
  */
 export function parseValueType(source: string): ValueCheck {
-  if (!source.includes('=')) {
-    const { accepts, expected } = stringFormat(source);
-    const error = `its value must be ${expected}`;
-    return (value) => (accepts(value) ? undefined : error);
-  }
-  const fields = source.trim().split(/\s+/).map(parseField);
+  const check = parseDataType(source);
+  if (!/^\[|=/.test(source)) return (value) => check(value, 'its value');
+  const [isExpected, expected] = LIST_TYPE.test(source) ? [isList, 'array'] : [isMap, 'object'];
   return (value) => {
-    const object = tryParseJson(value);
-    if (!isMap(object)) return 'its value must be a JSON object';
-    return fields.find(({ accepts }) => !accepts(object))?.error;
+    const data = tryParseJson(value);
+    return isExpected(data) ? check(data, 'its value') : `its value must be a JSON ${expected}`;
   };
 }
 
-function parseField(source: string): {
-  readonly error: string;
-  readonly accepts: (object: Value) => boolean;
-} {
-  const [, path, optional, typeName] = /^([^=?]+)(\??)=(.+)$/.exec(source) ?? [];
-  if (path === undefined || typeName === undefined)
+/** Like {@link ValueCheck}, for data that is already parsed. `subject` is what the message calls the data. */
+type DataCheck = (data: Value, subject: string) => string | undefined;
+
+const LIST_TYPE = /^\[(.+)\]$/s;
+
+/**
+ * Parses a type such as `ip:port` or `1..256`, a list such as `[host]`, or the fields of a map, such as
+ * `hosts=[ip] meta.zone=name weight?=1..256`.
+ * @throws {FunctionError} If there is no such type.
+ */
+export function parseDataType(source: string): DataCheck {
+  const itemType = LIST_TYPE.exec(source)?.[1];
+  if (itemType !== undefined) return listOf(parseDataType(itemType));
+  if (source.includes('=')) return mapWith(source.trim().split(/\s+/).map(parseField));
+  const { accepts, expected } = stringFormat(source);
+  // A number is valid only for numeric types, because the string functions would reject it.
+  const acceptsNumbers = /^(port|number)$|\.\./.test(source);
+  return (data, subject) => {
+    const text = (acceptsNumbers ? numberText(data) : undefined) ?? data;
+    return typeof text === 'string' && accepts(text) ? undefined : `${subject} must be ${expected}`;
+  };
+}
+
+function numberText(data: Value): string | undefined {
+  const number = data instanceof Float64 ? data.value : data;
+  return typeof number === 'number' && !Object.is(number, -0) ? String(number) : undefined;
+}
+
+function listOf(check: DataCheck): DataCheck {
+  return (data, subject) => {
+    if (!isList(data)) return `${subject} must be a list`;
+    const index = data.findIndex((item) => check(item, subject) !== undefined);
+    return index === -1 ? undefined : check(data[index], `item ${index + 1} of ${subject}`);
+  };
+}
+
+function mapWith(fields: readonly DataCheck[]): DataCheck {
+  return (data, subject) =>
+    isMap(data)
+      ? fields.map((check) => check(data, subject)).find((error) => error !== undefined)
+      : `${subject} must be a map`;
+}
+
+function parseField(source: string): DataCheck {
+  const [, path, optional, type] = /^([^=?]+)(\??)=([^=]+)$/.exec(source) ?? [];
+  if (path === undefined || type === undefined)
     throw new FunctionError(`${JSON.stringify(source)} is not a field: expected FIELD=TYPE or FIELD?=TYPE`);
-  const { accepts, expected } = stringFormat(typeName);
+  const check = parseDataType(type);
   const segments = path.split('.');
-  // A JSON number is valid only for numeric types, because the string functions would reject it.
-  const acceptsNumbers = /^(port|number)$|\.\./.test(typeName);
-  return {
-    error: `its field ${path} must be ${expected}`,
-    accepts(object) {
-      let value = object;
-      for (const segment of segments) {
-        if (value !== undefined && !isMap(value)) return false;
-        value = value?.[segment];
-      }
-      if (isAbsent(value)) return optional === '?';
-      if (value instanceof Float64)
-        return acceptsNumbers && !Object.is(value.value, -0) && accepts(String(value.value));
-      return typeof value === 'string' && accepts(value);
-    },
+  const subject = `its field ${path}`;
+  return (map) => {
+    let value = map;
+    for (const segment of segments) {
+      // Even an optional field can't be read from something that isn't a map.
+      if (value !== undefined && !isMap(value)) return check(undefined, subject);
+      value = value?.[segment];
+    }
+    return isAbsent(value) && optional === '?' ? undefined : check(value, subject);
   };
 }
 
@@ -82,7 +112,7 @@ function stringFormat(name: string): StringFormat {
   const type = Number(min) <= Number(max) ? range(Number(min), Number(max)) : TYPES.get(name);
   if (type !== undefined) return type;
   const typeNames = [...TYPES.keys()].join(', ');
-  throw new FunctionError(`unknown type ${JSON.stringify(name)}: expected ${typeNames} or MIN..MAX`);
+  throw new FunctionError(`unknown type ${JSON.stringify(name)}: expected ${typeNames}, MIN..MAX or [TYPE]`);
 }
 
 function range(min: number, max: number): StringFormat {

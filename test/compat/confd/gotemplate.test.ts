@@ -111,6 +111,14 @@ const ACCEPTED_HERE = [
   /function "int" not defined$/,
 ];
 
+/** A conversion of a literal number, which confetd accepts. Go's error doesn't name the function. */
+function convertsNumber({ tmpl, err }: Golden): boolean {
+  const number = /expected string; found (\d+)$/.exec(err ?? '')?.[1];
+  return number === undefined
+    ? /at <atoi>: .* got int$/.test(err ?? '')
+    : new RegExp(`\\((atoi|fromJson) ${number}\\)`).test(tmpl);
+}
+
 describe('output recorded from Go’s text/template', () => {
   const { keys, env } = JSON.parse(fixture('generator/data.json')) as Required<
     Pick<RenderSetup, 'keys' | 'env'>
@@ -125,7 +133,9 @@ describe('output recorded from Go’s text/template', () => {
   const customCorpus = process.env.GOTEMPLATE_CORPUS;
   const cases = parseJsonLines<Golden>(
     customCorpus === undefined ? fixture('corpus.jsonl') : readFileSync(customCorpus, 'utf8'),
-  ).filter(({ err }) => !ACCEPTED_HERE.some((pattern) => pattern.test(err ?? '')));
+  )
+    .filter(({ err }) => !ACCEPTED_HERE.some((pattern) => pattern.test(err ?? '')))
+    .filter((golden) => !convertsNumber(golden));
 
   test('the corpus has enough cases, including errors', () => {
     expect(cases.length).toBeGreaterThan(2000);

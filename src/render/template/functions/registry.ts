@@ -1,6 +1,7 @@
 import type { TemplateFunction } from '../function.js';
 import { addressFunctions } from './addresses.js';
 import { collectionFunctions } from './collections.js';
+import { acceptingParsed } from './conversions.js';
 import { encodingFunctions } from './encoding.js';
 import { environmentFunctions } from './environment.js';
 import { treeFunctions } from './key-trees.js';
@@ -35,5 +36,5 @@ export const functions: ReadonlyMap<string, TemplateFunction> = new Map(
     ...encodingFunctions,
     ...regexFunctions,
     ...treeFunctions,
-  ].map((entry) => [entry.name, entry]),
+  ].map((entry) => [entry.name, acceptingParsed(entry)]),
 );

@@ -1,6 +1,6 @@
 import { define, type FunctionContext, FunctionError } from '../function.js';
 import { quotedKey } from '../skipped-keys.js';
-import { NAME, parseValueType } from '../value-types.js';
+import { NAME, parseDataType, parseValueType } from '../value-types.js';
 import { KeyValue } from '../values.js';
 import { checkKeyPath } from './key-arguments.js';
 import { globPairs, missingKeyError } from './store.js';
@@ -44,6 +44,17 @@ export const validationFunctions = [
     checkKeyPath(context, key, 'key');
     if (error !== undefined) context.skipped.add(key, error);
     return fallback;
+  }),
+  /**
+   * `valid VALUE TYPE`: The value, or an error if it has another type. For what isn't the text of one key, such as
+   * a result of `parseYAML` or `split`, or one of its fields.
+   * @example valid (parseYAML "[db1, db2]") "[host]"
+   */
+  define('valid', ['any', 'string'], 'any', (_, value, type) => {
+    const error = parseDataType(type)(value, 'the argument');
+    if (error === undefined) return value;
+    const message = `invalid value: ${error}`;
+    throw new FunctionError(message, { summary: message });
   }),
   /**
    * `validLs DIRECTORY`: Like `ls`, but skips what isn't a `name`, and duplicates in another case.

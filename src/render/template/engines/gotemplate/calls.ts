@@ -1,4 +1,6 @@
 import { ConfetdError, messageOf } from '../../../../lib/index.js';
+import type { ParamType } from '../../function.js';
+import { hasParsedType } from '../../functions/conversions.js';
 import { MissingLookups } from '../../lookups.js';
 import { Float64, type Time, type Value } from '../../values.js';
 import type { Evaluate, Frame } from './frame.js';
@@ -39,7 +41,7 @@ export function compileCall(
   hasPiped: boolean,
   compile: CompileOperand,
 ): Call {
-  const { name, fixed, variadic } = fn;
+  const { name, fixed, variadic, parsedTypes } = fn;
   const count = operands.length;
   const totalCount = count + (hasPiped ? 1 : 0);
   if (variadic === undefined ? totalCount !== fixed.length : totalCount < fixed.length) {
@@ -48,13 +50,15 @@ export function compileCall(
     return (frame) => frame.run.fail(`wrong number of args for ${name}: want ${got}`);
   }
   const typeAt = (index: number): GoType => fixed[index] ?? variadic ?? 'value';
-  const args = operands.map((operand, index) => compileArgument(operand, typeAt(index), compile));
+  const args = operands.map((operand, index) =>
+    compileArgument(operand, typeAt(index), compile, parsedTypes),
+  );
   const pipedType = typeAt(count);
   return (frame, piped, receiver) => {
     const { run } = frame;
     const values: Value[] = receiver === undefined ? [] : [receiver];
     for (const arg of args) values.push(arg(frame));
-    if (hasPiped) values.push(checkArgument(run, piped, pipedType));
+    if (hasPiped) values.push(checkArgument(run, piped, pipedType, parsedTypes));
     run.beforeCall(values);
     run.call = errorNode;
     try {
@@ -103,26 +107,34 @@ export function compileShortCircuit(
 }
 
 /** Checks and converts a value for a parameter of this type. */
-function checkArgument(run: GoRun, value: Value, type: GoType): Value {
+function checkArgument(run: GoRun, value: Value, type: GoType, parsedTypes?: readonly ParamType[]): Value {
   if (value === undefined) {
     return acceptsNil(type) ? zeroValue(type) : run.fail(`invalid value; expected ${formatType(type)}`);
   }
   if (value === null ? type === 'interface {}' || type === 'value' : isAssignable(value, type)) return value;
+  if (hasParsedType(value, parsedTypes)) return value;
   const hint = type === 'int' && (typeof value === 'string' || value instanceof Float64) ? INT_HINT : '';
   return run.fail(
     `wrong type for value; expected ${formatType(type)}; got ${formatValueType(value, false)}${hint}`,
   );
 }
 
-function compileArgument(node: OperandNode, type: GoType, compile: CompileOperand): Evaluate {
+function compileArgument(
+  node: OperandNode,
+  type: GoType,
+  compile: CompileOperand,
+  parsedTypes?: readonly ParamType[],
+): Evaluate {
   const operand = compile(node);
   if (operand !== undefined) {
     return (frame) => {
       frame.run.node = node;
-      return checkArgument(frame.run, operand(frame), type);
+      return checkArgument(frame.run, operand(frame), type, parsedTypes);
     };
   }
-  const constant = typedConstant(node as BoolNode | NumberNode | StringNode, type);
+  const untyped = typedConstant(node, 'value');
+  const isParsed = 'value' in untyped && hasParsedType(untyped.value, parsedTypes);
+  const constant = isParsed ? untyped : typedConstant(node, type);
   return (frame) => {
     frame.run.node = node;
     return 'error' in constant ? frame.run.fail(constant.error) : constant.value;

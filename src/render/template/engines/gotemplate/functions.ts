@@ -45,7 +45,7 @@ const GO_LIST_TYPE_OVERRIDES: ReadonlyMap<string, string> = new Map(
 
 /** Adapts a function of the registry. If Handlebars allows arguments to be omitted, Go allows any number of them. */
 function toGoFunction(fn: TemplateFunction): GoFunction {
-  const { name, arity, resultType } = fn;
+  const { name, arity, resultType, parsedTypes } = fn;
   const typeAt = (index: number): GoType =>
     GO_SIGNATURES.get(name)?.[index] ?? GO_PARAM_TYPES[fn.param(index)];
   const goListType = GO_LIST_TYPE_OVERRIDES.get(name) ?? GO_LIST_TYPES[resultType];
@@ -53,6 +53,7 @@ function toGoFunction(fn: TemplateFunction): GoFunction {
     name,
     fixed: Array.from({ length: arity.min }, (_, index) => typeAt(index)),
     variadic: arity.max > arity.min ? typeAt(arity.min) : undefined,
+    parsedTypes,
     run: (run, args): Value => {
       const usedArgs = args.length > arity.max ? args.slice(0, arity.max) : args;
       const result = fn.run(

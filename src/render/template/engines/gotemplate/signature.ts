@@ -1,4 +1,5 @@
 import { typeName } from '../../fmt/format.js';
+import type { ParamType } from '../../function.js';
 import { isList, isMap, listType, newMap, Time, typedList, type Value } from '../../values.js';
 import type { GoRun } from './run.js';
 
@@ -25,6 +26,8 @@ export interface GoFunction {
   readonly fixed: readonly GoType[];
   /** Type of any number of further arguments; undefined if there can't be any. */
   readonly variadic: GoType | undefined;
+  /** What a conversion accepts besides text. */
+  readonly parsedTypes?: readonly ParamType[] | undefined;
   /** @throws {FunctionError} Reported as `error calling NAME: …`. */
   run(run: GoRun, args: readonly Value[]): Value;
 }

@@ -1,4 +1,5 @@
 import { FunctionError, type ParamType, type TemplateFunction } from '../../function.js';
+import { hasParsedType } from '../../functions/conversions.js';
 import { toInteger } from '../../functions/numbers.js';
 import { describeValue, isAbsent, isList, isMap, type Value } from '../../values.js';
 import { type Data, fieldOf, holderOf, toValue } from './data.js';
@@ -46,6 +47,7 @@ function convertArgument(run: HandlebarsRun, fn: TemplateFunction, index: number
   }
   const converted = type === 'int' ? toInteger(value) : value;
   if (converted !== undefined && hasType(converted, type)) return converted;
+  if (hasParsedType(value, fn.parsedTypes)) return value;
   const hint =
     (type === 'bool' && typeof value === 'string' && ': write (parseBool …)') ||
     (type === 'list' && isMap(value) && ': write (values …) or (keys …)');

@@ -120,7 +120,8 @@ export class Expressions {
     const arg = this.argument(node, frame, fn.acceptsAbsent ? 'optional value' : 'value');
     const type = fn.param(index);
     const traits = TRAITS[arg.known.type];
-    if (type !== 'any' && traits !== undefined && !traits.fits.includes(type)) {
+    const accepted = [type, ...(fn.parsedTypes ?? [])];
+    if (type !== 'any' && traits !== undefined && !accepted.some((one) => traits.fits.includes(one))) {
       const hint =
         fn.name === 'concat' && arg.known.type === 'string' ? ': to join texts write (print …)' : '';
       const problem = `must be ${PARAM_DESCRIPTIONS[type]}, and ${arg.text} is ${traits.description}${hint}`;

@@ -28,6 +28,32 @@ describe.each([
     });
   });
 
+  test('a list is skipped unless all of its items are valid', async () => {
+    const keys = { '/s/a': '[80,"81"]', '/s/b': '[]', '/s/c': '[80,"SECRET"]', '/s/d': '80' };
+    expect(await render('{{len (validGets "/s/*" "[port]")}}', keys)).toEqual({
+      text: '2',
+      warnings: [
+        'skipped "/prod/s/c": item 2 of its value must be a whole number from 1 to 65535',
+        'skipped "/prod/s/d": its value must be a JSON array',
+      ],
+    });
+  });
+
+  test.each([
+    ['port', '80', '80.5', 'the argument must be a whole number'],
+    ['[ip]', '[10.0.0.1]', '[10.0.0.1, null]', 'item 2 of the argument must be an IP'],
+    ['[name]', '[a]', '[[a]]', 'item 1 of the argument must be a name'],
+    ['a=[host] b?=[port]', 'a: [x]', 'a: x', 'its field a must be a list'],
+    ['a?=port', 'b: 1', 'text', 'the argument must be a map'],
+    ['[a=port b=name]', '[{a: 1, b: x}]', '[{a: 1}]', 'its field b must be a name'],
+  ])('valid with %s accepts the YAML %s, but not %s', async (type, good, bad, message) => {
+    const source = `{{toJson (valid (parseYAML (getv "/v")) "${type}")}}`;
+    expect(await render(source, { '/v': good })).toEqual(
+      await render('{{toJson (parseYAML (getv "/v"))}}', { '/v': good }),
+    );
+    await expect(render(source, { '/v': bad })).rejects.toThrow(message);
+  });
+
   test('every part of a key that a wildcard matched must be a name', async () => {
     const keys = ['/a b/web/10.0.0.1:80', '/a b/a b/x', '/a b/a:b/x', '/a b/*/x', '/a b/web/x\n'];
     const { text, warnings } = await render(
