@@ -17,6 +17,7 @@ import {
 import { BLIND_CHECK, type Resource } from '../confdir/index.js';
 import { type Redact, sharingGroups } from '../desired/index.js';
 import type { RenderOptions } from '../model/index.js';
+import { checkChange } from './check-change.js';
 import type { Verdict } from './checks.js';
 import { byDest, type Previewer, type PreviewFile, problemOf } from './previewer.js';
 import {
@@ -72,8 +73,7 @@ export async function checkProposedKeys(
       hidden: unknown.hidden,
       unreadKeys: namesOutside(outdated, written),
     };
-  // The other files of the same services are rendered too, since the disk may lag behind their keys: a new certificate is
-  // rolled back until its private key arrives.
+  // The other files of the same services are rendered too, because the change may complete one that was rejected.
   const groups = new Set(affected.flatMap(sharingGroups));
   const related = declared.filter((resource) => sharingGroups(resource).some((group) => groups.has(group)));
   const snapshot = await load(combinedSubtrees(related));
@@ -113,20 +113,13 @@ export async function checkProposedKeys(
     .filter(({ resource }) => !newFiles.has(resource.dest) && pruning.has(resource.item?.of))
     .map((file) => ({ ...file, content: undefined }));
   const files = [...[...newFiles.values()].filter((file) => problemOf(file) === undefined), ...removed];
-  const previous = [
-    ...[...oldFiles.values()].filter((file) => problemOf(file) === undefined),
-    ...files
-      .filter(({ resource }) => !oldFiles.has(resource.dest))
-      .map((file) => ({ ...file, content: undefined })),
-  ];
   // As in the daemon's status, a `for_each` stands for all of its items: the files of earlier ones may still be on the disk.
   const isDeclaredReadable = await mayRead(related.map(({ subtrees }) => subtrees));
   const verdicts = options.syncOnly
     ? undefined
-    : await previewer.check({
+    : await checkChange(previewer, {
         files,
-        previous,
-        isChecked: ({ resource }) => checkedDests.has(resource.dest),
+        changed: files.filter(({ resource }) => checkedDests.has(resource.dest)),
         // Which services read an outdated file is unknown, so any output may quote it.
         secret: (await hasSecrets(outdated, mayRead))
           ? all

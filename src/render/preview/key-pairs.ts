@@ -40,3 +40,27 @@ export async function checkKeyPairs(
   }
   return verdicts;
 }
+
+/** Returns those of the `lagging` certificates and keys that form a usable pair with one of the `changed` files. */
+export async function findOtherHalves(
+  deps: Pick<RenderDeps, 'clock' | 'files' | 'services'>,
+  changed: readonly ProposedFile[],
+  lagging: readonly ProposedFile[],
+): Promise<readonly ProposedFile[]> {
+  const candidates = lagging.filter((file) => mayHavePairs([file]));
+  const changedDests = new Set(changed.map(({ resource }) => resource.dest));
+  const parser = new PemParser(deps.clock);
+  const paired = new Set<string>();
+  for (const id of new Set(candidates.map(({ resource }) => resource.service?.id))) {
+    const versions = [...changed, ...candidates]
+      .filter(({ resource }) => resource.service?.id === id)
+      .map(({ resource, content }) => ({ resource, content, attributes: undefined }));
+    const { together } = await checkPairs(versions, {
+      ...deps,
+      parse: (_path, content) => parser.parse(content),
+    });
+    for (const [certificate, key] of together)
+      if (changedDests.has(certificate) || changedDests.has(key)) paired.add(certificate).add(key);
+  }
+  return candidates.filter(({ resource }) => paired.has(resource.dest));
+}

@@ -5,9 +5,9 @@ import { type Problem, type Resource, reservedDirectories } from '../confdir/ind
 import { type Expanded, Templates } from '../desired/index.js';
 import type { Activity, Reason } from '../model/index.js';
 import type { RenderDeps } from '../wiring.js';
-import { type CheckRequest, checkFiles, type Verdict } from './checks.js';
+import { type CheckRequest, checkFiles, type ProposedFile, type Verdict } from './checks.js';
 import { DryRun, type PreviewFile } from './dry-run.js';
-import { checkKeyPairs } from './key-pairs.js';
+import { checkKeyPairs, findOtherHalves } from './key-pairs.js';
 import { problemAt } from './locate-error.js';
 import { readOnly } from './read-only-files.js';
 import { hostSandbox } from './sandbox/sandbox.js';
@@ -72,6 +72,14 @@ export class Previewer {
     };
     const run = new DryRun(snapshot, this.#deps, settings);
     return new RevisionPreview(run, await run.expand(declared));
+  }
+
+  /** See {@link findOtherHalves}. */
+  otherHalves(
+    changed: readonly PreviewFile[],
+    lagging: readonly PreviewFile[],
+  ): Promise<readonly ProposedFile[]> {
+    return findOtherHalves(this.#deps, changed, lagging);
   }
 
   /** See {@link checkFiles} and {@link checkKeyPairs}. */

@@ -157,7 +157,7 @@ export async function checkBackendKeys(
 }
 
 export interface MockData {
-  /** The file that has the keys, for messages. */
+  /** The files that have the keys, for messages. */
   readonly path: string;
   readonly keys: Snapshot;
   readonly runsCheckCommands: boolean;

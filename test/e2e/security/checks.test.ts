@@ -305,6 +305,34 @@ describe.skipIf(!CAN_ISOLATE || peer('nginx') === undefined)('checks of proposed
     expect([code, stdout]).toEqual([1, expect.stringMatching(/check FAILED.*permission denied/s)]);
   });
 
+  test('a change is checked beside the files on disk, or with the rejected ones that it completes', async () => {
+    const cwd = directoryWith({ 'templates/item.hbs': '{{{getv @item}}}' });
+    const service = `service = { name = "nginx", config = "${cwd}/n/nginx.conf" }`;
+    writeFiles(cwd, {
+      'n/nginx.conf':
+        'pid nginx.pid; error_log error.log; events {} http { access_log off; include *.site; }',
+      'conf.d/n.toml': resource('item.hbs', 'n/{{name}}', `${service}\nfor_each = "/n/*"\nsensitive = false`),
+    });
+    const daemon = await Daemon.start({ cwd, args: ['--confdir', cwd] });
+    onTestFinished(async () => void (await daemon.stop()));
+    const put = async (name: string, value: string, ...flags: string[]) => {
+      const { code, stdout, stderr } = await daemon.confetctl('put', ...flags, '--', `/n/${name}`, value);
+      return `${stdout}${stderr}exit ${code}`;
+    };
+    const passed = /check passed.*exit 0$/s;
+    const [old, renewed] = [keyPair(), keyPair()];
+    await put('site.key', old.key, '--wait');
+    expect(await put('tls.site', tlsServer(`${cwd}/n`), '--wait')).toMatch(/exit 1$/);
+    expect(await put('site.crt', old.crt, '--check')).toMatch(passed);
+    await eventually(async () => expect((await daemon.confetctl('render', 'wait')).code).toBe(0));
+
+    expect(await put('shop.site', 'upstream shop { server 10.0.0.1:99999; }', '--wait')).toMatch(/exit 1$/);
+    expect(await put('blog.site', 'server { }', '--check', '--wait')).toMatch(passed);
+    expect(await put('wiki.site', 'bogus;', '--check')).toMatch(/unknown directive "bogus".*exit 1$/s);
+    expect(await put('site.crt', renewed.crt, '--wait')).toMatch(/exit 1$/);
+    expect(await put('site.key', renewed.key, '--check', '--wait')).toMatch(passed);
+  });
+
   test('a daemon checks a certificate with its key, logs that, and changes and reveals nothing', async () => {
     const cwd = directoryWith(TEMPLATES);
     const service = `service = { name = "nginx", config = "${cwd}/n/nginx.conf" }\nkeys = ["/tls"]`;

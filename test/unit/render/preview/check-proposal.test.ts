@@ -16,6 +16,7 @@ function setUp(resources: readonly Resource[], deps: Partial<CheckProposalDeps> 
     .template('site', 'site $/missing')
     .template('web', 'web $/web/a')
     .template('db', 'db $/db');
+  rig.files.put('/out/db', 'db password');
   const seen: SandboxFile[] = [];
   const sandbox: Sandbox = async (files, commands) => {
     seen.push(...files);
@@ -40,22 +41,31 @@ function setUp(resources: readonly Resource[], deps: Partial<CheckProposalDeps> 
       resources,
       [{ key, value }],
     );
-  return { check, seen };
+  return { check, seen, rig };
 }
 
 const WEB = resource('web', { subtrees: ['/web'], checkCmd: 'check', reloadCmd: 'reload' });
 const DB = resource('db', { subtrees: ['/db'], checkCmd: 'check', reloadCmd: 'reload' });
 
-test('checks the files that would change, beside the other files of their service', async () => {
-  const { check, seen } = setUp([WEB, DB]);
+test('checks the files that would change, beside the other files of their service as they are on disk', async () => {
+  const { check, seen, rig } = setUp([WEB, DB]);
+  rig.files.put('/out/db', 'db earlier');
   expect(await check('2')).toMatchObject({
     revision: 7,
     files: [{ dest: '/out/web', check: { result: Result.PASSED } }],
   });
-  expect(seen.map(({ content }) => content?.toString())).toEqual(['web 2', 'db password']);
+  expect(seen.map(({ content }) => content?.toString())).toEqual(['web 2', 'db earlier']);
   expect((await check('bad')).files).toMatchObject([
     { check: { result: Result.FAILED, detail: expect.stringContaining('web bad') } },
   ]);
+});
+
+test('a rejected file fails the check of another one only if they are in one [[group]]', async () => {
+  const load = () => sourceOf({ '/web/a': '1', '/db': 'bad' }).load();
+  const resultWith = async (resources: readonly Resource[]) =>
+    (await setUp(resources, { load }).check('2')).files.map(({ check }) => check?.result);
+  expect(await resultWith([WEB, DB])).toEqual([Result.PASSED]);
+  expect(await resultWith([WEB, DB].map((one) => ({ ...one, groupName: 'g' })))).toEqual([Result.FAILED]);
 });
 
 test('output that may quote a sensitive file of the same service is redacted', async () => {
