@@ -31,7 +31,9 @@ describe.skipIf(!peers('etcd'))('rollback against a real etcd', () => {
     await put('d', 'new');
     await ctl('put', `${prefix.slice(0, -1)}-other`, 'left alone');
     const dry = await ctl('rollback', prefix, `--revision=${revision}`, '--dry-run');
-    expect(dry.stdout).toBe(`put ${prefix}a\nput ${prefix}b\ndel ${prefix}d\n`);
+    expect(dry.stdout).toMatch(
+      /^~ \S+a {2}"2" .+ "1"\n\+ \S+b {2}"1"\n- \S+d {2}"new"\n\nnothing was checked/,
+    );
     expect(await all()).toEqual(['a', '2', 'c', '1', 'd', 'new']);
     const run = await ctl('rollback', prefix, `--revision=${revision}`);
     expect(run).toMatchObject({ exitCode: 0, stderr: '' });

@@ -1,11 +1,13 @@
 import type { Client } from '../../../client/index.js';
 import { flag } from '../../../lib/flags/index.js';
 import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
-import { deleteOp, modifiedAt, putOp } from '../../../proto/index.js';
+import { deleteOp, modifiedAt, putOp, type Strictness } from '../../../proto/index.js';
 import { failure } from '../../exit-error.js';
 import { onlyArgument, prefixRange, utf8 } from '../arguments.js';
-import { badArguments, command } from '../command.js';
+import { badArguments, command, type Invocation } from '../command.js';
 import { type Report, withReport } from '../report.js';
+import { review, tooLargeToCheck } from './apply/review.js';
+import { transactionLimits } from './apply/write.js';
 import { MAX_TXN_OPS_FLAG, readRanges, revisionsText, splitIntoTransactions } from './bulk.js';
 import { prepareWait, validateWaitFlags, WAIT_FLAGS } from './wait-flags.js';
 
@@ -19,13 +21,13 @@ export const rollback = command({
   flags: {
     revision: flag.integer('the revision to restore'),
     ...MAX_TXN_OPS_FLAG,
-    'dry-run': flag.boolean('print the changes without making them'),
+    'dry-run': flag.boolean('show and check the changes without writing them'),
     ...WAIT_FLAGS,
   },
   async run(invocation, flags, origins) {
     const prefix = onlyArgument(invocation, 'rollback needs one prefix, and --revision');
     if (flags.revision <= 0) throw badArguments('rollback needs --revision N, the revision to restore');
-    validateWaitFlags(flags, origins);
+    validateWaitFlags({ ...flags, ...(flags['dry-run'] && { check: true }) }, origins);
     const client = await invocation.client();
     const range = prefixRange(utf8(prefix));
     const latest = await readRanges(client, [range]);
@@ -37,13 +39,7 @@ export const rollback = command({
       );
     for (const key of kept)
       await invocation.deps.stderr(`${key.toString('utf8')} is attached to a lease: it is not deleted\n`);
-    if (flags['dry-run']) {
-      for (const change of changes)
-        await invocation.print(
-          `${change.put === undefined ? 'del' : 'put'} ${change.key.toString('utf8')}\n`,
-        );
-      return;
-    }
+    if (flags['dry-run']) return await preview(invocation, changes, latest.pairs, flags);
     const changed = new Set(changes.map(({ key }) => key.toString('latin1')));
     const previous = async () => latest.pairs.filter(({ key }) => changed.has(key.toString('latin1')));
     const waitFor = await prepareWait(invocation, flags, origins, previous);
@@ -61,6 +57,30 @@ export const rollback = command({
     });
   },
 });
+
+/** Shows and checks the changes as `apply --dry-run` does. */
+function preview(
+  invocation: Invocation,
+  restorations: readonly Restoration[],
+  latest: readonly KeyValue[],
+  strictness: Strictness,
+): Promise<void> {
+  const current = new Map(latest.map((pair) => [pair.key.toString('latin1'), pair]));
+  const changes = restorations.map(({ key, put }) => ({
+    key,
+    before: current.get(key.toString('latin1')),
+    value: put?.value,
+  }));
+  return withReport(invocation, async (report) => {
+    if (changes.length === 0) return await reportSummary(report, [], []);
+    const { maxBytes } = transactionLimits(changes.length, invocation.globals['max-request-bytes']);
+    await review(invocation, report, changes, strictness, {
+      skipped: tooLargeToCheck(changes, maxBytes),
+      bypass: 'restore them without checks by omitting --dry-run',
+    });
+    await report('dry run, nothing was written\n', { revisions: [] });
+  });
+}
 
 /** Applies the changes and returns the revisions that it created. */
 async function applyChanges(

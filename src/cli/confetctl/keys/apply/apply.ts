@@ -85,13 +85,9 @@ export const apply = command({
       }
       const transactions = toTransactions(plan, limits, flags.batches);
       const count = transactions.writes.length;
-      await review(
-        invocation,
-        report,
-        plan.changes,
-        strictness,
-        flags.check ? tooLargeToCheck(plan.changes, limits.maxBytes) : DISABLED,
-      );
+      await review(invocation, report, plan.changes, strictness, {
+        skipped: flags.check ? tooLargeToCheck(plan.changes, limits.maxBytes) : DISABLED,
+      });
       if (count > 1)
         await deps.stderr(
           `warning: ${count} transactions are not atomic: hosts may render the states between them\n`,

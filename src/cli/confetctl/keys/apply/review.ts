@@ -33,16 +33,20 @@ const KEY_OVERHEAD_BYTES = 12;
 
 export const DISABLED: SkippedCheck = { type: 'disabled', reason: '--check is false' };
 
-/**
- * Reports the changes and the results of the checks, and fails if what they find is a failure. With `skipped`, no check
- * is run.
- */
+interface ReviewOptions {
+  /** Why no check is run, if none is. */
+  readonly skipped?: SkippedCheck | undefined;
+  /** How to write the keys in spite of a failure; follows "or" in the error. */
+  readonly bypass?: string;
+}
+
+/** Reports the changes and the results of the checks, and fails if what they find is a failure. */
 export async function review(
   invocation: Invocation,
   report: Report,
   changes: readonly KeyChange[],
   strictness: Strictness,
-  skipped?: SkippedCheck,
+  { skipped, bypass = 'skip the checks with --check=false' }: ReviewOptions = {},
 ): Promise<void> {
   const client = await invocation.client();
   const hosts = await readHosts(client).catch(undefinedFor('permission_denied'));
@@ -61,7 +65,7 @@ export async function review(
   const where = outcome.type === 'checked' ? ` on ${outcome.response.host}` : '';
   enforceContract(findingsOf(outcome), strictness, (clause, finding) => {
     const advice = finding === 'unchecked' ? 'see why above' : 'correct the keys';
-    return `nothing was written, because ${clause}${where}: ${advice}, or skip the checks with --check=false`;
+    return `nothing was written, because ${clause}${where}: ${advice}, or ${bypass}`;
   });
 }
 
