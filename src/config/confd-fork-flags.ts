@@ -24,7 +24,7 @@ export const CONFD_FORK_FLAGS = {
   ...under('confd’s spellings of render and validate', {
     'check-config': flag.boolean('alias of confetd validate --check-dest', { isAction: true }),
     validate: flag.boolean('alias of confetd validate --sync-only', { isAction: true }),
-    'mock-data': flag.string('with --validate: the keys to render with', { synonyms: ['mock'] }),
+    'mock-data': flag.list('with --validate: alias of confetd validate --mock'),
     resource: flag.string('only check this file of conf.d; needs --check-config or --validate'),
     preflight: flag.boolean('alias of confetd validate --check-backend', { isAction: true }),
     'preflight-timeout': flag.seconds('how long --preflight waits for the backend', 10),

@@ -248,7 +248,7 @@ function checkReportedVersion(version: string): void {
 /** Rejects flags that have no effect without another flag. */
 function checkDependentFlags(flags: DaemonFlags): void {
   const validates = flags['check-config'] || flags.validate;
-  if (flags['mock-data'] !== '' && !flags.validate)
+  if (flags['mock-data'].length > 0 && !flags.validate)
     throw new ConfetdError('usage', '--mock-data needs --validate');
   if (flags.resource !== '' && !validates)
     throw new ConfetdError('usage', '--resource needs --check-config or --validate');

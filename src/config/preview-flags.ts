@@ -15,7 +15,9 @@ const OUTPUT = flag.string('output format: text, or json for one JSON document',
   valueSynonyms: new Map([['simple', 'text']]),
 });
 const RESOURCE = flag.string('only use this file of conf.d');
-const MOCK_USAGE = 'YAML or JSON file of keys to render with, in the file backend’s format; no store is used';
+const MOCK = flag.list(
+  'YAML or JSON file of keys to render with, instead of a store; may be repeated, and the later one wins',
+);
 const STRICT = flag.boolean('treat warnings as errors');
 
 const CONFDIR_FLAGS = {
@@ -46,7 +48,7 @@ export const RENDER_FLAGS = {
   diff: flag.boolean('show how the files on disk would change'),
   'at-revision': flag.integer('render the keys of this revision instead of the latest', { min: 1 }),
   between: flag.string('compare each file at two revisions, as in --between 5 9'),
-  mock: flag.string(MOCK_USAGE, { synonyms: ['mock-data'] }),
+  mock: MOCK,
   'exit-code': flag.boolean('exit 2 if a file would change'),
   output: OUTPUT,
   ...daemonFlags('color', 'diff-context'),
@@ -61,10 +63,7 @@ export const RENDER_FLAGS = {
 } satisfies FlagSet;
 
 export const VALIDATE_FLAGS = {
-  mock: flag.string(
-    'YAML or JSON file of keys to render with; check commands run on the output in a sandbox',
-    { synonyms: ['mock-data'] },
-  ),
+  mock: MOCK,
   'sync-only': flag.boolean('with --mock: do not run the check commands'),
   'skip-missing-programs': flag.boolean('with --mock: only warn if the program of a check is not installed'),
   'disposable-host': flag.boolean(

@@ -282,7 +282,7 @@ export function logSource(flags: DaemonFlags, spec: SourceSpec, log: Log): void 
   log.info({}, `Backend source(s) set to ${sourceAddresses(spec).join(', ')}`);
 }
 
-/** The source for `--mock FILE`. */
-export function mockSourceSpec(path: string): SourceSpec {
-  return { type: 'file', paths: [resolve(path)], strict: true };
+/** The source for the files of `--mock`, of which the later one wins. */
+export function mockSourceSpec(paths: readonly string[]): SourceSpec {
+  return { type: 'file', paths: paths.map((path) => resolve(path)), strict: true };
 }

@@ -75,7 +75,7 @@ function renderCommand(argv: readonly string[], env: NodeJS.ProcessEnv): Promise
 function rejectConflictingFlags({ commandFlags, args, command }: RenderCommandLine): void {
   const hasRange = parseRevisionRange(commandFlags.between) !== undefined;
   const hasRevision = commandFlags['at-revision'] !== 0;
-  const hasMock = commandFlags.mock !== '';
+  const hasMock = commandFlags.mock.length > 0;
   const conflict = (first: string, second: string) =>
     new ConfetdError('usage', `${first} and ${second} can't be used together: remove one of them`);
   if (hasRange && hasRevision) throw conflict('--between', '--at-revision');
@@ -137,7 +137,7 @@ export async function runRender(
       json,
       diff: commandFlags.diff || between !== undefined,
       between,
-      mockPath: mock,
+      mockPath: mock.join(', '),
       hasSelection: selectors.length > 0,
       isFromArguments,
       // A user who names a file wants to see it.
@@ -159,7 +159,7 @@ export async function runRender(
   const abort = new AbortController();
   const { signal } = abort;
   const { strict } = flags;
-  const readsLatest = mock === '' && revision === 0 && between === undefined;
+  const readsLatest = mock.length === 0 && revision === 0 && between === undefined;
   // The renderer's saved state describes conf.d with the latest keys only.
   const usesSavedState = !isFromArguments && readsLatest && flags['state-dir'] !== '';
   const requestFor = (
@@ -185,7 +185,7 @@ export async function runRender(
 
   const renderFromBackend = async () => {
     const spec =
-      mock === '' ? onetimeSourceSpec(await waitForSrvNodes(flags, log), env) : mockSourceSpec(mock);
+      mock.length === 0 ? onetimeSourceSpec(await waitForSrvNodes(flags, log), env) : mockSourceSpec(mock);
     const source = await openCommandSource(spec, env);
     const removeSignalListeners = abortOnSignals(abort);
     const timeout = abortOnTimeout(abort, clock, flags.timeout);

@@ -92,10 +92,9 @@ export async function runValidate(commandLine: ValidateCommandLine, env: NodeJS.
         isHostDisposable,
         signal,
       });
-      const path = commandFlags.mock;
-      const keys = await loadMockKeys(path, signal);
+      const keys = await loadMockKeys(commandFlags.mock, signal);
       const checked = await checkMockOutput(previewer, resources, {
-        path,
+        path: commandFlags.mock.join(', '),
         keys,
         runsCheckCommands: !commandFlags['sync-only'],
         skipsMissingPrograms: commandFlags['skip-missing-programs'],
@@ -115,15 +114,15 @@ export async function runValidate(commandLine: ValidateCommandLine, env: NodeJS.
     resourceFile: commandFlags.resource,
     checksDests: commandFlags['check-dest'],
     checkBackend: commandFlags['check-backend'] ? checkBackend : undefined,
-    checkMock: commandFlags.mock === '' ? undefined : checkMock,
+    checkMock: commandFlags.mock.length === 0 ? undefined : checkMock,
   });
   return printValidationResult(result, { json: commandFlags.output === 'json', strict: flags.strict })
     ? 0
     : 1;
 }
 
-async function loadMockKeys(path: string, signal: AbortSignal): Promise<Snapshot> {
-  const source = await openCommandSource(mockSourceSpec(path), {});
+async function loadMockKeys(paths: readonly string[], signal: AbortSignal): Promise<Snapshot> {
+  const source = await openCommandSource(mockSourceSpec(paths), {});
   try {
     return await source.load([''], signal);
   } finally {

@@ -55,3 +55,35 @@ test.skipIf(!peers('nginx'))('the command for a container needs no namespaces', 
   });
   expect(existsSync(join(reader.directory, 'nginx.conf'))).toBe(false);
 });
+
+test.skipIf(!peers('nginx'))('sites with TLS are checked with layers of keys, and one by one', async () => {
+  const reader = await Reader.open('git', [8080, 8443]);
+  const run = async (commands: string) => {
+    const { code, stdout, stderr } = await reader.run(commands);
+    return `${stdout}${stderr}exit ${code}`;
+  };
+  expect(await run(reader.block('certificates'))).toMatch(/no problems.*exit 0$/s);
+  const site = (upstreams: string) => `{domains: [a], upstreams: [${upstreams}], tls: false}`;
+  writeFiles(reader.directory, { 'bad.yaml': `/sites/blog: "${site('10.0.0.1:99999')}"` });
+  const layers = '--mock edge/keys.yaml --mock bad.yaml';
+  for (const command of ['render', 'validate --sync-only'])
+    expect(await run(`confetd ${command} --confdir edge ${layers}`)).toMatch(
+      /item 1 of its field upstreams must be IP:PORT.*exit 1$/s,
+    );
+
+  await reader.startDaemon(['--confdir', '.'], join(reader.directory, 'edge'));
+  const merge = `confetctl apply test-certs.yaml --wait; ${reader.inline('confetctl apply keys.yaml')}`;
+  expect(await run(`cd edge; ${merge}`)).toMatch(/exit 0$/);
+  // Only nginx finds that an upstream has no server.
+  expect(await run(`confetctl put --wait /sites/shop '${site('')}'`)).toMatch(/exit 1$/);
+  expect(await run(`confetctl put --check --wait /sites/blog '${site('10.0.0.9:80')}'`)).toMatch(
+    /: 1 passed.*exit 0$/s,
+  );
+  expect(await run('confetctl rollback /sites/blog --revision 3 --dry-run')).toMatch(
+    /^~ \/sites\/blog .*\+upstream site_blog \{ server 10\.0\.0\.3.*check passed.*exit 0$/s,
+  );
+  await run(`confetctl put --wait /sites/shop '${site('10.0.0.9:80')}'`);
+  expect(await run('confetctl rollback /sites/shop --revision 4 --dry-run')).toMatch(
+    /check FAILED.*omitting --dry-run\nexit 1$/s,
+  );
+});

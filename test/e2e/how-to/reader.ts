@@ -46,8 +46,11 @@ export class Reader {
   }
 
   /** Starts the daemon on free ports, by default with the page's first inline command for it. */
-  async startDaemon(args = this.inline('confetd --').split(' ').slice(1)): Promise<Daemon> {
-    const daemon = await Daemon.start({ cwd: this.directory, args });
+  async startDaemon(
+    args = this.inline('confetd --').split(' ').slice(1),
+    cwd = this.directory,
+  ): Promise<Daemon> {
+    const daemon = await Daemon.start({ cwd, args });
     onTestFinished(async () => void (await daemon.stop()));
     this.#env.ETCDCTL_ENDPOINTS = daemon.endpoint;
     return daemon;

@@ -196,7 +196,7 @@ test('--mock-data and --resource are accepted with the checking flags; --backend
     '--backend-timeout',
     '30s',
   ]);
-  expect(flags).toMatchObject({ 'mock-data': 'm.json', resource: 'a.toml', timeout: 30_000 });
+  expect(flags).toMatchObject({ 'mock-data': ['m.json'], resource: 'a.toml', timeout: 30_000 });
   expect(read(['--preflight', '--preflight-timeout=3s', '--timeout=9s']).flags.timeout).toBe(3_000);
   expect(read(['--preflight', '--timeout=9s']).flags.timeout).toBe(9_000);
 });

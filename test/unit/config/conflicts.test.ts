@@ -62,8 +62,8 @@ describe('a setting that loses against another', () => {
   });
 
   test('gets a warning from confetd render, also for its own flags', () => {
-    expect(parsePreviewCommandLine(RENDER_FLAGS, ['--mock=a', '--mock=b'], {})?.warnings).toEqual([
-      expect.stringContaining('--mock is given more than once'),
+    expect(parsePreviewCommandLine(RENDER_FLAGS, ['--resource=a', '--resource=b'], {})?.warnings).toEqual([
+      expect.stringContaining('--resource is given more than once'),
     ]);
   });
 });

@@ -31,11 +31,10 @@ test.each([
   expectSame([GLOBAL_FLAGS, DAEMON_FLAGS, RENDER_FLAGS, VALIDATE_FLAGS], etcdctl, confd);
 });
 
-test('output formats, mock keys and the time to wait', async () => {
+test('output formats and the time to wait', async () => {
   const printers = [GLOBAL_FLAGS, RENDER_FLAGS, VALIDATE_FLAGS];
   expectSame(printers, '--output=json', '--write-out=json', '-w=json');
   expectSame(printers, '--output=text', '--write-out=simple');
-  expectSame([DAEMON_FLAGS, RENDER_FLAGS, VALIDATE_FLAGS], '--mock=f', '--mock-data=f');
   for (const name of ['put', 'del', 'txn', 'rollback', 'render wait', 'fleet wait'])
     expectSame([(await COMMANDS[name]?.load())?.flags ?? {}], '--timeout=5', '--wait-timeout=5s');
 });
