@@ -22,6 +22,15 @@ export class ExitError extends Error {
   }
 }
 
+export const NO_RENDERER = 'this server renders no files: it is etcd, or confetd with --no-render';
+
+/** No endpoint of a command renders files. The program adds how to reach a daemon that does. */
+export class NoRendererError extends ExitError {
+  constructor(message = NO_RENDERER) {
+    super(EXIT.error, message);
+  }
+}
+
 /** Creates an error for exit code 1. An empty message isn't printed. */
 export function failure(message = ''): ExitError {
   return new ExitError(EXIT.error, message);

@@ -212,6 +212,16 @@ export class Client {
     );
   }
 
+  /** Asks the daemon at the current endpoint for the newest revision of its source. It gets at least a request's time. */
+  async renderRefresh(waitMs: number): Promise<number> {
+    const { RenderService } = await import('../proto/generated/render.js');
+    const { requestTimeoutMs } = this.#pool.options;
+    const connection = await this.#pool.readyAt(this.#pool.current, requestTimeoutMs);
+    const timeoutMs = Math.ceil(Math.max(waitMs, requestTimeoutMs));
+    const options = { timeoutMs: timeoutMs + requestTimeoutMs };
+    return (await connection.unary(RenderService.refresh, { timeoutMs }, options)).revision;
+  }
+
   /** Has the daemon at the current endpoint render its files with proposed keys, and run their checks. Never retried. */
   async renderCheck(keys: readonly ProposedKey[]): Promise<RenderPreviewResponse> {
     const { RenderService } = await import('../proto/generated/render.js');

@@ -34,7 +34,7 @@ import { checkUnsupportedBackendFlags } from './unsupported-backends.js';
 export interface Config {
   readonly flags: DaemonFlags;
   readonly logLevel: LogLevel;
-  /** Whether --listen-client-urls was given: a daemon that only renders doesn't listen otherwise. */
+  /** Whether --listen-client-urls was given: a daemon that only renders opens no port otherwise. */
   readonly clientUrlsGiven: boolean;
   /** Whether --initial-advertise-peer-urls was given. */
   readonly peerUrlsGiven: boolean;
@@ -216,8 +216,9 @@ export function renderOptions(flags: DaemonFlags) {
  */
 function ignoredFlagWarnings(
   origins: Readonly<Record<keyof typeof DAEMON_FLAGS, Origin>>,
-  { strict, 'template-cache': cached, 'feature-gates': gates }: DaemonFlags,
+  flags: DaemonFlags,
 ): readonly string[] {
+  const { strict, 'template-cache': cached, 'feature-gates': gates } = flags;
   const given = (Object.keys(origins) as (keyof typeof DAEMON_FLAGS)[]).filter(
     (flag) => origins[flag] !== 'default',
   );
@@ -226,6 +227,10 @@ function ignoredFlagWarnings(
   const warnings = ignored.map((flag) => `--${flag} has no effect: ${reasons[flag]}`);
   for (const [gate, value] of parseFeatureGates(gates))
     warnings.push(`--feature-gates=${gate}=${value} has no effect: ${FEATURE_GATES[gate]}`);
+  if (flags.proxy !== 'off' && !servesKeys(flags))
+    warnings.push(
+      `--proxy has no effect with --backend ${backendNames(flags)}: it forwards only to etcd or confetd, and \`confetctl render\` works without it`,
+    );
   if (!cached)
     warnings.push(`--template-cache=false has no effect: ${CONFD_IGNORED_REASONS['no-template-cache']}`);
   if (strict && warnings.length > 0) throw new ConfetdError('config', `--strict: ${warnings.join('\n')}`);

@@ -127,8 +127,8 @@ function withConfigFile(given: GivenFlags, env: NodeJS.ProcessEnv, envPrefixes: 
     env,
     envPrefixes,
     defaultPrefix: 'CONFETD_DEFAULT_',
-    // etcd requires it on some processors.
-    knownVariables: ['ETCD_UNSUPPORTED_ARCH'],
+    // etcd requires the first on some processors. The second is no flag, because confetctl reads it too.
+    knownVariables: ['ETCD_UNSUPPORTED_ARCH', 'CONFETD_RUNTIME_DIR'],
   };
   const { origins, values } = resolveSettings(
     { 'config-file': DAEMON_FLAGS['config-file'] },

@@ -37,6 +37,11 @@ const deps: CliDeps = {
   readFile: (path) => readFile(path),
   streamFile: (path) => createReadStream(path),
   listKeyFiles: async (path) => (await import('./adapters/key-files.js')).listKeyFiles(path),
+  localSockets: async () => (await import('../lib/local-socket/index.js')).findLocalSockets(process.env),
+  isListening: async (address, timeout) => {
+    const { connectionError } = await import('../lib/local-socket/index.js');
+    return (await connectionError({ ...address, timeout })) === undefined;
+  },
   snapshots: async () => (await import('./adapters/snapshot-files.js')).snapshotFiles,
   configDigest: async (confdir) =>
     (await import('../render/confdir/index.js')).requireConfigDigest(confdir, clock),

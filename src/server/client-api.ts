@@ -11,6 +11,7 @@ import { httpRouter } from './http/router.js';
 import { type PageFiles, pageRoutes } from './http/web-page.js';
 import { DEFAULT_HTTP2_LIMITS, type Http2Limits } from './http2/limits.js';
 import { Http2Server } from './http2/server.js';
+import type { ServeStream } from './http2/stream.js';
 import { gatewayRoutes } from './json-gateway/routes.js';
 import { Listener, type ListenerLimits } from './listener/listener.js';
 import { RequestBudget } from './listener/request-budget.js';
@@ -46,6 +47,8 @@ export interface ClientApiOptions extends MethodTableDeps, Partial<Http2Limits> 
  * any number of addresses.
  */
 export class ClientApi extends Listener {
+  /** Serves a gRPC call of a connection that has been admitted. */
+  readonly serveGrpc: ServeStream;
   readonly #methods: MethodTable;
 
   /** All requests are handled by `methods`. */
@@ -58,9 +61,10 @@ export class ClientApi extends Listener {
     const deps = { clock, log, maxReceiveBytes: maxReceiveBytes(methods.limits) };
     const gate = new AdminGroupGate(options.adminGroup, options.member.authRules);
     const requestBudget = new RequestBudget(options.requestBudgetBytes);
+    const serve = grpcServer([...served, reflection(served)], deps, counts);
     const grpc = new Http2Server({
       requestBudget,
-      serve: gate.grpc(grpcServer([...served, reflection(served)], deps, counts)),
+      serve: gate.grpc(serve),
       limits: { ...DEFAULT_HTTP2_LIMITS, ...options },
       clock,
       log,
@@ -83,6 +87,7 @@ export class ClientApi extends Listener {
       tls: options.tls,
       ...(options.listener === undefined ? {} : { limits: options.listener }),
     });
+    this.serveGrpc = serve;
     this.#methods = methods;
     if (registry !== undefined) registerClientTraffic(registry, this.grpcBytes);
   }

@@ -10,19 +10,21 @@
  * disconnected. An unexpected error is logged, and its details are not sent to the client.
  *
  * Start with `client-api.ts`, which assembles a member's client port. `peer-api.ts` does that for the peer port, and
- * `render-api.ts` for a daemon without a member.
+ * `render-api.ts` for a daemon without a member. `local-api.ts` serves the Unix socket of `confetctl render`.
  */
 
 export { AdminGroup } from './authorization/admin-group.js';
 export { ClientApi } from './client-api.js';
 export { type BrowserPolicy, listedHosts, ownHosts, readHostNames } from './http/browser-policy.js';
 export { readPage } from './http/page-files.js';
-export { importRenderApi } from './lazy.js';
+export type { ServeStream } from './http2/stream.js';
+export { importLocalApi, importRenderApi } from './lazy.js';
 export { Exposure } from './listener/exposure.js';
 export { type ConfiguredAddress, hostPort, parseListenUrl } from './listener/listen-url.js';
 export { selfSignedCertificate } from './listener/self-signed.js';
 export { type ListenerTls, renewableTls, type TlsDeps, type TlsProtocol } from './listener/tls-files.js';
 export { probeAddress, waitForAddresses } from './listener/wait-for-addresses.js';
+export type { LocalApi } from './local-api.js';
 export type { CheckRequest, RenderControl } from './methods/render-control.js';
 export { apiVersions } from './methods/versions.js';
 export { metricsAddresses } from './metrics/addresses.js';

@@ -1,3 +1,4 @@
+import { etcdError } from '../lib/index.js';
 import type { Clock, Log } from '../lib/io/index.js';
 import { RenderService } from '../proto/generated/render.js';
 import type { AdminGroup } from './authorization/admin-group.js';
@@ -5,13 +6,14 @@ import { AdminGroupGate } from './authorization/admin-group-gate.js';
 import { localRenderAuthorizer } from './authorization/render-authorizer.js';
 import { endWithError } from './grpc/response.js';
 import { grpcServer } from './grpc/server.js';
-import { Status } from './grpc/status.js';
+import { Status, toGrpcStatus } from './grpc/status.js';
 import { type BrowserPolicy, enforceBrowserPolicy } from './http/browser-policy.js';
 import { PATH_FORMATTERS, pathRoutes } from './http/path-routes.js';
 import { httpRouter } from './http/router.js';
 import { noPageRoutes } from './http/web-page.js';
 import { DEFAULT_HTTP2_LIMITS } from './http2/limits.js';
 import { Http2Server } from './http2/server.js';
+import type { ServeStream } from './http2/stream.js';
 import { Listener } from './listener/listener.js';
 import { RequestBudget } from './listener/request-budget.js';
 import type { ListenerTls } from './listener/tls-files.js';
@@ -22,6 +24,7 @@ import { Registry } from './metrics/registry.js';
 import { registerRenderMetrics } from './metrics/render.js';
 
 const MAX_BODY_BYTES = 64 * 1024;
+const LOGIN_METHOD = '/etcdserverpb.Auth/Authenticate';
 
 export interface RenderApiOptions {
   readonly render: RenderControl;
@@ -41,24 +44,10 @@ export interface RenderApiOptions {
 
 /** The API of a daemon without a member: the state of its renderer. */
 export class RenderApi extends Listener {
-  constructor({
-    render,
-    stores = [],
-    browsers,
-    hasStoreCredentials,
-    adminGroup,
-    clock,
-    log,
-    tls,
-  }: RenderApiOptions) {
-    const handlers = { ...renderMethods(render, localRenderAuthorizer(hasStoreCredentials)) };
-    const service = { definition: RenderService, handlers };
+  constructor(options: RenderApiOptions) {
+    const { render, stores = [], browsers, hasStoreCredentials, adminGroup, clock, log, tls } = options;
     const gate = new AdminGroupGate(adminGroup);
-    const local = grpcServer([service], { clock, log, maxReceiveBytes: MAX_BODY_BYTES });
-    const serve = gate.grpc((stream) => {
-      if (!stream.headers.path.startsWith('/etcdserverpb.')) local(stream);
-      else endWithError(stream, { code: Status.UNIMPLEMENTED, details: noKeysHint(stores) });
-    });
+    const serve = gate.grpc(renderOnlyGrpc(options));
     const registry = new Registry();
     registerRenderMetrics(registry, render, clock);
     const paths = renderPaths(render, registry, clock, hasStoreCredentials || adminGroup !== undefined);
@@ -81,6 +70,27 @@ export class RenderApi extends Listener {
       tls,
     });
   }
+}
+
+/** Serves the gRPC calls of a daemon without a member. */
+export function renderOnlyGrpc({
+  render,
+  stores = [],
+  hasStoreCredentials,
+  clock,
+  log,
+}: RenderApiOptions): ServeStream {
+  const handlers = { ...renderMethods(render, localRenderAuthorizer(hasStoreCredentials)) };
+  const service = { definition: RenderService, handlers };
+  const local = grpcServer([service], { clock, log, maxReceiveBytes: MAX_BODY_BYTES });
+  return (stream) => {
+    const { path } = stream.headers;
+    // After this error, a client that has a user for the store continues without a token.
+    if (path === LOGIN_METHOD) endWithError(stream, toGrpcStatus(etcdError('authNotEnabled'), log));
+    else if (path.startsWith('/etcdserverpb.'))
+      endWithError(stream, { code: Status.UNIMPLEMENTED, details: noKeysHint(stores) });
+    else local(stream);
+  };
 }
 
 function noKeysHint([store]: readonly string[]): string {

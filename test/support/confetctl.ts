@@ -3,6 +3,7 @@ import { createReadStream } from 'node:fs';
 import type { CliDeps, CommandExit } from '../../src/cli/confetctl/deps.js';
 import { runConfetctl } from '../../src/cli/confetctl/run.js';
 import type { Timer } from '../../src/lib/io/clock.js';
+import { findLocalSockets } from '../../src/lib/local-socket/index.js';
 import { nodeDns } from '../../src/lib/net/dns.js';
 import { NodeClock } from '../../src/lib/node/clock.js';
 import { NodeRandom } from '../../src/lib/node/random.js';
@@ -132,6 +133,9 @@ export class RunningCommand {
       readFile: () => Promise.reject(Object.assign(new Error('ENOENT'), { code: 'ENOENT' })),
       streamFile: (path) => createReadStream(path),
       listKeyFiles,
+      localSockets: async () => (env.CONFETD_RUNTIME_DIR === undefined ? [] : await findLocalSockets(env)),
+      // The client then finds out by itself whether the default endpoint answers.
+      isListening: async () => true,
       snapshots: async () => (await import('../../src/main/adapters/snapshot-files.js')).snapshotFiles,
       services: async () => {
         const { loadServiceDeps } = await import('../../src/main/adapters/service-deps.js');

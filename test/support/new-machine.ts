@@ -18,6 +18,7 @@ mount --bind /mnt/etc /etc
 mount --bind /mnt/log /var/log
 mount --bind /mnt/tmp /tmp
 PATH=/mnt/bin:$PATH
+export CONFETD_RUNTIME_DIR=/tmp
 cd /
 exec bash /mnt/script.sh
 `;

@@ -24,6 +24,10 @@ export class Invocation {
   readonly deps: CliDeps;
   /** Reads the next line of standard input. */
   readonly readLine: () => Promise<string>;
+  /** Whether a flag or a variable names the endpoints. */
+  readonly endpointsGiven: boolean;
+  /** Why no endpoint could be chosen. Thrown when a client is needed, so that invalid arguments are reported first. */
+  readonly #endpointError: Error | undefined;
   #client: Client | undefined;
   /** Every client that was created, so that `close` can close them. */
   readonly #clients: Client[] = [];
@@ -34,7 +38,10 @@ export class Invocation {
     argsBeforeDashes: number | undefined,
     globals: Globals,
     deps: CliDeps,
+    endpoints: { readonly given: boolean; readonly error?: Error } = { given: true },
   ) {
+    this.endpointsGiven = endpoints.given;
+    this.#endpointError = endpoints.error;
     this.args = args;
     this.argsBeforeDashes = argsBeforeDashes;
     this.globals = globals;
@@ -58,10 +65,11 @@ export class Invocation {
    * --command-timeout for each request. `requestTimeoutMs` limits both together, for a caller that retries by itself.
    */
   async createClient(endpoints: readonly string[], requestTimeoutMs?: number): Promise<Client> {
-    const tls = await loadTlsOptions(
-      await withHostCertificate(this.globals, endpoints, this.deps),
-      this.deps,
-    );
+    if (this.#endpointError !== undefined) throw this.#endpointError;
+    // The environment may name certificates for the store that this account can't read.
+    const tls = endpoints.every((endpoint) => endpoint.startsWith('unix://'))
+      ? {}
+      : await loadTlsOptions(await withHostCertificate(this.globals, endpoints, this.deps), this.deps);
     // A command may have several clients, but prompts for the password only once.
     if (this.globals.user !== '') {
       this.#credentials ??= import('./access/password.js').then(({ resolveCredentials }) =>

@@ -1,5 +1,6 @@
 import type { HealthCheck, ProcessIdentity } from '../../fleet/index.js';
 import type { Clock, Dns, Random } from '../../lib/io/index.js';
+import type { LocalSocket } from '../../lib/local-socket/index.js';
 import type { StartChild } from '../../lib/subprocess/index.js';
 import type { Host, Probe } from '../../render/service/index.js';
 import type { Output } from '../output/printer.js';
@@ -82,6 +83,9 @@ export interface CliDeps {
   streamFile(path: string): AsyncIterable<Buffer>;
   /** The file itself, or the files of a directory that the file backend would read, in its order. */
   listKeyFiles(path: string): Promise<readonly string[]>;
+  /** The sockets of the daemons on this host. */
+  localSockets(): Promise<readonly LocalSocket[]>;
+  isListening(address: { readonly host: string; readonly port: number }, timeoutMs: number): Promise<boolean>;
   /** `snapshots`, `services` and `serviceHost` load their modules on first use. */
   snapshots(): Promise<SnapshotFiles>;
   services(): Promise<RegisterDeps>;

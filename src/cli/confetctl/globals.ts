@@ -6,13 +6,18 @@ import { EXIT, ExitError } from '../exit-error.js';
 import { srvEndpoints } from '../srv-discovery.js';
 import type { CliDeps } from './deps.js';
 
+export const DEFAULT_ADDRESS = { host: '127.0.0.1', port: 2379 };
+
 /** Flags of every command; in the environment they are CONFETCTL_X or ETCDCTL_X. */
 export const GLOBAL_FLAGS = {
-  endpoints: flag.list('endpoints of confetd or etcd, comma-separated', {
-    synonyms: ['node'],
-    separator: ',',
-    default: ['127.0.0.1:2379'],
-  }),
+  endpoints: flag.list(
+    'endpoints of confetd or etcd, comma-separated; without them, `render` asks the daemon of this host',
+    {
+      synonyms: ['node'],
+      separator: ',',
+      default: [`${DEFAULT_ADDRESS.host}:${DEFAULT_ADDRESS.port}`],
+    },
+  ),
   'write-out': flag.string('output format: simple, fields, json, table', {
     short: 'w',
     synonyms: ['output'],

@@ -1,9 +1,9 @@
-import { resolveSettings } from '../../lib/flags/index.js';
+import { type GivenFlags, resolveSettings } from '../../lib/flags/index.js';
 import { isRemoteEtcdError, messageOf } from '../../lib/index.js';
 import { printable } from '../../lib/text/index.js';
 import { findCommand, hasCommandOrGroup, leadingWords, parseCommand } from '../command-set.js';
 import { API_2 } from '../etcdctl-v2/registry.js';
-import { EXIT, ExitError, onlyInEtcdctl } from '../exit-error.js';
+import { EXIT, ExitError, failure, NoRendererError, onlyInEtcdctl } from '../exit-error.js';
 import { srvConflicts } from '../srv-discovery.js';
 import { Invocation } from './command.js';
 import type { CliDeps } from './deps.js';
@@ -80,11 +80,32 @@ async function run(argv: readonly string[], deps: CliDeps): Promise<void> {
     await deps.stderr(`warning: ${warning}\n`);
   // Checked before the command runs, so that it doesn't change a key and then fail to print the response.
   if (globals['write-out'] === 'protobuf') throw onlyInEtcdctl('`-w protobuf`');
-  const endpoints = await resolveEndpoints(globals, deps);
-  const invocation = new Invocation(given.rest, given.restBeforeDashes, { ...globals, endpoints }, deps);
+  const resolved = { ...globals, endpoints: await resolveEndpoints(globals, deps) };
+  const endpointsGiven = settings.origins.endpoints !== 'default' || globals['discovery-srv'] !== '';
+  const local = asksDaemonDirectly(name, given) ? await import('./local-daemon.js') : undefined;
+  const text = local?.commandText(name, command.flags, given) ?? '';
+  const found =
+    local === undefined || endpointsGiven
+      ? resolved.endpoints
+      : await local.localEndpoints(text, resolved, deps);
+  const invocation = new Invocation(
+    given.rest,
+    given.restBeforeDashes,
+    found instanceof Error ? resolved : { ...resolved, endpoints: found },
+    deps,
+    { given: endpointsGiven, ...(found instanceof Error && { error: found }) },
+  );
   try {
     await command.start(invocation, given);
+  } catch (error) {
+    if (local === undefined || !(error instanceof NoRendererError)) throw error;
+    throw failure(`${error.message}\n${local.localAdvice(await deps.localSockets(), text)}`);
   } finally {
     invocation.close();
   }
+}
+
+/** With --hosts, a `render` command goes through the store, which a daemon's socket doesn't serve. */
+function asksDaemonDirectly(name: string, { given }: GivenFlags): boolean {
+  return name.startsWith('render ') && !given.get('hosts') && !given.get('fleet');
 }

@@ -19,4 +19,4 @@ export type { ConnectionOwner } from './socket-owner.js';
 export { switchAccount } from './switch-account.js';
 export type { TcpSelection } from './tcp-sockets.js';
 export { sendDatagram } from './unix-datagram.js';
-export { ACL, attributeNames, getAttribute, setAttribute } from './xattr.js';
+export { ACL, attributeNames, getAttribute, setAttribute, shareWithGroup } from './xattr.js';

@@ -42,6 +42,9 @@ export const libc = {
   fsetxattr: declare<[number, Memory, Memory, number, number]>(
     'int fsetxattr(int fd, const char *name, const void *value, size_t bytes, int flags)',
   ),
+  lsetxattr: declare<[string, string, Memory, number, number]>(
+    'int lsetxattr(const char *path, const char *name, const void *value, size_t bytes, int flags)',
+  ),
   getxattr: declare<[string, string, Memory, number]>(
     'long getxattr(const char *path, const char *name, void *value, size_t bytes)',
   ),

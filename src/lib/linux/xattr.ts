@@ -31,6 +31,31 @@ export function hasAcl(path: string): boolean {
   return query((buffer) => libc.getxattr(path, ACL, buffer, MAX_BYTES)) !== undefined;
 }
 
+/** Sets an ACL with which only a file's owner and one group may read and write it. Throws system errors. */
+export function shareWithGroup(path: string, gid: number): void {
+  // linux/posix_acl_xattr.h: a version, and for each entry a tag, permissions and an ID.
+  const [version, owner, owningGroup, group, mask, others, readWrite] = [
+    2,
+    0x01,
+    0x04,
+    0x08,
+    0x10,
+    0x20,
+    6 << 16,
+  ];
+  const entries = [
+    [owner | readWrite, 0],
+    [owningGroup, 0],
+    [group | readWrite, gid],
+    [mask | readWrite, 0],
+    [others, 0],
+  ];
+  const words = [version, ...entries.flat()];
+  const acl = Buffer.alloc(4 * words.length);
+  for (const [index, word] of words.entries()) acl.writeUInt32LE(word, 4 * index);
+  checked(libc.lsetxattr(path, ACL, acl, acl.length, 0), "can't set an ACL");
+}
+
 let scratch: Buffer | undefined;
 
 function query(call: (buffer: Buffer) => number): Buffer | undefined {

@@ -1,5 +1,5 @@
 import type { Client } from '../../client/index.js';
-import { storeOrigin } from '../../lib/index.js';
+import { codeOf, storeOrigin } from '../../lib/index.js';
 import { type Clock, withTimeout } from '../../lib/io/index.js';
 import type { SourcePosition } from '../../render/backends/index.js';
 import type { Member } from '../../store/index.js';
@@ -20,4 +20,15 @@ export function clusterPosition(client: Promise<Client>, clock: Clock): Promise<
     return header && { origin: storeOrigin(header.clusterId, header.raftTerm), revision: header.revision };
   };
   return withTimeout(clock, TIMEOUT_MS, read()).catch(() => undefined);
+}
+
+/** A revision of an external cluster that includes every acknowledged write, whichever keys the client may read. */
+export async function newestClusterRevision(client: Client): Promise<number> {
+  try {
+    return await client.newestRevision();
+  } catch (error) {
+    if (codeOf(error) !== 'permission_denied') throw error;
+    // A member catches up with its leader before it denies a read, which it doesn't do for an empty transaction.
+    return (await client.txn({})).header?.revision ?? 0;
+  }
 }

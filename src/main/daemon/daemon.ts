@@ -4,10 +4,11 @@ import { type Config, sourceSpec } from '../../config/index.js';
 import type { RendererClient } from '../threads/renderer/client.js';
 import { createContext, type DaemonContext } from './context.js';
 import { StartupInterruptedError } from './lifecycle.js';
-import { metricsUrls } from './listeners.js';
+import { createAccessPolicy, metricsUrls } from './listeners.js';
+import { LocalSocketServer } from './local-socket.js';
 import { chooseMode, type DaemonMode, startServer } from './mode.js';
 import { createRenderer } from './renderer.js';
-import type { DaemonServer } from './server.js';
+import type { DaemonServer, LoadGrpcHandler } from './server.js';
 import { isResponsive, rendererState } from './systemd.js';
 
 /**
@@ -38,7 +39,13 @@ async function runUntilStopped(mode: DaemonMode, context: DaemonContext): Promis
   // The watchdog applies as soon as the unit is ready, which may be while the server still waits.
   context.systemd.startWatchdog(() => isResponsive(renderer));
   try {
-    const server = await startServer(mode, context);
+    const access = await createAccessPolicy(context.flags, context.clock);
+    // The socket comes first, so that a daemon that waits for its cluster can say so.
+    const socket = context.lifecycle.add(new LocalSocketServer(access.adminGroup, context));
+    if (!context.flags['no-render']) await socket.listen();
+    const server = await startServer(mode, access, context);
+    // From now on, the socket has to close before the server, which handles its calls.
+    context.lifecycle.add(socket);
     context.unit.setConflicts(() => server.conflicts());
     renderer = context.flags['no-render'] ? undefined : await createRenderer(server, context);
     if (context.flags['metrics-addr'] !== '' || metricsUrls(context.flags).length > 0)
@@ -46,7 +53,7 @@ async function runUntilStopped(mode: DaemonMode, context: DaemonContext): Promis
     await waitUntilCaughtUp(server, context);
     await renderer?.markStart();
     // The ports are bound before the first file is written.
-    await serveClients(server, renderer, context);
+    await socket.serve(await serveClients(server, renderer, context));
     await startRenderer(renderer, context);
     return await context.lifecycle.exitCode;
   } catch (error) {
@@ -77,10 +84,11 @@ async function serveClients(
   server: DaemonServer,
   renderer: RendererClient | undefined,
   { log, progress }: DaemonContext,
-): Promise<void> {
-  await server.serve(renderer);
+): Promise<LoadGrpcHandler> {
+  const loadHandler = await server.serve(renderer);
   for (const warning of [...server.exposure.warnings(), ...server.conflicts()]) log.warn({}, warning);
   progress.serving(server.member, renderer && sourceSpec(server.rendererFlags));
+  return loadHandler;
 }
 
 /** systemd learns that the daemon is ready after the first render (see renderer.ts), or here if there won't be one. */

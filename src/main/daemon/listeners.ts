@@ -93,6 +93,10 @@ export function listensWithTls(flags: DaemonFlags): boolean {
   return [...flags['listen-client-urls'], ...flags['listen-metrics-urls']].some(isTlsUrl);
 }
 
+export function needsClientCertificate(url: string, flags: DaemonFlags): boolean {
+  return isTlsUrl(url) && flags['trusted-ca-file'] !== '';
+}
+
 /** The client URL for programs on this host; preferably one without TLS. */
 export function localClientUrl(flags: DaemonFlags): string {
   const urls = flags['listen-client-urls'];

@@ -199,6 +199,8 @@ export async function startMemberServer(
       for (const url of flags['listen-client-urls'])
         exposure.add('clients', url, await clients.listen(url, suggestion));
       announceServing(member, directory, context);
+      const { serveGrpc } = clients;
+      return async () => serveGrpc;
     },
     async close() {
       // Keep serving clients until another member leads, so that no write has to wait for an election.

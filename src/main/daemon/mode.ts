@@ -14,7 +14,7 @@ import {
 import { NodeDisk } from '../../lib/fs/index.js';
 import { probeAddress, waitForAddresses } from '../../server/index.js';
 import type { DaemonContext } from './context.js';
-import { createAccessPolicy, listenAddresses } from './listeners.js';
+import { type AccessPolicy, listenAddresses } from './listeners.js';
 import { type ProxyConfig, proxyConfig } from './proxy-config.js';
 import { createRenderOnlyServer } from './render-only.js';
 import type { DaemonServer } from './server.js';
@@ -54,9 +54,12 @@ async function existingMember({ flags, clock, log }: DaemonContext) {
 }
 
 /** Waits for the network, starts the server of this mode, and registers it with the lifecycle. It serves no clients yet. */
-export async function startServer(mode: DaemonMode, context: DaemonContext): Promise<DaemonServer> {
-  const { config, flags, clock, log, lifecycle, unit } = context;
-  const access = await createAccessPolicy(flags, clock);
+export async function startServer(
+  mode: DaemonMode,
+  access: AccessPolicy,
+  context: DaemonContext,
+): Promise<DaemonServer> {
+  const { config, clock, log, lifecycle, unit } = context;
   const addresses = listenAddresses(config, mode.kind === 'proxy' || mode.kind === 'backend-proxy');
   await lifecycle.interruptibly((signal) =>
     unit.waitFor(

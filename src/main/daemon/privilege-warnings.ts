@@ -4,9 +4,10 @@ import { constants, readdirSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { type DaemonFlags, dataDirectory, servesKeys } from '../../config/index.js';
 import { untrustedDirectoryWarning, untrustedFileWarning } from '../../lib/fs/index.js';
-import { isTlsUrl, parseUnixUrl } from '../../lib/index.js';
+import { parseUnixUrl } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
 import type { RenderEvent } from '../../render/index.js';
+import { needsClientCertificate } from './listeners.js';
 
 /**
  * Returns a listener for the renderer's events. When the first file is rendered, it warns if this daemon runs as root and
@@ -21,12 +22,14 @@ export function localAccessWarningListener(
   }: { readonly uid: number | undefined; readonly isAuthEnabled: () => boolean; readonly log: Log },
 ): (event: Pick<RenderEvent, 'type'>) => void {
   const acceptsWrites = servesKeys(flags) && flags.proxy !== 'readonly';
-  const needsCertificate = (url: string) => isTlsUrl(url) && flags['trusted-ca-file'] !== '';
   let shouldWarn = uid === 0 && acceptsWrites && flags['admin-group'] === '';
   return ({ type }) => {
     if (!shouldWarn || (type !== 'written' && type !== 'unchanged') || isAuthEnabled()) return;
     shouldWarn = false;
-    if (flags['listen-client-urls'].every((url) => needsCertificate(url) || isPrivateSocket(url))) return;
+    if (
+      flags['listen-client-urls'].every((url) => needsClientCertificate(url, flags) || isPrivateSocket(url))
+    )
+      return;
     log.warn(
       {},
       'confetd renders files as root, and every account of this host can change their keys: set --admin-group, or enable authentication',

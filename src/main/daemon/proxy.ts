@@ -215,6 +215,7 @@ async function createProxyServer(
       const clients = urls.join(', ');
       log.info({ clients }, 'serving clients as a proxy');
       if (isInteractive) progress.print(`proxy serves ${clients}\n`);
+      return async () => proxy.serveGrpc;
     },
     async close() {
       await proxy.close();

@@ -6,6 +6,7 @@ import {
   logsIn,
   sourceSpec,
 } from '../../config/index.js';
+import { assert } from '../../lib/index.js';
 import { storeOf } from '../../render/backends/index.js';
 import { importRenderApi, type RenderApi } from '../../server/index.js';
 import type { DaemonContext } from './context.js';
@@ -14,7 +15,7 @@ import type { DaemonServer } from './server.js';
 
 /**
  * The server of a daemon that has neither a member nor a proxy. If --listen-client-urls is given, it serves the
- * renderer's state, for `confetctl render status` and health checks; otherwise it doesn't listen.
+ * renderer's state there, for other hosts and health checks; otherwise it opens no port.
  */
 export async function createRenderOnlyServer(
   conflicts: readonly string[],
@@ -38,9 +39,8 @@ export async function createRenderOnlyServer(
           {},
           'without --state-dir, pending reloads and the last valid version of conf.d are lost at a restart',
         );
-      if (render === undefined || !config.clientUrlsGiven) return;
-      const { RenderApi } = await importRenderApi();
-      api = new RenderApi({
+      assert(render !== undefined, 'a daemon without a store renders');
+      const options = {
         render,
         stores: etcdUrls(flags),
         browsers: browsers.clients,
@@ -49,10 +49,14 @@ export async function createRenderOnlyServer(
         clock,
         log,
         tls,
-      });
-      const suggestion = commandWithOtherPorts(process.argv.slice(2), flags);
-      for (const url of flags['listen-client-urls'])
-        exposure.add('render', url, await api.listen(url, suggestion));
+      };
+      if (config.clientUrlsGiven) {
+        api = new (await importRenderApi()).RenderApi(options);
+        const suggestion = commandWithOtherPorts(process.argv.slice(2), flags);
+        for (const url of flags['listen-client-urls'])
+          exposure.add('render', url, await api.listen(url, suggestion));
+      }
+      return async () => (await importRenderApi()).renderOnlyGrpc(options);
     },
     close: async () => await api?.close(),
   };

@@ -12,7 +12,7 @@ import {
 import { ConfetdError, messageOf } from '../../lib/index.js';
 import { storeOf } from '../../render/backends/index.js';
 import { type RenderEvent, terminal } from '../../render/index.js';
-import { clusterPosition, memberPosition } from '../adapters/store-position.js';
+import { clusterPosition, memberPosition, newestClusterRevision } from '../adapters/store-position.js';
 import { RendererClient } from '../threads/renderer/client.js';
 import type { DaemonContext } from './context.js';
 import { demoHint, pageHint } from './demo.js';
@@ -58,6 +58,10 @@ export async function createRenderer(server: DaemonServer, context: DaemonContex
       if (storeType === 'etcdv3') return await clusterPosition(store.client(), clock);
       return storeType === 'embedded' && member !== undefined ? memberPosition(member) : undefined;
     },
+    newestRevision: async () =>
+      storeType === 'etcdv3'
+        ? await newestClusterRevision(await store.client())
+        : await server.feed?.newest(),
     servesClients: servesKeys(flags),
     clock,
     log,

@@ -1,8 +1,10 @@
 import type { DaemonFlags } from '../../config/index.js';
 import type { LocalMember } from '../../fleet/index.js';
 import type { EmbeddedFeed } from '../../render/backends/index.js';
-import type { Exposure, ListenerTls, Registry, RenderControl } from '../../server/index.js';
+import type { Exposure, ListenerTls, Registry, RenderControl, ServeStream } from '../../server/index.js';
 import type { Member } from '../../store/index.js';
+
+export type LoadGrpcHandler = () => Promise<ServeStream>;
 
 /** The component of the daemon that serves clients: a member, a proxy, or just the renderer's API. */
 export interface DaemonServer {
@@ -26,9 +28,9 @@ export interface DaemonServer {
   /** Returns warnings about settings that contradict the data directory. `member add` or `member update` may resolve one. */
   conflicts(): readonly string[];
   /**
-   * Listens on the client URLs.
+   * Listens on the client URLs. Returns their gRPC handler, which the local socket shares.
    * @throws `port_in_use`, with a command line that uses other ports, or `usage`. Nothing is served in that case.
    */
-  serve(renderer: RenderControl | undefined): Promise<void>;
+  serve(renderer: RenderControl | undefined): Promise<LoadGrpcHandler>;
   close(): Promise<void>;
 }

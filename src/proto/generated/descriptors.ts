@@ -856,6 +856,12 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"exit","number":7,"type":"message","typeName":"confetdpb.Exit"},
     {"name":"skipped","number":8,"type":"bool"},
   ],
+  "confetdpb.RenderRefreshRequest": [
+    {"name":"timeout_ms","jsonName":"timeoutMs","number":1,"type":"int64"},
+  ],
+  "confetdpb.RenderRefreshResponse": [
+    {"name":"revision","number":1,"type":"int64"},
+  ],
   "confetdpb.RenderWaitRequest": [
     {"name":"revision","number":1,"type":"int64"},
     {"name":"timeout_ms","jsonName":"timeoutMs","number":2,"type":"int64"},
@@ -966,6 +972,7 @@ export const METHODS: Readonly<Record<string, { readonly request: string; readon
   "/confetdpb.History/Changes": {"request":"confetdpb.ChangesRequest","response":"confetdpb.ChangesResponse"},
   "/confetdpb.Render/Status": {"request":"confetdpb.RenderStatusRequest","response":"confetdpb.RenderStatusResponse"},
   "/confetdpb.Render/Wait": {"request":"confetdpb.RenderWaitRequest","response":"confetdpb.RenderWaitResponse"},
+  "/confetdpb.Render/Refresh": {"request":"confetdpb.RenderRefreshRequest","response":"confetdpb.RenderRefreshResponse"},
   "/confetdpb.Render/Pause": {"request":"confetdpb.RenderPauseRequest","response":"confetdpb.RenderPauseResponse"},
   "/confetdpb.Render/Resume": {"request":"confetdpb.RenderResumeRequest","response":"confetdpb.RenderResumeResponse"},
   "/confetdpb.Render/Accept": {"request":"confetdpb.RenderAcceptRequest","response":"confetdpb.RenderAcceptResponse"},

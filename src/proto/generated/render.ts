@@ -761,6 +761,15 @@ export interface CommandStatus {
   skipped: boolean;
 }
 
+export interface RenderRefreshRequest {
+  /** 0: the server's default. */
+  timeoutMs: number;
+}
+
+export interface RenderRefreshResponse {
+  revision: number;
+}
+
 export interface RenderWaitRequest {
   revision: number;
   /** 0: the server's maximum. */
@@ -5067,6 +5076,108 @@ export const CommandStatus: MessageFns<CommandStatus> = {
   },
 };
 
+function createBaseRenderRefreshRequest(): RenderRefreshRequest {
+  return { timeoutMs: 0 };
+}
+
+export const RenderRefreshRequest: MessageFns<RenderRefreshRequest> = {
+  encode(message: RenderRefreshRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
+    if (message.timeoutMs !== 0) {
+      writer.uint32(8).int64(message.timeoutMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RenderRefreshRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRenderRefreshRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) throw wrongWireType(tag);
+
+            message.timeoutMs = reader.int64Number();
+            continue;
+          }
+        }
+        reader.skip(tag & 7, tag >>> 3);
+      }
+      reader.endAt(end);
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RenderRefreshRequest>, I>>(base?: I): RenderRefreshRequest {
+    return RenderRefreshRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RenderRefreshRequest>, I>>(object: I): RenderRefreshRequest {
+    const message = createBaseRenderRefreshRequest();
+    message.timeoutMs = object.timeoutMs ?? 0;
+    return message;
+  },
+};
+
+function createBaseRenderRefreshResponse(): RenderRefreshResponse {
+  return { revision: 0 };
+}
+
+export const RenderRefreshResponse: MessageFns<RenderRefreshResponse> = {
+  encode(message: RenderRefreshResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
+    if (message.revision !== 0) {
+      writer.uint32(8).int64(message.revision);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RenderRefreshResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRenderRefreshResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) throw wrongWireType(tag);
+
+            message.revision = reader.int64Number();
+            continue;
+          }
+        }
+        reader.skip(tag & 7, tag >>> 3);
+      }
+      reader.endAt(end);
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RenderRefreshResponse>, I>>(base?: I): RenderRefreshResponse {
+    return RenderRefreshResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RenderRefreshResponse>, I>>(object: I): RenderRefreshResponse {
+    const message = createBaseRenderRefreshResponse();
+    message.revision = object.revision ?? 0;
+    return message;
+  },
+};
+
 function createBaseRenderWaitRequest(): RenderWaitRequest {
   return { revision: 0, timeoutMs: 0, keys: [], reveal: false, includesEarlier: false, since: 0 };
 }
@@ -5476,6 +5587,17 @@ export const RenderService = {
     responseSerialize: (value: RenderWaitResponse): Buffer => RenderWaitResponse.encode(value).finish(),
     responseDeserialize: (value: Buffer): RenderWaitResponse => RenderWaitResponse.decode(value),
   },
+  /** The revision to wait for, so that the files have the present keys. Reads a backend again that has no such revision. */
+  refresh: {
+    path: "/confetdpb.Render/Refresh" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: RenderRefreshRequest): Buffer => RenderRefreshRequest.encode(value).finish(),
+    requestDeserialize: (value: Buffer): RenderRefreshRequest => RenderRefreshRequest.decode(new BinaryReader(value, true)),
+    responseSerialize: (value: RenderRefreshResponse): Buffer =>
+      RenderRefreshResponse.encode(value).finish(),
+    responseDeserialize: (value: Buffer): RenderRefreshResponse => RenderRefreshResponse.decode(value),
+  },
   /** Leaves a file alone, or all of them, until it is resumed; kept across restarts. */
   pause: {
     path: "/confetdpb.Render/Pause" as const,
@@ -5562,6 +5684,8 @@ export interface RenderServer extends UntypedServiceImplementation {
   status: handleUnaryCall<RenderStatusRequest, RenderStatusResponse>;
   /** Answers once everything affected by changes up to a revision was applied or has failed. */
   wait: handleUnaryCall<RenderWaitRequest, RenderWaitResponse>;
+  /** The revision to wait for, so that the files have the present keys. Reads a backend again that has no such revision. */
+  refresh: handleUnaryCall<RenderRefreshRequest, RenderRefreshResponse>;
   /** Leaves a file alone, or all of them, until it is resumed; kept across restarts. */
   pause: handleUnaryCall<RenderPauseRequest, RenderPauseResponse>;
   resume: handleUnaryCall<RenderResumeRequest, RenderResumeResponse>;

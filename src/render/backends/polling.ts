@@ -1,5 +1,6 @@
 import { type Backoff, backoffMs, messageOf } from '../../lib/index.js';
 import { type Clock, type Random, sleep, withDeadline } from '../../lib/io/index.js';
+import { type ReadLoop, Rereads } from './rereads.js';
 import {
   configuredBackoff,
   type Snapshot,
@@ -29,17 +30,19 @@ export function withPolling(
   const { clock, random } = deps;
   const { readTimeoutMs = READ_TIMEOUT_MS } = timing;
   const subscriptions = new Subscriptions();
+  const rereads = new Rereads();
 
   async function poll(
     subtrees: readonly Subtree[],
     listener: SourceListener,
+    loop: ReadLoop,
     signal: AbortSignal,
   ): Promise<void> {
     let last: Snapshot | undefined;
     let isDisconnected = true;
     for (let failures = 0; !signal.aborted; ) {
-      let delayMs = intervalMs;
       try {
+        const delivered = loop.begin();
         const snapshot = await withDeadline(clock, readTimeoutMs, signal, (deadline) =>
           source.load(subtrees, deadline),
         );
@@ -51,13 +54,14 @@ export function withPolling(
           last !== undefined && last.origin === snapshot.origin && last.revision === snapshot.revision;
         if (!isUnchanged) listener.snapshot(snapshot);
         last = snapshot;
+        delivered();
+        await loop.idle((idle) => sleep(clock, intervalMs, idle));
       } catch (error) {
         if (signal.aborted) return;
         if (!isDisconnected || failures === 0) listener.disconnected(messageOf(error));
         isDisconnected = true;
-        delayMs = Math.min(delayMs, retryDelayMs(random, failures++, timing));
+        await sleep(clock, Math.min(intervalMs, retryDelayMs(random, failures++, timing)), signal);
       }
-      await sleep(clock, delayMs, signal);
     }
   }
 
@@ -65,7 +69,9 @@ export function withPolling(
     name: source.name,
     history: source.history,
     load: (subtrees, signal) => source.load(subtrees, signal),
-    subscribe: (subtrees, listener) => subscriptions.start((signal) => poll(subtrees, listener, signal)),
+    subscribe: (subtrees, listener) =>
+      subscriptions.start((signal) => rereads.run(signal, (loop) => poll(subtrees, listener, loop, signal))),
+    refresh: (signal) => rereads.request(signal).then(() => true),
     close: () => subscriptions.close().then(() => source.close()),
   };
 }

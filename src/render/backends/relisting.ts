@@ -3,6 +3,7 @@ import { ConfetdError, messageOf } from '../../lib/index.js';
 import { type Clock, sleep, withDeadline } from '../../lib/io/index.js';
 import { deletionsOf, LocalRevisions } from './local-revisions.js';
 import { READ_TIMEOUT_MS, type RetryDeps, retryDelayMs } from './polling.js';
+import { type ReadLoop, Rereads } from './rereads.js';
 import {
   type DeletionCause,
   type Snapshot,
@@ -83,6 +84,7 @@ export class RelistingSource implements Source {
   readonly #store: KeyStore;
   readonly #options: RelistingSourceOptions;
   readonly #subscriptions = new Subscriptions();
+  readonly #rereads = new Rereads();
   #isKeptAlive = false;
 
   constructor(store: KeyStore, options: RelistingSourceOptions) {
@@ -103,7 +105,14 @@ export class RelistingSource implements Source {
     if (!this.#isKeptAlive)
       this.#subscriptions.start(async (signal) => await this.#store.keepAlive?.(signal));
     this.#isKeptAlive = true;
-    return this.#subscriptions.start((signal) => this.#run(subtrees, listener, signal));
+    return this.#subscriptions.start((signal) =>
+      this.#rereads.run(signal, (loop) => this.#run(subtrees, listener, loop, signal)),
+    );
+  }
+
+  async refresh(signal: AbortSignal): Promise<boolean> {
+    await this.#rereads.request(signal);
+    return true;
   }
 
   async close(): Promise<void> {
@@ -111,7 +120,12 @@ export class RelistingSource implements Source {
     await this.#store.close();
   }
 
-  async #run(subtrees: readonly Subtree[], listener: SourceListener, signal: AbortSignal): Promise<void> {
+  async #run(
+    subtrees: readonly Subtree[],
+    listener: SourceListener,
+    loop: ReadLoop,
+    signal: AbortSignal,
+  ): Promise<void> {
     const { clock, random, intervalMs, watch, timing } = this.#options;
     const revisions = new LocalRevisions(localOrigin(this.#store));
     let reported: 'connected' | 'disconnected' | undefined;
@@ -119,6 +133,7 @@ export class RelistingSource implements Source {
     let last: { readonly listing: Listing; readonly disconnects: number } | undefined;
     for (let failures = 0; !signal.aborted; ) {
       try {
+        const delivered = loop.begin();
         const { disconnects } = this.#store;
         const listing = await this.#list(subtrees, watch, signal);
         if (signal.aborted) return;
@@ -137,11 +152,12 @@ export class RelistingSource implements Source {
           listener.changes({ revision: revisions.revision, changes, deletions, committedAtMs: undefined });
         }
         failures = 0;
-        await untilChanged(listing, clock, intervalMs || Number.POSITIVE_INFINITY, signal).catch(
-          (error: unknown) => {
+        delivered();
+        await loop
+          .idle((idle) => untilChanged(listing, clock, intervalMs || Number.POSITIVE_INFINITY, idle))
+          .catch((error: unknown) => {
             throw this.#sourceError(error);
-          },
-        );
+          });
         // Changes often come in bursts, and each listing fetches all keys from the store.
         await sleep(clock, DEBOUNCE_MS, signal);
       } catch (error) {
@@ -184,7 +200,7 @@ function hasAdvanced(
   });
 }
 
-/** Resolves when something may have changed, or when the polling interval has passed. */
+/** Resolves when something may have changed, or when the polling interval has passed. The caller then aborts the signal. */
 async function untilChanged(
   { changed }: Listing,
   clock: Clock,
@@ -192,17 +208,9 @@ async function untilChanged(
   signal: AbortSignal,
 ): Promise<void> {
   if (changed === undefined) return sleep(clock, intervalMs, signal);
-  const abort = new AbortController();
   // A store may wait with one request per subtree.
-  setMaxListeners(0, abort.signal);
-  const onAbort = (): void => abort.abort();
-  signal.addEventListener('abort', onAbort, { once: true });
-  try {
-    await Promise.race([changed(abort.signal), sleep(clock, intervalMs, abort.signal)]);
-  } finally {
-    signal.removeEventListener('abort', onAbort);
-    abort.abort();
-  }
+  setMaxListeners(0, signal);
+  await Promise.race([changed(signal), sleep(clock, intervalMs, signal)]);
 }
 
 /**

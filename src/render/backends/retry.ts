@@ -42,6 +42,7 @@ export function withRetries(source: Source, timing: SourceTiming, { clock, rando
     canResume: source.canResume,
     load: (subtrees, signal) => retried(() => source.load(subtrees, signal), signal),
     subscribe: (subtrees, listener) => source.subscribe(subtrees, listener),
+    refresh: async (signal) => (await source.refresh?.(signal)) ?? false,
     close: () => source.close(),
   };
 }

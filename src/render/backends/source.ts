@@ -160,6 +160,13 @@ export interface Source {
   load(subtrees: readonly Subtree[], signal: AbortSignal): Promise<Snapshot>;
   /** Delivers a snapshot and then every change. While the store can't be reached, it retries with backoff. */
   subscribe(subtrees: readonly Subtree[], listener: SourceListener): SourceSubscription;
+  /**
+   * Has the subscriptions read now what they would otherwise read later. Resolves with true once they have delivered the
+   * present keys, and with false if a watched store remains, of which only the revision tells that. The result means
+   * nothing after the signal has aborted.
+   * @throws `source` if the keys can't be read, and the source doesn't retry by itself.
+   */
+  refresh?(signal: AbortSignal): Promise<boolean>;
   close(): Promise<void>;
 }
 

@@ -86,6 +86,7 @@ export const PATHS: Paths = {
     pause: ['/render/pause'],
     resume: ['/render/resume'],
     accept: ['/render/accept'],
+    refresh: ['/render/refresh'],
     retry: ['/render/retry'],
     preview: ['/render/preview'],
     check: ['/render/check'],

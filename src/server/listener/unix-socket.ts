@@ -1,11 +1,9 @@
 import { lstat, unlink } from 'node:fs/promises';
-import { connect, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { dirname, resolve } from 'node:path';
 import { untrustedDirectoryWarning } from '../../lib/fs/index.js';
-import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
-
-/** The size of `sun_path` without its terminator. Node.js would silently shorten a longer path. */
-const MAX_PATH_BYTES = process.platform === 'linux' ? 107 : 103;
+import { ConfetdError, messageOf } from '../../lib/index.js';
+import { connectionError, MAX_SOCKET_PATH_BYTES } from '../../lib/local-socket/index.js';
 
 /**
  * Checks that a socket can be created at `path`, and removes one that a killed process has left there.
@@ -13,31 +11,23 @@ const MAX_PATH_BYTES = process.platform === 'linux' ? 107 : 103;
  */
 export async function prepareSocketFile(path: string): Promise<void> {
   const unsuitable = (reason: string) => new ConfetdError('usage', `can't listen on ${path}: ${reason}`);
-  if (Buffer.byteLength(path) > MAX_PATH_BYTES)
-    throw unsuitable(`the path of a socket may have at most ${MAX_PATH_BYTES} bytes: use a shorter one`);
+  if (Buffer.byteLength(path) > MAX_SOCKET_PATH_BYTES)
+    throw unsuitable(
+      `the path of a socket may have at most ${MAX_SOCKET_PATH_BYTES} bytes: use a shorter one`,
+    );
   // Whoever can change the directory could answer in place of this daemon, or redirect the removal below.
   const warning = process.geteuid?.() === 0 ? untrustedDirectoryWarning(dirname(resolve(path))) : undefined;
   if (warning !== undefined) throw unsuitable(warning);
   const stats = await lstat(path).catch(() => undefined);
   if (stats === undefined) return;
   if (!stats.isSocket()) throw unsuitable("it exists, and isn't a socket: remove it, or use another path");
-  if (!(await isStale(path)))
+  if ((await connectionError({ path })) !== 'ECONNREFUSED')
     throw new ConfetdError(
       'port_in_use',
       `${path} is in use by another process: stop that process, or use another path`,
     );
   await unlink(path).catch((error: unknown) => {
     throw unsuitable(`the old socket can't be removed: ${messageOf(error)}`);
-  });
-}
-
-function isStale(path: string): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connect({ path }, () => {
-      socket.destroy();
-      resolve(false);
-    });
-    socket.on('error', (error) => resolve(systemCode(error) === 'ECONNREFUSED'));
   });
 }
 

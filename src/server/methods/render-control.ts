@@ -48,6 +48,8 @@ export interface RenderControl {
     },
     reveal?: boolean,
   ): Promise<RenderWaitResponse>;
+  /** Returns a revision that includes every change of the source before this call. Rejects if it can't be read in time. */
+  refresh(timeoutMs: number): Promise<number>;
   /** Shows how files would change if keys had other values. */
   preview(request: RenderPreviewRequest): Promise<RenderPreviewResponse>;
   /** Also runs the services' checks on those files, in a sandbox. One check runs at a time. */

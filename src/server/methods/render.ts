@@ -66,6 +66,13 @@ export function renderMethods(
         return (await redactorFor(viewer)).wait(result, (await render.status()).hooks);
       },
     }),
+    refresh: authorizer.method({
+      permission: 'user',
+      check: ({ timeoutMs }) => checkNotNegative('timeout_ms', timeoutMs),
+      run: async ({ timeoutMs }) => ({
+        revision: await render.refresh(Math.min(timeoutMs || DEFAULT_WAIT_MS, MAX_WAIT_MS)),
+      }),
+    }),
     why: authorizer.method({
       permission: 'user',
       check: ({ limit }) => checkNotNegative('limit', limit),

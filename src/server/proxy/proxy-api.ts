@@ -65,6 +65,9 @@ export const SELF_PATH = '/v2/config/local/proxy';
 
 /** The client ports of a proxy. Requests that concern this host are handled here, and all others are forwarded. */
 export class ProxyApi extends Listener {
+  /** Serves a gRPC call of a connection that has been admitted. */
+  readonly serveGrpc: ServeStream;
+
   constructor(options: ProxyApiOptions) {
     const { render, registry, grpc, http, browsers, limits, pageToken, self, clock, log, tls } = options;
     const gate = new AdminGroupGate(options.adminGroup, options.authentication);
@@ -115,5 +118,6 @@ export class ProxyApi extends Listener {
       log,
       tls,
     });
+    this.serveGrpc = serve;
   }
 }

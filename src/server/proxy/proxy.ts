@@ -160,6 +160,9 @@ export class ClusterProxy {
     return bound;
   }
 
+  /** See {@link ProxyApi.serveGrpc}. Must not be called before {@link serve}. */
+  readonly serveGrpc: ProxyApi['serveGrpc'] = (stream) => this.#api?.serveGrpc(stream);
+
   async close(): Promise<void> {
     await this.#membership?.close();
     this.#calls.close();

@@ -18,7 +18,7 @@ for program in confetd confetctl; do
 done
 cat >"$here/on" <<END
 #!/bin/sh
-export PATH=$here/bin:$PATH HOME=/home
+export PATH=$here/bin:$PATH HOME=/home CONFETD_RUNTIME_DIR=/run
 # The machine may be busy.
 export ETCDCTL_DIAL_TIMEOUT=60s ETCDCTL_COMMAND_TIMEOUT=60s
 exec nsenter --target "\$(cat $here/"\$1".pid)" --mount --net --pid -- bash -euc "cd /home; \$2"

@@ -58,6 +58,7 @@ test('a daemon without a member serves its renderer, and nothing else', async ()
         commands.push(`accept ${dest}`);
         return [dest];
       },
+      refresh: async () => 0,
       retry: async (dest) => {
         commands.push(`retry ${dest}`);
         return [dest];

@@ -1,14 +1,15 @@
 import type { Client } from '../../../client/index.js';
+import { codeOf } from '../../../lib/index.js';
 import { type Clock, sleep } from '../../../lib/io/index.js';
 import type { GoJson } from '../../../lib/text/index.js';
 import type { RenderWaitResponse } from '../../../proto/generated/render.js';
 import { stateName } from '../../../proto/index.js';
+import { NoRendererError } from '../../exit-error.js';
 import { formatMilliseconds } from '../../output/time.js';
 import { abbreviateList, formatElapsed } from '../../progress.js';
 import { maxDisplayWidth, padToWidth } from '../../width.js';
 import { type Change, waitRequestOf } from '../change.js';
 import type { Invocation } from '../command.js';
-import { ifImplemented } from '../request.js';
 import { shortenPath } from './paths.js';
 
 /** Longest wait that a single call may request from the daemon, in milliseconds. */
@@ -16,12 +17,11 @@ const MAX_CALL_MS = 600_000;
 /** Tolerance for clock differences when deciding whether the daemon returned early. */
 const EARLY_RETURN_TOLERANCE_MS = 5_000;
 
-export const NO_RENDERER =
-  'this server renders no files: it is etcd, or confetd with --no-render; use `confetctl fleet status`, or --endpoints with the address of a host that renders, such as one with --proxy on';
-
 /** Awaits a call to the renderer, and explains the error if the server has no renderer. */
 export function callRenderer<T>(call: Promise<T>): Promise<T> {
-  return ifImplemented(call, NO_RENDERER);
+  return call.catch((error: unknown) => {
+    throw codeOf(error) === 'unimplemented' ? new NoRendererError() : error;
+  });
 }
 
 /** A file that changed during the wait. */

@@ -2,7 +2,7 @@ import { codeOf, messageOf } from '../../../lib/index.js';
 import { type GoJsonObject, oneLine, printableLine } from '../../../lib/text/index.js';
 import type { CommandStatus, RenderStatusResponse, ResourceStatus } from '../../../proto/generated/render.js';
 import { reasonName, stateName, stateText } from '../../../proto/index.js';
-import { EXIT, ExitError, failure } from '../../exit-error.js';
+import { EXIT, ExitError, failure, NO_RENDERER, NoRendererError } from '../../exit-error.js';
 import type { Columns } from '../../output/columns.js';
 import { fieldLine } from '../../output/fields.js';
 import { jsonLine, snakeCase } from '../../output/json-line.js';
@@ -13,7 +13,7 @@ import { formatAge, formatTimestamp } from '../../output/time.js';
 import { command, type Invocation } from '../command.js';
 import { hookJson, hookSummary } from './hooks.js';
 import { commandJson, serviceJson, statusJson, timeJson } from './json.js';
-import { callRenderer, NO_RENDERER } from './renderer.js';
+import { callRenderer } from './renderer.js';
 import { FILE_HELP, requireFiles } from './selection.js';
 import {
   describeNextStep,
@@ -36,6 +36,8 @@ export const renderStatus = command({
       const isJson = invocation.globals['write-out'] === 'json';
       await invocation.print(isJson ? hostsJson(hosts) : hostsText(hosts, format, clock.wallMs()));
       if (hosts.some(({ failed }) => failed)) throw failure();
+      if (hosts.every(({ response }) => response === undefined))
+        throw new NoRendererError('none of these servers renders files');
       return;
     }
     const client = await invocation.client();

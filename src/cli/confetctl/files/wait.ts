@@ -14,7 +14,6 @@ import { abbreviateList } from '../../progress.js';
 import { revisionArgument } from '../arguments.js';
 import { enforceContract } from '../change.js';
 import { badArguments, command } from '../command.js';
-import { ifImplemented } from '../request.js';
 import { shortenPath } from './paths.js';
 import { printProblems, problemJson } from './problems.js';
 import { awaitRender, type ChangedFile, callRenderer, fileLines, filesJson } from './renderer.js';
@@ -22,7 +21,7 @@ import { awaitRender, type ChangedFile, callRenderer, fileLines, filesJson } fro
 export const renderWait = command({
   synopsis: '[REVISION] [--timeout 30s] [--strict]',
   description:
-    'The default is the newest revision. Prints the files that REVISION changed, and those that earlier revisions changed during the wait.\n' +
+    'The default is the newest revision; a backend that is polled or has no revisions is read again first. Prints the files that REVISION changed, and those that earlier revisions changed during the wait.\n' +
     'The exit code is 1 if a file or a hook has failed or is blocked or paused, if conf.d or a template has an error, or on timeout.',
   flags: {
     timeout: flag.seconds('maximum time to wait', 30, { synonyms: ['wait-timeout'] }),
@@ -34,8 +33,11 @@ export const renderWait = command({
     const format = textOrJson(invocation.globals['write-out'], formatText, formatJson);
     const client = await invocation.client();
     const before = await callRenderer(client.renderStatus());
-    const revision = requested ?? (await ifImplemented(client.newestRevision(), NO_STORE));
-    const response = await callRenderer(awaitRender(invocation, revision, timeout));
+    const { clock } = invocation.deps;
+    const deadlineMs = clock.monotonicMs() + timeout;
+    const revision = requested ?? (await client.renderRefresh(timeout));
+    const remainingMs = requested === undefined ? deadlineMs - clock.monotonicMs() : timeout;
+    const response = await callRenderer(awaitRender(invocation, revision, remainingMs));
     const result = summarize(revision, response, before, await callRenderer(client.renderStatus()));
     await invocation.print(format(result));
     await printProblems(invocation, result.errors, result.warnings);
@@ -117,9 +119,6 @@ function summarize(
     sourceRevision: after.sourceRevision,
   };
 }
-
-const NO_STORE =
-  'this confetd has no store, so its newest revision is unknown: use confetctl render wait REVISION';
 
 function timeoutMessage({ revision, pending, sourceRevision }: WaitResult, timeoutMs: number): string {
   const files = pending.length === 0 ? '' : `, still pending: ${abbreviateList(pending.map(shortenPath))}`;

@@ -2,7 +2,7 @@ import { join, resolve } from 'node:path';
 import { confdirOptions, type DaemonFlags, renderOptions, sourceSpec } from '../../../config/index.js';
 import { fleetHostName, type Registrations } from '../../../fleet/index.js';
 import { type Backoff, backoffMs, ConfetdError, messageOf, systemCode } from '../../../lib/index.js';
-import type { LogLevel, Timer } from '../../../lib/io/index.js';
+import { type LogLevel, type Timer, withTimeout } from '../../../lib/io/index.js';
 import { byteText } from '../../../lib/text/index.js';
 import type {
   ProposedKey,
@@ -48,6 +48,8 @@ export interface RendererClientOptions
   readonly registrations?: Pick<Registrations, 'set' | 'status'>;
   /** The name under which this host reports to the cluster; '' if it doesn't. */
   readonly reportedAs?: () => string;
+  /** The newest revision of the store, from a linearizable read; undefined if the backend is no such store. */
+  readonly newestRevision?: () => Promise<number | undefined>;
   /** Called when the renderer's thread has exited. */
   readonly onExit?: () => void;
   /** Replaces the worker thread in tests. */
@@ -140,6 +142,24 @@ export class RendererClient implements RenderControl {
       registrations: registrations?.status() ?? [],
       reportedAs: reportedAs?.() ?? '',
     };
+  }
+
+  async refresh(timeoutMs: number): Promise<number> {
+    const { clock, log, newestRevision } = this.#options;
+    const read = this.#requireConnection()
+      .call('refresh', timeoutMs)
+      .then(async ({ revision, isCurrent }) =>
+        isCurrent ? revision : ((await newestRevision?.()) ?? revision),
+      );
+    // The error may quote the source. The status shows that only to those who may see it.
+    const revision = await withTimeout(clock, timeoutMs, read).catch((err: unknown) =>
+      log.debug({ err }, "can't read the present keys"),
+    );
+    if (revision !== undefined) return revision;
+    throw new ConfetdError(
+      'failed_precondition',
+      "confetd: the daemon couldn't read its present keys or configuration, so its files may be outdated: see confetctl render status",
+    );
   }
 
   async preview({ keys, revision }: RenderPreviewRequest): Promise<RenderPreviewResponse> {

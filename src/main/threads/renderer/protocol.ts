@@ -40,9 +40,14 @@ export interface RendererSettings extends Omit<LoadOptions, 'env'> {
 }
 
 /** The methods of the renderer's thread, which the main thread calls. */
-export interface RendererMethods extends Omit<RenderControl, 'preview' | 'check'> {
+export interface RendererMethods extends Omit<RenderControl, 'preview' | 'check' | 'refresh'> {
   /** Must be called first. Resolves with the problems of the initial configuration once that is loaded. */
   start(settings: RendererSettings, quarantine?: QuarantineData): Promise<readonly Problem[]>;
+  /**
+   * Loads a changed configuration, and calls `Source.refresh`, whose result is `isCurrent`. `revision` is that of the
+   * renderer's keys afterwards. Rejects after the timeout.
+   */
+  refresh(timeoutMs: number): Promise<{ readonly revision: number; readonly isCurrent: boolean }>;
   /** Unlike `status`, it examines no file and no service. */
   summary(): Promise<RenderSummary>;
   /** Resolves once the reloads that are under way have ended, with their rollbacks. */

@@ -110,6 +110,8 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
       ]);
       return withHookOutcomes({ ...files, timedOut: files.timedOut || loadedAt === undefined }, outcomes);
     },
+    refresh: (timeoutMs) =>
+      withDeadline(deps.clock, timeoutMs, undefined, async (signal) => (await session()).refresh(signal)),
     why: async (dest, resource, limit, reveal, texts) => {
       const { renderer, hooks } = await refreshedSession();
       return reveal === true && dest === '' && hooks.has(resource)
@@ -300,6 +302,14 @@ class RendererSession {
     if (attempt?.aborted === false) await unlessAborted(once(attempt, 'abort'), signal);
     else await unlessAborted(this.#loadMutex.idle(), signal);
     return signal.aborted ? undefined : 0;
+  }
+
+  async refresh(signal: AbortSignal): ReturnType<RendererMethods['refresh']> {
+    // The configuration comes first: a subscription to other keys may count its revisions from 1 again.
+    await this.catchUpWithDisk(signal);
+    const isCurrent = (await this.#source.refresh?.(signal)) ?? false;
+    signal.throwIfAborted();
+    return { revision: this.renderer.revision, isCurrent };
   }
 
   #notice(): NoticedChange {

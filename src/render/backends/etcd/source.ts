@@ -48,6 +48,7 @@ export class EtcdSource implements Source {
   readonly #http: HttpNodesOptions;
   readonly #v3: Source;
   readonly #subscriptions = new Subscriptions();
+  readonly #subscribedV2 = new Set<RelistingSource>();
   #keyspaces: Keyspaces | undefined;
 
   constructor(spec: EtcdV2Spec, v3: Source, deps: RetryDeps & { readonly log: Log }, tls?: TlsProvider) {
@@ -100,10 +101,18 @@ export class EtcdSource implements Source {
         ? this.#openV2((missing, cancel) => this.#checkNoV3Keys(missing, cancel))
         : undefined;
       subscription = (v2 ?? this.#v3).subscribe(subtrees, listener);
+      if (v2 !== undefined) this.#subscribedV2.add(v2);
       await unlessAborted(new Promise(() => undefined), signal);
+      if (v2 !== undefined) this.#subscribedV2.delete(v2);
       await (v2 ?? subscription).close();
     });
     return { ...started, catchUp: async (revision, signal) => subscription?.catchUp?.(revision, signal) };
+  }
+
+  async refresh(signal: AbortSignal): Promise<boolean> {
+    if (!hasV2(await this.#detect(signal))) return (await this.#v3.refresh?.(signal)) ?? false;
+    await Promise.all([...this.#subscribedV2].map((v2) => v2.refresh(signal)));
+    return true;
   }
 
   async close(): Promise<void> {
@@ -156,7 +165,9 @@ export class EtcdSource implements Source {
     }
   }
 
-  #openV2(checkMissing: (subtrees: readonly Subtree[], signal: AbortSignal) => Promise<void>): Source {
+  #openV2(
+    checkMissing: (subtrees: readonly Subtree[], signal: AbortSignal) => Promise<void>,
+  ): RelistingSource {
     const { endpoints, credentials, timing, v2 } = this.#spec;
     const { clock, random } = this.#deps;
     const http = new HttpNodes(endpoints, this.#http);

@@ -85,6 +85,11 @@ export class FileSource implements Source {
     };
   }
 
+  async refresh(signal: AbortSignal): Promise<boolean> {
+    await this.load([], signal);
+    return true;
+  }
+
   async close(): Promise<void> {
     this.#closed = true;
     this.#subscribers.clear();

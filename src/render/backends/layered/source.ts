@@ -57,6 +57,11 @@ export class LayeredSource implements Source {
     };
   }
 
+  async refresh(signal: AbortSignal): Promise<boolean> {
+    const results = await Promise.all(this.#sources.map(async (source) => await source.refresh?.(signal)));
+    return this.#store === undefined || results[this.#storeIndex] === true;
+  }
+
   async close(): Promise<void> {
     await Promise.all([...this.#subscriptions].map((subscription) => subscription.close()));
     await Promise.all(this.#sources.map((source) => source.close()));

@@ -61,6 +61,7 @@ const render: RenderControl = {
   },
   async resume() {},
   accept: async (dest) => [dest],
+  refresh: async () => 0,
   retry: async (dest) => [dest],
   async check({ mayRead, requester }) {
     const isReadable = mayRead(Object.values(FILES));

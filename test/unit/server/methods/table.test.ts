@@ -53,6 +53,7 @@ beforeEach(async () => {
       pause: unused,
       resume: unused,
       accept: unused,
+      refresh: async () => 0,
       retry: unused,
       origins: unused,
       preview: unused,

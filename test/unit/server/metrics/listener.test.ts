@@ -29,6 +29,7 @@ function renderer(status: () => Promise<Partial<RenderStatusResponse>>): RenderC
     pause: unused,
     resume: unused,
     accept: unused,
+    refresh: async () => 0,
     retry: unused,
     preview: unused,
     check: unused,

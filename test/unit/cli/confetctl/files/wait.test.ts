@@ -1,6 +1,5 @@
 import { status as grpcStatus, type sendUnaryData } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
-import { KVService, type RangeRequest, RangeResponse } from '../../../../../src/proto/generated/etcd_rpc.js';
 import {
   Reason_Code,
   RenderService,
@@ -22,7 +21,7 @@ interface Daemon {
   readonly before: readonly ResourceStatus[];
   readonly after: readonly ResourceStatus[];
   readonly configErrors?: string[];
-  /** The newest revision of the renderer, and of the store; undefined: there is no store. */
+  /** The newest revision of the renderer, and of the store; undefined: the store can't be read. */
   readonly seen?: number;
   readonly newest?: number | undefined;
 }
@@ -31,22 +30,15 @@ async function wait(daemon: Daemon, ...args: readonly string[]) {
   const { response = {}, before, after, configErrors = [], seen = 7 } = daemon;
   const newest = 'newest' in daemon ? daemon.newest : 7;
   const requests: RenderWaitRequest[] = [];
-  const ranges: RangeRequest[] = [];
   let statusCalls = 0;
   const server = await serve([
     [
-      KVService,
-      {
-        range: (call: { request: RangeRequest }, callback: sendUnaryData<RangeResponse>) => {
-          ranges.push(call.request);
-          if (newest === undefined) callback({ code: grpcStatus.UNIMPLEMENTED, details: 'no store' });
-          else callback(null, RangeResponse.fromPartial({ header: { revision: newest } }));
-        },
-      },
-    ],
-    [
       RenderService,
       {
+        refresh: (_call: unknown, callback: sendUnaryData<{ revision: number }>) => {
+          if (newest === undefined) callback({ code: grpcStatus.FAILED_PRECONDITION, details: 'no keys' });
+          else callback(null, { revision: newest });
+        },
         wait: (call: { request: RenderWaitRequest }, callback: sendUnaryData<RenderWaitResponse>) => {
           requests.push(call.request);
           callback(null, RenderWaitResponse.fromPartial(response));
@@ -60,22 +52,22 @@ async function wait(daemon: Daemon, ...args: readonly string[]) {
   ]);
   try {
     const run = await confetctl(['render', 'wait', ...args, '--endpoints', server.endpoint]);
-    return { ...run, requests, ranges };
+    return { ...run, requests };
   } finally {
     server.stop();
   }
 }
 
 describe('render wait', () => {
-  test('gets the newest revision by a linearizable read, and reports that no file changed', async () => {
+  test('asks the daemon for the newest revision, and reports that no file changed', async () => {
     const run = await wait(unchanged);
     expect(run).toMatchObject({
       exitCode: 0,
       stdout: 'no file changed: all match the keys of revision 7\n',
       stderr: '',
-      requests: [{ revision: 7, timeoutMs: 30_000 }],
+      requests: [{ revision: 7 }],
     });
-    expect(run.ranges).toMatchObject([{ serializable: false, revision: 0 }]);
+    expect(run.requests[0]?.timeoutMs).toBeLessThanOrEqual(30_000);
   });
 
   test('configuration errors fail the command, but don’t count as files', async () => {
@@ -95,13 +87,13 @@ describe('render wait', () => {
 
   test('an explicit revision needs no store', async () => {
     const run = await wait({ ...unchanged, newest: undefined }, '5', '--timeout', '2s');
-    expect(run).toMatchObject({ exitCode: 0, requests: [{ revision: 5, timeoutMs: 2_000 }], ranges: [] });
+    expect(run).toMatchObject({ exitCode: 0, requests: [{ revision: 5, timeoutMs: 2_000 }] });
   });
 
-  test('a daemon without a store says that a revision has to be given', async () => {
+  test('fails if the daemon can’t read its newest revision', async () => {
     expect(await wait({ ...unchanged, newest: undefined })).toMatchObject({
       exitCode: 1,
-      stderr: expect.stringContaining('use confetctl render wait REVISION'),
+      stderr: expect.stringContaining('no keys'),
       requests: [],
     });
   });

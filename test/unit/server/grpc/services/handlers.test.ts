@@ -170,6 +170,7 @@ describe('Render', () => {
         pause: () => Promise.reject(new Error('not used')),
         resume: () => Promise.reject(new Error('not used')),
         accept: () => Promise.reject(new Error('not used')),
+        refresh: async () => 0,
         retry: () => Promise.reject(new Error('not used')),
         origins: () => Promise.reject(new Error('not used')),
         preview: () => Promise.reject(new Error('not used')),

@@ -1,0 +1,99 @@
+// Finds the daemon that `confetctl render` talks to if the user has given no endpoints.
+
+import type { FlagSet, GivenFlags } from '../../lib/flags/index.js';
+import { isRemoteEtcdError } from '../../lib/index.js';
+import { sleep } from '../../lib/io/index.js';
+import type { LocalSocket } from '../../lib/local-socket/index.js';
+import { shellQuote } from '../../lib/text/index.js';
+import { failure } from '../exit-error.js';
+import { Invocation } from './command.js';
+import type { CliDeps } from './deps.js';
+import { DEFAULT_ADDRESS, type Globals } from './globals.js';
+
+const POLL_INTERVAL_MS = 100;
+
+/**
+ * Returns the socket of this host's daemon, or else the default endpoint. As with any endpoint, a daemon has
+ * --dial-timeout to appear. Returns an error if there is no daemon, or more than one. `command` is for its advice.
+ */
+export async function localEndpoints(
+  command: string,
+  globals: Globals,
+  deps: CliDeps,
+): Promise<readonly string[] | Error> {
+  const { clock } = deps;
+  const timeoutMs = globals['dial-timeout'];
+  const deadlineMs = clock.monotonicMs() + timeoutMs;
+  for (;;) {
+    const sockets = await deps.localSockets();
+    const usable = sockets.filter(isUsable);
+    if (usable.length > 1)
+      return failure(
+        `${usable.length} daemons run on this host. Choose one:\n${commandList(usable, command)}`,
+      );
+    if (usable.length === 1) {
+      const endpoints = usable.map(endpointOf);
+      return (await needsCertificateUser({ ...globals, endpoints }, deps)) ? globals.endpoints : endpoints;
+    }
+    if (await deps.isListening(DEFAULT_ADDRESS, timeoutMs)) return globals.endpoints;
+    if (clock.monotonicMs() >= deadlineMs)
+      return failure(
+        `can't connect: found no socket to use, and nothing listens on ${globals.endpoints.join()}\n${localAdvice(sockets, command)}`,
+      );
+    await sleep(clock, POLL_INTERVAL_MS);
+  }
+}
+
+/** Says how to run a command on the daemons of this host. */
+export function localAdvice(sockets: readonly LocalSocket[], command: string): string {
+  const usable = sockets.filter(isUsable);
+  if (usable.length > 0) return `To ask the daemon of this host:\n${commandList(usable, command)}`;
+  if (sockets.length > 0)
+    return `Other accounts have daemons on this host. To ask one whose account you trust:\n${commandList(sockets, command)}`;
+  return 'No confetd that renders was found on this host: start it, or run the command on its host. If it runs here, see whether its log warns about its socket.';
+}
+
+/** The command as shell text, with its own flags, the output format and the user, but without a password. */
+export function commandText(name: string, flags: FlagSet, { given, rest }: GivenFlags): string {
+  const options = [...given].flatMap(([flag, value]) => {
+    if (flag === 'user') return `--user=${String(value).split(':')[0]}`;
+    if (flags[flag] === undefined && flag !== 'write-out') return [];
+    if (flags[flag]?.kind === 'duration') return `--${flag}=${Number(value) / 1000}s`;
+    return value === true ? `--${flag}` : `--${flag}=${String(value)}`;
+  });
+  const dashes = rest.some((word) => word.startsWith('-')) ? ['--'] : [];
+  return [name, ...[...options, ...dashes, ...rest].map(shellQuote)].join(' ');
+}
+
+/** Whether the daemon requires a user, and only the client certificate names one. The socket has no TLS to present it. */
+async function needsCertificateUser(globals: Globals, deps: CliDeps): Promise<boolean> {
+  if (globals.cert === '' || globals.user !== '') return false;
+  const probe = new Invocation([], undefined, globals, deps);
+  try {
+    await (await probe.client()).renderStatus();
+    return false;
+  } catch (error) {
+    return isRemoteEtcdError(error, 'userEmpty');
+  } finally {
+    probe.close();
+  }
+}
+
+function isUsable({ isTrusted, isDenied }: LocalSocket): boolean {
+  return isTrusted && !isDenied;
+}
+
+function endpointOf({ path }: LocalSocket): string {
+  return `unix://${path}`;
+}
+
+function commandList(sockets: readonly LocalSocket[], command: string): string {
+  const entry = (socket: LocalSocket): string =>
+    `  ${socket.isDenied ? 'sudo ' : ''}confetctl --endpoints ${shellQuote(endpointOf(socket))} ${command}`;
+  const owners = sockets.map((socket) => socket.owner());
+  return sockets
+    .map((socket, index) =>
+      owners[index] === owners[index - 1] ? entry(socket) : `  # run by ${owners[index]}\n${entry(socket)}`,
+    )
+    .join('\n');
+}

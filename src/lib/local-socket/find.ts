@@ -1,0 +1,78 @@
+import { lstat, readdir, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { describeUser, isTrusted } from '../fs/writers.js';
+import {
+  DIRECTORY_NAME,
+  type Environment,
+  isExclusive,
+  runtimeRoots,
+  untrustedWriter,
+} from './directories.js';
+import { connectionError } from './probe.js';
+
+const SOCKET_NAME = /^[\w-]+\.sock$/;
+/** Any account can create sockets, so only this many of its directories, and of the sockets in each, are examined. */
+const MAX_UNTRUSTED = 16;
+
+/** The socket of a daemon on this host. */
+export interface LocalSocket {
+  readonly path: string;
+  /** Returns the account of the daemon, such as `user confetd`. */
+  readonly owner: () => string;
+  /** False if any account could have started the daemon. */
+  readonly isTrusted: boolean;
+  /** Whether this account may not connect. It is then unknown whether the daemon still runs. */
+  readonly isDenied: boolean;
+}
+
+interface SocketDirectory {
+  readonly path: string;
+  readonly uid: number;
+  readonly isTrusted: boolean;
+}
+
+/** Lists the sockets, except for those that killed daemons have left. Sends nothing to them, and never rejects. */
+export async function findLocalSockets(env: Environment): Promise<readonly LocalSocket[]> {
+  const found = (
+    await Promise.all(runtimeRoots(env).map((root) => directoriesIn(root).catch(() => [])))
+  ).flat();
+  const directories = [
+    ...found.filter((directory) => directory.isTrusted),
+    ...found.filter((directory) => !directory.isTrusted).slice(0, MAX_UNTRUSTED),
+  ];
+  const sockets: LocalSocket[] = [];
+  for (const directory of directories) sockets.push(...(await socketsIn(directory)));
+  return sockets;
+}
+
+async function directoriesIn(root: string): Promise<readonly SocketDirectory[]> {
+  const isSafe = untrustedWriter(root) === undefined;
+  // Only root can have given an account a directory in /run.
+  const isAssigned = isExclusive(await stat(root));
+  // A container belongs to the account of its first process.
+  const firstUid = (await stat('/proc/1').catch(() => undefined))?.uid;
+  const directories: SocketDirectory[] = [];
+  for (const name of (await readdir(root)).filter((entry) => DIRECTORY_NAME.test(entry))) {
+    const path = join(root, name);
+    const stats = await lstat(path).catch(() => undefined);
+    if (stats === undefined || !isExclusive(stats)) continue;
+    const { uid } = stats;
+    directories.push({ path, uid, isTrusted: isSafe && (isAssigned || isTrusted(uid) || uid === firstUid) });
+  }
+  return directories;
+}
+
+async function socketsIn(directory: SocketDirectory): Promise<readonly LocalSocket[]> {
+  const entries = (await readdir(directory.path, { withFileTypes: true }).catch(() => []))
+    .filter((entry) => entry.isSocket() && SOCKET_NAME.test(entry.name))
+    .slice(0, directory.isTrusted ? undefined : MAX_UNTRUSTED);
+  const owner = () => describeUser(directory.uid);
+  const sockets: LocalSocket[] = [];
+  for (const { name } of entries) {
+    const path = join(directory.path, name);
+    const code = await connectionError({ path });
+    if (code === 'ECONNREFUSED' || code === 'ENOENT') continue;
+    sockets.push({ path, owner, isTrusted: directory.isTrusted, isDenied: code === 'EACCES' });
+  }
+  return sockets;
+}

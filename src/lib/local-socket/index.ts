@@ -1,0 +1,9 @@
+/**
+ * The Unix socket on which each daemon that renders answers `confetctl render`: see docs/decisions/0034.
+ *
+ * directories.ts says where the sockets are, and whose can be trusted. A daemon uses listen.ts, and confetctl find.ts.
+ */
+
+export { findLocalSockets, type LocalSocket } from './find.js';
+export { listenLocally } from './listen.js';
+export { connectionError, MAX_SOCKET_PATH_BYTES } from './probe.js';

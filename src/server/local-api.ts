@@ -1,0 +1,86 @@
+import type { Socket } from 'node:net';
+import { isTrusted } from '../lib/fs/index.js';
+import { ConfetdError } from '../lib/index.js';
+import { type Clock, type Log, withTimeout } from '../lib/io/index.js';
+import { importSocketOwner } from '../lib/linux/index.js';
+import type { AdminGroup } from './authorization/admin-group.js';
+import { endWithError } from './grpc/response.js';
+import { toGrpcStatus } from './grpc/status.js';
+import { DEFAULT_HTTP2_LIMITS } from './http2/limits.js';
+import { Http2Server } from './http2/server.js';
+import type { Http2Stream, ServeStream } from './http2/stream.js';
+import { RequestBudget } from './listener/request-budget.js';
+import { markAsUnix } from './listener/unix-socket.js';
+
+const SERVED_METHODS = /^\/(?:confetdpb\.Render\/\w+|etcdserverpb\.Auth\/Authenticate)$/;
+/** The renderer has stopped by the time the socket closes, so only its last responses remain to be sent. */
+const GRACE_MS = 1_000;
+
+export interface LocalApiOptions {
+  /** The group that is admitted besides root and the daemon's account. */
+  readonly adminGroup: AdminGroup | undefined;
+  /** The handler of the client ports, which applies their rules of access. Throws while the daemon is starting. */
+  readonly serve: ServeStream;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+/** Serves the connections of the daemon's local socket: the Render service and the login, but no keys. */
+export class LocalApi {
+  readonly #options: LocalApiOptions;
+  readonly #http2: Http2Server;
+
+  constructor(options: LocalApiOptions) {
+    const { clock, log } = options;
+    this.#options = options;
+    this.#http2 = new Http2Server({
+      serve: (stream) => this.#serve(stream),
+      limits: DEFAULT_HTTP2_LIMITS,
+      requestBudget: new RequestBudget(),
+      clock,
+      log,
+    });
+  }
+
+  async accept(socket: Socket): Promise<void> {
+    const denial = await this.#denial(socket);
+    if (socket.destroyed) return;
+    markAsUnix(socket);
+    this.#http2.accept(socket, (stream) => {
+      if (denial !== undefined) this.#fail(stream, new ConfetdError('permission_denied', denial));
+      return denial !== undefined;
+    });
+  }
+
+  /** Gives active calls a limited time to finish. */
+  async drain(): Promise<void> {
+    await withTimeout(this.#options.clock, GRACE_MS, this.#http2.drain());
+  }
+
+  /** The socket's mode keeps others out, but a session retains a group from which its account has been removed. */
+  async #denial(socket: Socket): Promise<string | undefined> {
+    const { adminGroup } = this.#options;
+    if (adminGroup !== undefined) return await adminGroup.denial(socket);
+    const owner = (await importSocketOwner()).socketOwner(socket);
+    // Only Linux tells the account; elsewhere, the mode alone decides.
+    if (owner.kind !== 'local' || isTrusted(owner.uid)) return undefined;
+    return "confetd: this socket is only for root and the daemon's account: use sudo";
+  }
+
+  #serve(stream: Http2Stream): void {
+    try {
+      if (!SERVED_METHODS.test(stream.headers.path))
+        throw new ConfetdError(
+          'unimplemented',
+          "confetd: this socket only serves `confetctl render` for its own host: for keys and other hosts, use the store's endpoints",
+        );
+      this.#options.serve(stream);
+    } catch (error) {
+      this.#fail(stream, error);
+    }
+  }
+
+  #fail(stream: Http2Stream, error: unknown): void {
+    endWithError(stream, toGrpcStatus(error, this.#options.log));
+  }
+}

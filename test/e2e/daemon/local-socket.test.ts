@@ -1,0 +1,173 @@
+import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { run } from '../../support/child.js';
+import { confetctl } from '../../support/confetctl.js';
+import {
+  claimPort,
+  Daemon,
+  directoryWith,
+  eventually,
+  scratch,
+  spawnConfetd,
+  waitForFile,
+  writeFiles,
+} from '../../support/daemon.js';
+import { CONFETCTL, inShell } from '../../support/programs.js';
+
+/** A configuration with one file, and a directory for sockets that by default no other daemon shares. */
+function newHost(runtime = scratch()) {
+  const cwd = directoryWith({ 'templates/a.tmpl': '{{getv "/a" "none"}}', 'keys.json': '{"a":"one"}' });
+  const dest = join(cwd, 'a.out');
+  writeFiles(cwd, { 'conf.d/a.toml': `[template]\nsrc = "a.tmpl"\ndest = "${dest}"\nkeys = ["/a"]\n` });
+  const env = { CONFETD_RUNTIME_DIR: runtime };
+  const spawn = (...args: string[]) => {
+    const daemon = spawnConfetd(['--confdir', '.', ...args], { cwd, env });
+    onTestFinished(async () => void (await daemon.end('SIGKILL')));
+    return daemon;
+  };
+  return {
+    cwd,
+    env,
+    dest,
+    spawn,
+    async start(...args: string[]) {
+      const daemon = spawn(...args);
+      await waitForFile(dest, () => true, { what: () => daemon.output });
+      return daemon;
+    },
+    ctl: (line: string, more = {}) => confetctl(line.split(' '), '', { ...env, ...more }),
+    content: () => readFileSync(dest, 'utf8'),
+    sockets: () => readdirSync(join(runtime, `confetd-${process.geteuid?.()}`)),
+    shell: (script: string, more = {}) =>
+      run('sh', ['-c', `confetctl() { ${inShell(CONFETCTL)} "$@"; }\n${script}`], {
+        env: { ...env, ...more },
+        timeoutMs: 60_000,
+      }),
+  };
+}
+
+async function startMember(options: Parameters<typeof Daemon.start>[0]): Promise<Daemon> {
+  const member = await Daemon.start(options);
+  onTestFinished(async () => void (await member.kill()));
+  return member;
+}
+
+async function enableAuth(member: Daemon, ...before: string[]): Promise<void> {
+  for (const line of [...before, 'user add root:pw', 'user grant-role root root', 'auth enable'])
+    expect(await member.confetctl(...line.split(' '))).toMatchObject({ code: 0 });
+}
+
+const suggestions = (text: string): string[] => text.match(/^ {2}confetctl .*/gm) ?? [];
+const upToDate = { exitCode: 0, stdout: expect.stringContaining('up to date') };
+const failsWith = (text: string) => ({ exitCode: 1, stderr: expect.stringContaining(text) });
+
+test.each([
+  ['--backend', 'file=keys.json', '--watch=false'],
+  ['--backend', 'env', '--backend', 'command=cat keys.json', '--', 'sleep', '60'],
+])('a daemon without a store answers, and a wait reads its keys again: %s %s', async (...args) => {
+  const host = newHost();
+  const daemon = await host.start(...args);
+  writeFiles(host.cwd, { 'keys.json': '{"a":"two"}' });
+  expect(await host.ctl('render wait')).toMatchObject({ exitCode: 0 });
+  expect(host.content()).toBe('two');
+  const forStore = { ETCDCTL_USER: 'a:b', ETCDCTL_CACERT: '/missing', ETCDCTL_INSECURE_TRANSPORT: 'false' };
+  expect(await host.ctl('render status', forStore)).toMatchObject(upToDate);
+  writeFiles(host.cwd, { 'keys.json': '{"a":' });
+  expect(await host.ctl('render wait --timeout 1s --command-timeout 2s')).toMatchObject({
+    exitCode: 1,
+    stdout: '',
+  });
+  await daemon.end('SIGTERM');
+  expect(host.sockets()).toEqual([]);
+});
+
+test('clients of another store answer, and the endpoint of that store leads to them', async () => {
+  const [watching, polling, proxy] = [newHost(), newHost(), newHost()];
+  const store = await startMember({ args: ['--no-render'], env: watching.env });
+  await enableAuth(
+    store,
+    'put /a one',
+    'user add h:pw',
+    'role add h',
+    'role grant-permission h --prefix read /',
+    'user grant-role h h',
+  );
+  const client = `--backend etcdv3 --node ${store.url} --username h --password pw --report=false`.split(' ');
+  await Promise.all([
+    watching.start(...client, '--watch'),
+    polling.start(...client, '--watch=false'),
+    proxy.start(...client, '--proxy', 'on', '--listen-client-urls', `http://127.0.0.1:${await claimPort()}`),
+  ]);
+  await store.confetctl('--user=root:pw', 'put', '/a', 'two');
+  await store.confetctl('--user=root:pw', 'put', '/other', 'key');
+  for (const host of [watching, polling, proxy]) {
+    const { exitCode, stdout, stderr } = await host.ctl('render wait -w json');
+    expect(exitCode, stderr).toBe(0);
+    expect([JSON.parse(stdout).revision, host.content()]).toEqual([4, 'two']);
+  }
+  for (const ETCDCTL_ENDPOINTS of [store.url, `${store.url},${store.endpoint}`]) {
+    const { exitCode, stderr } = await watching.ctl(`render status ${watching.dest}`, { ETCDCTL_ENDPOINTS });
+    expect(exitCode).toBe(1);
+    expect(await watching.shell(suggestions(stderr).join(), { ETCDCTL_ENDPOINTS })).toMatchObject({
+      code: 0,
+      stdout: upToDate.stdout,
+    });
+  }
+});
+
+test('the socket of a member serves no keys, and requires a user as its port does', async () => {
+  const host = newHost();
+  const member = await startMember({ args: ['--confdir', '.'], cwd: host.cwd, env: host.env });
+  await enableAuth(member, 'put /a two');
+  expect(await host.ctl('render status')).toMatchObject(failsWith('user name is empty'));
+  expect(await host.ctl('render wait --user root:pw')).toMatchObject({ exitCode: 0 });
+  expect(host.content()).toBe('two');
+  const path = join(host.env.CONFETD_RUNTIME_DIR, `confetd-${process.geteuid?.()}`, ...host.sockets());
+  expect(await host.ctl(`get /a --user root:pw --endpoints unix://${path}`)).toMatchObject(
+    failsWith("use the store's endpoints"),
+  );
+});
+
+test('a new member that waits for its cluster says so', async () => {
+  const host = newHost();
+  const [own, other] = [`http://127.0.0.1:${await claimPort()}`, `http://127.0.0.1:${await claimPort()}`];
+  const cluster = ['--initial-cluster', `default=${own},b=${other}`];
+  await host
+    .spawn('--listen-peer-urls', own, '--initial-advertise-peer-urls', own, ...cluster)
+    .printed('this member is new');
+  await eventually(async () =>
+    expect(await host.ctl('render status --command-timeout 500ms')).toMatchObject(
+      failsWith('still starting'),
+    ),
+  );
+});
+
+test('several daemons are listed with commands that work, and a killed one is left out', async () => {
+  const first = newHost();
+  const second = newHost(first.env.CONFETD_RUNTIME_DIR);
+  const [daemon] = await Promise.all([
+    first.start('--backend', 'env'),
+    second.start('--backend', 'file=keys.json'),
+  ]);
+  const { exitCode, stderr } = await first.ctl('render wait --timeout 1m');
+  expect(exitCode).toBe(1);
+  expect(suggestions(stderr)).toHaveLength(2);
+  expect(await first.shell(suggestions(stderr).join(' && '))).toMatchObject({ code: 0 });
+  const before = first.sockets();
+  await daemon.end('SIGKILL');
+  expect((await first.ctl('render status')).stdout).toContain(second.dest);
+  first.spawn('--backend', 'env');
+  await eventually(async () =>
+    expect(await first.ctl('render status')).toMatchObject(failsWith('2 daemons')),
+  );
+  expect(first.sockets()).toEqual(before);
+});
+
+test('a daemon that can’t create its socket warns and renders', async () => {
+  const runtime = join(scratch(), 'long'.repeat(30));
+  mkdirSync(runtime, 0o755);
+  const daemon = await newHost(runtime).start('--backend', 'env', '--proxy', 'on');
+  await daemon.printed(/can't create the socket .* too long/);
+  await daemon.printed('--proxy has no effect with --backend env');
+});
