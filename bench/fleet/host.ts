@@ -75,7 +75,10 @@ export class SimulatedHost {
     const render = {
       status: async () => this.#status(),
       wait: (...args: Parameters<Renderer['wait']>) => this.#renderer.wait(...args),
-      accept: (dest: string) => this.#renderer.accept(dest),
+      pause: (dest: string, forMs: number) => this.#renderer.pause(dest, forMs),
+      resume: (dest: string) => this.#renderer.resume(dest),
+      retry: async (dest: string) => this.#renderer.retry(dest),
+      accept: async (dest: string) => ({ dests: [...(await this.#renderer.accept(dest))], effect: '' }),
       drainState: (...args: Parameters<Renderer['drainState']>) => this.#renderer.drainState(...args),
     };
     this.#rig = new Rig({ deps: { clock, random, log } });
@@ -89,6 +92,7 @@ export class SimulatedHost {
       source,
       coordinator: new FleetHooks(common),
       files: this.#renderer.forHooks,
+      pauses: this.#renderer.pauses,
       send: async () => undefined,
       readFile: async () => undefined,
       stateFiles: { readText: async () => undefined, saveText: async () => undefined },

@@ -58,7 +58,8 @@ export { Registration } from './registration/registration.js';
 export { describeFailedRemoval, describeRegistration } from './registration/state.js';
 export { registrationStore, remoteKeys } from './registration/store.js';
 export { type AskOptions, askHosts, checkMayAsk, type Replies } from './requests/ask.js';
-export { isHostPattern } from './requests/host-pattern.js';
+export { applyControl, type Control, type Controls } from './requests/control.js';
+export { isHostPattern, unmatchedGlobs } from './requests/host-pattern.js';
 export {
   type AnswerMessage,
   type FleetAnswer,

@@ -6,7 +6,7 @@ import { basename } from 'node:path';
 import { isatty } from 'node:tty';
 import { type CliDeps, type CommandExit, type Output, runConfetctl } from '../cli/index.js';
 import { systemCode } from '../lib/index.js';
-import { importInitProcess } from '../lib/linux/index.js';
+import { accountName, importInitProcess } from '../lib/linux/index.js';
 import { nodeDns } from '../lib/net/index.js';
 import { NodeClock, NodeRandom } from '../lib/node/index.js';
 import { importLinuxHost } from '../render/service/index.js';
@@ -27,6 +27,7 @@ const deps: CliDeps = {
   random: new NodeRandom(),
   dns: nodeDns,
   env: process.env,
+  account: () => accountName(process.getuid?.() ?? 0),
   // Opened on first read, so that a command that needs no input doesn't touch the terminal.
   stdin: { [Symbol.asyncIterator]: () => process.stdin[Symbol.asyncIterator]() },
   promptSecret: isatty(0) ? promptForPassword : undefined,

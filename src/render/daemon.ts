@@ -27,7 +27,7 @@ import {
   Templates,
   type Trigger,
 } from './desired/index.js';
-import type { HookFiles } from './hooks/index.js';
+import type { HookFiles, HookPauses } from './hooks/index.js';
 import { type Policy, type RenderEvent, type RenderOptions, stateOf } from './model/index.js';
 import {
   type Controller,
@@ -66,6 +66,8 @@ export interface RendererSettings {
   readonly options?: Partial<RenderOptions>;
   /** How long a supervised command waits for the keys, before it may start with the files in place. Undefined without one. */
   readonly keysTimeoutMs?: number | undefined;
+  /** Whether a hook has this name. Hooks are paused like files. */
+  readonly isHook?: (name: string) => boolean;
   /** Called for each event. Must not throw. */
   readonly onEvent?: (event: RenderEvent) => void;
 }
@@ -213,6 +215,10 @@ export class Renderer {
     return this.#mirror.revision;
   }
 
+  get pauses(): HookPauses {
+    return this.#parts.pauses;
+  }
+
   /** The files, for hooks that run after them. */
   get forHooks(): HookFiles {
     return {
@@ -358,20 +364,28 @@ export class Renderer {
   }
 
   /**
-   * Pauses a destination, or all if `dest` is '', for `forMs` milliseconds; 0 means until it is resumed. Survives
+   * Pauses a destination or a hook, or all if `dest` is '', for `forMs` milliseconds; 0 means until it is resumed. Survives
    * restarts. Fails with `not_found` or `data_dir`, and nothing is paused then.
    */
-  async pause(dest: string, forMs: number): Promise<void> {
-    const files = this.#named(dest);
-    await this.#parts.pauses.pause(dest, forMs);
+  async pause(dest: string, forMs: number, by = ''): Promise<void> {
+    const files = this.#settings.isHook?.(dest) ? [] : this.#named(dest);
+    await this.#parts.pauses.pause(dest, forMs, by);
     this.#scheduleEndOfPause();
     this.#controller.markDirty(files, { trigger: 'pause' });
   }
 
-  /** Resumes a destination, or all if `dest` is '', and catches up. Fails with `not_found` if it isn't paused, or with `data_dir`. */
+  /**
+   * Resumes a destination or a hook, or all if `dest` is '', and catches up. Fails with `not_found` if it isn't paused,
+   * with `failed_precondition` if the pause of everything still covers it, or with `data_dir`.
+   */
   async resume(dest: string): Promise<void> {
-    this.#named(dest);
+    if (!this.#settings.isHook?.(dest)) this.#named(dest);
     const { pauses } = this.#parts;
+    if (dest !== '' && pauses.reason('') !== undefined)
+      throw new ConfetdError(
+        'failed_precondition',
+        `${dest} stays paused, because the whole host is: repeat the command without the file or hook`,
+      );
     if (!pauses.has(dest))
       throw new ConfetdError('not_found', `${dest === '' ? 'nothing is' : `${dest} is not`} paused`);
     await pauses.resume(dest);

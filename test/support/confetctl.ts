@@ -148,6 +148,7 @@ export class RunningCommand {
         (await import('../../src/render/confdir/digest.js')).requireConfigDigest(confdir, new NodeClock()),
       serviceHost: () => Promise.reject(new Error('this test has no host')),
       execute: (command, variables) => captured(command, variables, onOutput),
+      account: async () => 'tester',
       interruptSignal: () => this.#abort.signal,
     };
   }

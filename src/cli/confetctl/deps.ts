@@ -66,6 +66,8 @@ export interface CliDeps {
   readonly random: Random;
   readonly dns: Dns;
   readonly env: Readonly<Record<string, string | undefined>>;
+  /** The name of the account that runs this process, or its ID if it has no name. */
+  account(): Promise<string>;
   /** Standard input, in chunks as they arrive. */
   readonly stdin: AsyncIterable<Buffer | string>;
   /** Prompts on the terminal without echoing the input; undefined if standard input isn't a terminal. */

@@ -63,8 +63,8 @@ export const COMMANDS_BY_HEADING: Readonly<Record<string, Commands>> = {
       'renderAccept',
       'accepts the current source for a file that is blocked',
     ),
-    'render pause': lazyCommand(controls, 'renderPause', 'pauses rendering of one file or of all files'),
-    'render resume': lazyCommand(controls, 'renderResume', 'resumes rendering of paused files'),
+    'render pause': lazyCommand(controls, 'renderPause', 'pauses a file or a hook, or all of them'),
+    'render resume': lazyCommand(controls, 'renderResume', 'resumes paused files and hooks'),
     'render retry': lazyCommand(controls, 'renderRetry', 'retries files that have failed'),
     'render status': lazyCommand(renderStatus, 'renderStatus', 'shows the state of each rendered file'),
     'render wait': lazyCommand(

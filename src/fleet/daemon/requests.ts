@@ -1,4 +1,5 @@
 import type { Log } from '../../lib/io/index.js';
+import { type Controls, controlHandler } from '../requests/control.js';
 import { type DrainedRenderer, drainHandler } from '../requests/drain.js';
 import { requestHandlers } from '../requests/handlers.js';
 import { Responder, type ResponderDeps } from '../requests/responder.js';
@@ -6,7 +7,7 @@ import type { FleetStore } from './store.js';
 
 export interface FleetRequestsOptions extends Pick<ResponderDeps, 'name' | 'soleName'> {
   readonly store: Pick<FleetStore, 'open'>;
-  readonly render: DrainedRenderer;
+  readonly render: DrainedRenderer & Controls;
   readonly log: Log;
 }
 
@@ -26,7 +27,11 @@ export class FleetRequests {
     const { store, render, ...others } = this.#options;
     const deps = await store.open();
     if (deps === undefined || this.#state !== 'opening') return;
-    const handlers = { ...requestHandlers(render), drain: drainHandler(render, deps.clock) };
+    const handlers = {
+      ...requestHandlers(render),
+      control: controlHandler(render),
+      drain: drainHandler(render, deps.clock),
+    };
     this.#state = new Responder(handlers, { ...others, ...deps });
   }
 

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { parseJson } from '../../lib/text/index.js';
+import { parseJson, printableLine, truncated } from '../../lib/text/index.js';
 import type { Entry } from './api.js';
 
 /** A key below `/_confetd/` that makes no sense, and why, such as `it has no lease`. */
@@ -21,6 +21,14 @@ export class IgnoredRecord {
 export const NO_LEASE_REASON = 'it has no lease, so it was copied from another store or written by hand';
 
 export const RevisionSchema = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+
+const MAX_AUTHOR_LENGTH = 100;
+
+/** Who has written a record, by the writer's own word: etcd doesn't record the author of a key. */
+export const AuthorSchema = v.pipe(
+  v.string(),
+  v.transform((name) => printableLine(truncated(name, MAX_AUTHOR_LENGTH))),
+);
 
 /**
  * Parses the JSON of a record that another process has written. Unknown fields are ignored, since a newer version may add

@@ -1,4 +1,3 @@
-import { codeOf, messageOf } from '../../lib/index.js';
 import { truncated } from '../../lib/text/index.js';
 import type {
   RenderProblem,
@@ -23,21 +22,17 @@ import type { Handlers } from './responder.js';
 export interface RequestedRenderer {
   status(): Promise<RenderStatusResponse>;
   wait(revision: number, timeoutMs: number, options: WaitOptions): Promise<RenderWaitResponse>;
-  accept(dest: string): Promise<readonly string[]>;
 }
 
 /** A call of `wait` can't be cancelled, so this is how long one may outlast its request. */
 const WAIT_MS = 30_000;
-/** A file that is pending for longer waits for something else than the keys. */
-const WAIT_BEFORE_ACCEPT_MS = 5_000;
 /** Bounds for the size of an answer: about 12 KB. */
 const MAX_MESSAGES = 5;
 const MAX_SUBJECT_LENGTH = 200;
 
-export function requestHandlers(renderer: RequestedRenderer): Pick<Handlers, 'wait' | 'accept'> {
+export function requestHandlers(renderer: RequestedRenderer): Pick<Handlers, 'wait'> {
   return {
     wait: (request, revision) => awaitRequest(renderer, request, revision),
-    accept: ({ dest }, revision, signal) => accept(renderer, dest, revision, signal),
   };
 }
 
@@ -81,27 +76,6 @@ async function awaitAllFiles(
   const status = await renderer.status();
   if (digest !== undefined && status.configDigest !== digest) return undefined;
   return toAnswer(outcomeOfRevision(revision, response, status), response.moreNotices);
-}
-
-async function accept(
-  renderer: RequestedRenderer,
-  dest: string,
-  revision: number,
-  signal: AbortSignal,
-): Promise<FleetAnswer<'accept'> | undefined> {
-  // Right after a restore, the files that are about to be blocked may not have seen the keys yet.
-  await renderer.wait(revision, WAIT_BEFORE_ACCEPT_MS, { includesEarlier: true });
-  if ((await renderer.status()).sourceState === 'lost' || signal.aborted) return undefined;
-  try {
-    const dests = await renderer.accept(dest);
-    const listed = dests.slice(0, MAX_MESSAGES).map((one) => truncated(one, MAX_SUBJECT_LENGTH));
-    return { state: 'accepted', count: dests.length, dests: listed };
-  } catch (error) {
-    const code = codeOf(error);
-    if (code === 'unavailable') throw error;
-    if (code === 'not_found' || code === 'failed_precondition') return { state: 'absent' };
-    return { state: 'failed', error: truncateMiddle(messageOf(error)) };
-  }
 }
 
 function toAnswer({ findings, problems, warnings }: WaitOutcome, moreWarnings: number): FleetAnswer<'wait'> {

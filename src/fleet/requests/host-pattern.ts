@@ -10,10 +10,7 @@ const NAME_SUFFIX = /~\d+$/;
  * @throws if a glob is malformed.
  */
 export function hostMatcher(pattern: string): (host: string) => boolean {
-  const parts = pattern
-    .split(',')
-    .map((part) => part.trim())
-    .filter((part) => part !== '');
+  const parts = globsOf(pattern);
   const included = parts.filter((part) => !part.startsWith('!')).map(compileGlob);
   const excluded = parts.filter((part) => part.startsWith('!')).map((part) => compileGlob(part.slice(1)));
   return (host) =>
@@ -30,4 +27,17 @@ export function isHostPattern(pattern: string): boolean {
   } catch {
     return false;
   }
+}
+
+/** The globs of a pattern that select none of the hosts, such as a misspelt name. Without hosts, the whole pattern. */
+export function unmatchedGlobs(pattern: string, hosts: readonly string[]): string[] {
+  if (hosts.length === 0) return [pattern];
+  return globsOf(pattern).filter((glob) => !glob.startsWith('!') && !hosts.some(hostMatcher(glob)));
+}
+
+function globsOf(pattern: string): string[] {
+  return pattern
+    .split(',')
+    .map((part) => part.trim())
+    .filter((part) => part !== '');
 }

@@ -2,7 +2,7 @@ import * as v from 'valibot';
 import { parseServerAddress, RESERVED_DIRECTORY } from '../../lib/index.js';
 import { FINDINGS, MAX_WAIT_KEYS } from '../../proto/index.js';
 import type { Entry } from '../records/api.js';
-import { RevisionSchema } from '../records/parse.js';
+import { AuthorSchema, RevisionSchema } from '../records/parse.js';
 import { isHostPattern } from './host-pattern.js';
 
 /** `requests/KIND/ID` asks every host for something. It has a lease, which its answers share. */
@@ -63,19 +63,21 @@ const WaitAnswerSchema = v.object({
   unread: v.optional(v.union([v.literal(true), v.string()])),
 });
 
-const AcceptRequestSchema = v.object({
+const ControlRequestSchema = v.object({
   hosts: HostsSchema,
-  /** As in `RenderAcceptRequest`. */
-  dest: v.string(),
+  action: v.picklist(['pause', 'resume', 'retry', 'accept']),
+  /** The command's FILE or HOOK, as given and as an absolute path. Without a target, the action is for all of them. */
+  target: v.optional(v.object({ argument: v.string(), path: v.string() })),
+  /** As in `RenderPauseRequest`. */
+  forMs: v.optional(v.pipe(v.number(), v.finite(), v.minValue(0))),
+  by: v.optional(AuthorSchema),
 });
 
-const AcceptAnswerSchema = v.variant('state', [
-  /** `dests` are the first of `count` files, or a hook. */
-  v.object({ state: v.literal('accepted'), count: v.number(), dests: v.array(v.string()) }),
-  /** The host has no such file, or no such hook that has failed. */
-  v.object({ state: v.literal('absent') }),
-  v.object({ state: v.literal('failed'), error: v.string() }),
-]);
+const ControlAnswerSchema = v.object({
+  /** `absent`: the host has nothing that the action applies to, such as no file of that name, or no pause to end. */
+  state: v.picklist(['done', 'absent', 'failed']),
+  text: v.string(),
+});
 
 export const MAX_DRAIN_ADDRESSES = 256;
 
@@ -119,7 +121,7 @@ export function isPending(answer: { readonly state: string }): boolean {
 export const SCHEMAS = {
   drain: { request: DrainRequestSchema, answer: DrainAnswerSchema },
   wait: { request: WaitRequestSchema, answer: WaitAnswerSchema },
-  accept: { request: AcceptRequestSchema, answer: AcceptAnswerSchema },
+  control: { request: ControlRequestSchema, answer: ControlAnswerSchema },
 };
 
 export type RequestKind = keyof typeof SCHEMAS;

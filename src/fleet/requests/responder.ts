@@ -39,7 +39,7 @@ export type ProgressHandler<Kind extends RequestKind> = (
 
 export interface Handlers {
   readonly wait: Handler<'wait'>;
-  readonly accept: Handler<'accept'>;
+  readonly control: Handler<'control'>;
   readonly drain: ProgressHandler<'drain'>;
 }
 
@@ -137,7 +137,7 @@ export class Responder {
       return answer !== undefined && !signal.aborted && (await this.#write(entry, host, answer));
     };
     for (let attempt = 0; !signal.aborted; attempt++) {
-      const host = name() || (request.kind === 'drain' && soleName?.()) || '';
+      const host = name() || (request.kind !== 'wait' && soleName?.()) || '';
       if (host === '') answeredAs = '';
       try {
         if (host !== '' && host !== answeredAs && isSelected(host) && (await answerAs(host)))

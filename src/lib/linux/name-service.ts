@@ -35,6 +35,11 @@ export async function findAccount(uid: number): Promise<Account | undefined> {
   return { name, gid, home, groups: [...groups.subarray(0, count[0])] };
 }
 
+/** The name of an account, or its ID if the name can't be found. */
+export async function accountName(uid: number): Promise<string> {
+  return (await findEntry(libc.getpwuid_r, passwd, uid).catch(() => undefined))?.pw_name ?? String(uid);
+}
+
 /** The ID of a user; undefined if none has this name. Rejects if the name service fails. */
 export async function findUser(name: string): Promise<number | undefined> {
   return (await findEntry(libc.getpwnam_r, passwd, name))?.pw_uid;

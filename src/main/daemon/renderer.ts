@@ -1,6 +1,7 @@
 import { packageVersion } from '../../cli/index.js';
 import { backendNames, servesKeys, sourceSpec } from '../../config/index.js';
 import {
+  type Controls,
   FleetHooks,
   FleetReports,
   FleetRequests,
@@ -37,6 +38,9 @@ export async function createRenderer(server: DaemonServer, context: DaemonContex
     {
       status: () => renderer.status(),
       wait: (...args) => renderer.wait(...args),
+      pause: (...args) => renderer.pause(...args),
+      resume: (dest) => renderer.resume(dest),
+      retry: (dest) => renderer.retry(dest),
       accept: (dest) => renderer.accept(dest),
       drainState: (query) => renderer.drainState(query),
     },
@@ -106,7 +110,7 @@ function missingVariablesError(): ConfetdError {
 /** Creates the components that coordinate with other hosts: service registrations, rollouts, hooks, reports and requests. */
 function createFleetComponents(
   server: DaemonServer,
-  render: Pick<RendererClient, 'status' | 'wait' | 'accept' | 'drainState'>,
+  render: Pick<RendererClient, 'status' | 'wait' | keyof Controls | 'drainState'>,
   { config, flags, clock, log, lifecycle }: DaemonContext,
 ) {
   const member = server.keys;

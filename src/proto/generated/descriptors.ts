@@ -730,6 +730,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
   ],
   "confetdpb.RenderAcceptResponse": [
     {"name":"dests","number":1,"type":"string","repeated":true},
+    {"name":"effect","number":60,"type":"string"},
   ],
   "confetdpb.RenderRetryRequest": [
     {"name":"dest","number":1,"type":"string"},
@@ -763,6 +764,7 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"changed_revision","jsonName":"changedRevision","number":24,"type":"int64"},
     {"name":"declared","number":25,"type":"message","typeName":"confetdpb.DeclaredResource","repeated":true},
     {"name":"config_digest","jsonName":"configDigest","number":26,"type":"string"},
+    {"name":"host","number":60,"type":"string"},
   ],
   "confetdpb.DeclaredResource": [
     {"name":"dest","number":1,"type":"string"},

@@ -478,7 +478,7 @@ export enum RenderReconcile_Trigger {
 }
 
 export interface RenderPauseRequest {
-  /** Empty: every file. */
+  /** A file, or the name of a hook. Empty: every file and hook. */
   dest: string;
   /** 0: until it is resumed. */
   forMs: number;
@@ -506,6 +506,8 @@ export interface RenderAcceptRequest {
 export interface RenderAcceptResponse {
   /** The files that were blocked because of their source. */
   dests: string[];
+  /** What accepting a hook has done, in words. */
+  effect: string;
 }
 
 export interface RenderRetryRequest {
@@ -562,6 +564,8 @@ export interface RenderStatusResponse {
   declared: DeclaredResource[];
   /** Identifies the contents of conf.d, templates, helpers and services when they were last loaded; empty before that. */
   configDigest: string;
+  /** The name of this host, whether or not it reports. */
+  host: string;
 }
 
 export interface DeclaredResource {
@@ -3371,13 +3375,16 @@ export const RenderAcceptRequest: MessageFns<RenderAcceptRequest> = {
 };
 
 function createBaseRenderAcceptResponse(): RenderAcceptResponse {
-  return { dests: [] };
+  return { dests: [], effect: "" };
 }
 
 export const RenderAcceptResponse: MessageFns<RenderAcceptResponse> = {
   encode(message: RenderAcceptResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
     for (const v of message.dests) {
       writer.uint32(10).string(v!);
+    }
+    if (message.effect !== "") {
+      writer.uint32(482).string(message.effect);
     }
     return writer;
   },
@@ -3401,6 +3408,12 @@ export const RenderAcceptResponse: MessageFns<RenderAcceptResponse> = {
             message.dests.push(reader.string());
             continue;
           }
+          case 60: {
+            if (tag !== 482) throw wrongWireType(tag);
+
+            message.effect = reader.string();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -3417,6 +3430,7 @@ export const RenderAcceptResponse: MessageFns<RenderAcceptResponse> = {
   fromPartial<I extends Exact<DeepPartial<RenderAcceptResponse>, I>>(object: I): RenderAcceptResponse {
     const message = createBaseRenderAcceptResponse();
     message.dests = object.dests?.map((e) => e) || [];
+    message.effect = object.effect ?? "";
     return message;
   },
 };
@@ -3589,6 +3603,7 @@ function createBaseRenderStatusResponse(): RenderStatusResponse {
     changedRevision: 0,
     declared: [],
     configDigest: "",
+    host: "",
   };
 }
 
@@ -3662,6 +3677,9 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
     }
     if (message.configDigest !== "") {
       writer.uint32(210).string(message.configDigest);
+    }
+    if (message.host !== "") {
+      writer.uint32(482).string(message.host);
     }
     return writer;
   },
@@ -3817,6 +3835,12 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
             message.configDigest = reader.string();
             continue;
           }
+          case 60: {
+            if (tag !== 482) throw wrongWireType(tag);
+
+            message.host = reader.string();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -3855,6 +3879,7 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
     message.changedRevision = object.changedRevision ?? 0;
     message.declared = object.declared?.map((e) => DeclaredResource.fromPartial(e)) || [];
     message.configDigest = object.configDigest ?? "";
+    message.host = object.host ?? "";
     return message;
   },
 };
@@ -5598,7 +5623,7 @@ export const RenderService = {
       RenderRefreshResponse.encode(value).finish(),
     responseDeserialize: (value: Buffer): RenderRefreshResponse => RenderRefreshResponse.decode(value),
   },
-  /** Leaves a file alone, or all of them, until it is resumed; kept across restarts. */
+  /** Leaves a file or a hook alone, or all of them, until it is resumed; kept across restarts. */
   pause: {
     path: "/confetdpb.Render/Pause" as const,
     requestStream: false as const,
@@ -5686,7 +5711,7 @@ export interface RenderServer extends UntypedServiceImplementation {
   wait: handleUnaryCall<RenderWaitRequest, RenderWaitResponse>;
   /** The revision to wait for, so that the files have the present keys. Reads a backend again that has no such revision. */
   refresh: handleUnaryCall<RenderRefreshRequest, RenderRefreshResponse>;
-  /** Leaves a file alone, or all of them, until it is resumed; kept across restarts. */
+  /** Leaves a file or a hook alone, or all of them, until it is resumed; kept across restarts. */
   pause: handleUnaryCall<RenderPauseRequest, RenderPauseResponse>;
   resume: handleUnaryCall<RenderResumeRequest, RenderResumeResponse>;
   /**

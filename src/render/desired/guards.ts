@@ -10,18 +10,30 @@ import type { EntryWarning, GuardReason, MissingKeys } from '../model/index.js';
 
 type Objection<Code extends GuardReason['code']> = Extract<GuardReason, { code: Code }> | undefined;
 
+/** Times are in Unix milliseconds. `until` is 0 if the pause has no end, and `by` is '' if its author is unknown. */
+export interface Pause {
+  readonly by: string;
+  readonly at: number;
+  readonly until: number;
+}
+
 export interface PauseInput {
-  /** The ends of the file's own pause and of the pause of all files, in Unix milliseconds; 0 if it has no end. */
-  readonly own: number | undefined;
-  readonly all: number | undefined;
+  /** The file's own pause, and the pause of everything. */
+  readonly own: Pause | undefined;
+  readonly all: Pause | undefined;
   readonly nowMs: number;
 }
 
+/** The pause of everything comes first, because a single file can't be resumed while it lasts. */
 export function paused({ own, all, nowMs }: PauseInput): Objection<'Paused'> {
-  const isActive = (until: number | undefined): boolean =>
-    until !== undefined && (until === 0 || until > nowMs);
-  if (isActive(own)) return { code: 'Paused', until: own || undefined, all: false };
-  return isActive(all) ? { code: 'Paused', until: all || undefined, all: true } : undefined;
+  const pause = [all, own].find((one) => one !== undefined && (one.until === 0 || one.until > nowMs));
+  return (
+    pause && {
+      code: 'Paused',
+      until: pause.until || undefined,
+      all: pause === all,
+    }
+  );
 }
 
 export interface SourceInput {

@@ -3,7 +3,7 @@ import { ConfetdError, Mutex, messageOf } from '../../lib/index.js';
 import type { Clock, Log } from '../../lib/io/index.js';
 import type { StateDirectory } from '../disk/index.js';
 import type { GuardReason } from '../model/index.js';
-import { paused } from './guards.js';
+import { type Pause, paused } from './guards.js';
 
 /** Name of the file in the state directory. */
 const STATE_FILE = 'pauses';
@@ -16,8 +16,10 @@ const LATEST_END_MS = Date.UTC(9999, 11, 31);
 /** Stands for all destinations. */
 const ALL = '';
 
-/** An entry that isn't a number is ignored. */
-const PausesSchema = v.fallback(v.record(v.string(), v.fallback(v.optional(v.number()), undefined)), {});
+const TimeSchema = v.pipe(v.number(), v.minValue(0), v.maxValue(LATEST_END_MS));
+const PauseSchema = v.object({ by: v.string(), at: TimeSchema, until: TimeSchema });
+/** A malformed entry is ignored. */
+const PausesSchema = v.fallback(v.record(v.string(), v.fallback(v.optional(PauseSchema), undefined)), {});
 
 export interface PausesDeps {
   readonly directory: StateDirectory;
@@ -25,11 +27,12 @@ export interface PausesDeps {
   readonly log: Log;
 }
 
-/** Destinations paused by an operator. Pauses survive restarts, since an incident may outlast one. */
+/** The files and hooks that an operator has paused. Pauses survive restarts, since an incident may outlast one. */
 export class Pauses {
   readonly #deps: PausesDeps;
-  /** End of each pause in Unix milliseconds, by destination; 0 if it lasts until it is resumed. */
-  #until = new Map<string, number>();
+  /** By the path of the file, or the name of the hook. */
+  #pauses = new Map<string, Pause>();
+  #onChange = (): void => {};
   readonly #saving = new Mutex();
 
   constructor(deps: PausesDeps) {
@@ -41,42 +44,48 @@ export class Pauses {
     const { directory, log } = this.#deps;
     try {
       const parsed = v.parse(PausesSchema, JSON.parse((await directory.readText(STATE_FILE)) ?? '{}'));
-      for (const [dest, until] of Object.entries(parsed))
-        if (until !== undefined && this.#until.size < MAX_PAUSES) this.#until.set(dest, until);
+      for (const [dest, pause] of Object.entries(parsed))
+        if (pause !== undefined && this.#pauses.size < MAX_PAUSES) this.#pauses.set(dest, pause);
     } catch (error) {
-      this.#until.clear();
+      this.#pauses.clear();
       log.warn({ error: messageOf(error) }, 'the list of paused files is damaged: none is paused');
     }
+  }
+
+  /** Sets the listener that is called when a pause has begun or ended. */
+  onChange(listener: () => void): void {
+    this.#onChange = listener;
   }
 
   /** The pause of a destination; undefined if it isn't paused. */
   reason(dest: string): GuardReason | undefined {
     return paused({
-      own: this.#until.get(dest),
-      all: this.#until.get(ALL),
+      own: this.#pauses.get(dest),
+      all: this.#pauses.get(ALL),
       nowMs: this.#deps.clock.wallMs(),
     });
   }
 
   /** Pauses `dest`, or all destinations if it is ''. With `forMs` 0, the pause lasts until it is resumed. Fails with `data_dir`. */
-  pause(dest: string, forMs: number): Promise<void> {
-    const end = forMs === 0 ? 0 : Math.min(this.#deps.clock.wallMs() + forMs, LATEST_END_MS);
-    return this.#change('paused', (until) => until.set(dest, end));
+  pause(dest: string, forMs: number, by: string): Promise<void> {
+    const at = this.#deps.clock.wallMs();
+    const until = forMs === 0 ? 0 : Math.min(at + forMs, LATEST_END_MS);
+    return this.#change('paused', (pauses) => pauses.set(dest, { by, at, until }));
   }
 
   /** Whether `dest` has a pause of its own, or for '', whether there is any. */
   has(dest: string): boolean {
-    return dest === ALL ? this.#until.size > 0 : this.#until.has(dest);
+    return dest === ALL ? this.#pauses.size > 0 : this.#pauses.has(dest);
   }
 
   /** Resumes `dest`; '' ends all pauses, including those of single destinations. Fails with `data_dir`. */
   resume(dest: string): Promise<void> {
-    return this.#change('resumed', (until) => (dest === ALL ? until.clear() : until.delete(dest)));
+    return this.#change('resumed', (pauses) => (dest === ALL ? pauses.clear() : pauses.delete(dest)));
   }
 
   /** Milliseconds until `expire` should be called; undefined if no pause ends by itself. */
   get nextExpiryMs(): number | undefined {
-    const ends = [...this.#until.values()].filter((until) => until !== 0);
+    const ends = [...this.#pauses.values()].map(({ until }) => until).filter((until) => until !== 0);
     if (ends.length === 0) return undefined;
     return Math.min(MAX_DELAY_MS, Math.max(1, Math.min(...ends) - this.#deps.clock.wallMs()));
   }
@@ -85,12 +94,14 @@ export class Pauses {
   expire(): boolean {
     const { clock, log } = this.#deps;
     const nowMs = clock.wallMs();
-    const before = this.#until.size;
-    for (const [dest, until] of this.#until) if (until !== 0 && until <= nowMs) this.#until.delete(dest);
-    if (this.#until.size === before) return false;
+    const before = this.#pauses.size;
+    for (const [dest, { until }] of this.#pauses)
+      if (until !== 0 && until <= nowMs) this.#pauses.delete(dest);
+    if (this.#pauses.size === before) return false;
+    this.#onChange();
     // If a restart restores the pause, it expires again.
     this.#saving
-      .run(() => this.#save(this.#until))
+      .run(() => this.#save(this.#pauses))
       .catch((error: unknown) =>
         log.warn({ error: messageOf(error) }, 'the end of a pause could not be saved'),
       );
@@ -103,26 +114,27 @@ export class Pauses {
   }
 
   /** A change takes effect only once it is saved. */
-  #change(what: 'paused' | 'resumed', change: (until: Map<string, number>) => unknown): Promise<void> {
+  #change(what: 'paused' | 'resumed', change: (pauses: Map<string, Pause>) => unknown): Promise<void> {
     return this.#saving.run(async () => {
-      const next = new Map(this.#until);
+      const next = new Map(this.#pauses);
       change(next);
       try {
         await this.#save(next);
       } catch (cause) {
         // The file may have been replaced, with only the sync failing.
-        await this.#save(this.#until).catch(() => undefined);
+        await this.#save(this.#pauses).catch(() => undefined);
         const message = `nothing was ${what}, because the state directory can't be written: ${messageOf(cause)}`;
         throw new ConfetdError('data_dir', message, { cause });
       }
-      this.#until = next;
+      this.#pauses = next;
+      this.#onChange();
     });
   }
 
   /** Ending the last pause needs no free space. */
-  async #save(until: ReadonlyMap<string, number>): Promise<void> {
+  async #save(pauses: ReadonlyMap<string, Pause>): Promise<void> {
     const { directory } = this.#deps;
-    if (until.size > 0) return directory.saveText(STATE_FILE, JSON.stringify(Object.fromEntries(until)));
+    if (pauses.size > 0) return directory.saveText(STATE_FILE, JSON.stringify(Object.fromEntries(pauses)));
     await directory.remove(STATE_FILE);
     await directory.sync();
   }

@@ -53,6 +53,9 @@ export class HookSet {
   constructor(deps: HookSetDeps) {
     this.#deps = deps;
     this.#file = new CheckpointFile(deps.stateFiles, deps.log);
+    deps.pauses.onChange(() => {
+      for (const worker of this.#workers ?? []) worker.refreshPause();
+    });
   }
 
   /**

@@ -31,3 +31,4 @@ export type { HookBatch } from './input.js';
 export { isHookKey } from './keys.js';
 export type { HookReport, HookRun, HookState } from './report.js';
 export { HookRunner } from './runner.js';
+export type { HookPauses } from './worker.js';

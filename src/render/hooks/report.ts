@@ -1,5 +1,6 @@
 import type { Exit } from '../../lib/subprocess/index.js';
 import type { Hook } from '../confdir/index.js';
+import type { Reason } from '../model/index.js';
 import type { HookBlock } from './guarded-feed.js';
 import type { Gap } from './input.js';
 
@@ -43,6 +44,7 @@ export type HookState =
   | HookActivity
   /** The source can't be reached. `since` is in Unix milliseconds. */
   | { readonly is: 'Disconnected'; readonly error: string; readonly since: number }
+  | { readonly is: 'Paused'; readonly reason: Reason }
   /** The next run waits until the keys are quiet, or because each run has caused the next. */
   | { readonly is: 'Debouncing' | 'Looping' }
   /** `after_files`: the files that read the changes are being applied. */

@@ -14,6 +14,7 @@ export interface WaitedHook {
   readonly hasGap: boolean;
   /** Set after a failed run: no change up to this revision is a reason to try again early. */
   readonly failedThrough: number | undefined;
+  readonly isPaused: boolean;
   readonly isClosed: boolean;
 }
 
@@ -85,6 +86,7 @@ export class HookWaits {
     if (!hasArrived) return undefined;
     const failed = hasHistory && newestEventRevision < revision ? 'failedEarlier' : 'failed';
     const needed = Math.min(wanted, newestEventRevision);
+    if (hook.isPaused && activity.is !== 'Running' && activity.is !== 'Starting') return 'failed';
     if (failedThrough !== undefined && failedThrough >= needed) return failed;
     // The awaited change may correct the failure, so retry now instead of after the backoff.
     if ((gate.checkpoint?.revision ?? 0) >= needed) {

@@ -1,7 +1,9 @@
+import { isDeepStrictEqual } from 'node:util';
 import { type Backoff, backoffMs, codeOf, messageOf } from '../../lib/index.js';
 import { sleep, type Timer, unlessAborted } from '../../lib/io/index.js';
 import type { Source, SourcePosition } from '../backends/index.js';
 import type { Hook } from '../confdir/index.js';
+import { describeReason, type Reason } from '../model/index.js';
 import { Backlog, type Delivery } from './backlog.js';
 import { type Checkpoint, identityOf } from './checkpoints.js';
 import type { HookCoordinator } from './coordinator.js';
@@ -23,7 +25,14 @@ const STORE_BACKOFF: Backoff = { initialMs: 50, maxMs: 1_000 };
 const IDLE_SAVE_MS = 30_000;
 const NEVER = Number.POSITIVE_INFINITY;
 
+/** The pauses that an operator has set on this host. */
+export interface HookPauses {
+  reason(hook: string): Reason | undefined;
+  onChange(listener: () => void): void;
+}
+
 export interface HookWorkerDeps extends ExecutorDeps {
+  readonly pauses: HookPauses;
   readonly source: Source;
   readonly files: HookFiles;
   readonly coordinator: HookCoordinator;
@@ -71,6 +80,7 @@ export class HookWorker {
   #checkpoint: Checkpoint | undefined;
   #activity: HookActivity = { is: 'Starting' };
   #failure: FailedRuns | undefined;
+  #pause: Reason | undefined;
   #idleSave: Timer | undefined;
   /** Aborting this controller ends the current sleep of the main loop. */
   #wakeUp = new AbortController();
@@ -105,11 +115,13 @@ export class HookWorker {
         activity: this.#activity,
         hasGap: this.#backlog.hasGap || this.#gate.hasGap,
         failedThrough: this.#failure?.through,
+        isPaused: this.#pause !== undefined,
         isClosed: this.#closing.signal.aborted && this.#cancelRun === undefined,
       }),
     });
     const id = sharedId(hook);
     this.#shared = id === undefined ? undefined : new SharedHook(id, deps.coordinator, deps.clock);
+    this.refreshPause();
     this.#done = this.#main();
   }
 
@@ -150,9 +162,22 @@ export class HookWorker {
     const isNewTarget = identityOf(hook).command !== identityOf(this.#hook).command;
     this.#hook = hook;
     this.guard?.refresh();
+    this.refreshPause();
     if (isNewTarget) this.retry();
     this.#gate.recheck();
     this.#wakeUp.abort();
+  }
+
+  /** Must be called when a pause may have begun or ended. A run that has begun goes on to its end. */
+  refreshPause(): void {
+    const { pauses, log } = this.#deps;
+    const { name } = this.#hook;
+    const pause = pauses.reason(name);
+    if (isDeepStrictEqual(pause, this.#pause)) return;
+    this.#pause = pause;
+    if (pause !== undefined) log.warn({ hook: name }, describeReason(pause, name));
+    this.#wakeUp.abort();
+    this.#notify();
   }
 
   /** Ends the backoff after a failure, or the delay of a loop. Returns false if there is neither. */
@@ -229,6 +254,7 @@ export class HookWorker {
     const { clock } = this.#deps;
     const [activity, failure, gate] = [this.#activity, this.#failure, this.#gate.state];
     const dueInMs = this.#dueAtMs() - clock.monotonicMs();
+    if (this.#pause !== undefined) return { is: 'Paused', reason: this.#pause };
     if (failure?.run.result.is === 'refused') return { is: 'Refused', run: failure.run };
     if (failure !== undefined) {
       const retryAt =
@@ -246,7 +272,7 @@ export class HookWorker {
 
   /** When the next run may begin, in terms of Clock.monotonicMs(). */
   #dueAtMs(): number {
-    if (this.#backlog.isEmpty) return NEVER;
+    if (this.#backlog.isEmpty || this.#pause !== undefined) return NEVER;
     return this.#failure?.retryAtMs ?? (this.#backlog.hasBegun ? 0 : this.#pacer.dueAtMs(this.#hook.wait));
   }
 
@@ -388,7 +414,7 @@ export class HookWorker {
   }
 
   #mayRun(lockLost: AbortSignal | undefined): boolean {
-    return !this.#closing.signal.aborted && lockLost?.aborted !== true;
+    return !this.#closing.signal.aborted && this.#pause === undefined && lockLost?.aborted !== true;
   }
 
   /** Runs the hook once: with the whole backlog, or with its first change. */

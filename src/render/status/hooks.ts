@@ -158,6 +158,8 @@ function reasonOf({ state, loopKey = '' }: HookReport): Reason | undefined {
       return { code: 'HookWaiting' };
     case 'Uncoordinated':
       return { code: state.isPermanent ? 'ConfigInvalid' : 'HookWaiting', detail: state.error };
+    case 'Paused':
+      return state.reason;
     case 'Debouncing':
       return { code: 'Debouncing' };
     case 'Looping':

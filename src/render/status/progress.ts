@@ -132,6 +132,7 @@ export class Progress {
       warnings: warnings.map(({ message }) => message),
       registrations: [],
       reportedAs: '',
+      host: '',
       configDigest: '',
       hidden: 0,
       hooks: [],

@@ -1,5 +1,6 @@
 import type {
   ProposedKey,
+  RenderAcceptResponse,
   RenderPreviewRequest,
   RenderPreviewResponse,
   RenderStatusResponse,
@@ -22,16 +23,16 @@ export interface RenderControl {
    */
   why(dest: string, resource: string, limit: number, reveal?: boolean, texts?: boolean): Promise<Explanation>;
   origins(): Promise<FileOrigins>;
-  /** Pauses a file, or all files for '', for `forMs` milliseconds; 0 pauses until it is resumed. */
-  pause(dest: string, forMs: number): Promise<void>;
-  /** Ends the pause of a file, or of all files for ''. */
+  /** Pauses a file or a hook, or all for '', for `forMs` milliseconds; 0 pauses until it is resumed. */
+  pause(dest: string, forMs: number, by: string): Promise<void>;
+  /** Ends the pause of a file or a hook, or all pauses for ''. */
   resume(dest: string): Promise<void>;
   /**
    * Releases a file that is blocked because its key source can't be trusted (it is another cluster, is older than the
    * file, or has none of its keys) or because it was edited by hand; for '', every file that is blocked because of the
    * source. Returns the paths of the released files. Given the name of a failed hook, skips the changes it has failed on.
    */
-  accept(dest: string): Promise<readonly string[]>;
+  accept(dest: string): Promise<RenderAcceptResponse>;
   /** Retries a file or a hook now, or all failed ones for ''. Returns their paths and names. */
   retry(dest: string): Promise<readonly string[]>;
   /**

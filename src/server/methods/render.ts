@@ -1,4 +1,5 @@
 import { ConfetdError, codeOf, etcdError } from '../../lib/index.js';
+import { accountName } from '../../lib/linux/index.js';
 import { byteText } from '../../lib/text/index.js';
 import type { RenderPreviewRequest, RenderService, RenderWaitRequest } from '../../proto/generated/render.js';
 import { MAX_WAIT_KEYS } from '../../proto/index.js';
@@ -92,9 +93,9 @@ export function renderMethods(
     pause: authorizer.method({
       permission: 'user',
       check: ({ forMs }) => checkNotNegative('for_ms', forMs),
-      run: async ({ dest, forMs }, principal) => {
+      run: async ({ dest, forMs }, principal, caller) => {
         await authorizeChange(principal, dest);
-        await render.pause(dest, forMs);
+        await render.pause(dest, forMs, await authorOf(principal, caller));
         return {};
       },
     }),
@@ -110,7 +111,7 @@ export function renderMethods(
       permission: 'user',
       run: async ({ dest }, principal) => {
         await authorizeChange(principal, dest);
-        return { dests: [...(await render.accept(dest))] };
+        return await render.accept(dest);
       },
     }),
     retry: authorizer.method({
@@ -162,6 +163,16 @@ export function renderMethods(
       },
     }),
   };
+}
+
+/** Names the caller's user, else the certificate, else the account on this host, else the address. */
+async function authorOf({ user }: Principal, caller: Caller): Promise<string> {
+  if (user !== '') return user;
+  if (caller.certificate !== '') return `certificate ${caller.certificate}`;
+  const uid = await caller.account?.();
+  return uid === undefined
+    ? caller.address && `a client at ${caller.address}`
+    : `account ${await accountName(uid)}`;
 }
 
 function checkWait({ revision, timeoutMs, since, keys }: RenderWaitRequest): void {

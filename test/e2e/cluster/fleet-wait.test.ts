@@ -164,14 +164,14 @@ describe.each(eachStore())('a wait for the fleet on $name', { timeout: TEST_TIME
     expect(textOn('b')).toBe('new 6\n');
   });
 
-  test('render accept --fleet fails if no host has the file', async () => {
-    expect(await ctl('render', 'accept', '--all', '--fleet')).toMatchObject({
+  test('render accept --hosts fails if no host has the file', async () => {
+    expect(await ctl('render', 'accept', '--all', '--hosts', '*')).toMatchObject({
       exitCode: 0,
       stdout: ['a', 'b'].map((name) => `${name}  no file is blocked because of its source\n`).join(''),
     });
-    expect(await ctl('render', 'accept', '--fleet', '/nowhere')).toMatchObject({
+    expect(await ctl('render', 'accept', '--hosts', '*', '/nowhere')).toMatchObject({
       exitCode: 1,
-      stderr: expect.stringContaining('no host has a file with the full path "/nowhere"'),
+      stderr: expect.stringContaining('b  has no file or hook /nowhere'),
     });
   });
 
@@ -205,9 +205,9 @@ describe.each(eachStore())('a wait for the fleet on $name', { timeout: TEST_TIME
     });
     await ctl('role', 'grant-permission', 'ci', 'write', '/_confetd/requests/wait/', '--prefix', ...asRoot);
     expect(await put('/web', '7', ...asCi)).toMatchObject({ exitCode: 0, stdout: 'OK\na  up to date\n' });
-    expect(await ctl('render', 'accept', '--all', '--fleet', ...asCi)).toMatchObject({
+    expect(await ctl('render', 'accept', '--all', '--hosts', '*', ...asCi)).toMatchObject({
       exitCode: 1,
-      stderr: expect.stringContaining('/_confetd/requests/accept/'),
+      stderr: expect.stringContaining('/_confetd/requests/control/'),
     });
   });
 });

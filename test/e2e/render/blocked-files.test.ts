@@ -72,12 +72,12 @@ test('render accept --all and --accept-source release the blocked files', async 
   const { directory, file } = await wipedHost();
   const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
   await eventually(() => expect(daemon.process.output).toContain('none of the keys'));
-  expect((await daemon.confetctl('render', 'accept', '--all')).stdout).toBe(
-    `${directory}/s.conf is now rendered from the current source\n`,
+  expect((await daemon.confetctl('render', 'accept', '--all')).stdout).toMatch(
+    new RegExp(`accepted:\\s+${directory}/s.conf\n`),
   );
   expect((await daemon.confetctl('render', 'wait')).code).toBe(0);
   expect(file()).toBe('\n');
-  expect((await daemon.confetctl('render', 'accept', '--all')).stdout).toBe(
+  expect((await daemon.confetctl('render', 'accept', '--all')).stdout).toContain(
     'no file is blocked because of its source\n',
   );
   await daemon.stop();

@@ -68,7 +68,7 @@ sleep 0.1; echo "$input" >> log
     });
     expect((await ctl('render', 'status', 'secret#1')).code).toBe(0);
     expect((await ctl('render', 'why', 'notify#1')).stdout).toMatch(
-      /^hook notify#1: failed.*rejected poison/s,
+      /^host \S+\nhook notify#1: failed.*rejected poison/s,
     );
     expect(JSON.parse((await ctl('render', 'status', '-w', 'json')).stdout).hooks[0]).toMatchObject({
       name: 'notify#1',

@@ -38,8 +38,8 @@ test('render wait covers the latest and earlier revisions, failures and timeouts
   expect(first.stdout).toMatch(/a\.out +rev 1/);
   expect(readFileSync(dest, 'utf8')).toBe('none\n');
   await daemon.confetctl('put', '/wait/other', '1');
-  expect((await daemon.confetctl('render', 'wait')).stdout).toBe(
-    'no file changed: all match the keys of revision 2\n',
+  expect((await daemon.confetctl('render', 'wait')).stdout).toMatch(
+    /^host \S+\nno file changed: all match the keys of revision 2\n$/,
   );
 
   // The check of /wait/a's file hangs while a newer revision changes the other file.

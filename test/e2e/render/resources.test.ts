@@ -219,7 +219,7 @@ for_each = "/sites/*"
     const put = await daemon.confetctl('put', '--wait', '/app/a', 'first', '-w', 'json');
     expect(put.code).toBe(0);
     const paused = await daemon.confetctl('render', 'pause', out);
-    expect(paused).toMatchObject({ code: 0, stdout: `${out} is paused until it is resumed\n` });
+    expect(paused).toMatchObject({ code: 0, stdout: expect.stringMatching(`paused:\\s+${out}\n`) });
     await daemon.stop();
     await daemon.restart();
     const blocked = await daemon.confetctl('put', '--wait', '/app/a', 'second');
@@ -235,7 +235,7 @@ for_each = "/sites/*"
     await waitForFile(out, (text) => text === 'first\n');
     const unknown = await daemon.confetctl('render', 'accept', '/no/such');
     expect(unknown.code).not.toBe(0);
-    expect(unknown.stderr).toContain('no resource has dest /no/such; there are: ');
+    expect(unknown.stderr).toContain('has no file or hook /no/such;');
     const metrics = await (await fetch(`${daemon.url}/metrics`)).text();
     expect(metrics).toContain(`confetd_render_resource_ready{resource="a",dest="${out}"} 1`);
     await daemon.stop();

@@ -183,7 +183,6 @@ export class RenderingHost {
     const handlers = requestHandlers({
       status,
       wait: (...args) => renderer.wait(...args),
-      accept: (dest) => renderer.accept(dest),
     });
     const wait: Handlers['wait'] = async (request, revision, signal) => {
       const answer = await handlers.wait(request, revision, signal);
@@ -193,7 +192,7 @@ export class RenderingHost {
       return answer;
     };
     const responder = new Responder(
-      { ...handlers, wait, drain: async () => undefined },
+      { ...handlers, wait, control: async () => undefined, drain: async () => undefined },
       { ...ports, name: () => reporter.reportedAs },
     );
     return { reporter, responder };

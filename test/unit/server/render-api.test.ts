@@ -34,6 +34,7 @@ test('a daemon without a member serves its renderer, and nothing else', async ()
           hiddenHooks: 0,
           sensitiveSubtrees: [],
           reportedAs: '',
+          host: '',
           configDigest: '',
           skippedKeys: [],
           declared: [],
@@ -56,7 +57,7 @@ test('a daemon without a member serves its renderer, and nothing else', async ()
       resume: async (dest) => void commands.push(`resume ${dest}`),
       accept: async (dest) => {
         commands.push(`accept ${dest}`);
-        return [dest];
+        return { dests: [dest], effect: '' };
       },
       refresh: async () => 0,
       retry: async (dest) => {
@@ -79,6 +80,7 @@ test('a daemon without a member serves its renderer, and nothing else', async ()
     await client.call(RenderService.resume, { dest: '' }, 'write');
     expect(await client.call(RenderService.accept, { dest: '/b' }, 'write')).toEqual({
       dests: ['/b'],
+      effect: '',
     });
     expect(await client.call(RenderService.retry, { dest: '/c' }, 'write')).toEqual({
       dests: ['/c'],

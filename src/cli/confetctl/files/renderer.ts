@@ -39,12 +39,12 @@ export interface ChangedFile {
  */
 export async function awaitRender(
   invocation: Invocation,
+  client: Client,
   revision: number,
   timeoutMs: number,
   change?: Change,
 ): Promise<RenderWaitResponse> {
   const { clock } = invocation.deps;
-  const client = await invocation.client();
   const progress = invocation.progress();
   const done = new AbortController();
   let pending: readonly string[] = [];

@@ -1,19 +1,18 @@
-import { codeOf, messageOf } from '../../../lib/index.js';
 import { type GoJsonObject, oneLine, printableLine } from '../../../lib/text/index.js';
 import type { CommandStatus, RenderStatusResponse, ResourceStatus } from '../../../proto/generated/render.js';
 import { reasonName, stateName, stateText } from '../../../proto/index.js';
-import { EXIT, ExitError, failure, NO_RENDERER, NoRendererError } from '../../exit-error.js';
+import { EXIT, ExitError, failure } from '../../exit-error.js';
 import type { Columns } from '../../output/columns.js';
 import { fieldLine } from '../../output/fields.js';
-import { jsonLine, snakeCase } from '../../output/json-line.js';
+import { snakeCase } from '../../output/json-line.js';
 import { chooseIndicators, type Indicators } from '../../output/layout.js';
 import { listTable } from '../../output/table.js';
 import { goQuote } from '../../output/text.js';
 import { formatAge, formatTimestamp } from '../../output/time.js';
 import { command, type Invocation } from '../command.js';
+import { type Section, showEndpoints } from './endpoints.js';
 import { hookJson, hookSummary } from './hooks.js';
 import { commandJson, serviceJson, statusJson, timeJson } from './json.js';
-import { callRenderer } from './renderer.js';
 import { FILE_HELP, requireFiles } from './selection.js';
 import {
   describeNextStep,
@@ -30,20 +29,15 @@ export const renderStatus = command({
     const { clock } = invocation.deps;
     const indicators = chooseIndicators(invocation.deps);
     const format = selectFormat(invocation.globals['write-out'], indicators);
-    const { endpoints } = invocation.globals;
-    if (endpoints.length > 1) {
-      const hosts = await Promise.all(endpoints.map((endpoint) => fetchStatus(invocation, endpoint)));
-      const isJson = invocation.globals['write-out'] === 'json';
-      await invocation.print(isJson ? hostsJson(hosts) : hostsText(hosts, format, clock.wallMs()));
-      if (hosts.some(({ failed }) => failed)) throw failure();
-      if (hosts.every(({ response }) => response === undefined))
-        throw new NoRendererError('none of these servers renders files');
-      return;
-    }
-    const client = await invocation.client();
-    const response = selectFiles(invocation, await callRenderer(client.renderStatus()));
-    await invocation.print(format(response, clock.wallMs()));
-    if (needsAttention(response, invocation)) throw failure();
+    await showEndpoints(invocation, async (_client, status) => {
+      const response = selectFiles(invocation, status);
+      return {
+        output: format(response, clock.wallMs()),
+        check() {
+          if (needsAttention(response, invocation)) throw failure();
+        },
+      };
+    });
   },
 });
 
@@ -69,44 +63,7 @@ function selectFiles({ args }: Invocation, response: RenderStatusResponse): Rend
   return { ...response, hooks, resources: [...new Set(named.flat())] };
 }
 
-/** The result for one of several endpoints. */
-interface EndpointResult {
-  readonly endpoint: string;
-  readonly response?: RenderStatusResponse;
-  /** Why there is no response. */
-  readonly error?: string;
-  /** Whether the exit code is 1. False for a host that has no renderer, although `error` is set. */
-  readonly failed: boolean;
-}
-
-async function fetchStatus(invocation: Invocation, endpoint: string): Promise<EndpointResult> {
-  const client = await invocation.createClient([endpoint]);
-  try {
-    const response = selectFiles(invocation, await client.renderStatus());
-    return { endpoint, response, failed: needsAttention(response, invocation) };
-  } catch (error) {
-    const failed = codeOf(error) !== 'unimplemented';
-    return { endpoint, error: failed ? messageOf(error) : NO_RENDERER, failed };
-  }
-}
-
-function hostsText(hosts: readonly EndpointResult[], format: Format, nowMs: number): string {
-  return hosts
-    .map(({ endpoint, response, error }) => {
-      return `${endpoint}\n${response === undefined ? `${error}\n` : format(response, nowMs)}`;
-    })
-    .join('\n');
-}
-
-function hostsJson(hosts: readonly EndpointResult[]): string {
-  const list = hosts.map(({ endpoint, response, error }) => ({
-    endpoint,
-    ...(response === undefined ? { error: error ?? '' } : responseJson(response)),
-  }));
-  return jsonLine(list);
-}
-
-type Format = (response: RenderStatusResponse, nowMs: number) => string;
+type Format = (response: RenderStatusResponse, nowMs: number) => Section['output'];
 
 function selectFormat(name: string, indicators: Indicators): Format {
   switch (name) {
@@ -115,7 +72,7 @@ function selectFormat(name: string, indicators: Indicators): Format {
     case 'table':
       return formatTable;
     case 'json':
-      return (response) => jsonLine(responseJson(response));
+      return responseJson;
     case 'fields':
       return formatFields;
     default:

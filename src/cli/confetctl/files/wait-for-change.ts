@@ -22,7 +22,7 @@ export async function waitForRender(
 ): Promise<void> {
   const { revision } = change;
   const response = await ifImplemented(
-    awaitRender(invocation, revision, timeoutMs, change),
+    awaitRender(invocation, await invocation.client(), revision, timeoutMs, change),
     STORED_WITHOUT_RENDERER,
   );
   const unread = describeUnread(change, response, 'on this host');

@@ -1,6 +1,6 @@
 import { flag } from '../../../lib/flags/index.js';
 import { formatDuration } from '../../../lib/index.js';
-import { plural } from '../../../lib/text/index.js';
+import { type GoJsonObject, plural } from '../../../lib/text/index.js';
 import type {
   RenderProblem,
   RenderStatusResponse,
@@ -8,15 +8,15 @@ import type {
 } from '../../../proto/generated/render.js';
 import { type Finding, outcomeOfRevision, stateName } from '../../../proto/index.js';
 import { failure } from '../../exit-error.js';
-import { jsonLine } from '../../output/json-line.js';
 import { textOrJson } from '../../output/printer.js';
 import { abbreviateList } from '../../progress.js';
 import { revisionArgument } from '../arguments.js';
 import { enforceContract } from '../change.js';
-import { badArguments, command } from '../command.js';
+import { badArguments, command, type Invocation } from '../command.js';
+import { showEndpoints } from './endpoints.js';
 import { shortenPath } from './paths.js';
 import { printProblems, problemJson } from './problems.js';
-import { awaitRender, type ChangedFile, callRenderer, fileLines, filesJson } from './renderer.js';
+import { awaitRender, type ChangedFile, fileLines, filesJson } from './renderer.js';
 
 export const renderWait = command({
   synopsis: '[REVISION] [--timeout 30s] [--strict]',
@@ -30,34 +30,46 @@ export const renderWait = command({
   async run(invocation, { timeout, strict }) {
     const requested = revisionArgument(invocation, 'render wait');
     if (timeout < 0) throw badArguments('--timeout must not be negative');
-    const format = textOrJson(invocation.globals['write-out'], formatText, formatJson);
-    const client = await invocation.client();
-    const before = await callRenderer(client.renderStatus());
-    const { clock } = invocation.deps;
-    const deadlineMs = clock.monotonicMs() + timeout;
-    const revision = requested ?? (await client.renderRefresh(timeout));
-    const remainingMs = requested === undefined ? deadlineMs - clock.monotonicMs() : timeout;
-    const response = await callRenderer(awaitRender(invocation, revision, remainingMs));
-    const result = summarize(revision, response, before, await callRenderer(client.renderStatus()));
-    await invocation.print(format(result));
-    await printProblems(invocation, result.errors, result.warnings);
-    if (result.timedOut) throw failure(timeoutMessage(result, timeout));
-    if (result.errors.length > 0) {
-      if (result.failedCount === 0 && result.failedHooks > 0)
-        throw failure(`${plural(result.failedHooks, 'hook')} failed: see confetctl render status`);
-      if (result.failedCount === 0)
-        throw failure('conf.d or a template has errors: see confetctl render status');
-      throw failure(
-        `${plural(result.failedCount, 'file')} could not be brought to revision ${revision}: see confetctl render status`,
-      );
-    }
-    enforceContract(
-      result.findings,
-      { strict },
-      (clause) => `revision ${revision} was rendered, but ${clause}: see confetctl render status`,
-    );
+    const isJson = textOrJson(invocation.globals['write-out'], false, true);
+    await showEndpoints(invocation, async (client, before) => {
+      const { clock } = invocation.deps;
+      const deadlineMs = clock.monotonicMs() + timeout;
+      const revision = requested ?? (await client.renderRefresh(timeout));
+      const remainingMs = requested === undefined ? deadlineMs - clock.monotonicMs() : timeout;
+      const response = await awaitRender(invocation, client, revision, remainingMs);
+      const result = summarize(revision, response, before, await client.renderStatus());
+      return {
+        output: isJson ? formatJson(result) : formatText(result),
+        check: () => requireSuccess(invocation, result, timeout, strict),
+      };
+    });
   },
 });
+
+async function requireSuccess(
+  invocation: Invocation,
+  result: WaitResult,
+  timeout: number,
+  strict: boolean,
+): Promise<void> {
+  const { revision } = result;
+  await printProblems(invocation, result.errors, result.warnings);
+  if (result.timedOut) throw failure(timeoutMessage(result, timeout));
+  if (result.errors.length > 0) {
+    if (result.failedCount === 0 && result.failedHooks > 0)
+      throw failure(`${plural(result.failedHooks, 'hook')} failed: see confetctl render status`);
+    if (result.failedCount === 0)
+      throw failure('conf.d or a template has errors: see confetctl render status');
+    throw failure(
+      `${plural(result.failedCount, 'file')} could not be brought to revision ${revision}: see confetctl render status`,
+    );
+  }
+  enforceContract(
+    result.findings,
+    { strict },
+    (clause) => `revision ${revision} was rendered, but ${clause}: see confetctl render status`,
+  );
+}
 
 interface WaitResult {
   readonly revision: number;
@@ -131,8 +143,16 @@ function formatText({ files, errors, timedOut, revision }: WaitResult): string {
   return errors.length > 0 || timedOut ? '' : `no file changed: all match the keys of revision ${revision}\n`;
 }
 
-function formatJson({ revision, files, latencyMs, timedOut, errors, warnings, pending }: WaitResult): string {
-  return jsonLine({
+function formatJson({
+  revision,
+  files,
+  latencyMs,
+  timedOut,
+  errors,
+  warnings,
+  pending,
+}: WaitResult): GoJsonObject {
+  return {
     revision,
     files: filesJson(files),
     latency_ms: latencyMs,
@@ -140,5 +160,5 @@ function formatJson({ revision, files, latencyMs, timedOut, errors, warnings, pe
     errors: errors.map(problemJson),
     warnings: warnings.map(problemJson),
     pending,
-  });
+  };
 }

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { flag } from '../../../lib/flags/index.js';
-import { type GoJson, oneLine, plural, printableLine } from '../../../lib/text/index.js';
+import { type GoJson, type GoJsonObject, oneLine, plural, printableLine } from '../../../lib/text/index.js';
 import {
   type CommandStatus,
   type HookStatus,
@@ -17,14 +17,13 @@ import {
   ServiceStep_Kind,
 } from '../../../proto/generated/render.js';
 import { describeTrigger, reasonName, stateName, stateText } from '../../../proto/index.js';
-import { jsonLine, snakeCase } from '../../output/json-line.js';
+import { snakeCase } from '../../output/json-line.js';
 import { textOrJson } from '../../output/printer.js';
 import { formatAge, formatTimestamp, formatTook } from '../../output/time.js';
 import { badArguments, command } from '../command.js';
+import { showEndpoints } from './endpoints.js';
 import { hookJson } from './hooks.js';
 import { commandJson, enumJson, reasonJson, serviceJson, statusJson, timeJson } from './json.js';
-import { callRenderer } from './renderer.js';
-import { argumentHook } from './selection.js';
 import { describeAuthor, describeNextStep } from './status-text.js';
 
 export const renderWhy = command({
@@ -42,32 +41,31 @@ export const renderWhy = command({
     const [name, ...more] = invocation.args;
     if (name === undefined || name === '') throw badArguments('render why needs the path of a file');
     if (more.length > 0) throw badArguments('render why takes one file');
-    const hook = await argumentHook(invocation);
-    if (hook !== undefined) {
-      const format = textOrJson(invocation.globals['write-out'], hookText, (one) =>
-        jsonLine({
-          ...hookJson(one),
-          subtrees: one.subtrees,
-          patterns: one.patterns,
-          last_run: commandJson(one.lastRun),
-          last_output: one.lastOutput,
-        }),
-      );
-      const request = { dest: '', resource: name, limit, reveal, texts: false };
-      const lastOutput = reveal
-        ? (await callRenderer(invocation.call(RenderService.why, request, 'read'))).hookOutput
-        : hook.lastOutput;
-      await invocation.print(format({ ...hook, lastOutput }, invocation.deps.clock.wallMs()));
-      return;
-    }
-    const format = textOrJson(invocation.globals['write-out'], whyText, whyJson);
-    const request = { dest: resolve(name), resource: name, limit, reveal, texts: false };
-    const response = await callRenderer(invocation.call(RenderService.why, request, 'read'));
-    await invocation.print(
-      format({ ...response, diff: reveal ? response.diff : '' }, invocation.deps.clock.wallMs()),
-    );
+    const isJson = textOrJson(invocation.globals['write-out'], false, true);
+    const { clock } = invocation.deps;
+    await showEndpoints(invocation, async (client, { hooks }) => {
+      const explain = (dest: string) =>
+        client.call(RenderService.why, { dest, resource: name, limit, reveal, texts: false }, 'read');
+      const found = hooks.find((hook) => hook.name === name);
+      if (found !== undefined) {
+        const hook = reveal ? { ...found, lastOutput: (await explain('')).hookOutput } : found;
+        return { output: isJson ? hookWhyJson(hook) : hookText(hook, clock.wallMs()) };
+      }
+      const response = { ...(await explain(resolve(name))), ...(!reveal && { diff: '' }) };
+      return { output: isJson ? whyJson(response) : whyText(response, clock.wallMs()) };
+    });
   },
 });
+
+function hookWhyJson(hook: HookStatus): GoJsonObject {
+  return {
+    ...hookJson(hook),
+    subtrees: hook.subtrees,
+    patterns: hook.patterns,
+    last_run: commandJson(hook.lastRun),
+    last_output: hook.lastOutput,
+  };
+}
 
 /** Formats the text output: a paragraph for the file, one for its last render, and one for each kind of dependency. */
 function whyText(response: RenderWhyResponse, nowMs: number): string {
@@ -319,9 +317,9 @@ function section<T>(
 }
 
 /** Formats the JSON output: times are in RFC 3339, and names match the fields of the request. */
-function whyJson(response: RenderWhyResponse): string {
+function whyJson(response: RenderWhyResponse): GoJsonObject {
   const { status, cause, caused, newest } = response;
-  const json: GoJson = {
+  return {
     dest: status?.dest,
     resource: status?.name,
     ...snakeCase(response, 'file', 'line'),
@@ -359,7 +357,6 @@ function whyJson(response: RenderWhyResponse): string {
     lines: status?.lines === undefined ? null : { ...status.lines },
     ...(response.diff === '' ? {} : { diff: response.diff }),
   };
-  return jsonLine(json);
 }
 
 function listJson<T>(

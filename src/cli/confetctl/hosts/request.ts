@@ -49,7 +49,7 @@ export async function prepareRequest(
   const { members } = await client.memberList(false);
   const isAlone = hosts.length === 0 && members.length === 1 && (await rendersFiles(client));
   // A single member's own API stands in for the other kinds.
-  if (!isAlone || kind === 'drain')
+  if (!isAlone || kind !== 'wait')
     await checkMayAsk(clientApi(client), kind).catch(explainUnsent(kind, hosts));
   return { hosts, isAlone, members: members.flatMap(({ name }) => name || []) };
 }

@@ -135,12 +135,13 @@ export class RendererClient implements RenderControl {
 
   async status(): Promise<RenderStatusResponse> {
     const status = await this.#requireConnection().call('status');
-    const { warnings, registrations, reportedAs } = this.#options;
+    const { warnings, registrations, reportedAs, flags } = this.#options;
     return {
       ...status,
       warnings: [...status.warnings, ...(warnings?.() ?? [])],
       registrations: registrations?.status() ?? [],
       reportedAs: reportedAs?.() ?? '',
+      host: reportedAs?.() || fleetHostName(flags.name),
     };
   }
 

@@ -122,10 +122,13 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
     origins: async () => (await session()).renderer.origins(),
     accept: async (dest) => {
       const { renderer, hooks } = await session();
-      if (!hooks.has(dest)) return [...(await renderer.accept(dest)), ...hooks.accept(dest)];
-      if ((await hooks.skip(dest)) || hooks.accept(dest).length > 0) return [dest];
+      if (!hooks.has(dest))
+        return { dests: [...(await renderer.accept(dest)), ...hooks.accept(dest)], effect: '' };
+      const dests = [dest];
+      if (await hooks.skip(dest)) return { dests, effect: 'skips the changes that it was stuck on' };
+      if (hooks.accept(dest).length > 0) return { dests, effect: 'resumes with a gap' };
       throw new ConfetdError(
-        'failed_precondition',
+        'not_found',
         `the hook ${dest} hasn't failed and isn't blocked, so there is nothing to skip`,
       );
     },
@@ -240,6 +243,7 @@ class RendererSession {
       watchFiles: settings.watchFiles,
       options: settings.options,
       keysTimeoutMs: settings.keysTimeoutMs,
+      isHook: (name) => this.hooks.has(name),
       onEvent: (event) => main.notify('event', event),
     });
     this.hooks = new HookSet({
@@ -247,6 +251,7 @@ class RendererSession {
       source,
       acceptsSource: settings.options.acceptSource,
       files: this.renderer.forHooks,
+      pauses: this.renderer.pauses,
       readFile: async (path) => (await deps.files.read(path))?.content,
       stateFiles: new StateDirectory(deps.files, settings.stateDirectory, deps.log),
       coordinator: {

@@ -67,6 +67,7 @@ export class Hooks {
       ...receivers(this.#world, process, this.#checks),
       source,
       files: renderer.forHooks,
+      pauses: renderer.pauses,
       readFile: async (path) => (await deps.files.read(path))?.content,
       stateFiles: new StateDirectory(deps.files, STATE_DIRECTORY, deps.log),
       coordinator: NO_COORDINATOR,

@@ -9,7 +9,6 @@ test('a host whose first observation is slow says that it is working', async () 
   const renderer: DrainedRenderer = {
     status: async () => RenderStatusResponse.fromPartial({}),
     wait: async () => RenderWaitResponse.fromPartial({}),
-    accept: async () => [],
     drainState: () => sleep(clock, 10_000).then(() => ({ state: 'drained' })),
   };
   const told: string[] = [];
@@ -35,7 +34,6 @@ test.each([
     const renderer: DrainedRenderer = {
       status: async () => RenderStatusResponse.fromPartial({}),
       wait: async () => RenderWaitResponse.fromPartial({}),
-      accept: async () => [],
       drainState: async () => ({ state: 'routed', reason: 'a route', connections: 3 - ++observations }),
     };
     const told: unknown[] = [];

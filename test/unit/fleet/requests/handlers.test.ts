@@ -2,7 +2,6 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type RequestedRenderer, requestHandlers } from '../../../../src/fleet/requests/handlers.js';
 import { type FleetRequest, toKeyBitmap, unreadByAll } from '../../../../src/fleet/requests/records.js';
-import { ConfetdError } from '../../../../src/lib/errors.js';
 import {
   Reason_Code,
   RenderProblem,
@@ -18,7 +17,6 @@ function handlers(response: Partial<RenderWaitResponse>, more: Partial<Requested
   return requestHandlers({
     wait: async () => RenderWaitResponse.fromPartial(response),
     status: async () => RenderStatusResponse.fromPartial({}),
-    accept: async () => [],
     ...more,
   });
 }
@@ -98,17 +96,4 @@ test('a deployment is answered only if it was loaded before the wait, and still 
   expect(await answerWith('old', 'new')).toBeUndefined();
   expect(await answerWith('new', 'newer')).toBeUndefined();
   expect(await answerWith('new', 'new')).toEqual({ state: 'up_to_date' });
-});
-
-test('nothing is accepted while the source is lost, and a file that the host lacks is no failure', async () => {
-  const accept = (more: Partial<RequestedRenderer>) =>
-    handlers({}, more).accept({ hosts: '', dest: '/a' }, 9, signal);
-  const fails = (code: 'not_found' | 'data_dir') => ({
-    accept: () => Promise.reject(new ConfetdError(code, 'why')),
-  });
-  expect(
-    await accept({ status: async () => RenderStatusResponse.fromPartial({ sourceState: 'lost' }) }),
-  ).toBeUndefined();
-  expect(await accept(fails('not_found'))).toEqual({ state: 'absent' });
-  expect(await accept(fails('data_dir'))).toEqual({ state: 'failed', error: 'why' });
 });

@@ -16,7 +16,6 @@ function ask({ renderer }: Rig, request: Partial<FleetRequest<'wait'>>) {
   const handlers = requestHandlers({
     status: async () => renderer.status(),
     wait: (...args) => renderer.wait(...args),
-    accept: (dest) => renderer.accept(dest),
   });
   return handlers.wait({ hosts: '', ...request }, 1_000, new AbortController().signal);
 }

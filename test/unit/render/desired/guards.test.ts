@@ -19,12 +19,15 @@ describe('paused', () => {
   it.each([
     [undefined, undefined, undefined],
     [0, undefined, { code: 'Paused', all: false }],
-    [200, 0, { code: 'Paused', until: 200, all: false }],
+    [200, 0, { code: 'Paused', all: true }],
+    [200, 100, { code: 'Paused', until: 200, all: false }],
     [100, undefined, undefined],
     [100, 300, { code: 'Paused', until: 300, all: true }],
     [undefined, 0, { code: 'Paused', all: true }],
   ])('at 100, with its own pause until %s and that of all until %s', (own, all, expected) => {
-    expect(paused({ own, all, nowMs: 100 })).toEqual(expected);
+    const pause = (until: number | undefined) =>
+      until === undefined ? undefined : { by: 'alice', at: 50, until };
+    expect(paused({ own: pause(own), all: pause(all), nowMs: 100 })).toEqual(expected);
   });
 });
 

@@ -24,6 +24,45 @@ test('wait: a hook runs when its keys are quiet, or after max', async () => {
   expect(host.attempts.slice(1)).toEqual(['a: /a/4']);
 });
 
+describe('a pause', () => {
+  test('lets a run end, keeps the other changes, and fails a wait for them', async () => {
+    const { source, clock, host } = await setup(EACH);
+    const wait = (revision: number) =>
+      clock.until(host.hooks.wait(revision, {}, new AbortController().signal));
+    await source.putAll(['/a/1', '/a/2']);
+    host.setPaused(true);
+    const revision = await source.put('/a/3');
+    await clock.advance(60_000);
+    expect([host.state, host.succeeded]).toEqual(['Paused', ['a: /a/1']]);
+    expect(await wait(revision)).toMatchObject([{ outcome: 'failed' }]);
+    expect(await wait(await source.put('/other'))).toEqual([]);
+    host.setPaused(false);
+    expect(await wait(revision)).toMatchObject([{ outcome: 'delivered' }]);
+    expect(host.succeeded).toEqual(['a: /a/1', 'a: /a/2', 'a: /a/3']);
+  });
+
+  test('loses nothing at a restart', async () => {
+    const { source, clock, host } = await setup(A);
+    host.setPaused(true);
+    await source.put('/a/1');
+    await source.put('/other');
+    await clock.advance(60_000);
+    expect((await host.crash().set(A)).succeeded).toEqual(['a: /a/1']);
+  });
+
+  test('leaves a hook with once = "cluster" to the other hosts', async () => {
+    const source = new HistorySource(await fleetStore());
+    const start = (name: string) => new Host(source, new Map(), name).set({ ...A, once: 'cluster' });
+    const [paused, other] = [await start('a'), await start('b')];
+    paused.setPaused(true);
+    await source.put('/a/1');
+    await source.clock.advance(3_000);
+    paused.setPaused(false);
+    await source.clock.advance(3_000);
+    expect([paused.attempts, other.attempts]).toEqual([[], ['a: /a/1']]);
+  });
+});
+
 describe('loops', () => {
   test('a hook that writes its own keys is slowed down and reported, until it stops', async () => {
     const { source, clock, host } = await setup(A);

@@ -146,6 +146,8 @@ export class Host {
   running = 0;
   commandMs = 100;
   #isDead = false;
+  #isPaused = false;
+  #onPause = (): void => {};
 
   constructor(source: HistorySource, disk = new Map<string, string>(), name = 'host') {
     this.name = name;
@@ -197,6 +199,12 @@ export class Host {
       send: (...args) => this.send(...args),
       readFile: async (path) => (disk.has(path) ? Buffer.from(disk.get(path) ?? '') : undefined),
       files: { verdict: (...args) => this.verdict(...args), hasReceived: (event) => this.hasReceived(event) },
+      pauses: {
+        reason: () => (this.#isPaused ? { code: 'Paused', author: 'alice', at: 0, all: true } : undefined),
+        onChange: (listener) => {
+          this.#onPause = listener;
+        },
+      },
       clock,
       log: silentLog,
       stateFiles: {
@@ -215,6 +223,11 @@ export class Host {
   async set(...hooks: readonly Hook[]): Promise<this> {
     await Promise.all([this.hooks.setHooks(hooks), this.#source.clock.advance(200)]);
     return this;
+  }
+
+  setPaused(isPaused: boolean): void {
+    this.#isPaused = isPaused;
+    this.#onPause();
   }
 
   /** Ends the process without any cleanup, and returns its successor, which has no hooks yet. */

@@ -60,8 +60,8 @@ const render: RenderControl = {
     paused.push(dest);
   },
   async resume() {},
-  accept: async (dest) => [dest],
   refresh: async () => 0,
+  accept: async (dest) => ({ dests: [dest], effect: '' }),
   retry: async (dest) => [dest],
   async check({ mayRead, requester }) {
     const isReadable = mayRead(Object.values(FILES));

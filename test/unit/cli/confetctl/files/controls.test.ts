@@ -18,11 +18,14 @@ async function render(args: readonly string[], { hidden = 0, notPaused = '' } = 
     if (request.dest === notPaused) done({ code: grpcStatus.NOT_FOUND, details: 'not paused' });
     else {
       dests.push(request.dest);
-      done(null, { dests: [request.dest] });
+      done(null, { dests: [request.dest], effect: '' });
     }
   };
   const status = (_call: unknown, done: sendUnaryData<RenderStatusResponse>): void =>
-    done(null, RenderStatusResponse.fromPartial({ resources: RESOURCES, hidden }));
+    done(
+      null,
+      RenderStatusResponse.fromPartial({ resources: RESOURCES, hidden, host: 'lb1', filesKnown: true }),
+    );
   const server = await serve([[RenderService, { status, accept: act, retry: act, pause: act, resume: act }]]);
   try {
     return { ...(await confetctl(['render', ...args, '--endpoints', server.endpoint])), dests };
@@ -39,7 +42,7 @@ test.each(['accept', 'retry', 'pause', 'resume'])(
     expect(await render([verb, 'sites'])).toMatchObject({ exitCode: 0, dests: ['/etc/a', '/etc/b'] });
     expect(await render([verb, 'nginx'])).toMatchObject({
       exitCode: 1,
-      stderr: 'Error: no resource has dest nginx; there are: out/lb.cfg, /etc/a, /etc/b\n',
+      stderr: expect.stringMatching(/lb1 +has no file or hook nginx; there are:\s+\S+lb.cfg,\s+\/etc\/a/),
       dests: [],
     });
   },

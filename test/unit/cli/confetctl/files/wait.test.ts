@@ -118,6 +118,7 @@ describe('render wait', () => {
     });
     const json: unknown = JSON.parse((await wait(daemon, '-w', 'json')).stdout);
     expect(json).toEqual({
+      endpoint: expect.any(String),
       revision: 7,
       files: [
         { dest: '/etc/a', revision: 7, latency_ms: 1.72 },

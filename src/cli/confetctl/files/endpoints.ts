@@ -1,0 +1,111 @@
+// A client sends each request to any one of its endpoints, but every endpoint has its own files. So the `render`
+// commands ask each endpoint separately.
+
+import type { Client } from '../../../client/index.js';
+import { codeOf, messageOf } from '../../../lib/index.js';
+import { type GoJsonObject, printableLine } from '../../../lib/text/index.js';
+import type { RenderStatusResponse } from '../../../proto/generated/render.js';
+import { failure, NoRendererError } from '../../exit-error.js';
+import { fieldLine } from '../../output/fields.js';
+import { jsonLine } from '../../output/json-line.js';
+import { goQuote } from '../../output/text.js';
+import type { Invocation } from '../command.js';
+import { callRenderer } from './renderer.js';
+
+/** Works with one host, whose status has just been read. */
+type Task<Value> = (client: Client, status: RenderStatusResponse) => Promise<Value>;
+
+/** `host` is the daemon's name, or '' if the endpoint hasn't told it. */
+export type EndpointResult<Value> = { readonly endpoint: string; readonly host: string } & (
+  | { readonly is: 'done'; readonly value: Value }
+  /** `absent`: the endpoint renders no files, or not the one in question. */
+  | { readonly is: 'absent' | 'failed'; readonly error: unknown }
+);
+
+/** Runs a task for all endpoints at the same time. Rejects if none renders files, or if the only one can't be asked. */
+export async function askEndpoints<Value>(
+  invocation: Invocation,
+  task: Task<Value>,
+): Promise<readonly EndpointResult<Value>[]> {
+  const endpoints = [...new Set(invocation.globals.endpoints)];
+  const run = (endpoint: string, client: Client, status: RenderStatusResponse) =>
+    task(client, status).then<EndpointResult<Value>, EndpointResult<Value>>(
+      (value) => ({ endpoint, host: status.host, is: 'done', value }),
+      (error: unknown) => ({
+        endpoint,
+        host: status.host,
+        is: codeOf(error) === 'not_found' ? 'absent' : 'failed',
+        error,
+      }),
+    );
+  if (endpoints.length <= 1) {
+    const client = await invocation.client();
+    return [await run(endpoints.join(), client, await callRenderer(client.renderStatus()))];
+  }
+  const results = await Promise.all(
+    endpoints.map(async (endpoint): Promise<EndpointResult<Value>> => {
+      const client = await invocation.createClient([endpoint]);
+      try {
+        return await run(endpoint, client, await client.renderStatus());
+      } catch (error) {
+        if (codeOf(error) !== 'unimplemented') return { endpoint, host: '', is: 'failed', error };
+        return { endpoint, host: '', is: 'absent', error: new NoRendererError() };
+      }
+    }),
+  );
+  if (results.every((result) => result.is === 'absent' && result.error instanceof NoRendererError))
+    throw new NoRendererError('none of these servers renders files');
+  return results;
+}
+
+/** What a command shows for one host. */
+export interface Section {
+  /** An object with `-w json`, and otherwise text. */
+  readonly output: string | GoJsonObject;
+  /** Called after the output is printed. Throws if the command fails because of this host. */
+  readonly check?: () => void | Promise<void>;
+}
+
+/** Prints a section for each endpoint, under the name of its host. With several endpoints, the JSON is an array. */
+export async function showEndpoints(invocation: Invocation, task: Task<Section>): Promise<void> {
+  const results = await askEndpoints(invocation, task);
+  const format = invocation.globals['write-out'];
+  const isSeveral = results.length > 1;
+  if (format === 'json' && isSeveral) await invocation.print(jsonLine(results.map(resultJson)));
+  let hasFailed = results.some(({ is }) => is === 'failed') || results.every(({ is }) => is === 'absent');
+  for (const [index, result] of results.entries()) {
+    if (format !== 'json')
+      await invocation.print((index > 0 ? '\n' : '') + resultText(result, format, isSeveral));
+    else if (!isSeveral && result.is === 'done') await invocation.print(jsonLine(resultJson(result)));
+    try {
+      if (result.is === 'done') await result.value.check?.();
+      else if (!isSeveral) throw result.error;
+    } catch (error) {
+      if (!isSeveral) throw error;
+      hasFailed = true;
+      if (messageOf(error) !== '')
+        await invocation.deps.stderr(`Error: ${result.host}: ${messageOf(error)}\n`);
+    }
+  }
+  if (hasFailed) throw failure();
+}
+
+function resultText(result: EndpointResult<Section>, format: string, isSeveral: boolean): string {
+  const { host, endpoint } = result;
+  const title = [host && `host ${host}`, isSeveral ? endpoint : '']
+    .filter((part) => part !== '')
+    .join(' at ');
+  const heading =
+    format === 'fields' ? fieldLine('Host', goQuote(host || endpoint)) : title && `${printableLine(title)}\n`;
+  if (result.is !== 'done') return isSeveral ? `${heading}${messageOf(result.error)}\n` : heading;
+  return heading + (typeof result.value.output === 'string' ? result.value.output : '');
+}
+
+function resultJson(result: EndpointResult<Section>): GoJsonObject {
+  const fields = result.is === 'done' ? result.value.output : { error: messageOf(result.error) };
+  return {
+    host: result.host || undefined,
+    endpoint: result.endpoint,
+    ...(typeof fields === 'object' && fields),
+  };
+}

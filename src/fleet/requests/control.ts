@@ -1,0 +1,115 @@
+import { codeOf, formatDuration, messageOf } from '../../lib/index.js';
+import { filesNamed, truncatedList } from '../../lib/text/index.js';
+import type { RenderAcceptResponse, RenderStatusResponse } from '../../proto/generated/render.js';
+import { truncateMiddle } from '../hosts/bounds.js';
+import type { RequestedRenderer } from './handlers.js';
+import type { FleetAnswer, FleetRequest } from './records.js';
+import type { Handler } from './responder.js';
+
+/** What an operator wants of a host: `render pause`, `resume`, `retry` or `accept`. */
+export type Control = Omit<FleetRequest<'control'>, 'hosts'>;
+
+/** The operator's calls of a host's API. `dest` is the path of a file, the name of a hook, or '' for all of them. */
+export interface Controls {
+  pause(dest: string, forMs: number, by: string): Promise<unknown>;
+  resume(dest: string): Promise<unknown>;
+  retry(dest: string): Promise<readonly string[]>;
+  accept(dest: string): Promise<RenderAcceptResponse>;
+}
+
+const MAX_NAMED = 5;
+const EVERYTHING = "this host's files and hooks";
+/** A file that is pending for longer waits for something else than the keys. */
+const WAIT_BEFORE_ACCEPT_MS = 5_000;
+
+/** Carries out the controls that arrive through the store. */
+export function controlHandler(renderer: RequestedRenderer & Controls): Handler<'control'> {
+  return async (control, revision, signal) => {
+    let status = await renderer.status();
+    if (control.action === 'accept') {
+      // Right after a restore, the files that are about to be blocked may not have seen the keys yet. A hook is accepted
+      // at once: another host's accept may start a run meanwhile, whose failure the operator hasn't seen.
+      if (!namesHook(control, status)) {
+        await renderer.wait(revision, WAIT_BEFORE_ACCEPT_MS, { includesEarlier: true });
+        status = await renderer.status();
+      }
+      if (status.sourceState === 'lost') return undefined;
+    }
+    if (signal.aborted) return undefined;
+    const { state, text } = await applyControl(control, status, renderer);
+    return { state, text: truncateMiddle(text) };
+  };
+}
+
+/** Carries out a control on the host that has `status`, and says what has happened there. Never rejects. */
+export async function applyControl(
+  control: Control,
+  status: RenderStatusResponse,
+  host: Controls,
+): Promise<FleetAnswer<'control'>> {
+  if (control.target !== undefined && !status.filesKnown && destsOf(control, status).length === 0)
+    return { state: 'failed', text: "the daemon doesn't know all of its files yet: try again" };
+  const results: (readonly string[])[] = [];
+  let absence: string | undefined;
+  for (const dest of destsOf(control, status)) {
+    try {
+      results.push(await act(control, dest, host));
+    } catch (error) {
+      // It is no failure if, for example, only some files of a resource were paused.
+      if (codeOf(error) === 'not_found') absence ??= messageOf(error);
+      else {
+        const before = results.length === 0 ? '' : `; ${describe(control, results.flat())}`;
+        return { state: 'failed', text: messageOf(error) + before };
+      }
+    }
+  }
+  if (results.length > 0) return { state: 'done', text: describe(control, results.flat()) };
+  const known = [...status.resources.map(({ dest }) => dest), ...status.hooks.map(({ name }) => name)];
+  const hint = known.length === 0 ? '' : `; there are: ${truncatedList(known, MAX_NAMED)}`;
+  return { state: 'absent', text: absence ?? `has no file or hook ${control.target?.argument}${hint}` };
+}
+
+function namesHook({ target }: Control, { hooks }: RenderStatusResponse): boolean {
+  return hooks.some(({ name }) => name === target?.argument);
+}
+
+function destsOf(control: Control, status: RenderStatusResponse): readonly string[] {
+  if (control.target === undefined) return [''];
+  const { argument, path } = control.target;
+  if (namesHook(control, status)) return [argument];
+  const dests = filesNamed(status.resources, argument, path).map(({ dest }) => dest);
+  // The status omits files whose keys the user may not read. The daemon decides what the user may do with those.
+  return dests.length === 0 && status.hidden > 0 ? [path] : dests;
+}
+
+/** Returns what the call has affected. */
+async function act({ action, forMs = 0, by = '' }: Control, dest: string, host: Controls) {
+  switch (action) {
+    case 'pause':
+      await host.pause(dest, forMs, by);
+      return [dest || EVERYTHING];
+    case 'resume':
+      await host.resume(dest);
+      return [dest || EVERYTHING];
+    case 'retry':
+      return await host.retry(dest);
+    case 'accept': {
+      const { dests, effect } = await host.accept(dest);
+      return dest === '' ? dests : [effect === '' ? dest : `${dest} (${effect})`];
+    }
+  }
+}
+
+function describe({ action, forMs = 0 }: Control, affected: readonly string[]): string {
+  const list = truncatedList(affected, MAX_NAMED);
+  switch (action) {
+    case 'pause':
+      return `paused${forMs === 0 ? '' : ` for ${formatDuration(forMs)}`}: ${list}`;
+    case 'resume':
+      return `resumed: ${list}`;
+    case 'retry':
+      return affected.length === 0 ? 'nothing to retry' : `retrying: ${list}`;
+    case 'accept':
+      return affected.length === 0 ? 'no file is blocked because of its source' : `accepted: ${list}`;
+  }
+}

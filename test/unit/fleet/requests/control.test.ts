@@ -1,0 +1,55 @@
+import { expect, test } from 'vitest';
+import { type Control, controlHandler } from '../../../../src/fleet/requests/control.js';
+import { unmatchedGlobs } from '../../../../src/fleet/requests/host-pattern.js';
+import { ConfetdError } from '../../../../src/lib/errors.js';
+import { RenderStatusResponse, RenderWaitResponse } from '../../../../src/proto/generated/render.js';
+
+const resources = ['a', 'b'].map((item) => ({ dest: `/${item}`, name: `sites[/${item}]` }));
+
+/** The answer of a host that rejects calls for the file /b with `error`. */
+function answer(
+  action: Control['action'],
+  argument: string,
+  status: Partial<RenderStatusResponse> = {},
+  error?: Error,
+) {
+  const act = async (dest: string): Promise<string[]> => {
+    if (dest === '/b' && error !== undefined) throw error;
+    return [dest];
+  };
+  const handler = controlHandler({
+    status: async () => RenderStatusResponse.fromPartial({ resources, filesKnown: true, ...status }),
+    wait: async () => RenderWaitResponse.fromPartial({}),
+    pause: act,
+    resume: act,
+    retry: act,
+    accept: async (dest) => ({ dests: await act(dest), effect: '' }),
+  });
+  return handler(
+    { hosts: '', action, target: { argument, path: argument } },
+    9,
+    new AbortController().signal,
+  );
+}
+
+test('nothing is accepted while the source is lost, but a file can be paused', async () => {
+  expect(await answer('accept', '/a', { sourceState: 'lost' })).toBeUndefined();
+  expect(await answer('pause', '/a', { sourceState: 'lost' })).toEqual({ state: 'done', text: 'paused: /a' });
+});
+
+test('a file that the host lacks is no failure, unless the host may yet get it', async () => {
+  expect(await answer('pause', '/c')).toMatchObject({ state: 'absent' });
+  expect(await answer('pause', '/c', { filesKnown: false })).toMatchObject({ state: 'failed' });
+});
+
+test('a failure says which files of the resource were paused before it', async () => {
+  expect(await answer('pause', 'sites', {}, new ConfetdError('data_dir', 'disk full'))).toEqual({
+    state: 'failed',
+    text: 'disk full; paused: /a',
+  });
+});
+
+test('a misspelt name is noticed beside names that match', () => {
+  expect(unmatchedGlobs('web-*,lv1,!old', ['web-1', 'lb1'])).toEqual(['lv1']);
+  expect(unmatchedGlobs('!a', [])).toEqual(['!a']);
+});
