@@ -14,6 +14,7 @@ import {
   ManagedFile,
   Pauses,
   PemParser,
+  type Redact,
   type Redactions,
   Sensitivity,
   type Templates,
@@ -81,7 +82,7 @@ export interface AssemblySettings extends Pick<ReporterDeps, 'onEvent' | 'onActi
   /** The keys that conf.d registers. */
   readonly registeredKeys?: () => ReadonlySet<string>;
   /** Undefined if nobody can ask for what was redacted. */
-  readonly redactions?: Redactions;
+  readonly redactions?: Redactions | Redact | undefined;
   /** Ends lookups, checks and verify commands, and prevents further swaps. */
   readonly stopping: AbortSignal;
   /** Ends running reloads too. The same as `stopping` by default. */

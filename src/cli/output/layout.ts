@@ -1,5 +1,6 @@
 // The layout of status text for people: a state indicator such as ✓, a name, and details that wrap at 80 columns.
 
+import { printableLine } from '../../lib/text/index.js';
 import type { State } from '../../proto/index.js';
 
 /** The width is fixed, because the text is often pasted into tickets and emails, where longer lines wrap badly. */
@@ -49,14 +50,14 @@ export function isUtf8Locale(env: Environment): boolean {
 
 /** Puts a text after its label if both fit on one line, and indents it below the label otherwise. */
 export function labeled(label: string, text: string): string[] {
-  const line = `${label}  ${withoutTabs(text)}`;
-  return line.length <= COLUMNS ? [line] : [label.trimEnd(), ...wrap(text, INDENT)];
+  const line = `${label}  ${printableLine(text)}`;
+  return line.length <= COLUMNS && !text.includes('\n') ? [line] : [label.trimEnd(), ...wrap(text, INDENT)];
 }
 
 /** Wraps text at spaces. A word that is longer than a line, such as a path, isn't split. */
 export function wrap(text: string, indent: string): string[] {
   const lines: string[] = [];
-  for (const paragraph of withoutTabs(text).split('\n')) {
+  for (const paragraph of text.split('\n').map(printableLine)) {
     let line = '';
     for (const word of paragraph.trimEnd().split(/(?<=\S) /)) {
       if (line !== '' && indent.length + line.length + 1 + word.length > COLUMNS) {
@@ -67,9 +68,4 @@ export function wrap(text: string, indent: string): string[] {
     if (line.trim() !== '') lines.push(indent + line);
   }
   return lines;
-}
-
-/** Programs indent their output with tabs, which `printableLine` would show as replacement characters. */
-function withoutTabs(text: string): string {
-  return text.replaceAll('\t', '  ');
 }

@@ -30,4 +30,4 @@ export { shellOperand, shellQuote } from './shell-quote.js';
 export { TRIGGER_TEXT } from './trigger-text.js';
 export { truncated, truncatedList } from './truncate.js';
 export { withoutUserinfo } from './userinfo.js';
-export { withoutVolatile } from './volatile.js';
+export { REDACTION_REFERENCE, withoutVolatile } from './volatile.js';

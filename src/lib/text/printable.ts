@@ -11,9 +11,9 @@ export function printable(text: string, replace: (character: string) => string =
   return text.replace(/[^\P{Cc}\n\t]|[\p{Bidi_Control}\u2028\u2029]/gu, replace);
 }
 
-/** For one line of a table or a status, to which a key must not add lines or columns. */
+/** For one line of a table or a status, to which a key must not add lines or columns. A tab becomes spaces. */
 export function printableLine(text: string): string {
-  return printable(text).replace(/[\n\t]/g, REPLACEMENT);
+  return printable(text).replaceAll('\t', '  ').replaceAll('\n', REPLACEMENT);
 }
 
 /** For JSON text: escapes the control characters, so that a program still reads the same values. */

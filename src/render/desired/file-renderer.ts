@@ -44,7 +44,7 @@ export interface RenderInput {
 }
 
 export interface FileRendererDeps extends Pick<DesiredDeps, 'clock' | 'memory' | 'resolver' | 'env'> {
-  readonly sensitivity: Pick<Sensitivity, 'redactError'>;
+  readonly sensitivity: Pick<Sensitivity, 'redactError' | 'isSensitive'>;
   /** Shared by all files. */
   readonly lastAnswers: LastAnswers;
   /** Ends lookups. */
@@ -178,7 +178,7 @@ export class FileRenderer {
       return { content, stamp: this.#stamp, mistakes: result.mistakes };
     } catch (thrown) {
       this.#skipped = NONE_SKIPPED;
-      const error = withVariable(sensitivity.redactError(resource, thrown), view.missing);
+      const error = sensitivity.redactError(resource, withVariable(thrown, view.missing));
       if (hasTimedOut) this.#timeout = { error };
       throw error;
     } finally {
@@ -197,7 +197,7 @@ export class FileRenderer {
   }
 
   #contextOf(resource: Resource, keys: MirrorView, nowMs: number): RenderContext {
-    const { clock, memory, env } = this.#deps;
+    const { clock, memory, env, sensitivity } = this.#deps;
     const { src, dest, item, renderTimeoutMs, maxOutputBytes } = resource;
     const inputs = this.#inputs;
     return {
@@ -206,6 +206,7 @@ export class FileRenderer {
       src,
       dest,
       ...(item === undefined ? {} : { item }),
+      isSensitive: sensitivity.isSensitive(resource),
       nowMs,
       deadlineMs: clock.monotonicMs() + renderTimeoutMs,
       maxBytes: maxOutputBytes,
@@ -217,12 +218,16 @@ export class FileRenderer {
   }
 }
 
-/** Adds the variable that sets a missing key, unless the key was redacted: a template may derive it from a secret. */
+/** Adds the variable that sets a missing key. The summary gets it only for a literal key: another may come from a secret. */
 function withVariable(error: unknown, missing: MirrorView['missing']): unknown {
   if (!(error instanceof ConfetdError) || missing?.variable === undefined) return error;
-  if (!error.message.includes(missing.key)) return error;
-  const message = `${error.message}; set the environment variable ${printableLine(missing.variable)}`;
-  return new ConfetdError(error.code, message, { cause: error, position: error.position });
+  const { code, message, summary, position } = error;
+  const advice = `; set the environment variable ${printableLine(missing.variable)}`;
+  return new ConfetdError(code, message + advice, {
+    cause: error,
+    position,
+    summary: summary !== undefined && missing.isLiteral ? summary + advice : summary,
+  });
 }
 
 /** Templates in both languages find the item of a for_each in their environment. */

@@ -52,7 +52,7 @@ export { selectorOfSubtrees } from './keys/selector.js';
 export { MirrorView } from './keys/view.js';
 export { Pauses } from './pauses.js';
 export { originsOf } from './sensitive/origins.js';
-export { discard, type Redact, Redactions } from './sensitive/redactions.js';
+export { discard, discardInPreview, type Redact, Redactions } from './sensitive/redactions.js';
 export { Sensitivity, sharingGroups } from './sensitive/sensitivity.js';
 export { skippedOfChange } from './skipped.js';
 export type { KeySnapshot } from './snapshot.js';

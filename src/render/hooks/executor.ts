@@ -1,12 +1,12 @@
 import { messageOf } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
 import { type CommandSpec, describeExit, type RunCommand } from '../../lib/subprocess/index.js';
+import { shellOperand } from '../../lib/text/index.js';
 import { type Hook, isWebhook } from '../confdir/index.js';
 import { type HookInput, hookEnvironment, toJsonLines } from './input.js';
 import type { HookRun, RunResult } from './report.js';
 import { WebhookClient, type WebhookDeps } from './webhook.js';
 
-const REDACTED = '[redacted: see confetctl render why --reveal]';
 /** The error is usually at the end of a command's output. */
 const MAX_OUTPUT_LENGTH = 2_000;
 
@@ -57,7 +57,8 @@ export class Executor {
     if (result.is !== 'succeeded' && signal.aborted) return undefined;
     const output = result.output.trim().slice(-MAX_OUTPUT_LENGTH);
     const { revision, count, gap } = input;
-    const shown = { ...result, output: sensitive && output !== '' ? REDACTED : output };
+    const redacted = `[redacted: see confetctl render why --reveal ${shellOperand(hook.name)}]`;
+    const shown = { ...result, output: sensitive && output !== '' ? redacted : output };
     const run = { result: shown, at: this.#deps.clock.wallMs(), revision, count, gap };
     this.#last = { run, output };
     this.#totals.runs++;

@@ -15,7 +15,7 @@ import {
   type Subtree,
 } from '../backends/index.js';
 import { BLIND_CHECK, type Resource } from '../confdir/index.js';
-import { type Redact, sharingGroups } from '../desired/index.js';
+import { discardInPreview, sharingGroups } from '../desired/index.js';
 import type { RenderOptions } from '../model/index.js';
 import { checkChange } from './check-change.js';
 import type { Verdict } from './checks.js';
@@ -44,11 +44,6 @@ export interface CheckProposalDeps {
   readonly outdated: readonly OutdatedFile[];
   readonly options: Partial<Pick<RenderOptions, 'syncOnly' | 'skipsUnavailable'>>;
 }
-
-const REDACTED =
-  '[redacted, because it may quote a file that is sensitive, or hidden from this user: see confetd validate --mock FILE --reveal]';
-const redact: Redact = (text, summary) =>
-  text && (summary === undefined ? REDACTED : `${summary}: ${REDACTED}`);
 
 /**
  * Renders the files that depend on `keys` with the proposed values, and runs the checks of those that would change. A file
@@ -128,7 +123,7 @@ export async function checkProposedKeys(
               ...related.filter((_resource, index) => isDeclaredReadable[index] !== true),
               ...[...newFiles.values()].filter((one) => one.isSensitive).map((one) => one.resource),
             ],
-        redact,
+        redact: discardInPreview,
         skipsMissingPrograms: options.skipsUnavailable === true,
         revision: snapshot.revision,
       });

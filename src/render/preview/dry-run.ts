@@ -1,6 +1,6 @@
 import { Mirror, type Snapshot } from '../backends/index.js';
 import type { ReservedDirectory, Resource } from '../confdir/index.js';
-import type { Definition, Evaluation, Expanded, ManagedFile, Templates } from '../desired/index.js';
+import type { Definition, Evaluation, Expanded, ManagedFile, Redact, Templates } from '../desired/index.js';
 import { type Observed, StateDirectory, StoredRecord } from '../disk/index.js';
 import {
   type Activity,
@@ -26,6 +26,7 @@ const DRY_RUN: Policy = {
 
 export interface DryRunSettings {
   readonly templates: Templates;
+  readonly redactions: Redact;
   /** The renderer's state directory, which is only read; undefined if there is none. */
   readonly stateDirectory: string | undefined;
   readonly reserved: readonly ReservedDirectory[];

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { mapConcurrently } from '../../lib/index.js';
 import type { Snapshot } from '../backends/index.js';
 import { type Problem, type Resource, reservedDirectories } from '../confdir/index.js';
-import { type Expanded, Templates } from '../desired/index.js';
+import { discard, discardInPreview, type Expanded, Templates } from '../desired/index.js';
 import type { Activity, Reason } from '../model/index.js';
 import type { RenderDeps } from '../wiring.js';
 import { type CheckRequest, checkFiles, type ProposedFile, type Verdict } from './checks.js';
@@ -21,6 +21,8 @@ export interface PreviewOptions {
   readonly confdir: string | undefined;
   /** The renderer's state directory, which is only read; undefined if there is none. */
   readonly stateDirectory?: string | undefined;
+  /** Whether a daemon previews for a client, whose command has no --reveal. */
+  readonly isForClient?: boolean;
   /** Whether warnings are treated as errors. */
   readonly strict: boolean;
   /** Whether checks stand for those of a daemon that runs as root, even if this process doesn't. */
@@ -70,7 +72,8 @@ export class Previewer {
       templates: this.#templates,
       reserved: confdir === undefined ? [] : reservedDirectories(confdir, {}),
     };
-    const run = new DryRun(snapshot, this.#deps, settings);
+    const redactions = this.#options.isForClient ? discardInPreview : discard;
+    const run = new DryRun(snapshot, this.#deps, { ...settings, redactions });
     return new RevisionPreview(run, await run.expand(declared));
   }
 

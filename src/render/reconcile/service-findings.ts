@@ -145,14 +145,12 @@ export class ServiceFindings {
     this.#endWarnings(source, counts, new Set(written.map(({ file }) => file)));
     if (fresh.length === 0) return;
 
-    const redact = sensitivity.outputRedactor([
-      ...written.map(({ file }) => file.resource),
-      ...this.#members.resources,
-    ]);
+    const resources = [...written.map(({ file }) => file.resource), ...this.#members.resources];
     for (const warning of fresh)
       for (const { file, revision } of causesOf(warning, changed)) {
         const { id, count, text } = warning;
         const service = file.resource.service?.id ?? '';
+        const redact = sensitivity.outputRedactor(resources, file.dest);
         const shown = { id, count, text: redact(text), source, service, revision };
         file.serviceWarnings = [...file.serviceWarnings, shown];
         this.#warned.add(file);

@@ -8,7 +8,8 @@ import type { NotInEffect, ServiceResult } from './types.js';
 const MARKS = /[\uFDD0\uFDD1]/g;
 const QUOTE = /\uFDD0([^\uFDD0\uFDD1]*)\uFDD1/g;
 
-type Redact = (quote: string) => string;
+/** `dest` is set if the message concerns only that file. */
+type Redact = (quote: string, dest?: string) => string;
 
 /** Marks a text as a quote. Marks within the text are replaced, so that a file can't end its own quote early. */
 export function quoted(text: string): string {
@@ -38,7 +39,7 @@ export function redactNotInEffect(
 ): ReadonlyMap<string, NotInEffect> {
   return new Map(
     [...restarts].map(([dest, restart]) => {
-      const reason = redactQuotes(restart.reason, redact);
+      const reason = redactQuotes(restart.reason, (quote) => redact(quote, dest));
       return [dest, reason === restart.reason ? restart : { ...restart, reason }];
     }),
   );

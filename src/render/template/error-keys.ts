@@ -1,5 +1,6 @@
 import { ConfetdError } from '../../lib/index.js';
 import { truncatedList } from '../../lib/text/index.js';
+import type { FunctionContext } from './function.js';
 import { quotedKey } from './skipped-keys.js';
 import type { KeyView } from './types.js';
 import { KeyValue, type Value } from './values.js';
@@ -19,16 +20,20 @@ export interface FailureSite {
  * Adds to an error the key that has caused it: in a loop over many keys, the position in the template doesn't say which
  * of them to correct. Values are plain strings, so their key is found afterwards, at no cost to renders that succeed.
  */
-export function withKeys(error: unknown, keys: KeyView, activity: FailureSite): unknown {
+export function withKeys(
+  error: unknown,
+  { keys, isSensitive }: Pick<FunctionContext, 'keys' | 'isSensitive'>,
+  { args, pair }: FailureSite,
+): unknown {
   if (!(error instanceof ConfetdError)) return error;
-  const names = possibleCauses(keys, activity);
+  const { code, message, summary, cause, position } = error;
+  // A search by value must not decide whether anything is redacted, or a writer could test guesses.
+  const names = possibleCauses(keys, { args: isSensitive && summary === message ? [] : args, pair });
   if (names.length === 0) return error;
   const suffix = (named: readonly string[]): string => {
     const quoted = named.map((key) => quotedKey(keys, key));
     return ` (while processing ${truncatedList(quoted, MAX_NAMED_KEYS)})`;
   };
-  const { pair } = activity;
-  const { code, message, summary, cause, position } = error;
   return new ConfetdError(code, message + suffix(names), {
     cause,
     position,

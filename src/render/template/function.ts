@@ -1,4 +1,6 @@
+import { messageOf } from '../../lib/index.js';
 import type { LookupTracker } from './lookups.js';
+import { type Phrase, phrase, plain } from './phrase.js';
 import type { SkippedKeys } from './skipped-keys.js';
 import type { KeyView } from './types.js';
 import type { Value, ValueMap } from './values.js';
@@ -13,6 +15,10 @@ export interface FunctionContext {
   readonly lookups: LookupTracker;
   /** The keys that functions such as `validGets` have left out as invalid. */
   readonly skipped: SkippedKeys;
+  /** The string literals among the arguments of the current call. */
+  readonly literals: readonly string[];
+  /** See `RenderContext`. */
+  readonly isSensitive: boolean;
   /** Limit for the output in bytes. */
   readonly maxSize: number;
   /**
@@ -35,23 +41,27 @@ export interface FunctionContext {
 /** The error of a function call. The engine adds file, line, column and the function's name. */
 export class FunctionError extends Error {
   override readonly name = 'FunctionError';
-  /** Describes the error without quoting any value. It replaces the message if the file is sensitive. */
-  readonly summary: string | undefined;
+  /** The message without values, which is all that a sensitive file shows. */
+  readonly summary: string;
 
-  constructor(message: string, options?: { cause?: unknown; summary?: string }) {
-    super(message, options);
-    this.summary = options?.summary;
+  /** A message that is no {@link Phrase}, such as one of a library, counts as a value. */
+  constructor(message: Phrase | string, options?: ErrorOptions) {
+    const { text, summary } = phrase`${message}`;
+    super(text, options);
+    this.summary = summary;
   }
 }
 
-/**
- * Builds the summary of a template error: its position, followed by the cause's {@link FunctionError.summary} if it has
- * one.
- */
-export function summaryAt(position: string, cause: unknown): string {
-  return cause instanceof FunctionError && cause.summary !== undefined
-    ? `${position}: ${cause.summary}`
-    : position;
+/** The message of whatever a function has thrown. */
+export function phraseOf(error: unknown): Phrase {
+  return error instanceof FunctionError
+    ? { text: error.message, summary: error.summary }
+    : phrase`${messageOf(error)}`;
+}
+
+/** Quotes an argument of the current call. The argument counts as a value unless the call has it as a literal. */
+export function argument({ literals }: Pick<FunctionContext, 'literals'>, text: string): Phrase {
+  return literals.includes(text) ? plain(text) : phrase`${text}`;
 }
 
 /** Returns a hint to append to an error message; '' in Go templates, whose messages must match Go's. */

@@ -3,6 +3,7 @@ import { isStoredPair, withKeys } from './error-keys.js';
 import { type FunctionContext, FunctionError } from './function.js';
 import { describeUnanswered, LookupTracker } from './lookups.js';
 import { MemoryBudget } from './memory-budget.js';
+import { plain } from './phrase.js';
 import { describeSkipped, SkippedKeys } from './skipped-keys.js';
 import type { KeyView, RenderContext, RenderResult } from './types.js';
 import { isList, type KeyValue, type Value } from './values.js';
@@ -23,6 +24,8 @@ export abstract class RenderRun implements FunctionContext {
   readonly lookups: LookupTracker;
   readonly skipped: SkippedKeys;
   readonly maxSize: number;
+  readonly isSensitive: boolean;
+  literals: readonly string[] = [];
   readonly #context: RenderContext;
   readonly #memory: MemoryBudget | undefined;
   /** Number of characters produced so far, whether or not they end up in the output. */
@@ -38,13 +41,14 @@ export abstract class RenderRun implements FunctionContext {
     this.lookups = new LookupTracker(context.lookupCache);
     this.skipped = new SkippedKeys(context.keys);
     this.maxSize = context.maxBytes;
+    this.isSensitive = context.isSensitive === true;
     this.#context = context;
     this.#memory = context.memory && new MemoryBudget(context.memory, context.maxBytes);
   }
 
   abstract include(name: string, data: Value): string;
 
-  /** Aborts the render because a limit was exceeded. */
+  /** Aborts the render because a limit was exceeded. The message must quote no value. */
   protected abstract abort(message: string): never;
 
   /**
@@ -73,7 +77,7 @@ export abstract class RenderRun implements FunctionContext {
       // An error caused by placeholder results isn't an error of the template.
       throw (
         this.lookups.missing() ??
-        withKeys(translateError(error), this.keys, { args: this.#args, pair: this.#pair })
+        withKeys(translateError(error), this, { args: this.#args, pair: this.#pair })
       );
     } finally {
       if (onLookup !== undefined) for (const lookup of this.lookups.used) onLookup(lookup);
@@ -86,11 +90,11 @@ export abstract class RenderRun implements FunctionContext {
   }
 
   reportMistake(message: string): void {
-    throw new FunctionError(message, { summary: message });
+    throw new FunctionError(plain(message));
   }
 
   reserve(size: number): void {
-    if (size > this.maxSize) throw new FunctionError(this.#outputLimitMessage());
+    if (size > this.maxSize) throw new FunctionError(plain(this.#outputLimitMessage()));
   }
 
   tick(): void {
@@ -98,7 +102,8 @@ export abstract class RenderRun implements FunctionContext {
   }
 
   /** Must be called before each function, because a function may allocate a multiple of its arguments at once. */
-  beforeCall(args: readonly Value[]): void {
+  beforeCall(args: readonly Value[], literals: readonly string[] = []): void {
+    this.literals = literals;
     let characters = 0;
     for (const arg of args) if (typeof arg === 'string') characters += arg.length;
     if (characters > LARGE_VALUE_LENGTH) this.checkLimits(characters);

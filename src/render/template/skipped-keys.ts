@@ -15,8 +15,12 @@ export class SkippedKeys {
     this.#keys = keys;
   }
 
-  /** `path` is a key as the template sees it, or a directory with a trailing slash. `reason` must not quote a value. */
-  add(path: string, reason: string): void {
+  /**
+   * `path` is a key as the template sees it, or a directory with a trailing slash. `problem` must not quote a value.
+   * `effect` says what the file has instead.
+   */
+  add(path: string, problem: string, effect = 'the entry is left out'): void {
+    const reason = `${problem}; ${effect}`;
     const key = this.#keys.prefix + path;
     if (!this.all.has(key)) this.all.set(key, { key, reason, revision: this.#keys.modRevision(path) });
   }

@@ -10,8 +10,8 @@ export interface KeyView {
   /** Whether `get` and `getv` return '' for a missing key or, by default, throw an error. */
   readonly missingKey?: 'error' | 'zero';
   get(key: string): Pair | undefined;
-  /** Called when the render is about to fail because this key doesn't exist. */
-  onMissing?(key: string): void;
+  /** Called when the render is about to fail because this key doesn't exist. `isLiteral`: no value has a part in its name. */
+  onMissing?(key: string, isLiteral: boolean): void;
   /** Returns the pairs whose key matches a path.Match glob (`*` never matches a slash), sorted by key. */
   glob(pattern: string): readonly Pair[];
   /**
@@ -78,6 +78,8 @@ export interface RenderContext {
   readonly dest: string;
   /** The item of a `for_each`, available as `@item` and `@name`. */
   readonly item?: { readonly key: string; readonly name: string };
+  /** Whether warnings must not quote any part of the output. */
+  readonly isSensitive?: boolean;
   /** Time for `datetime` in Unix milliseconds. It stays the same until a dependency changes. */
   readonly nowMs: number;
   /** Called with the name of each function that reads the time. */
@@ -109,6 +111,7 @@ export interface RenderResult {
 export interface SkippedKey {
   /** With the resource's prefix. A directory ends with a slash. */
   readonly key: string;
+  /** What is wrong with the key, and what the file has instead. */
   readonly reason: string;
   /** Of its last change; 0 if the source doesn't say. */
   readonly revision: number;

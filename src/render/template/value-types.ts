@@ -1,6 +1,7 @@
 import { isIPv4, isIPv6 } from 'node:net';
 import { unmarshalJson } from './encoding/json.js';
 import { FunctionError } from './function.js';
+import { phrase, plain } from './phrase.js';
 import { Float64, isAbsent, isList, isMap, type Value } from './values.js';
 
 /** Returns why a value is invalid, such as `its value must be …`; undefined if it is valid. Never quotes the value. */
@@ -92,7 +93,9 @@ function mapWith(fields: readonly DataCheck[]): DataCheck {
 function parseField(source: string): DataCheck {
   const [, path, optional, type] = /^([^=?]+)(\??)=([^=]+)$/.exec(source) ?? [];
   if (path === undefined || type === undefined)
-    throw new FunctionError(`${JSON.stringify(source)} is not a field: expected FIELD=TYPE or FIELD?=TYPE`);
+    throw new FunctionError(
+      phrase`${JSON.stringify(source)} is not a field: expected FIELD=TYPE or FIELD?=TYPE`,
+    );
   const check = parseDataType(type);
   const segments = path.split('.');
   const subject = `its field ${path}`;
@@ -112,7 +115,9 @@ function stringFormat(name: string): StringFormat {
   const type = Number(min) <= Number(max) ? range(Number(min), Number(max)) : TYPES.get(name);
   if (type !== undefined) return type;
   const typeNames = [...TYPES.keys()].join(', ');
-  throw new FunctionError(`unknown type ${JSON.stringify(name)}: expected ${typeNames}, MIN..MAX or [TYPE]`);
+  throw new FunctionError(
+    phrase`unknown type ${JSON.stringify(name)}: expected ${plain(typeNames)}, MIN..MAX or [TYPE]`,
+  );
 }
 
 function range(min: number, max: number): StringFormat {

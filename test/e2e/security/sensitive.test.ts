@@ -183,7 +183,7 @@ command = "cat; exit 3"
     await reported('Config check failed');
     const found = await expectNoLeak();
     const redacted =
-      /Config check failed: exit 1: nginx\.conf:5: \[redacted \w+: see confetctl render why --reveal]/;
+      /Config check failed: exit 1: nginx\.conf:5: \[redacted \w+: see confetctl render why --reveal \S+nginx\.conf]/;
     for (const name of ['log', 'status', 'get --prefix /_confetd/']) expect(found[name]).toMatch(redacted);
     expect(await why(file, '--reveal')).toContain(`5 | ${MARKER}-directive on;`);
   });
@@ -368,7 +368,7 @@ describe('which files are sensitive', () => {
     ]);
     onTestFinished(async () => void (await daemon.end('SIGTERM')));
     await daemon.printed(/a\.tmpl:1:\d+: executing .*\[redacted/);
-    await daemon.printed(/b\.hbs:1:\d+: .*\/kv\/db\/password.*key does not exist: \[redacted/);
+    await daemon.printed(/b\.hbs:1:\d+: .*\/kv\/db\/password.*key does not exist: ….*\[redacted/);
     vault.play(secret(`${MARKER}-2`));
     await daemon.printed(/hook failed/);
     expect(daemon.output).not.toContain(MARKER);
@@ -418,7 +418,9 @@ describe('a sensitive file on the command line', () => {
     const result = await runConfetd(['env', '--onetime', '--failure-mode', 'fail-fast', '--confdir', '.'], {
       cwd,
     });
-    expect(combinedOutput(result)).toContain('reload failed: exit 1: [redacted: see --reveal]');
+    expect(combinedOutput(result)).toContain(
+      'reload failed: exit 1: [redacted: repeat this command with --reveal]',
+    );
     expect(combinedOutput(result)).not.toContain(MARKER);
   });
 

@@ -25,6 +25,7 @@ import { excerpts, quotedIfNeeded } from '../../output/value-change.js';
 import { maxDisplayWidth, padToWidth } from '../../width.js';
 import { keyRange, onlyArgument, utf8 } from '../arguments.js';
 import { command } from '../command.js';
+import { type IsMasked, MASK, maskedSubtrees, masking, readHostResources } from './masking.js';
 
 export const history = command({
   synopsis: '[flags] <key>',
@@ -37,8 +38,9 @@ export const history = command({
     consistency: flag.string('l: linearizable; s: serializable (may be stale, but needs no quorum)', {
       default: 'l',
     }),
+    reveal: flag.boolean('also show the values that a sensitive file or hook may read'),
   },
-  async run(invocation, { prefix, rev, limit, consistency }) {
+  async run(invocation, { prefix, rev, limit, consistency, reveal }) {
     const key = onlyArgument(invocation, 'history needs one key');
     if (consistency !== 'l' && consistency !== 's') {
       throw new ExitError(EXIT.badFeature, `unknown consistency flag ${JSON.stringify(consistency)}`);
@@ -51,22 +53,34 @@ export const history = command({
       revision: rev,
       serializable: consistency === 's',
     });
-    const options = { hex, withKeys: prefix };
+    const client = await invocation.client();
+    const isMasked = masking(reveal ? [] : await findMasked(client));
+    const options = { hex, withKeys: prefix, isMasked };
+    let hasMasked = false;
     const changes: KeyChange[] = [];
     let count = 0;
     let end: HistoryEnd = { more: false, compactRevision: 0, unsearchedRevision: 0 };
-    for await (const page of readHistory(await invocation.client(), invocation.deps.clock, request, limit)) {
+    for await (const page of readHistory(client, invocation.deps.clock, request, limit)) {
       count += page.changes.length;
+      hasMasked ||= page.changes.some((change) => isMasked(change.key));
       const { next, compactRevision, unsearchedRevision = 0 } = page;
       end = { more: next !== undefined, compactRevision, unsearchedRevision };
       if (format === 'simple') await invocation.print(changeLines(page.changes, options));
       else for (const change of page.changes) changes.push(change);
     }
-    if (format === 'json') return await invocation.print(changesJson(changes, end));
+    if (format === 'json') return await invocation.print(changesJson(changes, end, isMasked));
     if (format === 'table' && count > 0) await invocation.print(changesTable(changes, options));
     await invocation.print(historyFooter(count, end));
+    if (hasMasked) await invocation.print('values that may be sensitive are masked: --reveal shows them\n');
   },
 });
+
+/** The history is needed most when the quorum or the renderer is lost, so an error here only masks every key. */
+function findMasked(client: Client): Promise<readonly string[]> {
+  return readHostResources(client)
+    .then((hosts) => maskedSubtrees(client, hosts))
+    .catch(() => ['']);
+}
 
 /** Reads the history page by page, up to `limit` changes; 0 means no limit. */
 async function* readHistory(
@@ -114,6 +128,7 @@ interface ChangeOptions {
   readonly hex: boolean;
   /** Whether to name the key of each change. */
   readonly withKeys: boolean;
+  readonly isMasked: IsMasked;
 }
 
 /** Whether there may be older changes than those that were read. */
@@ -149,14 +164,14 @@ function changesTable(changes: readonly KeyChange[], options: ChangeOptions): st
 function changesJson(
   changes: readonly KeyChange[],
   { more, compactRevision, unsearchedRevision }: HistoryEnd,
+  isMasked: IsMasked,
 ): string {
   const json = {
     changes: changes.map(({ kind, key, revision, value, previousValue, origin }) => ({
       revision,
       type: CHANGE_TYPES[kind] ?? String(kind),
       key,
-      value,
-      prev_value: previousValue,
+      ...(isMasked(key) ? { sensitive: true } : { value, prev_value: previousValue }),
       ...(origin === undefined
         ? {}
         : {
@@ -192,7 +207,7 @@ function historyFooter(count: number, { more, compactRevision, unsearchedRevisio
   return count === 0 ? 'no changes\n' : '';
 }
 
-function changeRow(change: KeyChange, { hex, withKeys }: ChangeOptions): string[] {
+function changeRow(change: KeyChange, { hex, withKeys, isMasked }: ChangeOptions): string[] {
   const { revision, origin, key } = change;
   const format = hex ? hexBytes : goQuote;
   return [
@@ -200,7 +215,7 @@ function changeRow(change: KeyChange, { hex, withKeys }: ChangeOptions): string[
     origin === undefined ? 'unknown time' : localTime(origin.timeMs),
     origin === undefined ? 'unknown author' : authorText(namedAuthor(origin)),
     ...(withKeys ? [hex ? hexBytes(key) : quotedIfNeeded(key)] : []),
-    describeChange(change, format),
+    describeChange(change, format, isMasked(key)),
   ];
 }
 
@@ -221,8 +236,11 @@ function localTime(unixMs: number): string {
 function describeChange(
   { kind, value, previousValue }: KeyChange,
   format: (bytes: Buffer) => string,
+  isMasked: boolean,
 ): string {
-  const { before, after } = excerpts(previousValue, value, format);
+  const { before, after } = isMasked
+    ? { before: previousValue && MASK, after: MASK }
+    : excerpts(previousValue, value, format);
   if (kind === KeyChange_Kind.PUT) return before === undefined ? `created: ${after}` : `${before} → ${after}`;
   const deleted = kind === KeyChange_Kind.LEASE_END ? 'deleted (lease ended)' : 'deleted';
   return before === undefined ? deleted : `${deleted}: ${before}`;

@@ -41,7 +41,13 @@ async function preview(keys: readonly ProposedKey[], revision: number): Promise<
   const { signal } = new AbortController();
   const { confdir, options } = settings;
   const { resources, hooks } = await load(confdir, { ...settings, env });
-  const previewer = new Previewer({ deps, confdir, strict: options.strict === true, signal });
+  const previewer = new Previewer({
+    deps,
+    confdir,
+    strict: options.strict === true,
+    isForClient: true,
+    signal,
+  });
   const loadKeys = (subtrees: readonly Subtree[], atRevision: number) => {
     if (atRevision === 0) return source.load(subtrees, signal);
     return requireHistory(source, 'the difference that a change has made').loadAt(
@@ -68,7 +74,13 @@ async function check(
     const { resources, hooks } = await load(confdir, { ...settings, env });
     const response = await checkProposedKeys(
       {
-        previewer: new Previewer({ deps, confdir, strict: options.strict === true, signal }),
+        previewer: new Previewer({
+          deps,
+          confdir,
+          strict: options.strict === true,
+          isForClient: true,
+          signal,
+        }),
         load: (subtrees) => source.load(subtrees, signal),
         mayRead: (files) => rpc.call('mayRead', files),
         outdated,

@@ -136,7 +136,11 @@ function skipWarnings(resource: Resource, skipped: readonly string[]): readonly 
 function skipWarning(resource: Resource, key: string): SkipWarning {
   const name = resource.prefix + key;
   const shown = goQuote(truncated(name, MAX_SHOWN_CHARACTERS));
-  return warningOf(resource, `the key ${shown}: ${itemNameError(resource, key)}`, name);
+  return warningOf(
+    resource,
+    `the key ${shown}: ${itemNameError(resource, key)}; no file is written for it`,
+    name,
+  );
 }
 
 function warningOf({ name, dest, position, forEach }: Resource, what: string, key?: string): SkipWarning {

@@ -37,8 +37,8 @@ export class MirrorView implements KeyView {
   readonly #lookups: RecordedLookups;
   readonly missingKey: 'error' | 'zero';
   readonly revision: number;
-  /** The key for lack of which the render has failed, and the variable that would set it, if there is one. */
-  missing: { readonly key: string; readonly variable: string | undefined } | undefined;
+  /** Set if the render has failed for lack of a key, with the variable that would set it, if there is one. */
+  missing: { readonly isLiteral: boolean; readonly variable: string | undefined } | undefined;
 
   /** `revision` may be an earlier one, since which nothing has changed for the template. */
   constructor(
@@ -77,10 +77,10 @@ export class MirrorView implements KeyView {
     return this.#trimmed(pair);
   }
 
-  onMissing(key: string): void {
+  onMissing(key: string, isLiteral: boolean): void {
     const name = this.#full(key);
     const isSettable = name !== undefined && this.#environmentFor(name) !== undefined;
-    this.missing = { key, variable: isSettable ? variableOfKey(name) : undefined };
+    this.missing = { isLiteral, variable: isSettable ? variableOfKey(name) : undefined };
   }
 
   glob(pattern: string): readonly Pair[] {

@@ -1,5 +1,5 @@
 import type { Random } from '../../../lib/io/index.js';
-import { withoutVolatile } from '../../../lib/text/index.js';
+import { REDACTION_REFERENCE, shellQuote, withoutVolatile } from '../../../lib/text/index.js';
 
 /**
  * Takes a text that may quote a sensitive file or its values, and returns what may be logged, stored and sent in its
@@ -7,12 +7,17 @@ import { withoutVolatile } from '../../../lib/text/index.js';
  */
 export type Redact = (text: string, summary?: string) => string;
 
-/** For a process that nobody can ask afterwards, such as a one-shot run. */
+/** For a command of confetd that ends by itself, such as a one-shot run: nobody can ask it afterwards. */
 export const discard: Redact = (text, summary) =>
-  text === '' ? '' : summarized(summary, '[redacted: see --reveal]');
+  text && summarized(summary, '[redacted: repeat this command with --reveal]');
 
-const referenceTo = (id: string): string => `[redacted ${id}: see confetctl render why --reveal]`;
-const REFERENCE = /\[redacted ([\da-f]{8}): see confetctl render why --reveal\]/g;
+/** For a daemon's preview of proposed keys. The daemon keeps nothing of a preview, so no command can reveal the text. */
+export const discardInPreview: Redact = (text, summary) =>
+  text &&
+  summarized(summary, '[redacted, because it may quote a file that is sensitive, or hidden from this user]');
+
+const referenceTo = (id: string, dest: string): string =>
+  `[redacted ${id}: see confetctl render why --reveal ${shellQuote(dest)}]`;
 const FORGOTTEN = '[redacted, and no longer in memory: confetctl render retry repeats what has failed]';
 
 /** Characters of all texts that are kept, and what is counted for each in addition to its own. */
@@ -52,7 +57,7 @@ export class Redactions {
     const known = this.#byFingerprint.get(fingerprint);
     if (known !== undefined) this.#remove(known);
     const id = known?.id ?? this.#random.uint32().toString(16).padStart(8, '0');
-    const entry = { id, fingerprint, text, redacted: summarized(summary, referenceTo(id)) };
+    const entry = { id, fingerprint, text, redacted: summarized(summary, referenceTo(id, dest)) };
     for (const oldest of this.#byId.values()) {
       if (this.#characters + sizeOf(entry) <= MAX_CHARACTERS) break;
       this.#remove(oldest);
@@ -74,7 +79,7 @@ export class Redactions {
   #restore(message: string): string {
     let restored = '';
     let from = 0;
-    for (const { 0: reference, 1: id = '', index } of message.matchAll(REFERENCE)) {
+    for (const { 0: reference, 1: id = '', index } of message.matchAll(REDACTION_REFERENCE)) {
       const entry = this.#byId.get(id);
       const part = message.slice(from, index) + reference;
       // The text says all that its summary does.

@@ -13,7 +13,7 @@ const unchanged: Redact = (text) => text;
  */
 export class Sensitivity {
   readonly #isWorldReadable: DesiredDeps['isWorldReadable'];
-  readonly #redactions: Redactions | undefined;
+  readonly #redactions: Redactions | Redact;
   /** What {@link assess} has found last, by destination. */
   readonly #assessed = new Map<
     string,
@@ -22,8 +22,8 @@ export class Sensitivity {
   /** The number of sensitive files in each of the groups that {@link sharingGroups} names. */
   readonly #counts = new Map<string, number>();
 
-  /** Without `redactions`, what is redacted is discarded. */
-  constructor(isReadable: DesiredDeps['isWorldReadable'], redactions?: Redactions) {
+  /** `redactions` keeps the redacted texts, or is a function that discards them. */
+  constructor(isReadable: DesiredDeps['isWorldReadable'], redactions: Redactions | Redact = discard) {
     this.#isWorldReadable = isReadable;
     this.#redactions = redactions;
   }
@@ -61,9 +61,9 @@ export class Sensitivity {
     );
   }
 
-  /** For what commands and services say when they run for these files. */
-  outputRedactor(resources: readonly Resource[]): Redact {
-    return this.hasSensitiveOutput(resources) ? this.#redactor(resources[0]?.dest ?? '') : unchanged;
+  /** For what commands and services say when they run for these files. `dest` is the file that will show the text. */
+  outputRedactor(resources: readonly Resource[], dest = resources[0]?.dest ?? ''): Redact {
+    return this.hasSensitiveOutput(resources) ? this.#redactor(dest) : unchanged;
   }
 
   /**
@@ -76,11 +76,9 @@ export class Sensitivity {
         ? error
         : new ConfetdError('template', messageOf(error), { cause: error });
     const summary = (error instanceof ConfetdError ? error.summary : undefined) ?? resource.src;
-    return new ConfetdError(
-      codeOf(error) ?? 'template',
-      this.#redactor(resource.dest)(messageOf(error), summary),
-      { position: positionOf(error) },
-    );
+    const message = messageOf(error);
+    const shown = summary === message ? message : this.#redactor(resource.dest)(message, summary);
+    return new ConfetdError(codeOf(error) ?? 'template', shown, { position: positionOf(error) });
   }
 
   /** The keys that sensitive files and hooks may read. A `for_each` counts with the keys of its future items. */
@@ -94,7 +92,9 @@ export class Sensitivity {
 
   #redactor(dest: string): Redact {
     const redactions = this.#redactions;
-    return redactions === undefined ? discard : (text, summary) => redactions.redact(dest, text, summary);
+    return typeof redactions === 'function'
+      ? redactions
+      : (text, summary) => redactions.redact(dest, text, summary);
   }
 }
 

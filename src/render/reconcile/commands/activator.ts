@@ -181,7 +181,7 @@ export class Activator {
     const { reloader, files, purpose } = request;
     const beganAtMs = clock.monotonicMs();
     const resources = files.map(({ file }) => file.resource);
-    const redact = sensitivity.outputRedactor(resources);
+    const redact = (quote: string, dest?: string) => sensitivity.outputRedactor(resources, dest)(quote);
     const { result: unredacted, verdict } = await this.#run(request);
     const result = redactResult(unredacted, redact);
     const durationMs = clock.monotonicMs() - beganAtMs;
@@ -224,7 +224,7 @@ export class Activator {
       before: undefined,
       after: undefined,
     }));
-    const redact = sensitivity.outputRedactor(resources);
+    const redact = (quote: string, dest?: string) => sensitivity.outputRedactor(resources, dest)(quote);
     const answer = await this.reloaderOf(resources)?.service.recheck?.({ files }, stopping);
     const remaining = answer && redactNotInEffect(answer, redact);
     // A change may have brought newer knowledge meanwhile.

@@ -8,6 +8,7 @@ import {
 } from '../../../lib/text/index.js';
 import { sortedEntries, structFields } from '../fmt/format.js';
 import { type FunctionContext, FunctionError } from '../function.js';
+import { phrase, plain } from '../phrase.js';
 import {
   Complex128,
   describeValue,
@@ -35,18 +36,25 @@ export function unmarshalJson(text: string, context: ParseContext, kind?: 'objec
   } catch (error) {
     const { message, at } = findJsonSyntaxError(text);
     // The message contains only the position, because the text may be a secret.
-    throw new FunctionError(language === 'go' ? message : `not valid JSON${describePosition(text, at)}`, {
-      cause: error,
-    });
+    throw new FunctionError(
+      language === 'go'
+        ? message
+        : phrase`not valid JSON${{ text: describePosition(text, at), summary: '' }}`,
+      {
+        cause: error,
+      },
+    );
   }
   const actualKind = jsonKind(parsed);
   const value = toValueOrDepthError(parsed, context);
   if (kind === undefined || actualKind === kind || actualKind === 'null') return value;
   if (language === 'go') {
     const type = kind === 'object' ? 'map[string]interface {}' : '[]interface {}';
-    throw new FunctionError(`json: cannot unmarshal ${actualKind} into Go value of type ${type}`);
+    throw new FunctionError(
+      phrase`json: cannot unmarshal ${plain(actualKind)} into Go value of type ${type}`,
+    );
   }
-  throw new FunctionError(`a JSON ${kind} was expected, not ${describeValue(value)}`);
+  throw new FunctionError(phrase`a JSON ${plain(kind)} was expected, not ${describeValue(value)}`);
 }
 
 /** Converts a byte offset to a position such as ` at line 1, column 6`, which counts characters from 1. */
@@ -63,7 +71,9 @@ function toValueOrDepthError(parsed: unknown, context: ParseContext): Value {
   try {
     return toValue(parsed, context);
   } catch (error) {
-    throw error instanceof RangeError ? new FunctionError('exceeded max depth', { cause: error }) : error;
+    throw error instanceof RangeError
+      ? new FunctionError(phrase`exceeded max depth`, { cause: error })
+      : error;
   }
 }
 
@@ -71,7 +81,7 @@ function toValue(parsed: unknown, context: ParseContext): Value {
   context.tick();
   if (typeof parsed === 'number') {
     if (!Number.isFinite(parsed))
-      throw new FunctionError('json: cannot unmarshal number into Go value of type float64');
+      throw new FunctionError(phrase`json: cannot unmarshal number into Go value of type float64`);
     return new Float64(parsed);
   }
   if (typeof parsed === 'string' || typeof parsed === 'boolean' || parsed === null) return parsed;
@@ -106,7 +116,7 @@ function write(value: Value, indent: string, newline: string, count: (text: stri
   if (typeof value === 'number') return formatNumber(value);
   if (typeof value === 'boolean' || typeof value === 'bigint') return String(value);
   if (value instanceof Float64 || value instanceof Uint) return formatNumber(value.value);
-  if (value instanceof Complex128) throw new FunctionError('json: unsupported type: complex128');
+  if (value instanceof Complex128) throw new FunctionError(phrase`json: unsupported type: complex128`);
   if (value instanceof Time)
     return goJsonString(new Date(value.unixMs).toISOString().replace(/\.?0*Z$/, 'Z'));
   const inner = newline + indent;
@@ -137,6 +147,6 @@ function formatContainer(
 
 /** Like JavaScript, Go uses an exponent below 1e-6 and from 1e21 on; it also writes e-07 as e-7. */
 function formatNumber(value: number): string {
-  if (!Number.isFinite(value)) throw new FunctionError(`JSON has no number for ${value}`);
+  if (!Number.isFinite(value)) throw new FunctionError(phrase`JSON has no number for ${value}`);
   return Object.is(value, -0) ? '-0' : String(value);
 }

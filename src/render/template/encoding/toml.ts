@@ -1,6 +1,7 @@
 import { formatFloat } from '../../backends/index.js';
 import { sortedEntries } from '../fmt/format.js';
 import { type FunctionContext, FunctionError, goErrorPrefix } from '../function.js';
+import { phrase, plain } from '../phrase.js';
 import {
   describeValue,
   Float64,
@@ -19,7 +20,7 @@ export function marshalToml(context: FunctionContext, value: Value): string {
   const { language } = context;
   if (!isMap(value))
     throw new FunctionError(
-      `${goErrorPrefix(context, 'toTOML')}a map was expected, not ${describeValue(value)}`,
+      phrase`${plain(goErrorPrefix(context, 'toTOML'))}a map was expected, not ${describeValue(value)}`,
     );
   const lines: string[] = [];
   const count = sizeCounter(context);
@@ -78,7 +79,7 @@ function formatInline(
       .map(([name, item]) => `${formatKey(name)} = ${inner(item)}`)
       .join(', ')}}`;
   }
-  throw new FunctionError(`toTOML: ${describeValue(value)} cannot be written in TOML`);
+  throw new FunctionError(phrase`toTOML: ${describeValue(value)} cannot be written in TOML`);
 }
 
 /**

@@ -1,6 +1,7 @@
 import { isIPv6 } from 'node:net';
 import { bytesOf, byteText } from '../../../lib/text/index.js';
 import { FunctionError } from '../function.js';
+import { plain } from '../phrase.js';
 
 /** The fields of Sprig's `urlParse`. */
 export const URL_FIELDS = [
@@ -90,5 +91,5 @@ function cut(text: string, separator: string): readonly [string] | readonly [str
 
 function invalidUrl(reason: string): FunctionError {
   const message = `not a valid URL: ${reason}`;
-  return new FunctionError(message, { summary: message });
+  return new FunctionError(plain(message));
 }

@@ -1,6 +1,7 @@
 import { loadPackage } from '../../../lib/index.js';
 import { sortedEntries, structFields } from '../fmt/format.js';
 import { type FunctionContext, FunctionError } from '../function.js';
+import { phrase, plain } from '../phrase.js';
 import {
   Float64,
   isList,
@@ -33,7 +34,7 @@ export function unmarshalYaml(context: FunctionContext, text: string): Value {
   const document = yaml.parseDocument(text);
   const [error] = document.errors;
   if (error !== undefined)
-    throw new FunctionError(`yaml: ${(error.message.split('\n')[0] ?? '').replace(/:$/, '')}`);
+    throw new FunctionError(phrase`yaml: ${(error.message.split('\n')[0] ?? '').replace(/:$/, '')}`);
   return convertDocument(context, yaml, document.contents);
 }
 
@@ -45,11 +46,11 @@ function convertDocument(context: FunctionContext, yaml: YamlModule, root: unkno
 
   function convert(node: unknown, depth: number): Value {
     context.tick();
-    if (++count > MAX_VALUES) throw new FunctionError(`yaml: more than ${MAX_VALUES} values`);
-    if (depth > MAX_DEPTH) throw new FunctionError(`yaml: more than ${MAX_DEPTH} levels`);
+    if (++count > MAX_VALUES) throw new FunctionError(phrase`yaml: more than ${plain(MAX_VALUES)} values`);
+    if (depth > MAX_DEPTH) throw new FunctionError(phrase`yaml: more than ${plain(MAX_DEPTH)} levels`);
     if (yaml.isAlias(node)) {
       if (!anchors.has(node.source))
-        throw new FunctionError(`yaml: unknown anchor '${node.source}' referenced`);
+        throw new FunctionError(phrase`yaml: unknown anchor '${node.source}' referenced`);
       return convert(anchors.get(node.source), depth + 1);
     }
     if (yaml.isNode(node) && 'anchor' in node && node.anchor !== undefined) anchors.set(node.anchor, node);
@@ -67,7 +68,7 @@ function convertDocument(context: FunctionContext, yaml: YamlModule, root: unkno
     const merged: [string, Value][] = [];
     for (const { key, value } of items) {
       if (!yaml.isScalar(key))
-        throw new FunctionError('yaml: a key that is a list or a map is not supported');
+        throw new FunctionError(phrase`yaml: a key that is a list or a map is not supported`);
       const name = key.source ?? String(key.value);
       const item = convert(value, depth);
       if (name !== '<<') entries.push([name, item]);

@@ -1,5 +1,6 @@
 import { bytesOf, compareBytes, goQuote } from '../../../lib/text/index.js';
 import { FunctionError } from '../function.js';
+import { phrase } from '../phrase.js';
 import {
   Complex128,
   Float64,
@@ -63,7 +64,7 @@ function format(spec: FormatSpec, value: Value, state: FormatState, depth: numbe
   const formatElement = (item: Value): string => {
     const part = format(spec, item, state, depth + 1);
     state.remaining -= part.length + 1;
-    if (state.remaining < 0) throw new FunctionError('a value exceeds the output limit');
+    if (state.remaining < 0) throw new FunctionError(phrase`a value exceeds the output limit`);
     return part;
   };
   const typePrefix = spec.goSyntax ? typeName(value) : '';

@@ -1,4 +1,5 @@
 import { FunctionError } from '../function.js';
+import { phrase, plain } from '../phrase.js';
 import { isAbsent, Uint, type Value } from '../values.js';
 import { type FormatResult, formatPlain, formatValue, typeName } from './format.js';
 import type { FormatSpec } from './spec.js';
@@ -69,7 +70,7 @@ class Printer {
       this.#offset = percent + 1;
       text += this.#verb(text.length);
       if (text.length > this.#maxSize)
-        throw new FunctionError(`the text exceeds the limit of ${this.#maxSize} bytes`);
+        throw new FunctionError(phrase`the text exceeds the limit of ${plain(this.#maxSize)} bytes`);
     }
     if (!this.#indexed && this.#nextArg < this.#args.length) {
       const extra = this.#args

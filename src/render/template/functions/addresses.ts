@@ -1,5 +1,6 @@
 import { parseUrl } from '../encoding/url.js';
 import { define, FunctionError } from '../function.js';
+import { phrase, plain } from '../phrase.js';
 import { describeValue, newMap } from '../values.js';
 import { toInteger } from './numbers.js';
 
@@ -20,7 +21,7 @@ export const addressFunctions = [
    */
   define('splitHostPort', ['string'], 'any', (_, address) => {
     const [, ipv6, host = ipv6, port] = /^(?:\[([^[\]]*)\]|([^[\]:]*)):([^[\]:]*)$/.exec(address) ?? [];
-    if (port === undefined) throw new FunctionError(NOT_AN_ADDRESS, { summary: NOT_AN_ADDRESS });
+    if (port === undefined) throw new FunctionError(plain(NOT_AN_ADDRESS));
     return newMap(Object.entries({ host, port }));
   }),
   // Unlike Go's net.JoinHostPort, this accepts a host that has its brackets already, as the type `ip` requires.
@@ -31,7 +32,7 @@ export const addressFunctions = [
   define('joinHostPort', ['string', 'any'], 'string', (_, host, port) => {
     const portText = typeof port === 'string' ? port : toInteger(port);
     if (portText === undefined)
-      throw new FunctionError(`the port must be text or a whole number, and is ${describeValue(port)}`);
+      throw new FunctionError(phrase`the port must be text or a whole number, and is ${describeValue(port)}`);
     return host.includes(':') && !host.startsWith('[') ? `[${host}]:${portText}` : `${host}:${portText}`;
   }),
 ];

@@ -1,6 +1,7 @@
 import { byteLength, bytesOf, byteText, compareBytes } from '../../../lib/text/index.js';
 import { sortedEntries } from '../fmt/format.js';
 import { define, type FunctionContext, FunctionError, hint } from '../function.js';
+import { phrase, plain } from '../phrase.js';
 import {
   describeValue,
   isAbsent,
@@ -87,7 +88,7 @@ export const collectionFunctions = [
     if (typeof value === 'string') return byteLength(value);
     if (isList(value)) return value.length;
     if (isMap(value)) return Object.keys(value).length;
-    throw new FunctionError(`${describeValue(value)} has no length`);
+    throw new FunctionError(phrase`${describeValue(value)} has no length`);
   }),
   /**
    * `index VALUE STEP`: An item, counted from 0, or a map entry. Further steps go deeper.
@@ -100,12 +101,12 @@ export const collectionFunctions = [
    */
   define('slice', ['any', 'int?', 'int?'], 'any', (_, value, from, to) => {
     if (typeof value !== 'string' && !isList(value))
-      throw new FunctionError(`${describeValue(value)} can't be sliced`);
+      throw new FunctionError(phrase`${describeValue(value)} can't be sliced`);
     const length = typeof value === 'string' ? byteLength(value) : value.length;
     const start = from ?? 0;
     const end = to ?? length;
     if (start < 0 || end > length || start > end) {
-      throw new FunctionError(`slice ${start} to ${end} is out of range (there are ${length})`);
+      throw new FunctionError(phrase`slice ${start} to ${end} is out of range (there are ${length})`);
     }
     return typeof value === 'string'
       ? byteText(bytesOf(value).subarray(start, end))
@@ -134,13 +135,15 @@ export const collectionFunctions = [
 
 function buildMap(context: FunctionContext, entries: readonly Value[]): ValueMap {
   if (entries.length % 2 !== 0) {
-    throw new FunctionError(`invalid map call${hint(context, 'a value is missing after the last key')}`);
+    throw new FunctionError(
+      phrase`invalid map call${plain(hint(context, 'a value is missing after the last key'))}`,
+    );
   }
   const pairs: [string, Value][] = [];
   for (let index = 0; index < entries.length; index += 2) {
     const key = entries[index];
     if (typeof key !== 'string') {
-      throw new FunctionError(`map keys must be strings${hint(context, `not ${describeValue(key)}`)}`);
+      throw new FunctionError(phrase`map keys must be strings${hint(context, `not ${describeValue(key)}`)}`);
     }
     pairs.push([key, entries[index + 1]]);
   }
@@ -151,9 +154,10 @@ function buildMap(context: FunctionContext, entries: readonly Value[]): ValueMap
 function dig(root: Value, path: readonly Value[]): Value {
   let value = root;
   for (const key of path) {
-    if (typeof key !== 'string') throw new FunctionError(`a key must be text, and is ${describeValue(key)}`);
+    if (typeof key !== 'string')
+      throw new FunctionError(phrase`a key must be text, and is ${describeValue(key)}`);
     if (!isAbsent(value) && !isMap(value))
-      throw new FunctionError(`${describeValue(value)} has no field ${JSON.stringify(key)}`);
+      throw new FunctionError(phrase`${describeValue(value)} has no field ${JSON.stringify(key)}`);
     value = value?.[key];
   }
   return value;
@@ -178,20 +182,22 @@ function merge(context: FunctionContext, map: ValueMap, defaults: ValueMap): Val
 function indexOnce(value: Value, key: Value): Value {
   if (isMap(value)) {
     if (typeof key !== 'string')
-      throw new FunctionError(`a map is indexed by text, not by ${describeValue(key)}`);
+      throw new FunctionError(phrase`a map is indexed by text, not by ${describeValue(key)}`);
     return Object.hasOwn(value, key) ? value[key] : undefined;
   }
   if (!isList(value) && typeof value !== 'string') {
     const description = isAbsent(value) ? 'an absent value' : describeValue(value);
-    throw new FunctionError(`${description} can't be indexed by ${describeValue(key)}`);
+    throw new FunctionError(phrase`${description} can't be indexed by ${describeValue(key)}`);
   }
   const position = toInteger(key);
   if (position === undefined) {
-    throw new FunctionError(`a list is indexed by a whole number, not by ${describeValue(key)}`);
+    throw new FunctionError(phrase`a list is indexed by a whole number, not by ${describeValue(key)}`);
   }
   const elements = typeof value === 'string' ? bytesOf(value) : value;
   if (position < 0 || position >= elements.length) {
-    throw new FunctionError(`index out of range: ${position} (there are ${elements.length}, counted from 0)`);
+    throw new FunctionError(
+      phrase`index out of range: ${position} (there are ${elements.length}, counted from 0)`,
+    );
   }
   return elements[position];
 }
@@ -206,7 +212,7 @@ function sortByLength(
   const sorted = list
     .map((item) => {
       const text = sortKey(item);
-      if (text === undefined) throw new FunctionError(`a list of ${expectedItems} was expected`);
+      if (text === undefined) throw new FunctionError(phrase`a list of ${plain(expectedItems)} was expected`);
       return { item, length: Buffer.byteLength(text) };
     })
     .sort((a, b) => a.length - b.length)

@@ -4,6 +4,7 @@ import { marshalJson, unmarshalJson } from '../encoding/json.js';
 import { marshalToml } from '../encoding/toml.js';
 import { marshalYaml, unmarshalYaml } from '../encoding/yaml.js';
 import { define, type FunctionContext, FunctionError, goErrorPrefix, hint } from '../function.js';
+import { phrase, plain } from '../phrase.js';
 import { Float64, newMap } from '../values.js';
 import { parseInt64 } from './numbers.js';
 
@@ -78,8 +79,8 @@ export const encodingFunctions = [
     const value =
       parseBool(text) ?? (context.language === 'go' ? undefined : SWITCHES.get(text.toLowerCase()));
     if (value !== undefined) return value;
-    const message = `strconv.ParseBool: parsing ${goQuote(text)}: invalid syntax`;
-    throw new FunctionError(message + hint(context, 'true or false was expected'));
+    const message = phrase`strconv.ParseBool: parsing ${goQuote(text)}: invalid syntax`;
+    throw new FunctionError(phrase`${message}${plain(hint(context, 'true or false was expected'))}`);
   }),
   /**
    * `parseInt TEXT`: Like `atoi`, but empty text is 0.
@@ -88,11 +89,11 @@ export const encodingFunctions = [
    */
   define('parseInt', ['string'], 'number', (context, text) => {
     if (text === '') return 0;
-    const prefix = `${goErrorPrefix(context, 'parseInt')}strconv.ParseInt: parsing ${goQuote(text)}: `;
-    if (!/^[+-]?[0-9]+$/.test(text)) throw new FunctionError(`${prefix}invalid syntax`);
+    const prefix = phrase`${plain(goErrorPrefix(context, 'parseInt'))}strconv.ParseInt: parsing ${goQuote(text)}: `;
+    if (!/^[+-]?[0-9]+$/.test(text)) throw new FunctionError(phrase`${prefix}invalid syntax`);
     const number = parseInt64(text);
     if (number === undefined || (typeof number === 'bigint' && context.language !== 'go')) {
-      throw new FunctionError(`${prefix}value out of range`);
+      throw new FunctionError(phrase`${prefix}value out of range`);
     }
     return number;
   }),
@@ -103,15 +104,15 @@ export const encodingFunctions = [
    */
   define('parseFloat', ['string'], 'number', (context, text) => {
     if (text === '') return new Float64(0);
-    const prefix = `${goErrorPrefix(context, 'parseFloat')}strconv.ParseFloat: parsing ${goQuote(text)}: `;
+    const prefix = phrase`${plain(goErrorPrefix(context, 'parseFloat'))}strconv.ParseFloat: parsing ${goQuote(text)}: `;
     if (/^nan$/i.test(text)) return new Float64(Number.NaN);
     if (/^[+-]?inf(inity)?$/i.test(text))
       return new Float64(text.startsWith('-') ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY);
     if (!/^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([eE][+-]?[0-9]+)?$/.test(text)) {
-      throw new FunctionError(`${prefix}invalid syntax`);
+      throw new FunctionError(phrase`${prefix}invalid syntax`);
     }
     const number = Number(text);
-    if (!Number.isFinite(number)) throw new FunctionError(`${prefix}value out of range`);
+    if (!Number.isFinite(number)) throw new FunctionError(phrase`${prefix}value out of range`);
     return new Float64(number);
   }),
   /**
@@ -166,7 +167,7 @@ function decodeBase64(context: FunctionContext, text: string): string {
   const offset = base64ErrorOffset(text);
   if (offset === undefined) return byteText(Buffer.from(text, 'base64'));
   throw new FunctionError(
-    `illegal base64 data at input byte ${offset}${hint(context, 'standard base64 with its padding was expected')}`,
+    phrase`illegal base64 data at input byte ${offset}${plain(hint(context, 'standard base64 with its padding was expected'))}`,
   );
 }
 

@@ -1,5 +1,6 @@
 import { formatTimeLayout } from '../fmt/time.js';
-import { define, type FunctionContext, FunctionError } from '../function.js';
+import { argument, define, type FunctionContext, FunctionError } from '../function.js';
+import { phrase } from '../phrase.js';
 import { Time } from '../values.js';
 import { requestLookup } from './network.js';
 
@@ -28,9 +29,10 @@ export const environmentFunctions = [
    * `mustEnv NAME`: A variable; fails if it is unset or empty.
    * @example mustEnv "REGION"
    */
-  define('mustEnv', ['string'], 'string', ({ env }, name) => {
-    const value = readVariable(env, name);
-    if (!value) throw new FunctionError(`required environment variable ${name} is empty`);
+  define('mustEnv', ['string'], 'string', (context, name) => {
+    const value = readVariable(context.env, name);
+    if (!value)
+      throw new FunctionError(phrase`required environment variable ${argument(context, name)} is empty`);
     return value;
   }),
   /**

@@ -1,6 +1,7 @@
 import { compareBytes } from '../../../lib/text/index.js';
 import { itemsOfList } from '../../backends/index.js';
 import { define, type FunctionContext, FunctionError } from '../function.js';
+import { phrase } from '../phrase.js';
 import type { KeyView } from '../types.js';
 import { describeValue, isMap, KeyValue, newMap, type Value, type ValueMap } from '../values.js';
 
@@ -84,13 +85,13 @@ function listDescendants(context: FunctionContext, root: string): KeyValue[] {
 }
 
 function requireNonEmpty(pairs: readonly KeyValue[], path: string): readonly KeyValue[] {
-  if (pairs.length === 0) throw new FunctionError(`there is nothing under ${JSON.stringify(path)}`);
+  if (pairs.length === 0) throw new FunctionError(phrase`there is nothing under ${JSON.stringify(path)}`);
   return pairs;
 }
 
 function asPair(item: Value): KeyValue {
   if (item instanceof KeyValue) return item;
-  throw new FunctionError(`a list of pairs was expected, but it contains ${describeValue(item)}`);
+  throw new FunctionError(phrase`a list of pairs was expected, but it contains ${describeValue(item)}`);
 }
 
 type MutableMap = Record<string, Value>;

@@ -1,5 +1,6 @@
 import { compareBytes } from '../../../lib/text/index.js';
-import { define, type FunctionContext, FunctionError } from '../function.js';
+import { argument, define, type FunctionContext, FunctionError } from '../function.js';
+import { phrase } from '../phrase.js';
 import { describeValue, Float64, isAbsent, isTruthy, type Value } from '../values.js';
 import { isDecimal } from './numbers.js';
 import { toText } from './print.js';
@@ -57,8 +58,8 @@ export const logicFunctions = [
    * `fail MESSAGE`: Fails the render.
    * @failingExample fail "unset"
    */
-  define('fail', ['string'], 'string', (_, message) => {
-    throw new FunctionError(message);
+  define('fail', ['string'], 'string', (context, message) => {
+    throw new FunctionError(argument(context, message));
   }),
   /**
    * `required MESSAGE VALUE`: The value; fails if it is absent or empty text.
@@ -69,7 +70,8 @@ export const logicFunctions = [
     ['any', 'any'],
     'any',
     (context, message, value) => {
-      if (isAbsent(value) || value === '') throw new FunctionError(toText(context, message));
+      if (isAbsent(value) || value === '')
+        throw new FunctionError(argument(context, toText(context, message)));
       return value;
     },
     { acceptsAbsent: true },
@@ -138,7 +140,7 @@ export function isAmbiguousCondition(value: Value): value is string {
 export function strictTruthy(value: Value): boolean {
   if (isAmbiguousCondition(value)) {
     throw new FunctionError(
-      `the text "${value}" counts as true: write (parseBool …) for its meaning or (eq … "${value}") to compare it`,
+      phrase`the text "${value}" counts as true: write (parseBool …) for its meaning or (eq … "${value}") to compare it`,
     );
   }
   return isTruthy(value);
@@ -159,7 +161,7 @@ function equal(a: Value, b: Value): boolean {
   const other = basicKind(b);
   if (kind === 'other' || other === 'other') {
     throw new FunctionError(
-      `${describeValue(kind === 'other' ? a : b)} can't be compared: only text, numbers and booleans can`,
+      phrase`${describeValue(kind === 'other' ? a : b)} can't be compared: only text, numbers and booleans can`,
     );
   }
   if (kind === 'absent' || other === 'absent') return kind === other;
@@ -174,12 +176,12 @@ function compare(context: FunctionContext, a: Value, b: Value): number {
   const right = unwrapFloat(b);
   if (typeof left === 'string' && typeof right === 'string') return compareBytes(left, right);
   if (typeof left === 'number' && typeof right === 'number') return left < right ? -1 : Number(left > right);
-  throw new FunctionError(`invalid type for comparison: ${describeValue(a)} has no order`);
+  throw new FunctionError(phrase`invalid type for comparison: ${describeValue(a)} has no order`);
 }
 
 function mismatchError(a: Value, b: Value): FunctionError {
   return new FunctionError(
-    `${describeValue(a)} can't be compared with ${describeValue(b)}: convert one of them, with (atoi …) or with quotes`,
+    phrase`${describeValue(a)} can't be compared with ${describeValue(b)}: convert one of them, with (atoi …) or with quotes`,
   );
 }
 

@@ -1,5 +1,6 @@
 import { goQuote } from '../../../lib/text/index.js';
 import { define, type FunctionContext, FunctionError, goErrorPrefix, hint } from '../function.js';
+import { phrase, plain } from '../phrase.js';
 import { describeValue, Float64, type Int, normalizeInt, Uint, type Value } from '../values.js';
 
 /**
@@ -79,19 +80,19 @@ export const numberFunctions = [
    * @example atoi "12"
    */
   define('atoi', ['string'], 'number', (context, text) => {
-    const prefix = `strconv.Atoi: parsing ${goQuote(text)}: `;
+    const prefix = phrase`strconv.Atoi: parsing ${goQuote(text)}: `;
     if (!/^[+-]?[0-9]+$/.test(text)) {
       // Go reports the range error at the first excess digit, before it reaches any invalid character.
       const tooLong = context.language === 'go' && /^[+-]?0*[1-9][0-9]{20}/.test(text);
-      if (tooLong) throw new FunctionError(`${prefix}value out of range`);
+      if (tooLong) throw new FunctionError(phrase`${prefix}value out of range`);
       throw new FunctionError(
-        `${prefix}invalid syntax${hint(context, 'a whole decimal number was expected')}`,
+        phrase`${prefix}invalid syntax${plain(hint(context, 'a whole decimal number was expected'))}`,
       );
     }
     const number = Number(text);
     if (Number.isSafeInteger(number)) return checkSafeInteger(number);
     const exact = context.language === 'go' ? parseInt64(text) : undefined;
-    if (exact === undefined) throw new FunctionError(`${prefix}value out of range`);
+    if (exact === undefined) throw new FunctionError(phrase`${prefix}value out of range`);
     return exact;
   }),
 ];
@@ -103,12 +104,13 @@ export const numberFunctions = [
 function truncate({ language }: FunctionContext, value: Value): Int {
   const digits = integerDigits(value instanceof Float64 || value instanceof Uint ? value.value : value);
   if (digits === undefined) {
-    const summary = 'a number, or a whole number as text without leading zeros, was expected';
-    throw new FunctionError(`${summary}, but the value is ${describeValue(value)}`, { summary });
+    throw new FunctionError(
+      phrase`a number, or a whole number as text without leading zeros, was expected, but the value is ${describeValue(value)}`,
+    );
   }
   const number = parseInt64(digits);
   if (number === undefined || (typeof number === 'bigint' && language !== 'go'))
-    throw new FunctionError(`${describeValue(value)} is out of range`);
+    throw new FunctionError(phrase`${describeValue(value)} is out of range`);
   return number;
 }
 
@@ -148,7 +150,7 @@ function loopBound(context: FunctionContext, value: Value): number {
   const number = context.language === 'go' && value instanceof Float64 ? undefined : toInteger(value);
   if (number !== undefined) return number;
   throw new FunctionError(
-    `${goErrorPrefix(context, 'loop')}a whole number was expected, not ${describeValue(value)}`,
+    phrase`${plain(goErrorPrefix(context, 'loop'))}a whole number was expected, not ${describeValue(value)}`,
   );
 }
 
@@ -162,12 +164,12 @@ export function toInteger(value: Value): number | undefined {
 
 function checkSafeInteger(number: number): number {
   if (!Number.isSafeInteger(number))
-    throw new FunctionError('the result exceeds 2^53 and would lose precision');
+    throw new FunctionError(phrase`the result exceeds 2^53 and would lose precision`);
   // Adding 0 turns -0 into 0.
   return number + 0;
 }
 
 function checkDivisor(number: number): number {
-  if (number === 0) throw new FunctionError('integer divide by zero');
+  if (number === 0) throw new FunctionError(phrase`integer divide by zero`);
   return number;
 }

@@ -2,6 +2,7 @@ import { bytesOf, hasLoneBytes } from '../../../lib/text/index.js';
 import { formatPlain } from '../fmt/format.js';
 import { sprintf } from '../fmt/printf.js';
 import { define, type FunctionContext, FunctionError } from '../function.js';
+import { phrase } from '../phrase.js';
 import { Float64, type Value } from '../values.js';
 import { toInteger } from './numbers.js';
 
@@ -17,7 +18,7 @@ export const printFunctions = [
   define('printf', ['string', 'any...'], 'string', (context, format, ...args) => {
     const { text, badVerbs } = sprintf(format, args, coerceForVerb, context.maxSize);
     if (badVerbs.length > 0)
-      throw new FunctionError(`${JSON.stringify(format)} doesn't fit its arguments: ${badVerbs[0]}`);
+      throw new FunctionError(phrase`${JSON.stringify(format)} doesn't fit its arguments: ${badVerbs[0]}`);
     return text;
   }),
   /**

@@ -1,6 +1,7 @@
 import { compareBytes } from '../../../lib/text/index.js';
 import { sortedEntries } from '../fmt/format.js';
 import { define, FunctionError } from '../function.js';
+import { phrase } from '../phrase.js';
 import {
   describeValue,
   Float64,
@@ -23,14 +24,15 @@ export const sortingFunctions = [
    */
   define('sortBy', ['string', 'any'], 'list', (context, field, items) => {
     const list = isMap(items) ? sortedEntries(items).map(([, item]) => item) : items;
-    if (!isList(list)) throw new FunctionError(`a list or a map was expected, not ${describeValue(items)}`);
+    if (!isList(list))
+      throw new FunctionError(phrase`a list or a map was expected, not ${describeValue(items)}`);
     const path = field.split('.');
     const rows = list.map((item, index) => {
       const value = path.reduce(fieldOf, item);
       const key = value instanceof Float64 ? value.value : value;
       if (typeof key !== 'string' && typeof key !== 'number' && typeof key !== 'bigint')
         throw new FunctionError(
-          `the field ${field} must be text or a number, but in item ${index} it is ${describeValue(key)}`,
+          phrase`the field ${field} must be text or a number, but in item ${index} it is ${describeValue(key)}`,
         );
       return {
         item,

@@ -1,7 +1,8 @@
 import { compileGlob, messageOf } from '../../../lib/index.js';
 import { sortAsBytes } from '../../../lib/text/index.js';
 import type { Pair } from '../../backends/index.js';
-import { define, type FunctionContext, FunctionError, hint } from '../function.js';
+import { argument, define, type FunctionContext, FunctionError, hint } from '../function.js';
+import { phrase } from '../phrase.js';
 import { KeyValue } from '../values.js';
 import { checkKeyPath } from './key-arguments.js';
 
@@ -94,7 +95,9 @@ export function globPairs(context: FunctionContext, pattern: string): readonly P
 }
 
 export function missingKeyError(context: FunctionContext, key: string): FunctionError {
-  context.keys.onMissing?.(key);
+  context.keys.onMissing?.(key, context.literals.includes(key));
   const slash = key.startsWith('/') ? '' : hint(context, `a key begins with a slash, as in "/${key}"`);
-  return new FunctionError(`key does not exist: ${key}${slash}`, { summary: 'key does not exist' });
+  return new FunctionError(
+    phrase`key does not exist: ${argument(context, key)}${{ text: slash, summary: '' }}`,
+  );
 }

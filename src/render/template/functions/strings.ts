@@ -1,5 +1,6 @@
 import { bytesOf, byteText, goQuote, wellFormed } from '../../../lib/text/index.js';
 import { define, type FunctionContext, FunctionError } from '../function.js';
+import { phrase } from '../phrase.js';
 import { describeValue, Float64, newMap, type Value } from '../values.js';
 import { toText } from './print.js';
 
@@ -183,7 +184,7 @@ export const stringFunctions = [
    * @example shquote "it's"
    */
   define('shquote', ['string'], 'string', (_, text) => {
-    if (text.includes('\0')) throw new FunctionError('a shell word cannot contain a NUL');
+    if (text.includes('\0')) throw new FunctionError(phrase`a shell word cannot contain a NUL`);
     return `'${text.replaceAll("'", `'\\''`)}'`;
   }),
   // The separators are the first arguments, so that text can be piped into the function.
@@ -209,7 +210,9 @@ function joinElement(item: Value, index: number): string {
   if (typeof item === 'string') return item;
   if (typeof item === 'number' || typeof item === 'bigint' || typeof item === 'boolean') return String(item);
   if (item instanceof Float64) return String(item.value);
-  throw new FunctionError(`a list of texts was expected, but element ${index} is ${describeValue(item)}`);
+  throw new FunctionError(
+    phrase`a list of texts was expected, but element ${index} is ${describeValue(item)}`,
+  );
 }
 
 /**

@@ -1,7 +1,10 @@
+import { goQuote, truncated } from '../../../lib/text/index.js';
 import { define, type FunctionContext, FunctionError } from '../function.js';
+import { plain } from '../phrase.js';
 import { quotedKey } from '../skipped-keys.js';
-import { NAME, parseDataType, parseValueType } from '../value-types.js';
+import { NAME, parseDataType, parseValueType, type ValueCheck } from '../value-types.js';
 import { KeyValue } from '../values.js';
+import { describeWhiteSpace } from '../white-space.js';
 import { checkKeyPath } from './key-arguments.js';
 import { globPairs, missingKeyError } from './store.js';
 
@@ -16,7 +19,7 @@ export const validationFunctions = [
    * @example validGets "/services/api/*" "ip:port"
    */
   define('validGets', ['string', 'string'], 'pairs', (context, pattern, type) => {
-    const check = parseValueType(type);
+    const check = explainingWhiteSpace(parseValueType(type));
     const literals = pattern.split('/').map((part) => (/[*?[\\]/.test(part) ? undefined : part));
     const pairs: KeyValue[] = [];
     for (const { key, value } of globPairs(context, pattern)) {
@@ -32,17 +35,18 @@ export const validationFunctions = [
    * @example validGetv "/app/name" "port" "80"
    */
   define('validGetv', ['string', 'string', 'string?'], 'string', (context, key, type, fallback) => {
-    const check = parseValueType(type);
+    const check = explainingWhiteSpace(parseValueType(type));
     const value = context.keys.get(key)?.value;
     const error = value === undefined ? undefined : check(value);
     if (value !== undefined && error === undefined) return value;
     if (fallback === undefined) {
       if (error === undefined) throw missingKeyError(context, key);
       const message = `invalid key ${quotedKey(context.keys, key)}: ${error}`;
-      throw new FunctionError(message, { summary: message });
+      throw new FunctionError(plain(message));
     }
     checkKeyPath(context, key, 'key');
-    if (error !== undefined) context.skipped.add(key, error);
+    if (error !== undefined)
+      context.skipped.add(key, error, `${describeDefault(context, fallback)} is used instead`);
     return fallback;
   }),
   /**
@@ -53,8 +57,7 @@ export const validationFunctions = [
   define('valid', ['any', 'string'], 'any', (_, value, type) => {
     const error = parseDataType(type)(value, 'the argument');
     if (error === undefined) return value;
-    const message = `invalid value: ${error}`;
-    throw new FunctionError(message, { summary: message });
+    throw new FunctionError(plain(`invalid value: ${error}`));
   }),
   /**
    * `validLs DIRECTORY`: Like `ls`, but skips what isn't a `name`, and duplicates in another case.
@@ -71,6 +74,25 @@ export const validationFunctions = [
     validNames(context, path, context.keys.lsdir(path)),
   ),
 ];
+
+const MAX_DEFAULT_CHARACTERS = 60;
+
+/** The default is part of the output, so it is quoted only if it can't be a secret. */
+function describeDefault({ literals, isSensitive }: FunctionContext, fallback: string): string {
+  return isSensitive || !literals.includes(fallback)
+    ? "the template's default"
+    : `the default ${goQuote(truncated(fallback, MAX_DEFAULT_CHARACTERS))}`;
+}
+
+/** Extends a check's error with the white space that has caused it. */
+function explainingWhiteSpace(check: ValueCheck): ValueCheck {
+  return (value) => {
+    const error = check(value);
+    if (error === undefined) return undefined;
+    const remark = describeWhiteSpace(value, (trimmed) => check(trimmed) === undefined);
+    return remark === undefined ? error : `${error}, but ${remark}`;
+  };
+}
 
 const NOT_A_NAME = `each part of the key must be ${NAME.expected}`;
 

@@ -1,6 +1,7 @@
 import { ConfetdError, type ErrorPosition } from '../../../lib/index.js';
-import { define, type FunctionContext, FunctionError, type TemplateFunction } from '../function.js';
+import { define, type FunctionContext, FunctionError, phraseOf, type TemplateFunction } from '../function.js';
 import { MissingLookups } from '../lookups.js';
+import { phrase, plain } from '../phrase.js';
 import type { Value } from '../values.js';
 import { fromPlain, toPlain } from './plain-data.js';
 import { describeThrown, type HelperSource, lineOfError, lineOfFunction } from './source.js';
@@ -47,8 +48,8 @@ export class Helper {
       // These come from the body of a block.
       if (error instanceof ConfetdError || error instanceof MissingLookups) throw error;
       const place = `${this.position.file}:${lineOfError(this.#source, error) ?? this.position.line}`;
-      const message = error instanceof FunctionError ? error.message : describeThrown(error);
-      throw new FunctionError(`${place}: ${message}`, { cause: error, summary: place });
+      const message = error instanceof FunctionError ? phraseOf(error) : describeThrown(error);
+      throw new FunctionError(phrase`${plain(place)}: ${message}`, { cause: error });
     } finally {
       this.#stack.pop();
     }

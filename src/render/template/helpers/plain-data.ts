@@ -2,6 +2,7 @@
 
 import { types } from 'node:util';
 import { type FunctionContext, FunctionError } from '../function.js';
+import { phrase, plain } from '../phrase.js';
 import {
   Float64,
   isList,
@@ -38,7 +39,7 @@ export function fromPlain(context: Pick<FunctionContext, 'tick'>, data: unknown,
     return data;
   if (typeof data === 'bigint') return normalizeInt(data);
   if (typeof data === 'number') {
-    if (!Number.isFinite(data)) throw new FunctionError(`it has returned ${data}: check its arguments`);
+    if (!Number.isFinite(data)) throw new FunctionError(phrase`it has returned ${data}: check its arguments`);
     return Number.isSafeInteger(data) ? data + 0 : new Float64(data);
   }
   if (data instanceof KeyValue || data instanceof SrvRecord) return data;
@@ -46,14 +47,14 @@ export function fromPlain(context: Pick<FunctionContext, 'tick'>, data: unknown,
   if (types.isPromise(data)) {
     // An unhandled rejection would end the thread.
     data.catch(() => undefined);
-    throw new FunctionError('it has returned a promise, but helpers must be synchronous');
+    throw new FunctionError(phrase`it has returned a promise, but helpers must be synchronous`);
   }
-  if (depth > MAX_DEPTH) throw new FunctionError(`its result has more than ${MAX_DEPTH} levels`);
+  if (depth > MAX_DEPTH) throw new FunctionError(phrase`its result has more than ${plain(MAX_DEPTH)} levels`);
   if (Array.isArray(data)) return Array.from(data, (item) => fromPlain(context, item, depth + 1));
   const type = Object.prototype.toString.call(data).slice('[object '.length, -1);
   if (type !== 'Object')
     throw new FunctionError(
-      `it has returned a value of the type ${type}: expected text, a number, a boolean, an array or a plain object`,
+      phrase`it has returned a value of the type ${type}: expected text, a number, a boolean, an array or a plain object`,
     );
   return newMap(
     Object.entries(data).map(([name, field]) => [name, fromPlain(context, field, depth + 1)] as const),

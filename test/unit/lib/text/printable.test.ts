@@ -17,7 +17,7 @@ test.each(CONTROLS.map((control) => [control.charCodeAt(0).toString(16), control
 test('other text stays, and so do line feeds and tabs, except within a line', () => {
   const text = 'größe 服务 שלום 👩\u200d💻';
   expect(printable(`${text}\t\n`)).toBe(`${text}\t\n`);
-  expect(printableLine(`${text}\t\n`)).toBe(`${text}\ufffd\ufffd`);
+  expect(printableLine(`${text}\t\n`)).toBe(`${text}  \ufffd`);
 });
 
 test('only the files that filter messages write to the standard streams', () => {

@@ -10,6 +10,7 @@ import { excerpts, quotedIfNeeded } from '../../../output/value-change.js';
 import { unreadText } from '../../change.js';
 import { enumJson, reasonJson } from '../../files/json.js';
 import { shortenPath } from '../../files/paths.js';
+import { type IsMasked, MASK } from '../masking.js';
 import type { KeyChange } from './plan.js';
 
 export type CheckOutcome =
@@ -22,13 +23,11 @@ export interface SkippedCheck {
   readonly reason: string;
 }
 
-type IsMasked = (key: Buffer) => boolean;
-
 /** Formats one line for each key, such as `~ /app/port  "80" → "8080"`. */
 export function changesText(changes: readonly KeyChange[], isMasked: IsMasked): string {
   const line = ({ key, before, value }: KeyChange): string => {
     const sign = value === undefined ? '-' : before === undefined ? '+' : '~';
-    const values = isMasked(key) ? ['(sensitive)'] : Object.values(excerpts(before?.value, value, goQuote));
+    const values = isMasked(key) ? [MASK] : Object.values(excerpts(before?.value, value, goQuote));
     return `${sign} ${quotedIfNeeded(key)}  ${values.filter((text) => text !== undefined).join(' → ')}`;
   };
   return asLines(changes.map(line));

@@ -1,23 +1,15 @@
 // What `apply` and `put --check` do before they write: show the changes, and have a host check its files with them.
 
-import type { Client } from '../../../../client/index.js';
-import {
-  type HostWithResources,
-  mayReadElsewhere,
-  readFleet,
-  readResources,
-  sensitiveSubtrees,
-} from '../../../../fleet/index.js';
+import { type HostWithResources, mayReadElsewhere } from '../../../../fleet/index.js';
 import { codeOf, messageOf } from '../../../../lib/index.js';
-import { byteText, humanBytes } from '../../../../lib/text/index.js';
+import { humanBytes } from '../../../../lib/text/index.js';
 import { type Finding, findingOfProposal, type Strictness } from '../../../../proto/index.js';
-import { inSubtrees } from '../../../../render/backends/index.js';
 import { failure } from '../../../exit-error.js';
 import { formatElapsed } from '../../../progress.js';
 import { enforceContract } from '../../change.js';
 import type { Invocation } from '../../command.js';
-import { reader } from '../../hosts/reports.js';
 import type { Report } from '../../report.js';
+import { maskedSubtrees, masking, readHostResources } from '../masking.js';
 import type { KeyChange } from './plan.js';
 import {
   type CheckOutcome,
@@ -49,7 +41,7 @@ export async function review(
   { skipped, bypass = 'skip the checks with --check=false' }: ReviewOptions = {},
 ): Promise<void> {
   const client = await invocation.client();
-  const hosts = await readHosts(client).catch(undefinedFor('permission_denied'));
+  const hosts = await readHostResources(client);
   const outcome = skipped ?? (await check(invocation, changes, hosts ?? []));
   const files = outcome.type === 'checked' ? outcome.response.files : [];
   // A file that the changes would create isn't in the status of its host yet.
@@ -57,7 +49,7 @@ export async function review(
     ...(await maskedSubtrees(client, hosts)),
     ...files.flatMap((file) => (file.sensitive ? file.subtrees : [])),
   ];
-  const isMasked = (key: Buffer): boolean => inSubtrees(sensitive, byteText(key));
+  const isMasked = masking(sensitive);
   await report(changesText(changes, isMasked) + checkText(outcome), {
     keys: changesJson(changes, isMasked),
     check: checkJson(outcome),
@@ -67,12 +59,6 @@ export async function review(
     const advice = finding === 'unchecked' ? 'see why above' : 'correct the keys';
     return `nothing was written, because ${clause}${where}: ${advice}, or ${bypass}`;
   });
-}
-
-async function readHosts(client: Client): Promise<readonly HostWithResources[]> {
-  const fleet = await readFleet(reader(client));
-  const resources = await readResources(reader(client), fleet);
-  return fleet.hosts.map((host) => ({ host, resources: resources.of(host) }));
 }
 
 function findingsOf(outcome: CheckOutcome): readonly Finding[] {
@@ -126,24 +112,3 @@ async function check(
 
 const NO_FILES =
   'this server renders no files; to check them, use the endpoint of a host that does: a member, or a host with --proxy on';
-
-/** Returns the keys that a sensitive file or hook of any host may read; `''`, every key, if that is unknown. */
-async function maskedSubtrees(
-  client: Client,
-  hosts: readonly HostWithResources[] | undefined,
-): Promise<readonly string[]> {
-  const local = await client
-    .renderStatus()
-    .catch(undefinedFor('unimplemented'))
-    .catch(undefinedFor('permission_denied'));
-  if (hosts === undefined && (local === undefined || (await client.memberList()).members.length > 1))
-    return [''];
-  return [...new Set([...(local?.sensitiveSubtrees ?? []), ...sensitiveSubtrees(hosts ?? [])])];
-}
-
-function undefinedFor(code: 'unimplemented' | 'permission_denied'): (error: unknown) => undefined {
-  return (error) => {
-    if (codeOf(error) !== code) throw error;
-    return undefined;
-  };
-}

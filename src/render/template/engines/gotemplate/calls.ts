@@ -1,7 +1,8 @@
-import { ConfetdError, messageOf } from '../../../../lib/index.js';
-import type { ParamType } from '../../function.js';
+import { ConfetdError } from '../../../../lib/index.js';
+import { type ParamType, phraseOf } from '../../function.js';
 import { hasParsedType } from '../../functions/conversions.js';
 import { MissingLookups } from '../../lookups.js';
+import { phrase, plain } from '../../phrase.js';
 import { Float64, type Time, type Value } from '../../values.js';
 import type { Evaluate, Frame } from './frame.js';
 import {
@@ -47,19 +48,20 @@ export function compileCall(
   if (variadic === undefined ? totalCount !== fixed.length : totalCount < fixed.length) {
     const got =
       variadic === undefined ? `${fixed.length} got ${totalCount}` : `at least ${fixed.length} got ${count}`;
-    return (frame) => frame.run.fail(`wrong number of args for ${name}: want ${got}`);
+    return (frame) => frame.run.fail(phrase`wrong number of args for ${plain(name)}: want ${plain(got)}`);
   }
   const typeAt = (index: number): GoType => fixed[index] ?? variadic ?? 'value';
   const args = operands.map((operand, index) =>
     compileArgument(operand, typeAt(index), compile, parsedTypes),
   );
+  const literals = operands.flatMap((operand) => (operand.type === 'string' ? operand.text : []));
   const pipedType = typeAt(count);
   return (frame, piped, receiver) => {
     const { run } = frame;
     const values: Value[] = receiver === undefined ? [] : [receiver];
     for (const arg of args) values.push(arg(frame));
     if (hasPiped) values.push(checkArgument(run, piped, pipedType, parsedTypes));
-    run.beforeCall(values);
+    run.beforeCall(values, literals);
     run.call = errorNode;
     try {
       const result = fn.run(run, values);
@@ -78,8 +80,8 @@ function throwCallError(run: GoRun, errorNode: Node, name: string, error: unknow
   if (error instanceof ExecError || error instanceof MissingLookups || error instanceof ConfetdError)
     throw error;
   run.node = errorNode;
-  const message = error instanceof RangeError ? 'the result is too large' : messageOf(error);
-  return run.fail(`error calling ${name}: ${message}`, error);
+  const message = error instanceof RangeError ? phrase`the result is too large` : phraseOf(error);
+  return run.fail(phrase`error calling ${plain(name)}: ${message}`, error);
 }
 
 /** Compiles `and` and `or`: the first decisive argument is the result, and later ones aren't evaluated. */
@@ -91,7 +93,7 @@ export function compileShortCircuit(
   compile: CompileOperand,
 ): Call {
   if (operands.length === 0 && !hasPiped) {
-    return (frame) => frame.run.fail(`wrong number of args for ${name}: want at least 1 got 0`);
+    return (frame) => frame.run.fail(phrase`wrong number of args for ${plain(name)}: want at least 1 got 0`);
   }
   const conditions = operands.map((operand) => compileArgument(operand, 'value', compile));
   // The last argument is the result whatever it is.
@@ -109,13 +111,15 @@ export function compileShortCircuit(
 /** Checks and converts a value for a parameter of this type. */
 function checkArgument(run: GoRun, value: Value, type: GoType, parsedTypes?: readonly ParamType[]): Value {
   if (value === undefined) {
-    return acceptsNil(type) ? zeroValue(type) : run.fail(`invalid value; expected ${formatType(type)}`);
+    return acceptsNil(type)
+      ? zeroValue(type)
+      : run.fail(phrase`invalid value; expected ${plain(formatType(type))}`);
   }
   if (value === null ? type === 'interface {}' || type === 'value' : isAssignable(value, type)) return value;
   if (hasParsedType(value, parsedTypes)) return value;
   const hint = type === 'int' && (typeof value === 'string' || value instanceof Float64) ? INT_HINT : '';
   return run.fail(
-    `wrong type for value; expected ${formatType(type)}; got ${formatValueType(value, false)}${hint}`,
+    phrase`wrong type for value; expected ${plain(formatType(type))}; got ${plain(formatValueType(value, false))}${plain(hint)}`,
   );
 }
 
@@ -137,7 +141,7 @@ function compileArgument(
   const constant = isParsed ? untyped : typedConstant(node, type);
   return (frame) => {
     frame.run.node = node;
-    return 'error' in constant ? frame.run.fail(constant.error) : constant.value;
+    return 'error' in constant ? frame.run.fail(plain(constant.error)) : constant.value;
   };
 }
 

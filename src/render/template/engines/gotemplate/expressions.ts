@@ -1,3 +1,4 @@
+import { phrase, plain } from '../../phrase.js';
 import type { CompileOptions } from '../../template-engine.js';
 import { isMap, isTruthy, Time, type Value } from '../../values.js';
 import { type Call, compileCall, compileShortCircuit, untypedConstant } from './calls.js';
@@ -58,7 +59,7 @@ export class PipelineCompiler {
     const assignments = node.variables.map(({ name }) => {
       const slot = node.assigns ? this.#scope.findSlot(name) : this.#scope.declare(name);
       return (frame: Frame, value: Value): void => {
-        if (slot === undefined) frame.run.fail(`undefined variable: ${name}`);
+        if (slot === undefined) frame.run.fail(phrase`undefined variable: ${plain(name)}`);
         frame.variables[slot] = value;
         frame.boxed[slot] = false;
       };
@@ -104,14 +105,14 @@ export class PipelineCompiler {
         return this.#withoutArguments(first, args, hasPiped, (frame) => frame.dot);
       case 'nil':
         return this.#withoutArguments(first, args, hasPiped, (frame) =>
-          frame.run.fail('nil is not a command'),
+          frame.run.fail(phrase`nil is not a command`),
         );
       case 'bool':
       case 'number':
       case 'string': {
         const constant = untypedConstant(first);
         return this.#withoutArguments(first, args, hasPiped, (frame) =>
-          'error' in constant ? frame.run.fail(constant.error) : constant.value,
+          'error' in constant ? frame.run.fail(plain(constant.error)) : constant.value,
         );
       }
     }
@@ -130,7 +131,7 @@ export class PipelineCompiler {
       return (frame) => {
         if (!isPipe) frame.run.node = node;
         if (node.type === 'variable') evaluate(frame);
-        return frame.run.fail(`can't give argument to non-function ${formatNode(node)}`);
+        return frame.run.fail(phrase`can't give argument to non-function ${plain(formatNode(node))}`);
       };
     }
     if (isPipe) return evaluate;
@@ -168,7 +169,8 @@ export class PipelineCompiler {
     if (name === 'or')
       return compileShortCircuit((_, value) => isTruthy(value), name, args, hasPiped, this.#operand);
     const fn = findFunction(name, this.#functions);
-    if (fn === undefined) return (frame) => frame.run.fail(`"${name}" is not a defined function`);
+    if (fn === undefined)
+      return (frame) => frame.run.fail(phrase`"${plain(name)}" is not a defined function`);
     const call = compileCall(fn, errorNode, args, hasPiped, this.#operand);
     if (!isReversedDefault(name, args)) return call;
     return (frame, piped) => {
@@ -183,13 +185,13 @@ export class PipelineCompiler {
   #variable(name: string): Evaluate {
     const slot = this.#scope.findSlot(name);
     const outer = this.#scope.findOuterSlot(name);
-    if (slot === undefined) return (frame) => frame.run.fail(`undefined variable: ${name}`);
+    if (slot === undefined) return (frame) => frame.run.fail(phrase`undefined variable: ${plain(name)}`);
     return (frame) => {
       let value = frame.variables[slot];
       // If the declaration was skipped (`and false ($x := 1)`), Go falls back to the outer scope's variable of that
       // name.
       if (value === UNSET && outer !== undefined) value = frame.variables[outer];
-      return value === UNSET ? frame.run.fail(`undefined variable: ${name}`) : (value as Value);
+      return value === UNSET ? frame.run.fail(phrase`undefined variable: ${plain(name)}`) : (value as Value);
     };
   }
 

@@ -2,6 +2,7 @@ import { didYouMean } from '../../../../lib/text/index.js';
 import { structFields } from '../../fmt/format.js';
 import { formatTimeLayout } from '../../fmt/time.js';
 import { FunctionError } from '../../function.js';
+import { phrase, plain } from '../../phrase.js';
 import { type Int, isMap, KeyValue, newMap, SrvRecord, Time, type Value } from '../../values.js';
 import { NO_DATA } from './mistakes.js';
 import type { GoRun } from './run.js';
@@ -13,7 +14,7 @@ import { formatValueType, type GoFunction, type GoType, goFunction } from './sig
  */
 export function evaluateField(run: GoRun, receiver: Value, name: string, boxed: boolean): Value {
   if (receiver === undefined) return undefined;
-  if (receiver === null) return run.fail(`nil pointer evaluating interface {}.${name}`);
+  if (receiver === null) return run.fail(phrase`nil pointer evaluating interface {}.${name}`);
   if (receiver instanceof KeyValue) {
     if (name === 'Key') return receiver.key;
     if (name === 'Value') return receiver.value;
@@ -26,7 +27,9 @@ export function evaluateField(run: GoRun, receiver: Value, name: string, boxed: 
     return undefined;
   }
   const suggestion = didYouMean(name, fieldNames(receiver));
-  return run.fail(`can't evaluate field ${name} in type ${formatValueType(receiver, boxed)}${suggestion}`);
+  return run.fail(
+    phrase`can't evaluate field ${name} in type ${plain(formatValueType(receiver, boxed))}${suggestion}`,
+  );
 }
 
 function fieldNames(receiver: Value): Iterable<string> {
@@ -105,5 +108,5 @@ function addDate({ unixMs }: Time, ...[years, months, days]: readonly Value[]): 
 function checkedTime(unixMs: number): Time {
   const year = new Date(unixMs).getUTCFullYear();
   if (year >= 1000 && year <= 9999) return new Time(unixMs);
-  throw new FunctionError('the time is outside the years 1000 to 9999');
+  throw new FunctionError(phrase`the time is outside the years 1000 to 9999`);
 }

@@ -1,5 +1,6 @@
 import { posix } from 'node:path';
 import { FunctionError } from '../../function.js';
+import { phrase } from '../../phrase.js';
 import type { TemplateDisk } from '../../types.js';
 import { listDirectory } from '../files.js';
 import { allNodes } from './parse/nodes.js';
@@ -45,14 +46,14 @@ export class IncludeLibrary {
     const parsed = this.#programs.get(path);
     const contents = this.#contents.get(path);
     if (parsed !== undefined || contents === undefined) return parsed;
-    if ('error' in contents) throw new FunctionError(`include ${path}: ${contents.error}`);
+    if ('error' in contents) throw new FunctionError(phrase`include ${path}: ${contents.error}`);
     try {
       const program = new Program({ ...this.#syntax, name: posix.basename(path), text: contents.text });
       this.#programs.set(path, program);
       return program;
     } catch (error) {
       if (error instanceof ParseError)
-        throw new FunctionError(`parse include ${path}: ${error.message}`, { cause: error });
+        throw new FunctionError(phrase`parse include ${path}: ${error.message}`, { cause: error });
       throw error;
     }
   }

@@ -1,4 +1,5 @@
 import { goQuote } from '../../../../lib/text/index.js';
+import { phrase, plain } from '../../phrase.js';
 import type { Value } from '../../values.js';
 import { Frame } from './frame.js';
 import { parseGoTemplate, type Trees } from './parse/parser.js';
@@ -35,8 +36,9 @@ export class Program {
   /** Runs one of the templates; its output is appended to the output of `run`. */
   call(run: GoRun, name: string, dot: () => Value): void {
     const template = this.#templates.get(name);
-    if (template === undefined) throw run.error(`template ${goQuote(name)} not defined`);
-    if (run.depth >= MAX_DEPTH) throw run.error(`exceeded maximum template depth (${MAX_DEPTH})`);
+    if (template === undefined) throw run.error(phrase`template ${goQuote(name)} not defined`);
+    if (run.depth >= MAX_DEPTH)
+      throw run.error(phrase`exceeded maximum template depth (${plain(MAX_DEPTH)})`);
     const value = dot();
     run.checkLimits();
     const { node, activeTemplate } = run;

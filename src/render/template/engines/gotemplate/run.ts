@@ -7,7 +7,7 @@ import {
   hasLoneBytes,
   truncated,
 } from '../../../../lib/text/index.js';
-import { summaryAt } from '../../function.js';
+import { type Phrase, phrase, plain } from '../../phrase.js';
 import { RenderRun } from '../../render-run.js';
 import type { RenderContext } from '../../types.js';
 import type { Value, ValueMap } from '../../values.js';
@@ -28,9 +28,9 @@ export class ExecError extends Error {
   readonly summary: string;
   readonly position: ErrorPosition | undefined;
 
-  constructor(prefix: string, message: string, cause: unknown, position?: ErrorPosition) {
-    super(`${prefix}: ${message}`, { cause });
-    this.summary = summaryAt(prefix, cause);
+  constructor(prefix: string, message: Phrase, cause: unknown, position?: ErrorPosition) {
+    super(`${prefix}: ${truncated(message.text, MAX_SHOWN_LENGTH)}`, { cause });
+    this.summary = `${prefix}: ${truncated(message.summary, MAX_SHOWN_LENGTH)}`;
     this.position = position;
   }
 }
@@ -118,14 +118,14 @@ export class GoRun extends RenderRun {
   }
 
   /** Aborts the render with an error in Go's format: position, template, node and message. */
-  fail(message: string, cause?: unknown): never {
+  fail(message: Phrase | string, cause?: unknown): never {
     throw this.error(message, cause);
   }
 
-  error(message: string, cause?: unknown): ExecError {
+  error(message: Phrase | string, cause?: unknown): ExecError {
     const { node } = this;
     const { name, source } = this.activeTemplate;
-    const shown = truncated(message, MAX_SHOWN_LENGTH);
+    const shown = phrase`${message}`;
     if (node === undefined) return new ExecError(`template: ${name}`, shown, cause);
     const { offset } = node;
     // The column counts bytes, starting at 0.
@@ -141,6 +141,6 @@ export class GoRun extends RenderRun {
   }
 
   protected abort(message: string): never {
-    this.fail(message);
+    this.fail(plain(message));
   }
 }

@@ -1,4 +1,5 @@
 import { sortedEntries } from '../../fmt/format.js';
+import { phrase } from '../../phrase.js';
 import type { CompileOptions } from '../../template-engine.js';
 import { isList, isMap, isTruthy, listType, type Value } from '../../values.js';
 import { printValue } from './builtins/text.js';
@@ -153,12 +154,12 @@ class StatementCompiler {
       } else if (typeof value === 'number' || typeof value === 'bigint') {
         // Since Go 1.24, `range 3` counts from 0 to 2.
         if (indexSlot !== undefined)
-          frame.run.fail(`can't use ${value} to iterate over more than one variable`);
+          frame.run.fail(phrase`can't use ${value} to iterate over more than one variable`);
         for (let count = 0; count < value; count++)
           if (iterate(frame, undefined, count, false) === BREAK) break;
         if (value > 0) return NEXT;
       } else if (value !== undefined && !isList(value)) {
-        frame.run.fail(`range can't iterate over ${printValue(frame.run, value)}`);
+        frame.run.fail(phrase`range can't iterate over ${printValue(frame.run, value)}`);
       }
       return elseBody(frame);
     };

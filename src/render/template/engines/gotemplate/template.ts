@@ -1,6 +1,7 @@
 import { ConfetdError } from '../../../../lib/index.js';
 import { truncated, wellFormed } from '../../../../lib/text/index.js';
-import { FunctionError } from '../../function.js';
+import { argument, FunctionError, phraseOf } from '../../function.js';
+import { phrase, plain } from '../../phrase.js';
 import type { RenderContext, RenderResult, Template } from '../../types.js';
 import type { Value } from '../../values.js';
 import { cleanIncludePath, type IncludeLibrary } from './includes.js';
@@ -41,14 +42,15 @@ export function goTemplate(
       return run.capture(() => current.call(run, name, () => data));
     const path = cleanIncludePath(name);
     if (path === undefined)
-      throw new FunctionError(`include path ${quoteName(name)} is outside template directory`);
+      throw new FunctionError(phrase`include path ${quoteName(name)} is outside template directory`);
     if (path === mainPath || run.including.includes(path))
-      throw new FunctionError(`include cycle detected: ${name} is already being processed`);
+      throw new FunctionError(phrase`include cycle detected: ${name} is already being processed`);
     const program = library.program(path);
-    if (program === undefined) throw new FunctionError(`there is no template ${quoteName(name)}`);
+    if (program === undefined) throw new FunctionError(phrase`there is no template ${quoteName(name)}`);
     if (run.including.length >= MAX_INCLUDE_DEPTH) {
-      throw new FunctionError(`maximum include depth (${MAX_INCLUDE_DEPTH}) exceeded`);
+      throw new FunctionError(phrase`maximum include depth (${plain(MAX_INCLUDE_DEPTH)}) exceeded`);
     }
+    const shownName = argument(run, name);
     run.including.push(path);
     const { node, activeTemplate } = run;
     try {
@@ -57,10 +59,8 @@ export function goTemplate(
       if (!(error instanceof ExecError)) throw error;
       run.activeTemplate = activeTemplate;
       run.node = node;
-      throw new FunctionError(`execute include ${name}: ${error.message}`, {
-        cause: error,
-        summary: error.summary,
-      });
+      const inner = { text: error.message, summary: error.summary };
+      throw new FunctionError(phrase`execute include ${shownName}: ${inner}`, { cause: error });
     } finally {
       run.including.pop();
     }
@@ -86,7 +86,7 @@ function toRenderError(run: GoRun, error: unknown): unknown {
       position: error.position,
     });
   }
-  if (error instanceof FunctionError) return toRenderError(run, run.error(error.message, error));
+  if (error instanceof FunctionError) return toRenderError(run, run.error(phraseOf(error), error));
   if (!(error instanceof RangeError)) return error;
-  return toRenderError(run, run.error('the template calls itself, or is nested, too deeply', error));
+  return toRenderError(run, run.error(phrase`the template calls itself, or is nested, too deeply`, error));
 }

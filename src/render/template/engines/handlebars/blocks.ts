@@ -1,5 +1,6 @@
 import { FunctionError } from '../../function.js';
 import { strictTruthy } from '../../functions/logic.js';
+import { phrase, plain } from '../../phrase.js';
 import { describeValue, Float64, isAbsent, isList, isMap, KeyValue, type Value } from '../../values.js';
 import { type Data, toValue, WithArguments } from './data.js';
 import { Directory } from './directory.js';
@@ -75,6 +76,8 @@ function forEachItem(run: HandlebarsRun, data: Data, visit: Visit): void {
     for (const key of keys) visit(key, value[key], keys.length, value[key]);
   } else if (!isAbsent(value)) {
     const hint = typeof value === 'string' ? ': (split …) or (fromJson …) makes a list of it' : '';
-    throw new FunctionError(`each: a list or a map was expected, and not ${describeValue(value)}${hint}`);
+    throw new FunctionError(
+      phrase`each: a list or a map was expected, and not ${describeValue(value)}${plain(hint)}`,
+    );
   }
 }

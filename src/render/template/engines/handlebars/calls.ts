@@ -1,6 +1,7 @@
 import { FunctionError, type ParamType, type TemplateFunction } from '../../function.js';
 import { hasParsedType } from '../../functions/conversions.js';
 import { toInteger } from '../../functions/numbers.js';
+import { phrase, plain } from '../../phrase.js';
 import { describeValue, isAbsent, isList, isMap, type Value } from '../../values.js';
 import { type Data, fieldOf, holderOf, toValue } from './data.js';
 import { Directory } from './directory.js';
@@ -16,10 +17,15 @@ export const PARAM_DESCRIPTIONS: Record<ParamType, string> = {
 };
 
 /** Calls a function within the limits of the render. */
-export function callFunction(run: HandlebarsRun, fn: TemplateFunction, args: readonly Data[]): Value {
+export function callFunction(
+  run: HandlebarsRun,
+  fn: TemplateFunction,
+  args: readonly Data[],
+  literals: readonly string[],
+): Value {
   run.callee = fn.name;
   const values = args.map((arg, index) => convertArgument(run, fn, index, arg));
-  run.beforeCall(values);
+  run.beforeCall(values, literals);
   const result = fn.run(run, values);
   run.afterCall(result);
   run.callee = '';
@@ -34,7 +40,7 @@ export function rejectAmbiguousName({ scope }: HandlebarsRun, name: string): voi
   const holder = holderOf(scope.data, name);
   if ((holder instanceof Directory && holder.path === '') || fieldOf(holder, name) === undefined) return;
   const message = `${name} is both a field and a function: write this.${name} for the field, or (${name}) for the function`;
-  throw new FunctionError(message, { summary: message });
+  throw new FunctionError(plain(message));
 }
 
 /** Converts an argument to its parameter's type. An integer may be decimal text, because that is what a store contains. */
@@ -43,7 +49,7 @@ function convertArgument(run: HandlebarsRun, fn: TemplateFunction, index: number
   const value = typeof data === 'string' ? data : toValue(data, () => run.tick(), type);
   if (isAbsent(value)) {
     if (fn.acceptsAbsent) return value;
-    throw new FunctionError(`argument ${index + 1} is absent`);
+    throw new FunctionError(phrase`argument ${plain(index + 1)} is absent`);
   }
   const converted = type === 'int' ? toInteger(value) : value;
   if (converted !== undefined && hasType(converted, type)) return converted;
@@ -52,7 +58,7 @@ function convertArgument(run: HandlebarsRun, fn: TemplateFunction, index: number
     (type === 'bool' && typeof value === 'string' && ': write (parseBool …)') ||
     (type === 'list' && isMap(value) && ': write (values …) or (keys …)');
   throw new FunctionError(
-    `argument ${index + 1} must be ${PARAM_DESCRIPTIONS[type]}, and is ${describeValue(value)}${hint || ''}`,
+    phrase`argument ${plain(index + 1)} must be ${plain(PARAM_DESCRIPTIONS[type])}, and is ${describeValue(value)}${plain(hint || '')}`,
   );
 }
 

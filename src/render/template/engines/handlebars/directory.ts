@@ -1,4 +1,5 @@
 import { FunctionError, type ParamType } from '../../function.js';
+import { phrase } from '../../phrase.js';
 import { quotedKey } from '../../skipped-keys.js';
 import type { KeyEntry, KeyView } from '../../types.js';
 import { newMap, type Value } from '../../values.js';
@@ -48,8 +49,7 @@ export class Directory {
     // Consul stores a folder as a key without a value.
     if (value === undefined || value === '') return new Directory(this.keys, key);
     throw new FunctionError(
-      `${quotedKey(this.keys, key)} is both a value and a directory: delete one of them, or read them with getv and gets`,
-      { summary: 'a key is both a value and a directory' },
+      phrase`${quotedKey(this.keys, key)} is both a value and a directory: delete one of them, or read them with getv and gets`,
     );
   }
 

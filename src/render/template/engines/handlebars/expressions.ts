@@ -90,12 +90,15 @@ export class Expressions {
       this.#sites.fail(name, `${fn.name} takes ${describeArity(fn)}, not ${node.params.length}`);
     const args = node.params.map((param, index) => this.#argumentOf(fn, index, param, frame));
     if (fn.name === 'include') this.#sites.addInclude(node.params[0] ?? name);
+    const literals = node.params.flatMap((param) =>
+      param.type === 'StringLiteral' ? (param as hbs.AST.StringLiteral).value : [],
+    );
     return {
       node: name,
       text: callText(fn.name, args),
       known: { type: fn.resultType },
       params: args.map((arg) => this.#sites.node(arg)),
-      evaluate: (run, values) => callFunction(run, fn, values),
+      evaluate: (run, values) => callFunction(run, fn, values, literals),
     };
   }
 
@@ -183,7 +186,7 @@ export class Expressions {
       ...VARIABLES.map((variable) => `@${variable}`),
     ];
     const start = isNamed ? 'named' : isImplicit ? 'implicit' : 'this';
-    const path: Path = { text, fields, start, need, alternatives };
+    const path: Path = { text, fields, start, need, alternatives, isLiteralKey: known.key !== undefined };
     const expression = { node: name, text, known };
     if (!isNamed && depth === 0)
       return { ...expression, params: [], evaluate: (run) => follow(run, run.scope.data, path) };

@@ -1,5 +1,5 @@
 import { ConfetdError } from '../../../../lib/index.js';
-import { summaryAt } from '../../function.js';
+import { type Phrase, phrase } from '../../phrase.js';
 
 /** A position in a template; line and column start at 1. `text` is the source text there, for errors. */
 export interface SourceLocation {
@@ -20,13 +20,19 @@ export function describeLocation({ file, line, column }: SourceLocation): string
 }
 
 /** Creates a `template` error that begins with its position. */
-export function templateError(location: SourceLocation, message: string, cause?: unknown): ConfetdError {
+export function templateError(
+  location: SourceLocation,
+  message: Phrase | string,
+  cause?: unknown,
+): ConfetdError {
   const { file, line, column } = location;
   const position = describeLocation(location);
-  const summary = summaryAt(location.text === '' ? position : `${position}: ${location.text}`, cause);
-  return new ConfetdError('template', `${position}: ${message}`, {
+  const { text, summary } = phrase`${message}`;
+  // The template's code shows where the values that are left out have come from.
+  const code = summary === text || summary.startsWith(location.text) ? '' : `${location.text}: `;
+  return new ConfetdError('template', `${position}: ${text}`, {
     cause,
-    summary,
+    summary: `${position}: ${code}${summary}`,
     position: { file, line, column },
   });
 }

@@ -1,5 +1,6 @@
 import { closestMatch, printableLine, truncated, truncatedList } from '../../../../lib/text/index.js';
 import { FunctionError } from '../../function.js';
+import { type Phrase, phrase, plain } from '../../phrase.js';
 import { quotedKey } from '../../skipped-keys.js';
 import { describeValue, isAbsent, isList } from '../../values.js';
 import { type Data, fieldNames, fieldOf, holderOf, WithArguments } from './data.js';
@@ -21,6 +22,8 @@ export interface Path {
   /** `implicit`: the context, without `this` or `..`. `named`: a block parameter or a variable. */
   readonly start: 'implicit' | 'this' | 'named' | 'lookup';
   readonly need: Need;
+  /** Whether the name stands for the same key in every render. */
+  readonly isLiteralKey?: boolean;
   /** Functions, variables and block parameters that may have been meant. */
   readonly alternatives?: () => readonly string[];
 }
@@ -45,7 +48,7 @@ export function follow(run: HandlebarsRun, start: Data, path: Path): Data {
     if (data === undefined && holder instanceof Directory)
       return missingKey(run, start, path, holder.child(name), index);
   }
-  if ((data === undefined || data === null) && isRequired(path.need)) throw absentError(run, start, path, '');
+  if ((data === undefined || data === null) && isRequired(path.need)) throw absentError(run, start, path);
   return data;
 }
 
@@ -56,8 +59,7 @@ function lengthOf(directory: Directory, start: Path['start']): Data {
   if (entry === undefined) return directory.list().entries.length;
   if (start === 'this') return entry;
   throw new FunctionError(
-    `.length is ambiguous, because ${quotedKey(directory.keys, `${directory.path}/length`)} exists: write (lookup … "length") for that key, or (len …) for the number of entries`,
-    { summary: '.length is ambiguous' },
+    phrase`.length is ambiguous, because ${quotedKey(directory.keys, `${directory.path}/length`)} exists: write (lookup … "length") for that key, or (len …) for the number of entries`,
   );
 }
 
@@ -65,19 +67,23 @@ function lengthOf(directory: Directory, start: Path['start']): Data {
 function strictField(data: Data, name: string): Data {
   const field = fieldOf(data, name);
   if (field !== undefined || typeof data !== 'string' || !/^\s*\{\s*"/.test(data)) return field;
-  throw new FunctionError(`text has no field ${shown(name)}: parse it first, as in {{#with (json …)}}`);
+  throw new FunctionError(phrase`text has no field ${shown(name)}: parse it first, as in {{#with (json …)}}`);
 }
 
 /** Returns the result of a path whose field number `index` is the missing key `absent`, or throws. */
 function missingKey(run: HandlebarsRun, start: Data, path: Path, absent: Directory, index: number): Data {
   const { keys } = run;
-  const key = quotedKey(keys, absent.path);
+  const isLiteral = namesLiteralKey(start, path);
+  const quoted = quotedKey(keys, absent.path);
+  const key = isLiteral ? plain(quoted) : quoted;
   // A single name in a partial may be an argument that this call leaves out.
   const mayBeArgument = run.isInPartial && path.fields.length === 1;
   if (!mayBeArgument && path.start !== 'lookup' && !keys.canExist(absent.path)) {
-    const reason = `can't match any key: ${key} lies outside the keys of this resource`;
-    const advice = suggestion(run.scope, start, path) || ': add it to keys, or correct the name';
-    throw new FunctionError(`${path.text} ${reason}${advice}`, { summary: "it can't match any key" });
+    const reason = phrase`can't match any key: ${key} lies outside the keys of this resource`;
+    const meant = suggestion(run.scope, start, path);
+    const advice =
+      meant === '' ? phrase`: add it to keys, or correct the name` : aboutNames(meant, start, path);
+    throw new FunctionError(phrase`${plain(path.text)} ${reason}${advice}`);
   }
   let below = absent.path;
   for (const name of path.fields.slice(1, index + 1).reverse()) {
@@ -88,18 +94,28 @@ function missingKey(run: HandlebarsRun, start: Data, path: Path, absent: Directo
   if (path.need.endsWith('list')) absent.list();
   if (!isRequired(path.need)) return undefined;
   if (keys.missingKey === 'zero') return path.need === 'list' ? [] : '';
-  keys.onMissing?.(absent.path);
-  throw absentError(run, start, path, `: key does not exist: ${key}`);
+  keys.onMissing?.(absent.path, isLiteral);
+  throw absentError(run, start, path, phrase`: key does not exist: ${key}`);
 }
 
-function absentError(run: HandlebarsRun, start: Data, path: Path, reason: string): FunctionError {
+function absentError(run: HandlebarsRun, start: Data, path: Path, reason = plain('')): FunctionError {
   const meant = suggestion(run.scope, start, path);
   const forValue = meant === '' ? `: give it a default, as in (ifAbsent "…" ${path.text})` : '';
   const remedy = path.need === 'list' ? ': add an {{else}} part if the list may be empty' : forValue;
-  const advice = (meant || existingFields(start, path)) + remedy;
-  return new FunctionError(`${path.text} is absent${reason}${advice}`, {
-    summary: reason === '' ? 'it is absent' : 'key does not exist',
-  });
+  const names = aboutNames(meant || existingFields(start, path), start, path);
+  return new FunctionError(phrase`${plain(path.text)} is absent${reason}${names}${plain(remedy)}`);
+}
+
+/** Whether the template spells out the key of a path. Otherwise a value may have chosen the key, as with `lookup`. */
+function namesLiteralKey(start: Data, path: Path): boolean {
+  return (
+    path.isLiteralKey === true || (path.start !== 'lookup' && start instanceof Directory && start.path === '')
+  );
+}
+
+/** For a remark about the names that exist. Those of keys aren't secret, but the fields of a parsed value may be. */
+function aboutNames(text: string, start: Data, path: Path): Phrase {
+  return { text, summary: namesLiteralKey(start, path) ? text : '' };
 }
 
 /** Returns the field of an enclosing block or the similar name that was probably meant, or ''. */

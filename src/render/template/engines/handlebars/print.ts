@@ -1,7 +1,9 @@
 import { formatTime } from '../../fmt/time.js';
 import { FunctionError } from '../../function.js';
+import { type Phrase, phrase, plain } from '../../phrase.js';
 import { quotedKey } from '../../skipped-keys.js';
 import { describeValue, Float64, isAbsent, isList, isMap, KeyValue, Time } from '../../values.js';
+import { describeWhiteSpace } from '../../white-space.js';
 import { type Data, WithArguments } from './data.js';
 import { Directory } from './directory.js';
 import type { HandlebarsRun } from './run.js';
@@ -19,8 +21,9 @@ const LINE_BREAK = /[\0\n\v\f\r\x85\u2028\u2029]/;
 export function print(run: HandlebarsRun, data: Data, source: string, isRaw: boolean): string {
   const text = textOf(data, source);
   if (!isRaw && LINE_BREAK.test(text)) {
+    const remark = describeWhiteSpace(text, (trimmed) => !LINE_BREAK.test(trimmed));
     throw new FunctionError(
-      `${source} contains a line break or a NUL, which {{…}} rejects: write {{{…}}} to print it unchanged`,
+      phrase`${plain(source)} contains a line break or a NUL, which {{…}} rejects: write {{{…}}} to print it unchanged${plain(remark === undefined ? '' : `. The value ${remark}`)}`,
     );
   }
   run.tick();
@@ -35,7 +38,7 @@ export function textOf(data: Data, source: string): string {
   if (data instanceof Float64) return String(data.value);
   if (data instanceof Time) return formatTime(data.unixMs);
   if (data instanceof WithArguments) return textOf(data.base, source);
-  throw new FunctionError(`${source} is ${whyUnprintable(data, source)}`);
+  throw new FunctionError(phrase`${plain(source)} is ${whyUnprintable(data, source)}`);
 }
 
 export const UNPRINTABLE = {
@@ -44,11 +47,11 @@ export const UNPRINTABLE = {
   map: 'a map: print a field of it, or (toJson …)',
 };
 
-function whyUnprintable(data: Exclude<Data, WithArguments>, source: string): string {
+function whyUnprintable(data: Exclude<Data, WithArguments>, source: string): Phrase {
   if (data instanceof Directory)
-    return `the directory ${quotedKey(data.keys, `${data.path}/`)}: print a key in it, loop over it with {{#each …}}, or print (toJson …)`;
-  if (isAbsent(data)) return `absent: give it a default, as in (ifAbsent "…" ${source})`;
-  if (data instanceof KeyValue) return UNPRINTABLE.pair;
-  if (isList(data)) return UNPRINTABLE.list;
-  return isMap(data) ? UNPRINTABLE.map : `${describeValue(data)}: print a field of it`;
+    return phrase`the directory ${quotedKey(data.keys, `${data.path}/`)}: print a key in it, loop over it with {{#each …}}, or print (toJson …)`;
+  if (isAbsent(data)) return phrase`absent: give it a default, as in (ifAbsent "…" ${plain(source)})`;
+  if (data instanceof KeyValue) return plain(UNPRINTABLE.pair);
+  if (isList(data)) return plain(UNPRINTABLE.list);
+  return isMap(data) ? plain(UNPRINTABLE.map) : phrase`${describeValue(data)}: print a field of it`;
 }

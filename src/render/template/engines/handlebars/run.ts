@@ -1,7 +1,8 @@
-import { assert, ConfetdError, messageOf } from '../../../../lib/index.js';
+import { assert, ConfetdError } from '../../../../lib/index.js';
 import { truncatedList } from '../../../../lib/text/index.js';
-import { FunctionError } from '../../function.js';
+import { FunctionError, phraseOf } from '../../function.js';
 import { MissingLookups } from '../../lookups.js';
+import { phrase, plain } from '../../phrase.js';
 import { RenderRun } from '../../render-run.js';
 import type { RenderContext, RenderResult } from '../../types.js';
 import type { Value } from '../../values.js';
@@ -124,7 +125,7 @@ export class HandlebarsRun extends RenderRun {
 
   include(name: string, data: Value): string {
     const partial = this.#partials[name];
-    if (partial === undefined) throw new FunctionError(`there is no ${name}`);
+    if (partial === undefined) throw new FunctionError(phrase`there is no ${name}`);
     return this.nested(partial, data === undefined ? this.#root : new Scope(data), this.#options);
   }
 
@@ -142,14 +143,18 @@ export class HandlebarsRun extends RenderRun {
   /** Adds the current position to an error, unless it has one or requests a lookup. */
   withPosition(error: unknown): Error {
     if (error instanceof ConfetdError || error instanceof MissingLookups) return error;
-    const reason = error instanceof RangeError ? 'too deeply nested, or too large' : messageOf(error);
+    const reason = error instanceof RangeError ? phrase`too deeply nested, or too large` : phraseOf(error);
     const calls = [...new Set(this.#calls.map(describeLocation))].reverse();
     const callers = calls.length === 0 ? '' : ` (called from ${truncatedList(calls, MAX_NAMED_CALLS)})`;
-    return templateError(this.#location, `${this.callee && `${this.callee}: `}${reason}${callers}`, error);
+    return templateError(
+      this.#location,
+      phrase`${plain(this.callee && `${this.callee}: `)}${reason}${plain(callers)}`,
+      error,
+    );
   }
 
   protected abort(message: string): never {
-    throw new FunctionError(message);
+    throw new FunctionError(plain(message));
   }
 
   #asPartial(program: Program): Program {

@@ -1,4 +1,5 @@
 import { FunctionError, type TemplateFunction } from '../../function.js';
+import { phrase, plain } from '../../phrase.js';
 import { asCondition, type Block, eachBlock, section, withBlock } from './blocks.js';
 import { WithArguments } from './data.js';
 import { asPath, type Expression, Expressions, hasArguments } from './expressions.js';
@@ -240,7 +241,9 @@ function present(list: Expression): Expression {
   const evaluate: Evaluate = (run, args, options) => {
     const data = list.evaluate(run, args, options);
     if (data !== undefined && data !== null) return data;
-    throw new FunctionError(`${list.text} is absent: add an {{else}} part if the list may be missing`);
+    throw new FunctionError(
+      phrase`${plain(list.text)} is absent: add an {{else}} part if the list may be missing`,
+    );
   };
   return { ...list, evaluate };
 }

@@ -12,6 +12,8 @@ export function contextFor(language: 'handlebars' | 'go', setup: RenderSetup = {
     keys,
     env,
     nowMs: () => nowMs,
+    literals: [],
+    isSensitive: false,
     lookups: new LookupTracker(setup.lookupCache),
     skipped: new SkippedKeys(keys),
     maxSize: Number.POSITIVE_INFINITY,

@@ -24,7 +24,9 @@ describe.each([
     const call = '{{len (validGets "/s/*" "port")}}';
     expect(await render(call + call, { '/s/a': '80', '/s/b': 'SECRET' })).toEqual({
       text: '11',
-      warnings: ['skipped "/prod/s/b": its value must be a whole number from 1 to 65535'],
+      warnings: [
+        'skipped "/prod/s/b": its value must be a whole number from 1 to 65535; the entry is left out',
+      ],
     });
   });
 
@@ -78,8 +80,8 @@ describe.each([
       text: 'API,web API,web',
       warnings: [
         expect.stringMatching(/^skipped "\/prod\/s\/-x": each part/),
-        'skipped "/prod/s/Api/": its name differs from API only in case',
-        'skipped "/prod/s/WEB/": its name differs from web only in case',
+        'skipped "/prod/s/Api/": its name differs from API only in case; the entry is left out',
+        'skipped "/prod/s/WEB/": its name differs from web only in case; the entry is left out',
         expect.stringMatching(/^skipped "\/prod\/s\/a;b\/": each part/),
       ],
     });
@@ -90,12 +92,32 @@ describe.each([
     expect(await render(withDefault, {})).toEqual({ text: '80', warnings: [] });
     expect(await render(withDefault, { '/port': 'SECRET' })).toEqual({
       text: '80',
-      warnings: [expect.stringContaining('"/prod/port"')],
+      warnings: [expect.stringMatching(/"\/prod\/port".*; the default "80" is used instead$/)],
     });
     await expect(render('{{validGetv "/port" "port"}}', { '/port': 'SECRET' })).rejects.toThrow(
       /invalid key "\/prod\/port": its value must be a whole number from 1 to 65535$/,
     );
     await expect(render('{{validGetv "/port" "port"}}', {})).rejects.toThrow('key does not exist');
+  });
+
+  test.each([
+    ['(getv "/other")', false],
+    ['"SECRET"', true],
+  ])('a default that may be a secret is not quoted: %s', async (fallback, isSensitive) => {
+    const context = { ...renderContext({ keys: { '/port': 'x', '/other': 'SECRET' } }), isSensitive };
+    const { warnings } = (await compile(`{{validGetv "/port" "port" ${fallback}}}`)).render(context);
+    expect(warnings).toEqual([expect.stringMatching(/65535; the template's default is used instead$/)]);
+  });
+
+  test.each([
+    ['80\n', ', but ends with a line break (store it with printf %s instead of echo'],
+    ['80\r\n', ', but ends with a Windows line break'],
+    ['80\u200b', ', but ends with white space or an invisible character'],
+    [' 80', ', but begins with white space'],
+    ['http\n', '; the entry'],
+  ])('white space is pointed out if it is the cause: %j', async (value, text) => {
+    const { warnings } = await render('{{len (validGets "/*" "port")}}', { '/a': value });
+    expect(warnings).toEqual([expect.stringContaining(`65535${text}`)]);
   });
 
   test('of 100,000 bad keys, the warnings name the five that were written last', async () => {

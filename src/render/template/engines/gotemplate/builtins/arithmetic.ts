@@ -1,4 +1,5 @@
 import { FunctionError } from '../../../function.js';
+import { phrase } from '../../../phrase.js';
 import { normalizeInt } from '../../../values.js';
 import { goFunction } from '../signature.js';
 
@@ -20,7 +21,7 @@ export const arithmeticBuiltins = OPERATIONS.map(([name, fast, exact]) =>
   goFunction(name, ['int', 'int'], (_, args) => {
     const [a, b] = args as readonly [number | bigint, number | bigint];
     if ((name === 'div' || name === 'mod') && (b === 0 || b === 0n))
-      throw new FunctionError('runtime error: integer divide by zero');
+      throw new FunctionError(phrase`runtime error: integer divide by zero`);
     if (typeof a === 'number' && typeof b === 'number') {
       const result = fast(a, b);
       // Adding 0 turns -0 into 0.

@@ -4,6 +4,7 @@ import { sprintf } from '../../../fmt/printf.js';
 import { FunctionError } from '../../../function.js';
 import { NUMBERS_AS_TEXT } from '../../../functions/logic.js';
 import { isDecimal } from '../../../functions/numbers.js';
+import { phrase, plain } from '../../../phrase.js';
 import {
   Complex128,
   Float64,
@@ -56,7 +57,7 @@ function equal(a: Value, b: Value): boolean {
 
 function incompatibleTypes(...kinds: readonly GoKind[]): FunctionError {
   const isConvertible = kinds.includes('int') && (kinds.includes('float') || kinds.includes('string'));
-  return new FunctionError(`incompatible types for comparison${isConvertible ? INT_HINT : ''}`);
+  return new FunctionError(phrase`incompatible types for comparison${plain(isConvertible ? INT_HINT : '')}`);
 }
 
 /** Structs are equal if their fields are. Lists and maps can only be compared with nil. */
@@ -64,13 +65,13 @@ function sameStruct(a: Value, b: Value): boolean {
   if (isAbsent(a) || isAbsent(b)) return isAbsent(a) && isAbsent(b);
   if (reflectKind(a) !== reflectKind(b)) {
     const shown = sprintf('%s: %s, %s: %v', [a, typeName(a), typeName(b), b], undefined, MAX_SHOWN_LENGTH);
-    throw new FunctionError(`non-comparable types ${shown.text}`);
+    throw new FunctionError(phrase`non-comparable types ${shown.text}`);
   }
   if (a instanceof KeyValue && b instanceof KeyValue) return a.key === b.key && a.value === b.value;
   if (a instanceof Time && b instanceof Time) return a.unixMs === b.unixMs;
   if (a instanceof SrvRecord) return a === b;
   throw new FunctionError(
-    `non-comparable type ${sprintf('%s', [b], undefined, MAX_SHOWN_LENGTH).text}: ${typeName(b)}`,
+    phrase`non-comparable type ${sprintf('%s', [b], undefined, MAX_SHOWN_LENGTH).text}: ${plain(typeName(b))}`,
   );
 }
 
@@ -93,11 +94,12 @@ function sameNumber(a: Value, b: Value): boolean {
 function less(a: Value, b: Value): boolean {
   const kind = basicKind(a);
   const otherKind = basicKind(b);
-  if (kind === 'invalid' || otherKind === 'invalid') throw new FunctionError('invalid type for comparison');
+  if (kind === 'invalid' || otherKind === 'invalid')
+    throw new FunctionError(phrase`invalid type for comparison`);
   if (kind !== otherKind && !(isInteger(kind) && isInteger(otherKind))) {
     throw incompatibleTypes(kind, otherKind);
   }
-  if (kind === 'bool' || kind === 'complex') throw new FunctionError('invalid type for comparison');
+  if (kind === 'bool' || kind === 'complex') throw new FunctionError(phrase`invalid type for comparison`);
   if (typeof a === 'string' && typeof b === 'string') return compareBytes(a, b) < 0;
   return numericValue(a) < numericValue(b);
 }
@@ -116,7 +118,7 @@ function ordering(name: string, compare: (a: Value, b: Value) => boolean): GoFun
 
 export const compareBuiltins = [
   goFunction('eq', ['value', 'value...'], (_, args) => {
-    if (args.length === 1) throw new FunctionError('missing argument for comparison');
+    if (args.length === 1) throw new FunctionError(phrase`missing argument for comparison`);
     return args.some((arg, index) => index > 0 && equal(args[0], arg));
   }),
   goFunction('ne', ['value', 'value'], (_, [a, b]) => !equal(a, b)),

@@ -1,0 +1,48 @@
+// Which values commands keep off the screen, as the web page does. This is not access control: `get` prints any value.
+
+import type { Client } from '../../../client/index.js';
+import { type HostWithResources, readFleet, readResources, sensitiveSubtrees } from '../../../fleet/index.js';
+import { codeOf } from '../../../lib/index.js';
+import { byteText } from '../../../lib/text/index.js';
+import { cleanKey, inSubtrees } from '../../../render/backends/index.js';
+import { reader } from '../hosts/reports.js';
+
+export const MASK = '(sensitive)';
+
+export type IsMasked = (key: Buffer) => boolean;
+
+export function masking(subtrees: readonly string[]): IsMasked {
+  return (key) => inSubtrees(subtrees, cleanKey(byteText(key)));
+}
+
+/** Undefined if the user may not read the hosts' reports. */
+export async function readHostResources(client: Client): Promise<readonly HostWithResources[] | undefined> {
+  try {
+    const fleet = await readFleet(reader(client));
+    const resources = await readResources(reader(client), fleet);
+    return fleet.hosts.map((host) => ({ host, resources: resources.of(host) }));
+  } catch (error) {
+    return undefinedFor('permission_denied')(error);
+  }
+}
+
+/** Returns the keys that a sensitive file or hook of any host may read; `''`, every key, if that is unknown. */
+export async function maskedSubtrees(
+  client: Client,
+  hosts: readonly HostWithResources[] | undefined,
+): Promise<readonly string[]> {
+  const local = await client
+    .renderStatus()
+    .catch(undefinedFor('unimplemented'))
+    .catch(undefinedFor('permission_denied'));
+  if (hosts === undefined && (local === undefined || (await client.memberList()).members.length > 1))
+    return [''];
+  return [...new Set([...(local?.sensitiveSubtrees ?? []), ...sensitiveSubtrees(hosts ?? [])])];
+}
+
+function undefinedFor(code: 'unimplemented' | 'permission_denied'): (error: unknown) => undefined {
+  return (error) => {
+    if (codeOf(error) !== code) throw error;
+    return undefined;
+  };
+}

@@ -1,0 +1,52 @@
+import { describe, expect, test } from 'vitest';
+import { ConfetdError } from '../../../../src/lib/index.js';
+import { functions } from '../../../../src/render/template/functions/registry.js';
+import * as go from './engines/gotemplate/support.js';
+import * as handlebars from './support.js';
+
+const keys = { '/s': 'hunter2', '/json': '{"hunter2":1}', '/dir/hunter2/a': '1' };
+
+async function errorOf(render: typeof go.render, source: string): Promise<ConfetdError | undefined> {
+  const result = await render(source, { keys }).catch((error: unknown) => error);
+  return result instanceof ConfetdError ? result : undefined;
+}
+
+describe.each([
+  ['Handlebars', handlebars.render],
+  ['Go', go.render],
+])('the summary of an error in %s', (_, render) => {
+  test.each(['required "set URL" ""', 'fail "set URL"', 'mustEnv "URL"', 'getv "/URL"'])(
+    'is the whole message of %s',
+    async (call) => {
+      const error = await errorOf(render, `{{${call}}}`);
+      expect(error?.summary).toContain('URL');
+      expect(error?.summary).toBe(error?.message);
+    },
+  );
+
+  test('keeps the words around a value', async () => {
+    expect((await errorOf(render, '{{atoi (getv "/s")}}'))?.summary).toContain('parsing …: invalid syntax');
+  });
+
+  test('has no computed argument of any function', async () => {
+    const secret = '(toUpper (getv "/s"))';
+    let quoting = 0;
+    for (const name of functions.keys())
+      for (const args of [secret, `${secret} ""`, `"/s" ${secret}`, `${secret} ${secret} 1`]) {
+        const error = await errorOf(render, `{{${name} ${args}}}`);
+        if (error?.message.includes('HUNTER2')) quoting++;
+        expect(error?.summary ?? '').not.toMatch(/hunter2/i);
+      }
+    expect(quoting).toBeGreaterThan(20);
+  });
+});
+
+test.each([
+  '{{lookup this s}}',
+  '{{#with (lookup dir s)}}{{b}}{{/with}}',
+  '{{#with (fromJson this.json)}}{{b}}{{/with}}',
+])('a name that comes from a value is not in the summary of %s', async (source) => {
+  const error = await errorOf(handlebars.render, source);
+  expect(error?.message).toContain('hunter2');
+  expect(error?.summary).not.toContain('hunter2');
+});
