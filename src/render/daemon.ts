@@ -174,8 +174,8 @@ export class Renderer {
       templates: this.#templates,
       saved: stateDirectory === undefined ? undefined : this.#saved,
       emit: (event) => reporter.emit(event),
-      onUpdate: (update, range) => {
-        const marks = this.#controller.update(update, range);
+      onUpdate: (update, range, changes) => {
+        const marks = this.#controller.update(update, range, changes);
         if (range !== undefined) this.#progress.onItemsChanged(range, marks);
       },
       onLoaded: () => this.#onLoaded(),

@@ -32,7 +32,7 @@ export {
   scopeOf,
 } from './file/definition.js';
 export { refreshAll, scan } from './file/destination.js';
-export type { Dirty, Trigger } from './file/dirty.js';
+export { causesOfItems, type Dirty, type Trigger } from './file/dirty.js';
 export { FileSet, isKeyWarning } from './file/file-set.js';
 export type { HistoryEntry } from './file/history.js';
 export {

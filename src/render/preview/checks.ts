@@ -1,5 +1,6 @@
 import { messageOf } from '../../lib/index.js';
 import { type CommandResult, describeExit } from '../../lib/subprocess/index.js';
+import { withoutVolatile } from '../../lib/text/index.js';
 import { checkUserOf, inRole, type Resource } from '../confdir/index.js';
 import { type Redact, sharingGroups } from '../desired/index.js';
 import { describeReason } from '../model/index.js';
@@ -20,7 +21,13 @@ import type { Sandbox, SandboxCommand, SandboxFile, SandboxResult } from './sand
 export type Verdict =
   /** `warnings` are those of the service that are new with the files, one in each line. */
   | { readonly result: 'passed'; readonly warnings?: string }
-  | { readonly result: 'failed'; readonly detail: string; readonly missingProgram: boolean }
+  /** `cause` is the only file of the command, or else the one in which its output locates the error. */
+  | {
+      readonly result: 'failed';
+      readonly detail: string;
+      readonly missingProgram: boolean;
+      readonly cause?: Resource | undefined;
+    }
   | { readonly result: 'unchecked'; readonly detail: string; readonly lacksSandbox?: true | undefined };
 
 /** A file as it would be; without content, it would be removed. */
@@ -67,16 +74,27 @@ export async function checkFiles(
   let next = 0;
   const results = commands.map((command) => ('command' in command ? ran[next++] : command));
   const sensitive = files.filter(({ isSensitive }) => isSensitive).map(({ resource }) => resource);
-  const secretGroups = new Set([...secret, ...sensitive].flatMap(sharingGroups));
+  const secrets = [...secret, ...sensitive];
+  const secretGroups = new Set(secrets.flatMap(sharingGroups));
   const redactorOf = (examined: readonly FileContent[]): Redact =>
     examined.some(({ resource }) => sharingGroups(resource).some((group) => secretGroups.has(group)))
       ? request.redact
-      : (text) => text;
+      : unredacted;
+  let repeats = 0;
+  const repeat = async (command: SandboxCommand, emptied: readonly ProposedFile[]) =>
+    ++repeats > MAX_REPEATS
+      ? undefined
+      : (await sandbox(await withOwners(emptied, accounts), [command], signal))[0];
   const passed: PassedCheck[] = [];
   for (const [index, command] of planned.entries()) {
     const result = results[index] ?? { type: 'unfinished', reason: 'it has no result' };
-    const verdict = verdictOf(command, result, redactorOf(command.files), request);
     const prepared = commands[index];
+    const redact = redactorOf(command.files);
+    const repeated =
+      redact !== unredacted && prepared !== undefined && 'command' in prepared
+        ? await repeatWithoutSecrets(result, files, secrets, (emptied) => repeat(prepared, emptied))
+        : undefined;
+    const verdict = verdictOf(command, repeated ?? result, repeated ? unredacted : redact, request);
     if (result.type === 'ran' && result.ok && prepared !== undefined && 'command' in prepared)
       passed.push({ command: prepared, files: command.files, output: result.output });
     const unread = new Set(result.type === 'ran' && result.ok ? result.unread : []);
@@ -100,6 +118,34 @@ export async function checkFiles(
     verdicts.set(resource.dest, { result: 'passed', warnings });
   }
   return verdicts;
+}
+
+/** Each repetition takes a sandbox of its own, so the output of further failures stays redacted. */
+const MAX_REPEATS = 3;
+
+const unredacted: Redact = (text) => text;
+
+/**
+ * Repeats a command that has found an error in a file without secrets, this time with all secret files empty. Returns that
+ * result if it is the same. Its output needs no redaction, because the command had no secret to quote.
+ */
+async function repeatWithoutSecrets(
+  result: SandboxResult,
+  files: readonly ProposedFile[],
+  secrets: readonly Resource[],
+  run: (files: readonly ProposedFile[]) => Promise<SandboxResult | undefined>,
+): Promise<SandboxResult | undefined> {
+  // A `for_each` stands for files whose paths are unknown, so they can't be emptied.
+  if (result.type !== 'ran' || result.ok || secrets.some(({ forEach }) => forEach !== undefined))
+    return undefined;
+  const emptied = new Map(
+    secrets.map((resource) => [resource.dest, { resource, content: Buffer.alloc(0), isSensitive: true }]),
+  );
+  const others = files.filter(({ resource }) => !emptied.has(resource.dest));
+  if (result.isOnCopies || locatedIn(others, result.output) === undefined) return undefined;
+  const repeated = await run([...others, ...emptied.values()]);
+  if (repeated?.type !== 'ran' || repeated.ok || repeated.isOnCopies) return undefined;
+  return withoutVolatile(repeated.output) === withoutVolatile(result.output) ? repeated : undefined;
 }
 
 const UNREAD: Verdict = { result: 'unchecked', detail: 'its check has succeeded without reading it' };
@@ -201,7 +247,16 @@ function verdictOf(
     result: 'failed',
     detail: describeFailure(command, result, redact),
     missingProgram: program !== undefined,
+    cause: command.files.length === 1 ? command.files[0]?.resource : locatedIn(command.files, result.output),
   };
+}
+
+/** The file of which the output names a line. Later lines come first, because warnings precede the error. */
+function locatedIn(files: readonly FileContent[], output: string): Resource | undefined {
+  for (const line of lastLines(output).split('\n').reverse())
+    for (const { resource } of files)
+      if (firstPosition(line, [{ path: resource.dest, dest: resource.dest }]) !== undefined) return resource;
+  return undefined;
 }
 
 function describeFailure({ kind, files }: PlannedCommand, result: CommandResult, redact: Redact): string {

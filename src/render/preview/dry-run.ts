@@ -26,7 +26,7 @@ const DRY_RUN: Policy = {
 
 export interface DryRunSettings {
   readonly templates: Templates;
-  readonly redactions: Redact;
+  readonly redactions?: Redact;
   /** The renderer's state directory, which is only read; undefined if there is none. */
   readonly stateDirectory: string | undefined;
   readonly reserved: readonly ReservedDirectory[];

@@ -21,6 +21,7 @@ import type { RenderFiles } from '../disk/index.js';
 import { describeReason } from '../model/index.js';
 import type { Verdict } from './checks.js';
 import { documentHeader, documentProblems, type FileDocument, fileDocument } from './document.js';
+import { abridgeItems, type ItemProblem, namingItem } from './item-problems.js';
 import { locateReason } from './locate-error.js';
 import { printDocument } from './output.js';
 import { type Previewer, type PreviewFile, type PreviewOptions, problemOf } from './previewer.js';
@@ -52,7 +53,7 @@ export interface ValidationRequest {
 
 export interface CheckedFiles {
   readonly files: readonly FileDocument[];
-  readonly problems: readonly Problem[];
+  readonly problems: readonly ItemProblem[];
 }
 
 /** The problems are those of conf.d, of the templates and of the rendered files, in this order. */
@@ -187,8 +188,12 @@ export async function checkMockOutput(
   const reported = new Set<Verdict>();
   for (const file of rendered) {
     const verdict = verdicts?.get(file.resource.dest);
-    const fileProblems = renderedFileProblems(file);
-    const checkProblems = verdictProblems(file.resource, verdict);
+    const fileProblems = renderedFileProblems(file).map((problem) => namingItem(problem, file.resource));
+    // A failed command is reported with the file that has caused it. If that is unknown, no item is named.
+    const cause = verdict?.result === 'failed' ? verdict.cause : file.resource;
+    const checkProblems = verdictProblems(cause ?? file.resource, verdict).map((problem) =>
+      cause === undefined ? problem : namingItem(problem, cause),
+    );
     const errors = documentProblems([...fileProblems, ...checkProblems], 'error');
     problems.push(...fileProblems);
     // One verify command may fail for thousands of files.
@@ -298,7 +303,7 @@ export function printValidationResult(
     printDocument({ ok, files, templates, errors, warnings });
     return ok;
   }
-  const lines = problems.map((problem) =>
+  const lines = abridgeItems(problems).map((problem) =>
     formatProblem({ ...problem, message: `${problem.severity}: ${problem.message}` }),
   );
   const counts =

@@ -1,6 +1,7 @@
 import { backoffMs } from '../../lib/index.js';
 import { sleep } from '../../lib/io/index.js';
 import {
+  causesOfItems,
   type Definition,
   type DefinitionUpdate,
   type Dirty,
@@ -130,14 +131,20 @@ export class Controller {
   }
 
   /** Adds, redefines and removes files, and marks them dirty for the revisions in `range`. Returns the marks of items. */
-  update(update: DefinitionUpdate, range: Range | undefined): readonly Mark[] {
+  update(
+    update: DefinitionUpdate,
+    range: Range | undefined,
+    changes: readonly KeysChanged[] = [],
+  ): readonly Mark[] {
     const known = new Set(update.changed.flatMap(({ resource }) => this.files.get(resource.dest) ?? []));
     const files = this.define(update);
-    this.markDirty(
-      files,
-      { trigger: 'configuration', range },
-      this.#seemingCurrent(files.filter((file) => !known.has(file))),
-    );
+    const added = files.filter((file) => !known.has(file));
+    const causes = causesOfItems(new Set(added.map(({ resource }) => itemKeyOf(resource))), changes);
+    for (const file of added) {
+      const dirty = causes.get(itemKeyOf(file.resource));
+      if (dirty !== undefined) file.markDirty(dirty);
+    }
+    this.markDirty(files, { trigger: 'configuration', range }, this.#seemingCurrent(added));
     return update.changed.flatMap(({ resource }) => {
       const [file, item] = [this.files.get(resource.dest), itemKeyOf(resource)];
       return file === undefined || item === undefined ? [] : { file, item };

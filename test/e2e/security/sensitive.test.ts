@@ -176,6 +176,16 @@ command = "cat; exit 3"
     await reported('"sensitive":["/app","/secret"]');
   });
 
+  test('history masks the values of sensitive keys only', async () => {
+    await put('/unrelated', 'visible');
+    const history = async (...flags: string[]) =>
+      (await daemon.confetctl('history', '--prefix', '/', ...flags)).stdout;
+    const masked = await history();
+    expect(masked).toContain('"visible"');
+    expect(masked).not.toContain(MARKER);
+    expect(await history('--reveal')).toContain(MARKER);
+  });
+
   test("a failed check shows only the exit code and the line, but root sees nginx's error", async () => {
     const failed = await put('/secret/line', `${MARKER}-directive on;`);
     expect(failed.code).toBe(1);

@@ -11,6 +11,9 @@ import type { Expanded, Expansion } from './expansion.js';
 import type { SavedConfiguration } from './saved-configuration.js';
 import type { Templates } from './templates.js';
 
+/** In a longer burst, the oldest new items are shown without their cause. */
+const MAX_CHANGES = 256;
+
 export interface LoaderDeps {
   readonly definitions: Definitions;
   readonly expansion: Expansion;
@@ -25,8 +28,15 @@ export interface LoaderDeps {
   readonly log: Log;
   readonly emit: (event: RenderEvent) => void;
   readonly stopping: AbortSignal;
-  /** Receives the files that have changed. Callers that wait for a revision in `range` have to wait for them. */
-  readonly onUpdate: (update: DefinitionUpdate, range: Range | undefined) => void;
+  /**
+   * Receives the files that have changed. Callers that wait for a revision in `range` have to wait for them. `changes` may
+   * have created the items among them.
+   */
+  readonly onUpdate: (
+    update: DefinitionUpdate,
+    range: Range | undefined,
+    changes?: readonly KeysChanged[],
+  ) => void;
   /** Called after each update, when the loader's own state reflects it. */
   readonly onLoaded: () => void;
 }
@@ -44,6 +54,8 @@ export class Loader {
   /** Revisions since which the items may have changed: queued, and being processed. */
   #queued: Range | undefined;
   #running: Range | undefined;
+  /** The changes of keys in those revisions, oldest first. */
+  #changes: readonly KeysChanged[] = [];
 
   constructor(deps: LoaderDeps) {
     this.#deps = deps;
@@ -128,10 +140,12 @@ export class Loader {
   }
 
   /** Schedules an update if the changed keys add or remove items. */
-  onKeysChanged({ names, range }: KeysChanged): void {
+  onKeysChanged(keys: KeysChanged): void {
+    const { names, range } = keys;
     const { expansion, log } = this.#deps;
     if (names === undefined) expansion.invalidate();
     if (names === undefined ? !expansion.isNeeded : !expansion.onChange(names)) return;
+    this.#changes = [...this.#changes, keys].slice(-MAX_CHANGES);
     const isQueued = this.#queued !== undefined;
     this.#queued = { from: this.#queued?.from ?? range.from, to: range.to };
     if (isQueued) return;
@@ -198,7 +212,7 @@ export class Loader {
     const messages = [...this.#confdErrors, ...this.#templateErrors].map(({ message }) => message);
     emit({ type: 'configuration', resources: resources.length, problems: messages });
     // This may have found the items that a queued update was meant for, so their callers wait for it instead.
-    onUpdate(update, { from: this.#queued?.from ?? mirror.revision, to: mirror.revision });
+    onUpdate(update, { from: this.#queued?.from ?? mirror.revision, to: mirror.revision }, this.#changes);
     // Rendering needn't wait for the copy.
     onLoaded();
     if (files !== undefined) await saved?.save({ files, templates: await templates.copies(clock) });
@@ -210,16 +224,22 @@ export class Loader {
     this.#queued = undefined;
     if (range === undefined || stopping.aborted) return;
     this.#running = range;
+    const handled = new Set(this.#changes);
     try {
-      onUpdate(await this.#expandChanged([...this.errors, ...this.#warnings]), {
-        from: range.from,
-        to: mirror.revision,
-      });
+      onUpdate(
+        await this.#expandChanged([...this.errors, ...this.#warnings]),
+        {
+          from: range.from,
+          to: mirror.revision,
+        },
+        this.#changes,
+      );
     } catch (error) {
       expansion.invalidate();
       throw error;
     } finally {
       this.#running = undefined;
+      this.#changes = this.#changes.filter((keys) => !handled.has(keys));
     }
   }
 

@@ -51,6 +51,22 @@ export function dirtyFrom(keys: KeysChanged, names: readonly string[]): Dirty {
   };
 }
 
+/** Returns those of the changes that concern each of the `for_each` items, which are given by their keys. */
+export function causesOfItems(
+  items: ReadonlySet<string | undefined>,
+  changes: readonly KeysChanged[],
+): ReadonlyMap<string | undefined, Dirty> {
+  const causes = new Map<string, Dirty>();
+  for (const keys of items.size === 0 ? [] : changes)
+    for (const name of keys.names ?? [])
+      for (let end = name.length; end > 0; end = name.lastIndexOf('/', end - 1)) {
+        const item = name.slice(0, end);
+        if (items.has(item))
+          causes.set(item, merge(causes.get(item) ?? {}, { cause: dirtyFrom(keys, [name]).cause }));
+      }
+  return causes;
+}
+
 function revisionsOf({ range, namesByRevision }: KeysChanged, names: readonly string[]): Dirty['revisions'] {
   if (range.from === range.to) return [range.to];
   if (namesByRevision === undefined || Math.max(namesByRevision.size, names.length) > MAX_REVISIONS)

@@ -76,7 +76,7 @@ export async function runOnCopies(
     if (reads.hasMissedAll && !namesCopy && missingProgram(result.exit, result.output) === undefined)
       return skip(READS_DESTINATIONS);
     const unread = reads.unread.map((path) => path.slice(root.length));
-    return { ...shown, type: 'ran', unread: [...unread, ...omitted] };
+    return { ...shown, type: 'ran', unread: [...unread, ...omitted], isOnCopies: true };
   };
 
   try {

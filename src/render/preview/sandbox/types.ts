@@ -27,9 +27,13 @@ export interface SandboxCommand {
 export type SandboxResult =
   /**
    * The output names each file by its destination, and isn't redacted. `unread` are those of its destinations that the
-   * command is known not to have read.
+   * command is known not to have read. With `isOnCopies`, it could also read the host's own versions of the files.
    */
-  | ({ readonly type: 'ran'; readonly unread?: readonly string[] } & CommandResult)
+  | ({
+      readonly type: 'ran';
+      readonly unread?: readonly string[];
+      readonly isOnCopies?: true;
+    } & CommandResult)
   /** It has failed for lack of privileges, which says nothing about the files. With `lacksSandbox`, namespaces may have helped. */
   | ({ readonly type: 'denied'; readonly lacksSandbox?: true } & CommandResult)
   | { readonly type: 'skipped'; readonly reason: string; readonly lacksSandbox?: true }

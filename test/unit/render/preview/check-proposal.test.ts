@@ -11,7 +11,11 @@ import type { Sandbox, SandboxFile } from '../../../../src/render/preview/sandbo
 import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
 
 /** Each command fails, quoting all files, if its first file contains `bad`. */
-function setUp(resources: readonly Resource[], deps: Partial<CheckProposalDeps> = {}) {
+function setUp(
+  resources: readonly Resource[],
+  deps: Partial<CheckProposalDeps> = {},
+  outputOf = (contents: readonly string[]) => ({ output: contents.join(' ') }),
+) {
   const rig = new Rig({ source: sourceOf({ '/web/a': '1', '/db': 'password' }, 7) })
     .template('site', 'site $/missing')
     .template('web', 'web $/web/a')
@@ -22,8 +26,8 @@ function setUp(resources: readonly Resource[], deps: Partial<CheckProposalDeps> 
     seen.push(...files);
     return commands.map(({ dests, command }) => {
       const ok = command === 'true' || !files.find(({ dest }) => dest === dests[0])?.content?.includes('bad');
-      const output = files.map(({ content }) => content).join(' ');
-      return { type: 'ran', ok, exit: { type: 'exited', code: ok ? 0 : 1 }, output, durationMs: 1 };
+      const output = outputOf(files.map(({ content }) => content?.toString() ?? ''));
+      return { type: 'ran', ok, exit: { type: 'exited', code: ok ? 0 : 1 }, ...output, durationMs: 1 };
     });
   };
   const { signal } = new AbortController();
@@ -72,6 +76,24 @@ test('output that may quote a sensitive file of the same service is redacted', a
   const found = await setUp([WEB, { ...DB, sensitive: true }]).check('bad');
   expect(found.files[0]?.check?.result).toBe(Result.FAILED);
   expect(JSON.stringify(found)).not.toContain('password');
+});
+
+test.each<[string, (contents: readonly string[]) => { output: string }, string]>([
+  ['is shown if it is the same without the secret', () => ({ output: 'bad port in /out/web:1' }), 'bad port'],
+  [
+    'is redacted if it depends on the secret',
+    ([, db = '']) => ({ output: `${btoa(db)} in /out/web:1` }),
+    '[redacted',
+  ],
+  ['is redacted without a position', () => ({ output: 'bad port' }), '[redacted'],
+  [
+    'is redacted if the secret stays readable',
+    () => ({ output: 'password in /out/web:1', isOnCopies: true }),
+    '[redacted',
+  ],
+])('an error beside a sensitive file %s', async (_, outputOf, shown) => {
+  const { files } = await setUp([WEB, { ...DB, sensitive: true }], {}, outputOf).check('bad');
+  expect(files[0]?.check).toMatchObject({ result: Result.FAILED, detail: expect.stringContaining(shown) });
 });
 
 test('a file that the caller may not read is only counted', async () => {

@@ -43,7 +43,7 @@ describe.each([
 
 test.each([
   '{{lookup this s}}',
-  '{{#with (lookup dir s)}}{{b}}{{/with}}',
+  '{{#with (lookup this.dir s)}}{{b}}{{/with}}',
   '{{#with (fromJson this.json)}}{{b}}{{/with}}',
 ])('a name that comes from a value is not in the summary of %s', async (source) => {
   const error = await errorOf(handlebars.render, source);

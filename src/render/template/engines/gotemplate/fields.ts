@@ -14,7 +14,7 @@ import { formatValueType, type GoFunction, type GoType, goFunction } from './sig
  */
 export function evaluateField(run: GoRun, receiver: Value, name: string, boxed: boolean): Value {
   if (receiver === undefined) return undefined;
-  if (receiver === null) return run.fail(phrase`nil pointer evaluating interface {}.${name}`);
+  if (receiver === null) return run.fail(phrase`nil pointer evaluating interface {}.${plain(name)}`);
   if (receiver instanceof KeyValue) {
     if (name === 'Key') return receiver.key;
     if (name === 'Value') return receiver.value;
@@ -28,7 +28,7 @@ export function evaluateField(run: GoRun, receiver: Value, name: string, boxed: 
   }
   const suggestion = didYouMean(name, fieldNames(receiver));
   return run.fail(
-    phrase`can't evaluate field ${name} in type ${plain(formatValueType(receiver, boxed))}${suggestion}`,
+    phrase`can't evaluate field ${plain(name)} in type ${plain(formatValueType(receiver, boxed))}${{ text: suggestion, summary: '' }}`,
   );
 }
 

@@ -29,7 +29,7 @@ async function history(pages: readonly Partial<ChangesResponse>[], ...args: read
   };
   const server = await serve([[HistoryService, { changes: respond }]]);
   try {
-    const { stdout } = await confetctl(['history', ...args, '--endpoints', server.endpoint]);
+    const { stdout } = await confetctl(['history', '--reveal', ...args, '--endpoints', server.endpoint]);
     return { stdout: Buffer.from(stdout, 'latin1').toString(), requests };
   } finally {
     server.stop();
@@ -123,3 +123,13 @@ test('JSON output has the complete values', async () => {
     compact_revision: 3,
   });
 });
+
+test.each(['simple', 'table', 'json'])(
+  'masks all values in %s if the sensitive keys are unknown',
+  async (format) => {
+    const changes = [{ ...put, previousValue: bytes('hunter2') }];
+    const { stdout } = await history([{ changes }], '/a', '--reveal=false', '-w', format);
+    expect(stdout).toContain('sensitive');
+    expect(stdout).not.toMatch(/new|hunter2|bmV3|aHVudGVy/);
+  },
+);

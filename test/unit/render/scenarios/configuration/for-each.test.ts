@@ -34,6 +34,15 @@ describe('for_each', () => {
     expect(rig.events.filter(({ type }) => type === 'ready')).toMatchObject([{ written: 2 }]);
   });
 
+  it('names the key that has created an item as the cause of its failure', async () => {
+    const rig = await rigOf({ '/sites/old/x': '1' });
+    const revision = await rig.put({ '/sites/a/x': '1', '/sites/ab': '1' });
+    const causes = new Map(rig.renderer.status().resources.map(({ dest, cause }) => [dest, cause]));
+    expect(causes.get('/out/old.conf')).toBeUndefined();
+    expect(causes.get('/out/a.conf')).toMatchObject({ revision, keys: [{ key: '/sites/a/x', revision }] });
+    expect(causes.get('/out/ab.conf')).toMatchObject({ revision, keys: [{ key: '/sites/ab' }] });
+  });
+
   it('follows items as they come and go, and reloads after a removal', async () => {
     const rig = await rigOf({ '/sites/a/x': '1', '/port': '80' });
     const revision = await rig.put({ '/sites/c/x': '1', '/sites/c/y': '1' });

@@ -1,0 +1,39 @@
+import { expect, test } from 'vitest';
+import { abridgeItems } from '../../../../src/render/preview/item-problems.js';
+import { Previewer } from '../../../../src/render/preview/previewer.js';
+import type { Sandbox } from '../../../../src/render/preview/sandbox/types.js';
+import { checkMockOutput } from '../../../../src/render/preview/validate-command.js';
+import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
+
+/** Validates 300 sites, whose verify command finds an error in one of them. */
+async function validate(template: string) {
+  const sites = Array.from({ length: 300 }, (_, index) => [`/sites/${100 + index}`, 'x']);
+  const { deps, source } = new Rig({ source: sourceOf(Object.fromEntries(sites)) }).template(
+    'site',
+    template,
+  );
+  const sandbox: Sandbox = async () => [
+    { type: 'ran', ok: false, exit: { type: 'exited', code: 1 }, output: 'bad in /out/250:1', durationMs: 1 },
+  ];
+  const { signal } = new AbortController();
+  const forEach = { glob: '/sites/*', root: '/sites', subtrees: [''], prune: true };
+  const { problems } = await checkMockOutput(
+    new Previewer({ deps, confdir: '/c', strict: false, signal, sandbox }),
+    [resource('site', { dest: '/out/{{name}}', subtrees: [''], forEach, verifyCmd: 'verify' })],
+    { path: 'keys.yaml', keys: await source.load(), runsCheckCommands: true },
+  );
+  return abridgeItems(problems).map(({ message }) => message);
+}
+
+test('equal errors name their items, in a few lines', async () => {
+  expect(await validate('$/missing')).toEqual([
+    ...[100, 101, 102].map((name) => expect.stringContaining(`item "/sites/${name}", /out/${name}: `)),
+    expect.stringMatching(/^the same for 297 more items: "\/sites\/103", .{0,200}$/),
+  ]);
+});
+
+test('a command that examines all items is reported with the one that it names', async () => {
+  expect(await validate('ok')).toEqual([
+    expect.stringContaining('item "/sites/250", /out/250: verify failed'),
+  ]);
+});
