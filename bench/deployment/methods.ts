@@ -58,9 +58,9 @@ export function methods(): readonly Method[] {
     },
     {
       ...CONFETD,
-      name: '`del --wait --fleet`, then 2 s',
+      name: '`del --wait`, then 2 s',
       remove: ({ key }, endpoint) =>
-        run(confetctl(endpoint, 'del', '--wait', '--fleet', key)).then(() => sleep(SLEEP_MS)),
+        run(confetctl(endpoint, 'del', '--wait', key)).then(() => sleep(SLEEP_MS)),
     },
     {
       name: `confd ${programVersion(confd)}, then 2 s`,

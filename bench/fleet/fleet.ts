@@ -40,7 +40,7 @@ export async function fleet(bench: Bench): Promise<void> {
       const { plain, waited } = await growth({ hosts: processes, sites: count, adds, puts });
       const common = { unit, hosts: processes };
       lines.push({ ...common, name, before: earlier, now: plain, limit: earlier && earlier / factor });
-      lines.push({ ...common, name: 'the same with `--wait --fleet`', now: waited });
+      lines.push({ ...common, name: 'the same with `--wait`', now: waited });
     });
   }
 
@@ -54,7 +54,7 @@ export async function fleet(bench: Bench): Promise<void> {
       });
       const status = ofMany(`read by \`fleet status\`, ${format(sites)} files`, many.statusBytes);
       lines.push({ ...status, unit, before: before?.status, limit: before && before.status / 100 });
-      lines.push({ ...ofMany('read by `put --wait --fleet`', many.waitBytes), unit });
+      lines.push({ ...ofMany('read by `put --wait`', many.waitBytes), unit });
       for (const [what, field] of [
         ['a put with a wait', 'wait'],
         ['a rollout', 'rollout'],

@@ -26,7 +26,7 @@ export interface GrowthOptions {
   readonly puts: number;
 }
 
-/** The bytes by which etcd grows for a put, without and with `--wait --fleet`. Each host is a process with a file for each site. */
+/** The bytes by which etcd grows for a put, without and with `--wait`. Each host is a process with a file for each site. */
 export async function growth(options: GrowthOptions): Promise<{ plain: number; waited: number }> {
   const { sites, adds, puts } = options;
   const etcd = await MeasuredEtcd.start();

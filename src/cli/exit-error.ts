@@ -1,3 +1,5 @@
+import { isRemoteEtcdError } from '../lib/index.js';
+
 /** The exit codes of etcdctl's API 3. */
 export const EXIT = {
   ok: 0,
@@ -29,6 +31,12 @@ export class NoRendererError extends ExitError {
   constructor(message = NO_RENDERER) {
     super(EXIT.error, message);
   }
+}
+
+export function exitCodeOf(error: unknown): number {
+  if (error instanceof ExitError) return error.exitCode;
+  // etcdctl logs in when it connects, so a wrong password counts as a connection failure.
+  return isRemoteEtcdError(error, 'authFailed') ? EXIT.badConnection : EXIT.error;
 }
 
 /** Creates an error for exit code 1. An empty message isn't printed. */

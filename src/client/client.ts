@@ -28,6 +28,7 @@ import {
 } from '../proto/generated/etcd_rpc.js';
 import type {
   ProposedKey,
+  RenderHostResponse,
   RenderPreviewResponse,
   RenderStatusResponse,
   RenderWaitRequest,
@@ -186,6 +187,12 @@ export class Client {
     // Imported on demand: the renderer's backends don't need it, and loading takes milliseconds of a one-shot run.
     const { RenderService } = await import('../proto/generated/render.js');
     return await this.call(RenderService.status, {}, 'read');
+  }
+
+  /** Says which host of the fleet the daemon is. See `RenderHostRequest`. */
+  async renderHost(records = false): Promise<RenderHostResponse> {
+    const { RenderService } = await import('../proto/generated/render.js');
+    return await this.call(RenderService.host, { records }, 'read');
   }
 
   /**

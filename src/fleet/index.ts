@@ -2,7 +2,7 @@
  * What the hosts of a cluster coordinate through ordinary keys and leases, in confetd's store or in etcd.
  *
  * - Reports (`hosts/`): each host publishes a small summary of its files and hooks, and their details when they change.
- * - Requests (`requests/`): a command such as `put --wait --fleet` or `del --drain` asks all hosts, and each answers for itself.
+ * - Requests (`requests/`): a command such as `put --wait` or `del --drain` asks all hosts, and each answers for itself.
  * - Rollouts (`rollout/`): a host needs a slot before it changes a service, and the first failure halts the others.
  * - Hooks (`hooks/`): one host at a time runs a hook with `once = "cluster"`, from a position that all hosts share.
  * - Queues (`queue/`): hosts wait in order for the slots of a rollout, and for the lock of a hook.
@@ -13,6 +13,7 @@
  */
 
 export { FleetHooks } from './daemon/hooks.js';
+export { describeHost } from './daemon/host.js';
 export { Registrations } from './daemon/registrations.js';
 export { FleetReports } from './daemon/reports.js';
 export { FleetRequests } from './daemon/requests.js';
@@ -27,7 +28,7 @@ export {
 } from './hosts/details.js';
 export { type Host, type HostList, listHosts, type Presence } from './hosts/list.js';
 export { type FleetProblem, groupProblems } from './hosts/problems.js';
-export { type Fleet, readDetails, readFleet, readResources } from './hosts/read.js';
+export { type Fleet, fleetOfOne, readDetails, readFleet, readResources } from './hosts/read.js';
 export { buildReport } from './hosts/report.js';
 export {
   ALL_RESOURCES,
@@ -59,7 +60,9 @@ export { describeFailedRemoval, describeRegistration } from './registration/stat
 export { registrationStore, remoteKeys } from './registration/store.js';
 export { type AskOptions, askHosts, checkMayAsk, type Replies } from './requests/ask.js';
 export { applyControl, type Control, type Controls } from './requests/control.js';
-export { isHostPattern, unmatchedGlobs } from './requests/host-pattern.js';
+export { isHostOf, removedMembers } from './requests/counted.js';
+export { awaitAllFiles } from './requests/handlers.js';
+export { hostMatcher, isHostPattern, unmatchedGlobs } from './requests/host-pattern.js';
 export {
   type AnswerMessage,
   type FleetAnswer,

@@ -70,17 +70,6 @@ export function parseLeaseId(text: string, messagePrefix = 'bad lease ID arg'): 
   return id;
 }
 
-/**
- * Parses a member ID in hex, as etcdctl does. If it is malformed, throws the error that `fail` builds from the reason.
- */
-export function parseMemberId(text: string, fail: (reason: string) => Error): bigint {
-  const quoted = JSON.stringify(text);
-  if (!/^[0-9a-f]+$/i.test(text)) throw fail(`strconv.ParseUint: parsing ${quoted}: invalid syntax`);
-  const id = BigInt(`0x${text}`);
-  if (id !== BigInt.asUintN(64, id)) throw fail(`strconv.ParseUint: parsing ${quoted}: value out of range`);
-  return id;
-}
-
 export function utf8(text: string): Buffer {
   return Buffer.from(text, 'utf8');
 }

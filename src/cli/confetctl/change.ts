@@ -89,6 +89,6 @@ export function enforceContract(
 ): void {
   const finding = FINDINGS.find((one) => findings.includes(one) && isFailure(one, strictness));
   if (finding === undefined) return;
-  const flag = isFailure(finding, {}) ? '' : `--${strictness.strict === true ? 'strict' : 'check'}: `;
-  throw failure(flag + message(CLAUSES[finding], finding));
+  const flag = isFailure(finding, {}) ? '' : ` (--${strictness.strict === true ? 'strict' : 'check'})`;
+  throw failure(message(CLAUSES[finding] + flag, finding));
 }

@@ -1,9 +1,9 @@
 import { type GivenFlags, resolveSettings } from '../../lib/flags/index.js';
-import { isRemoteEtcdError, messageOf } from '../../lib/index.js';
+import { messageOf } from '../../lib/index.js';
 import { printable } from '../../lib/text/index.js';
 import { findCommand, hasCommandOrGroup, leadingWords, parseCommand } from '../command-set.js';
 import { API_2 } from '../etcdctl-v2/registry.js';
-import { EXIT, ExitError, failure, NoRendererError, onlyInEtcdctl } from '../exit-error.js';
+import { EXIT, exitCodeOf, failure, NoRendererError, onlyInEtcdctl } from '../exit-error.js';
 import { srvConflicts } from '../srv-discovery.js';
 import { Invocation } from './command.js';
 import type { CliDeps } from './deps.js';
@@ -30,9 +30,7 @@ export async function runConfetctl(argv: readonly string[], rawDeps: CliDeps): P
   } catch (error) {
     const message = messageOf(error);
     if (message !== '') await deps.stderr(`Error: ${message}\n`);
-    if (error instanceof ExitError) return error.exitCode;
-    // etcdctl logs in when it connects, so a wrong password counts as a connection failure.
-    return isRemoteEtcdError(error, 'authFailed') ? EXIT.badConnection : EXIT.error;
+    return exitCodeOf(error);
   }
 }
 

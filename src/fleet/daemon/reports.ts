@@ -7,7 +7,7 @@ import { withPrefix } from '../records/api.js';
 import { type FollowDeps, follow } from '../records/follow.js';
 import type { FleetStore, LocalMember } from './store.js';
 
-export interface FleetReportsOptions extends HostReporterOptions {
+export interface FleetReportsOptions extends Omit<HostReporterOptions, 'memberId'> {
   readonly store: FleetStore;
   readonly member: LocalMember | undefined;
   readonly render: { status(): Promise<RenderStatusResponse> };
@@ -67,8 +67,12 @@ export class FleetReports {
     const deps = await store.open();
     if (deps === undefined) return;
     if (member !== undefined) await awaitOtherHosts(member, deps, signal);
+    const memberId = (await member?.memberList().catch(() => undefined))?.header?.memberId;
     if (signal.aborted) return;
-    this.#reporter = new HostReporter(this.#options, { ...deps, status: () => render.status(), log });
+    this.#reporter = new HostReporter(
+      { ...this.#options, memberId },
+      { ...deps, status: () => render.status(), log },
+    );
   }
 }
 
@@ -82,8 +86,9 @@ async function awaitOtherHosts(member: LocalMember, deps: FollowDeps, signal: Ab
       (value) => value > limit && found.abort(),
       () => undefined,
     );
-  const unsubscribe = member.onClusterChange(() => endIfAbove(1, member.clusterSize()));
-  endIfAbove(1, member.clusterSize());
+  const countMembers = async () => (await member.memberList()).members.length;
+  const unsubscribe = member.onClusterChange(() => endIfAbove(1, countMembers()));
+  endIfAbove(1, countMembers());
   // A member that has reported before must not stay in the list as stopped.
   const summaries = RangeRequest.fromPartial({
     ...withPrefix(HOSTS_PREFIX),

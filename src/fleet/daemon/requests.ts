@@ -11,7 +11,7 @@ export interface FleetRequestsOptions extends Pick<ResponderDeps, 'name' | 'sole
   readonly log: Log;
 }
 
-/** Answers the requests of `confetctl`, such as `--wait --fleet`, with this host's renderer. */
+/** Answers the requests of `confetctl`, such as `--wait`, with this host's renderer. */
 export class FleetRequests {
   readonly #options: FleetRequestsOptions;
   #state: 'new' | 'opening' | Responder | 'closed' = 'new';

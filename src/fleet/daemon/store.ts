@@ -2,6 +2,7 @@ import type { Client } from '../../client/index.js';
 import { type Backoff, backoffMs, ConfetdError, messageOf } from '../../lib/index.js';
 import { type Clock, type Log, sleep } from '../../lib/io/index.js';
 import { NodeRandom } from '../../lib/node/index.js';
+import type { MemberListResponse } from '../../proto/generated/etcd_rpc.js';
 import { openClusterClient, type SourceSpec } from '../../render/backends/index.js';
 import type { QueueDeps } from '../queue/queue.js';
 import { Session } from '../queue/session.js';
@@ -21,9 +22,9 @@ export interface FleetDeps extends QueueDeps {
 
 /** The member in this process. */
 export interface LocalMember extends FleetApi {
-  /** The number of members in its cluster, as far as this member knows. */
-  clusterSize(): Promise<number>;
-  /** Calls the listener when that number may have changed. Returns a function that unsubscribes. */
+  /** The members of its cluster, as far as this member knows. The header has its own ID. */
+  memberList(): Promise<MemberListResponse>;
+  /** Calls the listener when the members may have changed. Returns a function that unsubscribes. */
   onClusterChange(listener: () => void): () => void;
 }
 

@@ -15,6 +15,8 @@ export interface Host {
   readonly presence: Presence;
   /** Undefined before its first report, or if that is ignored. */
   readonly summary: HostSummary | undefined;
+  /** The member ID in its summary, unless another process has taken the host's name since that was written. */
+  readonly member?: string;
 }
 
 export interface HostList {
@@ -29,11 +31,13 @@ type HostEntry = Pick<Entry, 'key' | 'value' | 'lease' | 'modRevision'>;
 export function listHosts(entries: Iterable<HostEntry>): HostList {
   const ignored: IgnoredRecord[] = [];
   const alive = new Set<string>();
+  const revisions = new Map<string, number>();
   const summaries = new Map<string, HostSummary | undefined>();
   for (const entry of entries) {
     const { key, lease } = entry;
     const isAliveKey = key.startsWith(ALIVE_PREFIX);
     if (!isAliveKey && !key.startsWith(HOSTS_PREFIX)) continue;
+    revisions.set(key, entry.modRevision);
     if (lease === 0n) ignored.push(new IgnoredRecord(key, NO_LEASE_REASON));
     else if (isAliveKey) alive.add(key.slice(ALIVE_PREFIX.length));
     else {
@@ -47,7 +51,8 @@ export function listHosts(entries: Iterable<HostEntry>): HostList {
   const hosts = [...new Set([...alive, ...summaries.keys()])].sort(compare).map((name): Host => {
     const summary = summaries.get(name);
     const presence = alive.has(name) ? 'running' : summary?.stopped === true ? 'stopped' : 'offline';
-    return { name, presence, summary };
+    const isCurrent = (revisions.get(HOSTS_PREFIX + name) ?? 0) >= (revisions.get(ALIVE_PREFIX + name) ?? 0);
+    return { name, presence, summary, ...(isCurrent && summary?.member && { member: summary.member }) };
   });
   return { hosts, ignored };
 }

@@ -6,7 +6,7 @@ import { rangeOp } from '../../proto/index.js';
 import { ALIVE_PREFIX, HOSTS_PREFIX } from '../keys.js';
 import { type Entry, type FleetApi, toEntry, withPrefix } from '../records/api.js';
 import type { HostDetails } from './details.js';
-import { type Host, type HostList, listHosts } from './list.js';
+import { type HostList, listHosts } from './list.js';
 import { ALL_RESOURCES, type HostResources } from './resources.js';
 import { type ReadKeys, type ReadLimit, SharedRecords } from './shared-records.js';
 
@@ -15,6 +15,8 @@ type Api = Pick<FleetApi, 'txn'>;
 /** The hosts as they were at a revision. */
 export interface Fleet extends HostList {
   readonly revision: number;
+  /** All records, if they don't come from the store. */
+  readonly unstored?: readonly Entry[];
 }
 
 /** Reads every host's summary, which is about 200 bytes. */
@@ -23,26 +25,39 @@ export async function readFleet(api: Api): Promise<Fleet> {
   return { ...listHosts(entries), revision };
 }
 
+/** The fleet of a single member without other hosts, which returns its records instead of storing them. */
+export function fleetOfOne(records: readonly Pick<Entry, 'key' | 'value'>[], revision: number): Fleet {
+  // Readers ignore a record that has no lease, or that is older than a revision which it names.
+  const unstored = records.map((record) => ({
+    ...record,
+    lease: 1n,
+    createRevision: revision,
+    modRevision: Number.MAX_SAFE_INTEGER,
+  }));
+  return { ...listHosts(unstored), revision, unstored };
+}
+
 /** Reads the details of the first hosts, at the revision of their summaries. Equal details count once. */
 export function readDetails(
   api: Api,
-  { hosts, revision }: { readonly hosts: readonly Host[]; readonly revision: number },
+  fleet: Omit<Fleet, 'ignored'>,
   limit: ReadLimit,
 ): Promise<SharedRecords<HostDetails>> {
-  return SharedRecords.details().load(hosts, keysAt(api, revision), limit);
+  return SharedRecords.details().load(fleet.hosts, keysOf(api, fleet), limit);
 }
 
 /** Like {@link readDetails}, for what their conf.d declares. */
 export function readResources(
   api: Api,
-  { hosts, revision }: { readonly hosts: readonly Host[]; readonly revision: number },
+  fleet: Omit<Fleet, 'ignored'>,
   limit = ALL_RESOURCES,
 ): Promise<SharedRecords<HostResources>> {
-  return SharedRecords.resources().load(hosts, keysAt(api, revision), limit);
+  return SharedRecords.resources().load(fleet.hosts, keysOf(api, fleet), limit);
 }
 
-function keysAt(api: Api, revision: number): ReadKeys {
+function keysOf(api: Api, { revision, unstored }: Omit<Fleet, 'ignored'>): ReadKeys {
   return async (keys) => {
+    if (unstored !== undefined) return unstored.filter(({ key }) => keys.includes(key));
     const requests = keys.map((key) => ({ key: bytesOf(key), revision }));
     // The revision may have been compacted meanwhile. A newer record is recognized by its hash.
     const { entries } = await readRanges(api, requests).catch((error: unknown) => {

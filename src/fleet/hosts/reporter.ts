@@ -15,6 +15,8 @@ export interface HostReporterOptions {
   readonly version: string;
   /** How long the records outlive the host. */
   readonly ttlMs: number;
+  /** Set if the host is a member of the store. */
+  readonly memberId?: bigint | undefined;
 }
 
 export interface HostReporterDeps extends NameClaimDeps {
@@ -154,7 +156,8 @@ export class HostReporter {
       if (this.#writer.hasWritten && !hasNewProblem && nowMs < this.#deferredUntilMs) return true;
     }
     this.#deferredUntilMs = undefined;
-    const source = { version: this.#options.version, digest: status.configDigest };
+    const { version, memberId } = this.#options;
+    const source = { version, digest: status.configDigest, member: memberId?.toString(16) };
     if (!(await this.#writer.write(buildReport(status), source))) return false;
     this.#writtenProblems = problems;
     if (this.#warning !== undefined) this.#deps.log.info({}, 'this host reports to the cluster again');

@@ -21,6 +21,8 @@ export const HostSummarySchema = v.object({
   /** Hashes of its other records; '' if it has none. Whoever has read one needn't read it from another host. */
   details: v.optional(v.string(), ''),
   resources: v.optional(v.string(), ''),
+  /** The member's ID in hex, if the host is a member of the store. */
+  member: v.optional(v.string()),
   /** Its confetd has shut down cleanly. */
   stopped: v.optional(v.boolean(), false),
 });

@@ -18,6 +18,15 @@ export interface RecordWriterDeps {
   readonly ttlMs: number;
 }
 
+/** What a summary says about the daemon that writes it. */
+type Source = Pick<HostSummary, 'version' | 'digest' | 'member'>;
+
+/** The records that a summary names by their hashes. */
+const SHARED_RECORDS = [
+  ['details', DETAILS_PREFIX],
+  ['resources', RESOURCES_PREFIX],
+] as const;
+
 /** 48 bits in base64. */
 const HASH_LENGTH = 8;
 
@@ -41,26 +50,16 @@ export class RecordWriter {
     return this.#written?.name === this.#deps.claim.name;
   }
 
-  async write(report: HostReport, source: Pick<HostSummary, 'version' | 'digest'>): Promise<boolean> {
+  async write(report: HostReport, source: Source): Promise<boolean> {
     const { name } = this.#deps.claim;
     const written = this.hasWritten ? this.#written : undefined;
-    const fingerprint = detailsFingerprint(report.details);
-    const summary: HostSummary = {
-      ...report.summary,
-      ...source,
-      details: fingerprint === detailsFingerprint(NO_DETAILS) ? '' : hash(fingerprint),
-      resources: hash(JSON.stringify(report.resources)),
-      stopped: false,
-    };
+    const summary = summaryOf(report, source);
     if (written !== undefined && encode(written.summary) === encode(summary)) return true;
     const lease = await this.#grant();
     const operations = [put(HOSTS_PREFIX + name, encode(summary), lease)];
-    for (const [kind, prefix] of [
-      ['details', DETAILS_PREFIX],
-      ['resources', RESOURCES_PREFIX],
-    ] as const) {
+    for (const [kind, prefix] of SHARED_RECORDS) {
       if (summary[kind] === written?.summary[kind]) continue;
-      const value = JSON.stringify({ hash: summary[kind], ...report[kind] });
+      const value = encodeShared(summary[kind], report[kind]);
       operations.push(summary[kind] === '' ? remove(prefix + name) : put(prefix + name, value, lease));
     }
     const compares =
@@ -116,6 +115,38 @@ export class RecordWriter {
       return undefined;
     }
   }
+}
+
+/** All records that a running host has for a report. */
+export function recordsOf(
+  name: string,
+  report: HostReport,
+  source: Source,
+): { key: string; value: string }[] {
+  const summary = summaryOf(report, source);
+  return [
+    { key: ALIVE_PREFIX + name, value: '' },
+    { key: HOSTS_PREFIX + name, value: encode(summary) },
+    ...SHARED_RECORDS.map(([kind, prefix]) => ({
+      key: prefix + name,
+      value: encodeShared(summary[kind], report[kind]),
+    })),
+  ];
+}
+
+function summaryOf(report: HostReport, source: Source): HostSummary {
+  const fingerprint = detailsFingerprint(report.details);
+  return {
+    ...report.summary,
+    ...source,
+    details: fingerprint === detailsFingerprint(NO_DETAILS) ? '' : hash(fingerprint),
+    resources: hash(JSON.stringify(report.resources)),
+    stopped: false,
+  };
+}
+
+function encodeShared(hash: string, record: object): string {
+  return JSON.stringify({ hash, ...record });
 }
 
 function put(key: string, value: string, lease: bigint): RequestOp {

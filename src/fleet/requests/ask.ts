@@ -7,6 +7,7 @@ import { ALIVE_PREFIX, HOSTS_PREFIX } from '../keys.js';
 import { type ByteRange, type Entry, type FleetApi, singleKey, withPrefix } from '../records/api.js';
 import { follow } from '../records/follow.js';
 import { IgnoredRecord, parseRecord } from '../records/parse.js';
+import { type Uncounted, whyUncounted } from './counted.js';
 import { hostMatcher } from './host-pattern.js';
 import {
   answerPrefix,
@@ -31,15 +32,13 @@ export interface AskOptions<Kind extends RequestKind> {
   readonly signal?: AbortSignal;
   /** The names of the store's members. If some are hosts, the others get a moment for their first report, except in a drain. */
   readonly members: readonly string[];
+  /** The names of hosts that are known to run, although their records don't say so: they are starting, or store none. */
+  readonly starting?: readonly string[];
+  /** See `removedMembers`. */
+  readonly removed?: readonly string[];
   /** Called with what is known so far. */
   readonly onProgress?: (replies: Replies<Kind>) => void;
 }
-
-/**
- * Why a host doesn't count. `removed`: it has expired, or was forgotten, while the request was open. `unreported`: it is a
- * member without records.
- */
-export type Uncounted = 'stopped' | 'removed' | 'excluded' | 'unreported';
 
 /** What a request has got from the hosts. It is complete only if one has answered, none is `silent`, and there is no `outage`. */
 export interface Replies<Kind extends RequestKind> {
@@ -151,6 +150,8 @@ class Collector<Kind extends RequestKind> {
   readonly #copies: Readonly<Record<'request' | 'answers' | 'alive' | 'summaries', Copy>>;
   /** Every host that has been seen, and since when it has been offline, by Clock.monotonicMs(). */
   readonly #offlineSince = new Map<string, number | undefined>();
+  /** The hosts whose records have shown them running. */
+  readonly #started = new Set<string>();
 
   constructor(kind: Kind, request: OpenRequest, hosts: string, deps: AskDeps) {
     this.#kind = kind;
@@ -166,12 +167,8 @@ class Collector<Kind extends RequestKind> {
   }
 
   /** Resolves with undefined if the request has vanished. */
-  async run({
-    timeoutMs,
-    signal,
-    members,
-    onProgress,
-  }: AskOptions<Kind>): Promise<Replies<Kind> | undefined> {
+  async run(options: AskOptions<Kind>): Promise<Replies<Kind> | undefined> {
+    const { timeoutMs, signal, onProgress } = options;
     const { clock } = this.#deps;
     const startMs = clock.monotonicMs();
     signal?.addEventListener('abort', () => this.#changed.abort(), { signal: this.#done.signal });
@@ -186,12 +183,12 @@ class Collector<Kind extends RequestKind> {
         if (states.every((state) => state === 'current')) {
           const { key, revision } = this.#request;
           if (this.#copies.request.entries.get(key)?.modRevision !== revision) return undefined;
-          const replies = this.#replies(members);
+          const replies = this.#replies(options);
           onProgress?.(replies);
           const graceEndsMs = this.#mayBeStarting(replies) ? startMs + GRACE_MS : 0;
           wakeAtMs = Math.min(deadlineMs, Math.max(graceEndsMs, this.#awaitedUntilMs(replies.silent)));
           if (wakeAtMs <= nowMs) return replies;
-        } else if (wakeAtMs <= nowMs) return this.#replies(members);
+        } else if (wakeAtMs <= nowMs) return this.#replies(options);
         await sleep(clock, wakeAtMs - nowMs, this.#changed.signal);
         await sleep(clock, COALESCE_MS);
       }
@@ -238,13 +235,16 @@ class Collector<Kind extends RequestKind> {
     return parseRecord(SCHEMAS[this.#kind].answer, entry);
   }
 
-  #replies(members: readonly string[]): Replies<Kind> {
+  #replies({ members, starting = [], removed = [] }: AskOptions<Kind>): Replies<Kind> {
     const { answers, alive, summaries } = this.#copies;
     const { revision, lease } = this.#request;
     const nowMs = this.#deps.clock.monotonicMs();
     const list = listHosts([...alive.entries.values(), ...summaries.entries.values()]);
     const hosts = new Map(list.hosts.map((host) => [host.name, host]));
-    for (const { name, presence } of list.hosts)
+    for (const { name, presence } of list.hosts) if (presence === 'running') this.#started.add(name);
+    for (const name of starting)
+      if (!this.#started.has(name)) hosts.set(name, { name, presence: 'running', summary: undefined });
+    for (const { name, presence } of hosts.values())
       this.#offlineSince.set(
         name,
         presence === 'offline' ? (this.#offlineSince.get(name) ?? nowMs) : undefined,
@@ -267,16 +267,15 @@ class Collector<Kind extends RequestKind> {
       if (found instanceof IgnoredRecord) ignored.push(found);
       const answer = found instanceof IgnoredRecord ? undefined : found;
       if (answer !== undefined && isPending(answer)) pending.set(name, answer);
-      // A single member answers without having any other record.
       const isUnlisted = pending.has(name) && !this.#offlineSince.has(name);
       const host: Host | undefined = isUnlisted
         ? { name, presence: 'running', summary: undefined }
         : hosts.get(name);
+      const why = host && whyUncounted(host, this.#kind, removed);
       if (!this.#isSelected(name)) uncounted.push({ name, why: 'excluded' });
       else if (answer !== undefined && !pending.has(name)) answered.push({ name, answer });
       else if (host === undefined) uncounted.push({ name, why: seen.has(name) ? 'removed' : 'unreported' });
-      else if (host.presence === 'stopped' && this.#kind !== 'drain')
-        uncounted.push({ name, why: 'stopped' });
+      else if (why !== undefined) uncounted.push({ name, why });
       else silent.push(host);
     }
     const [outage] = Object.values(this.#copies).flatMap(({ state }) =>

@@ -37,7 +37,6 @@ export function drainHandler(renderer: DrainedRenderer, clock: Clock): ProgressH
     while (!signal.aborted) {
       const startMs = clock.monotonicMs();
       const observation = renderer.drainState(query);
-      // Until a single member has answered, the command doesn't know that there is a host to wait for.
       if (told.reason === '' && (await withTimeout(clock, PROGRESS_MS, observation)) === undefined)
         await progress({ state: 'pending', reason: 'its connections are being counted' });
       const { baselines, unlisted = [], unconfirmed = [], ...found } = await observation;

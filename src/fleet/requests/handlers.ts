@@ -63,8 +63,9 @@ async function awaitChange(
   return { ...answer, unread: toKeyBitmap(change.keys, (key) => unread.has(cleanKey(key))) };
 }
 
-async function awaitAllFiles(
-  renderer: RequestedRenderer,
+/** Undefined if the time is up, or if the host has another configuration than that of `digest`. */
+export async function awaitAllFiles(
+  renderer: Pick<RequestedRenderer, 'status' | 'wait'>,
   revision: number,
   digest: string | undefined,
   timeoutMs: number,
@@ -75,7 +76,11 @@ async function awaitAllFiles(
   if (response.timedOut) return undefined;
   const status = await renderer.status();
   if (digest !== undefined && status.configDigest !== digest) return undefined;
-  return toAnswer(outcomeOfRevision(revision, response, status), response.moreNotices);
+  const outcome = outcomeOfRevision(revision, response, status);
+  // The status that a restricted user gets omits files, whose problems only the wait's response has.
+  const hasHiddenProblems =
+    status.hidden + status.hiddenHooks > 0 && response.problems.length > outcome.problems.length;
+  return toAnswer(hasHiddenProblems ? outcomeOfChange(response) : outcome, response.moreNotices);
 }
 
 function toAnswer({ findings, problems, warnings }: WaitOutcome, moreWarnings: number): FleetAnswer<'wait'> {

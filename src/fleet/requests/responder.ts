@@ -48,7 +48,7 @@ export interface ResponderDeps {
   readonly leases: Pick<ProcessLeases, 'holder'>;
   /** The name under which this host reports; '' while it doesn't own one. */
   readonly name: () => string;
-  /** The name of a single member that doesn't report, or else ''. It answers drains, which its own API lacks. */
+  /** The name of a single member that doesn't report, or else ''. It answers all the same. */
   readonly soleName?: () => string;
   readonly clock: Clock;
   readonly random: Random;
@@ -137,7 +137,7 @@ export class Responder {
       return answer !== undefined && !signal.aborted && (await this.#write(entry, host, answer));
     };
     for (let attempt = 0; !signal.aborted; attempt++) {
-      const host = name() || (request.kind !== 'wait' && soleName?.()) || '';
+      const host = name() || soleName?.() || '';
       if (host === '') answeredAs = '';
       try {
         if (host !== '' && host !== answeredAs && isSelected(host) && (await answerAs(host)))

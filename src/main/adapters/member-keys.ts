@@ -12,8 +12,7 @@ import type { StoreEvent } from '../../store/mvcc/index.js';
  */
 export function memberKeys(member: MemberService): LocalMember {
   return {
-    clusterSize: async () =>
-      (await member.memberList(MemberListRequest.fromPartial({ linearizable: false }))).members.length,
+    memberList: () => member.memberList(MemberListRequest.fromPartial({ linearizable: false })),
     onClusterChange: (listener) => member.onHealthChange(listener),
     range: (request) => member.range(request, INTERNAL_PRINCIPAL),
     txn: async (request) => await member.txn(request, INTERNAL_PRINCIPAL),

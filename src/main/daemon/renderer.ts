@@ -2,6 +2,7 @@ import { packageVersion } from '../../cli/index.js';
 import { backendNames, servesKeys, sourceSpec } from '../../config/index.js';
 import {
   type Controls,
+  describeHost,
   FleetHooks,
   FleetReports,
   FleetRequests,
@@ -74,6 +75,16 @@ export async function createRenderer(server: DaemonServer, context: DaemonContex
     warnings: () => [...server.conflicts(), ...server.exposure.warnings(), ...(reports?.warnings ?? [])],
     registrations,
     reportedAs: () => reports?.reportedAs ?? '',
+    host: (readStatus) =>
+      describeHost(
+        {
+          name: reports?.name ?? fleetHostName(flags.name),
+          version: packageVersion(),
+          reports: flags.report,
+          member: server.keys,
+        },
+        readStatus,
+      ),
     slots,
     hooks,
     exec,

@@ -766,6 +766,19 @@ export const MESSAGES: Readonly<Record<string, readonly FieldDescriptor[]>> = {
     {"name":"config_digest","jsonName":"configDigest","number":26,"type":"string"},
     {"name":"host","number":60,"type":"string"},
   ],
+  "confetdpb.RenderHostRequest": [
+    {"name":"records","number":1,"type":"bool"},
+  ],
+  "confetdpb.RenderHostResponse": [
+    {"name":"name","number":1,"type":"string"},
+    {"name":"is_only","jsonName":"isOnly","number":2,"type":"bool"},
+    {"name":"reports","number":3,"type":"bool"},
+    {"name":"records","number":4,"type":"message","typeName":"confetdpb.HostRecord","repeated":true},
+  ],
+  "confetdpb.HostRecord": [
+    {"name":"key","number":1,"type":"string"},
+    {"name":"value","number":2,"type":"string"},
+  ],
   "confetdpb.DeclaredResource": [
     {"name":"dest","number":1,"type":"string"},
     {"name":"subtrees","number":2,"type":"string","repeated":true},
@@ -973,6 +986,7 @@ export const METHODS: Readonly<Record<string, { readonly request: string; readon
   "/v3lockpb.Lock/Unlock": {"request":"v3lockpb.UnlockRequest","response":"v3lockpb.UnlockResponse"},
   "/confetdpb.History/Changes": {"request":"confetdpb.ChangesRequest","response":"confetdpb.ChangesResponse"},
   "/confetdpb.Render/Status": {"request":"confetdpb.RenderStatusRequest","response":"confetdpb.RenderStatusResponse"},
+  "/confetdpb.Render/Host": {"request":"confetdpb.RenderHostRequest","response":"confetdpb.RenderHostResponse"},
   "/confetdpb.Render/Wait": {"request":"confetdpb.RenderWaitRequest","response":"confetdpb.RenderWaitResponse"},
   "/confetdpb.Render/Refresh": {"request":"confetdpb.RenderRefreshRequest","response":"confetdpb.RenderRefreshResponse"},
   "/confetdpb.Render/Pause": {"request":"confetdpb.RenderPauseRequest","response":"confetdpb.RenderPauseResponse"},

@@ -568,6 +568,27 @@ export interface RenderStatusResponse {
   host: string;
 }
 
+export interface RenderHostRequest {
+  /** Asks for `records`, which takes permission to read /_confetd/. */
+  records: boolean;
+}
+
+export interface RenderHostResponse {
+  /** The host's name in the fleet. */
+  name: string;
+  /** The daemon is a single member, and its store lists no other host. */
+  isOnly: boolean;
+  /** False with --report=false: the host answers no requests through the store. */
+  reports: boolean;
+  /** The report of the only host, as the keys and values that it would store if there were others. */
+  records: HostRecord[];
+}
+
+export interface HostRecord {
+  key: string;
+  value: string;
+}
+
 export interface DeclaredResource {
   /** With a for_each, it has the placeholders {{name}} or {{item}}. */
   dest: string;
@@ -3884,6 +3905,199 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
   },
 };
 
+function createBaseRenderHostRequest(): RenderHostRequest {
+  return { records: false };
+}
+
+export const RenderHostRequest: MessageFns<RenderHostRequest> = {
+  encode(message: RenderHostRequest, writer: BinaryWriter = takeWriter()): BinaryWriter {
+    if (message.records !== false) {
+      writer.uint32(8).bool(message.records);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RenderHostRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRenderHostRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) throw wrongWireType(tag);
+
+            message.records = reader.bool();
+            continue;
+          }
+        }
+        reader.skip(tag & 7, tag >>> 3);
+      }
+      reader.endAt(end);
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RenderHostRequest>, I>>(base?: I): RenderHostRequest {
+    return RenderHostRequest.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RenderHostRequest>, I>>(object: I): RenderHostRequest {
+    const message = createBaseRenderHostRequest();
+    message.records = object.records ?? false;
+    return message;
+  },
+};
+
+function createBaseRenderHostResponse(): RenderHostResponse {
+  return { name: "", isOnly: false, reports: false, records: [] };
+}
+
+export const RenderHostResponse: MessageFns<RenderHostResponse> = {
+  encode(message: RenderHostResponse, writer: BinaryWriter = takeWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.isOnly !== false) {
+      writer.uint32(16).bool(message.isOnly);
+    }
+    if (message.reports !== false) {
+      writer.uint32(24).bool(message.reports);
+    }
+    for (const v of message.records) {
+      HostRecord.encode(v!, writer.uint32(34).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RenderHostResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRenderHostResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) throw wrongWireType(tag);
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) throw wrongWireType(tag);
+
+            message.isOnly = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) throw wrongWireType(tag);
+
+            message.reports = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) throw wrongWireType(tag);
+
+            message.records.push(HostRecord.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        reader.skip(tag & 7, tag >>> 3);
+      }
+      reader.endAt(end);
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<RenderHostResponse>, I>>(base?: I): RenderHostResponse {
+    return RenderHostResponse.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<RenderHostResponse>, I>>(object: I): RenderHostResponse {
+    const message = createBaseRenderHostResponse();
+    message.name = object.name ?? "";
+    message.isOnly = object.isOnly ?? false;
+    message.reports = object.reports ?? false;
+    message.records = object.records?.map((e) => HostRecord.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseHostRecord(): HostRecord {
+  return { key: "", value: "" };
+}
+
+export const HostRecord: MessageFns<HostRecord> = {
+  encode(message: HostRecord, writer: BinaryWriter = takeWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): HostRecord {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseHostRecord();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) throw wrongWireType(tag);
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) throw wrongWireType(tag);
+
+            message.value = reader.string();
+            continue;
+          }
+        }
+        reader.skip(tag & 7, tag >>> 3);
+      }
+      reader.endAt(end);
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<HostRecord>, I>>(base?: I): HostRecord {
+    return HostRecord.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<HostRecord>, I>>(object: I): HostRecord {
+    const message = createBaseHostRecord();
+    message.key = object.key ?? "";
+    message.value = object.value ?? "";
+    return message;
+  },
+};
+
 function createBaseDeclaredResource(): DeclaredResource {
   return { dest: "", subtrees: [], forEach: false };
 }
@@ -5602,6 +5816,16 @@ export const RenderService = {
       RenderStatusResponse.encode(value).finish(),
     responseDeserialize: (value: Buffer): RenderStatusResponse => RenderStatusResponse.decode(value),
   },
+  /** The daemon's place in the fleet. Unlike Status, it costs the same with any number of files. */
+  host: {
+    path: "/confetdpb.Render/Host" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: RenderHostRequest): Buffer => RenderHostRequest.encode(value).finish(),
+    requestDeserialize: (value: Buffer): RenderHostRequest => RenderHostRequest.decode(new BinaryReader(value, true)),
+    responseSerialize: (value: RenderHostResponse): Buffer => RenderHostResponse.encode(value).finish(),
+    responseDeserialize: (value: Buffer): RenderHostResponse => RenderHostResponse.decode(value),
+  },
   /** Answers once everything affected by changes up to a revision was applied or has failed. */
   wait: {
     path: "/confetdpb.Render/Wait" as const,
@@ -5707,6 +5931,8 @@ export const RenderService = {
 export interface RenderServer extends UntypedServiceImplementation {
   /** Every resource and hook of the daemon. */
   status: handleUnaryCall<RenderStatusRequest, RenderStatusResponse>;
+  /** The daemon's place in the fleet. Unlike Status, it costs the same with any number of files. */
+  host: handleUnaryCall<RenderHostRequest, RenderHostResponse>;
   /** Answers once everything affected by changes up to a revision was applied or has failed. */
   wait: handleUnaryCall<RenderWaitRequest, RenderWaitResponse>;
   /** The revision to wait for, so that the files have the present keys. Reads a backend again that has no such revision. */

@@ -81,6 +81,7 @@ export const PATHS: Paths = {
   },
   Render: {
     status: ['/render/status'],
+    host: ['/render/host'],
     wait: ['/render/wait'],
     why: ['/render/why'],
     pause: ['/render/pause'],

@@ -1,6 +1,7 @@
 import type {
   ProposedKey,
   RenderAcceptResponse,
+  RenderHostResponse,
   RenderPreviewRequest,
   RenderPreviewResponse,
   RenderStatusResponse,
@@ -17,6 +18,8 @@ export interface Explanation extends RenderWhyResponse {
 /** The interface of the daemon's renderer for the API; the renderer itself runs in a worker thread. */
 export interface RenderControl {
   status(): Promise<RenderStatusResponse>;
+  /** The daemon's place in the fleet. With `readStatus`, the only host adds the records that it derives from that status. */
+  host(readStatus?: () => Promise<RenderStatusResponse>): Promise<RenderHostResponse>;
   /**
    * Explains what a file is rendered from, selected by its path or else by its resource. Each list has at most `limit`
    * entries. With `reveal`, sensitive values aren't redacted. With `texts`, the file and its templates are included.

@@ -1,4 +1,4 @@
-import { ConfetdError, codeOf, etcdError } from '../../lib/index.js';
+import { ConfetdError, codeOf, etcdError, RESERVED_DIRECTORY } from '../../lib/index.js';
 import { accountName } from '../../lib/linux/index.js';
 import { byteText } from '../../lib/text/index.js';
 import type { RenderPreviewRequest, RenderService, RenderWaitRequest } from '../../proto/generated/render.js';
@@ -50,6 +50,19 @@ export function renderMethods(
         const viewer = await identify(principal, caller);
         const status = await render.status();
         return seesAllQuotes(viewer) ? status : (await redactorFor(viewer)).status(status);
+      },
+    }),
+    host: authorizer.method({
+      permission: 'user',
+      run: async ({ records }, principal, caller) => {
+        if (!records) return await render.host();
+        return await render.host(async () => {
+          const viewer = await identify(principal, caller);
+          if (!viewer.mayRead([RESERVED_DIRECTORY.slice(0, -1)])) throw etcdError('permissionDenied');
+          // A user gets what the store would show. A report without the hidden files could be falsely up to date.
+          const status = await render.status();
+          return viewer.isUser || seesAllQuotes(viewer) ? status : (await redactorFor(viewer)).status(status);
+        });
       },
     }),
     wait: authorizer.method({

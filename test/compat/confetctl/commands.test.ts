@@ -27,10 +27,15 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl against a real etcd', () =
   });
 
   test('put --wait against a plain etcd stores the key and says that nothing renders', async () => {
-    expect(await run('put', '--wait', 'w', 'v')).toMatchObject({
+    expect(await run('put', '--wait', '--timeout=1s', 'w', 'v')).toMatchObject({
       exitCode: 1,
       stdout: 'OK\n',
-      stderr: expect.stringContaining('this server renders no files'),
+      stderr: expect.stringContaining('is stored, but no host has reported'),
+    });
+    expect(await run('put', '--wait', '--hosts', '@endpoint', 'w', 'v')).toMatchObject({
+      exitCode: 1,
+      stdout: '',
+      stderr: expect.stringContaining('nothing was stored: this server renders no files'),
     });
     expect(await run('render', 'status')).toMatchObject({ exitCode: 1 });
   });

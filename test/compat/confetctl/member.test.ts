@@ -240,6 +240,24 @@ describe('member commands against confetd’s API', () => {
     });
   });
 
+  test('a member can be named, but an ID takes precedence, and a shared name is refused', async () => {
+    for (const [ID, name] of [
+      [0x21n, 'db1'],
+      [0x22n, '23'],
+      [0x23n, 'twin'],
+      [0x24n, 'twin'],
+    ] as const)
+      harness.member.members.push({ ID, name, peerURLs: [], clientURLs: [], isLearner: true });
+    expect((await run('member', 'promote', 'db1')).stdout).toMatch(/^Member +21 promoted/);
+    expect(await run('member', 'remove', 'twin')).toMatchObject({
+      exitCode: 128,
+      stderr: expect.stringContaining('use one of the IDs 23, 24'),
+    });
+    expect((await run('member', 'remove', '23')).stdout).toMatch(/^Member +23 removed/);
+    expect((await run('member', 'remove', 'twin')).stdout).toMatch(/^Member +24 removed/);
+    expect(await run('member', 'remove', '')).toMatchObject({ exitCode: 128 });
+  });
+
   test('move-leader lists the endpoints that it tried if there is no leader', async () => {
     harness.member.leader = 0n;
     const { exitCode, stderr } = await run('move-leader', '7');

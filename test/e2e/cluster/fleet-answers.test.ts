@@ -50,8 +50,7 @@ async function startHosts(answers: Readonly<Record<string, Answer | undefined>>)
   }
 }
 
-const put = (...flags: readonly string[]) =>
-  daemon.confetctl('put', '--wait', '--fleet', '/a', '1', ...flags);
+const put = (...flags: readonly string[]) => daemon.confetctl('put', '--wait', '/a', '1', ...flags);
 
 test.each<[string, Answer, number, number]>([
   ['has applied it', DONE, 0, 0],

@@ -34,7 +34,7 @@ describe.each(eachStore())('a wait for the fleet on $name', { timeout: TEST_TIME
   const hosts = new Map<string, { readonly directory: string; readonly process: Child }>();
   const ctl = (...args: readonly string[]) => store.confetctl(...args);
   const put = (key: string, value: string, ...flags: readonly string[]) =>
-    ctl('put', '--wait', '--fleet', key, value, ...flags);
+    ctl('put', '--wait', key, value, ...flags);
   const directoryOf = (name: string) => hosts.get(name)?.directory ?? '';
   const textOn = (name: string) => readFileSync(join(directoryOf(name), 'out/web.conf'), 'utf8');
 
@@ -95,7 +95,7 @@ describe.each(eachStore())('a wait for the fleet on $name', { timeout: TEST_TIME
       stderr: expect.stringMatching(/^warning: a: \S+new.conf: Config check failed/),
     });
     expect(await ctl('fleet', 'wait')).toMatchObject({ exitCode: 1 });
-    expect(await ctl('del', '--wait', '--fleet', '--prefix', '/sites/new')).toMatchObject({ exitCode: 0 });
+    expect(await ctl('del', '--wait', '--prefix', '/sites/new')).toMatchObject({ exitCode: 0 });
   });
 
   test('says that no host reads a key, and that the name of an item is skipped', async () => {
@@ -201,7 +201,9 @@ describe.each(eachStore())('a wait for the fleet on $name', { timeout: TEST_TIME
     expect(await put('/web', '7', ...asCi)).toMatchObject({
       exitCode: 1,
       stdout: '',
-      stderr: expect.stringMatching(/a, b can't be asked: .*to write \/_confetd\/requests\/wait\//),
+      stderr: expect.stringMatching(
+        /nothing was stored: .*ROLE write \/_confetd\/requests\/wait\/ --prefix.*--hosts @endpoint/s,
+      ),
     });
     await ctl('role', 'grant-permission', 'ci', 'write', '/_confetd/requests/wait/', '--prefix', ...asRoot);
     expect(await put('/web', '7', ...asCi)).toMatchObject({ exitCode: 0, stdout: 'OK\na  up to date\n' });

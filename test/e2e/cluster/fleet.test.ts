@@ -42,7 +42,7 @@ test(
       async () => expect((await ctl('fleet', 'status')).stdout.match(/^up to date m\d/gm)).toHaveLength(3),
       { timeoutMs: 30_000, what: () => cluster.output },
     );
-    expect(await ctl('put', '--wait', '--fleet', '/web', '1')).toMatchObject({
+    expect(await ctl('put', '--wait', '/web', '1')).toMatchObject({
       exitCode: 0,
       stdout: 'OK\nm1  up to date\nm2  up to date\nm3  up to date\n',
     });
@@ -50,13 +50,13 @@ test(
     await ctl('put', '/other', '1');
     expect(await ctl('fleet', 'wait')).toMatchObject({ exitCode: 0 });
 
-    const rejected = await ctl('put', '--wait', '--fleet', '/web', 'odd');
+    const rejected = await ctl('put', '--wait', '/web', 'odd');
     expect(rejected).toMatchObject({
       exitCode: 1,
       stdout: expect.stringMatching(
         /^OK\nm1 {2}up to date\nm2 {2}up to date\nm3 {2}failed: \S+\/web\.conf\n$/,
       ),
-      stderr: expect.stringContaining("1 of 3 hosts hasn't applied revision"),
+      stderr: expect.stringContaining("is stored, but 1 of 3 hosts hasn't applied it"),
     });
     const why = (await ctl('fleet', 'why')).stdout;
     expect(why).toMatch(/^\S+\/web\.conf failed on m3\n/);

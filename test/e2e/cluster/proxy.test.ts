@@ -133,7 +133,7 @@ describe.skipIf(peer('etcdctl') === undefined).each(KINDS)(
 
     test('serves the render API of its own host on the same port', async () => {
       const waited = await runConfetctl([
-        ...['--endpoints', `127.0.0.1:${port}`, 'put', '--wait', '/app/v99', 'last'],
+        ...['--endpoints', `127.0.0.1:${port}`, 'put', '--wait', '--hosts=@endpoint', '/app/v99', 'last'],
       ]);
       expect(waited, proxy.output).toMatchObject({ code: 0, stdout: expect.stringContaining(out) });
       put.push('last');

@@ -95,7 +95,7 @@ test.each(eachStore())(
     const revision = revisionIn(await type('history'));
     const commands = page.block('rollback').replace(revisionIn(page.block('history output')), revision);
     expect(await type('rollback', { commands })).toMatch(/\n4\n$/);
-    expect(await terminal.type('confetctl put --wait --fleet /app/workers 5')).toMatchObject({ failed: [] });
+    expect(await terminal.type('confetctl put --wait /app/workers 5')).toMatchObject({ failed: [] });
 
     await type('stop');
     expect(existsSync(join(home, 'confetd-tutorial'))).toBe(false);

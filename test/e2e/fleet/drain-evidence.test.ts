@@ -125,7 +125,7 @@ describe.skipIf(!peers('nginx', 'haproxy'))('a drain on a busy host', () => {
       await balancer.start();
       await a.hold(balancer);
     }
-    await store.confetctl('put', '--wait', '--fleet', '/web/b', server(b.address));
+    await store.confetctl('put', '--wait', '/web/b', server(b.address));
     keepChanging(store.endpoint);
     register.signal('SIGTERM');
     await register.printedOnStderr('haproxy: haproxy has 1 connection, nginx: nginx has 1 connection');

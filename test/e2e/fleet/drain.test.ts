@@ -45,7 +45,7 @@ describe.skipIf(!peers('nginx', 'haproxy'))('--drain', () => {
       await balancer.start();
       requests.push(await a.hold(balancer));
     }
-    await store.confetctl('put', '--wait', '--fleet', '/web/b', server(b));
+    await store.confetctl('put', '--wait', '/web/b', server(b));
 
     const drain = new RunningCommand(['--endpoints', store.endpoint, 'del', '--drain', '/web/a']);
     await drain.printedOnStderr('haproxy: haproxy has 1 connection, nginx: nginx has 1 connection');
@@ -206,7 +206,7 @@ test("what can't be drained or observed is a failure, and a warning for register
   await daemon.confetctl('put', '/web/a', '127.0.0.1:1');
   await daemon.confetctl('put', '/web/b', 'blue');
 
-  await fails(1, 'nothing was written, because the previous value of "/web/b"', 'del', '--drain', '/web/b');
+  await fails(1, 'nothing was stored: the previous value of "/web/b"', 'del', '--drain', '/web/b');
   await fails(128, 'add --range', 'del', '/web/a', '--drain', '127.0.0.1:1');
   await fails(128, 'names no address', 'del', '--drain=', '/web/b');
   await fails(128, "isn't a TCP address", 'del', '--drain=/run/web.sock', '/web/b');

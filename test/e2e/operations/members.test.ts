@@ -77,7 +77,7 @@ describe.skipIf(!canEnterMachine())('docs/how-to: members', { timeout: LAN_TEST_
       /^\w+, started, a, http:\/\/10.0.0.1:2480, .*\n$/,
     );
 
-    const add = replacing.block('on a').replace(/^(ID=.*|.*member remove.*)\n/gm, '');
+    const add = replacing.block('on a').replace(/^.*member remove.*\n/gm, '');
     await replace('c', add);
     await lan.run('c', 'systemctl start confetd');
     // The script has removed ETCD_FORCE_NEW_CLUSTER again, so a restart keeps the members that were added since.

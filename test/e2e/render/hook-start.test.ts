@@ -120,7 +120,7 @@ test('a hook gets the first put of a member that has joined, and no earlier one'
 test.each([
   ['', []],
   ['once = "cluster"', []],
-  ['', ['--fleet']],
+  ['', ['--hosts', '*']],
 ])('put --wait waits for a hook that was just added (%s %s)', async (settings, flags) => {
   const { directory, args, declare, delivered } = confdir();
   // A host without any file or hook takes no part in the fleet.

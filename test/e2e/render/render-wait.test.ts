@@ -96,8 +96,8 @@ test('a proxy completes --wait and render wait for revisions that change none of
   await eventually(async () => expect(readFileSync(dest, 'utf8')).toBe('none'), { what: () => proxy.output });
   const run = (line: string) => runConfetctl(['--endpoints', url, ...line.split(' ')]);
   const unchanged = { code: 0, stdout: expect.stringContaining('no file changed') };
-  expect((await run('put --wait /wait/a 1')).stdout).toContain('a.out');
-  expect(await run('put --wait --wait-timeout 10s /other 1')).toMatchObject(unchanged);
+  expect((await run('put --wait --hosts @endpoint /wait/a 1')).stdout).toContain('a.out');
+  expect(await run('put --wait --hosts @endpoint --wait-timeout 10s /other 1')).toMatchObject(unchanged);
   await member.confetctl('del', '/other');
   expect(await run('render wait --timeout 10s')).toMatchObject({ code: 0 });
   await proxy.end('SIGTERM');

@@ -152,7 +152,10 @@ describe.each(eachStore({ cheap: true }))('a proxy with a certificate, in front 
     const { stdout: status } = await asAlice('render status');
     expect([status.includes('web.conf'), status.includes('db.conf')]).toEqual([true, false]);
     expect((await asAlice('put --check /web/port odd')).stdout).toContain('check FAILED');
-    expect(await asAlice('put --check --wait /web/port 83')).toMatchObject({ exitCode: 0 });
+    expect((await asAlice('put --wait /web/port 83')).stderr).toMatch(
+      /nothing was stored.*add --hosts @endpoint/s,
+    );
+    expect(await asAlice('put --check --wait --hosts @endpoint /web/port 83')).toMatchObject({ exitCode: 0 });
     expect(readFileSync(web, 'utf8')).toBe('83 \n');
     expect((await asAlice('history /web/port')).stdout).toContain('"82"');
     for (const action of ['pause', 'resume'])

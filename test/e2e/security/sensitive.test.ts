@@ -120,7 +120,7 @@ command = "cat; exit 3"
   });
 
   const put = (key: string, value: string) =>
-    daemon.confetctl('put', '--wait', '--wait-timeout', '30s', key, value);
+    daemon.confetctl('put', '--wait', '--hosts=@endpoint', '--wait-timeout', '30s', key, value);
   const reserved = async () => combinedOutput(await daemon.confetctl('get', '--prefix', '/_confetd/'));
   const why = async (dest: string, ...flags: readonly string[]) =>
     combinedOutput(await daemon.confetctl('render', 'why', ...flags, dest));
@@ -206,7 +206,15 @@ command = "cat; exit 3"
     expect(
       combinedOutput(await runConfetctl(['--endpoints', proxyEndpoint, 'render', 'why', '--reveal', file])),
     ).toContain(rejection);
-    const through = ['--endpoints', proxyEndpoint, 'put', '--wait', '/secret/line', `${MARKER}-proxied on;`];
+    const through = [
+      '--endpoints',
+      proxyEndpoint,
+      'put',
+      '--wait',
+      '--hosts=@endpoint',
+      '/secret/line',
+      `${MARKER}-proxied on;`,
+    ];
     const failed = combinedOutput(await runConfetctl(through));
     expect(failed).toContain('Config check failed: exit 1: nginx.conf:5: [redacted');
     expect(failed).not.toContain(MARKER);
@@ -223,7 +231,13 @@ command = "cat; exit 3"
           ...[...CONFETCTL, '--endpoints', daemon.endpoint, ...args],
         ]),
       );
-    const failed = await asNobody('put', '--wait', '/secret/line', `${MARKER}-nobody on;`);
+    const failed = await asNobody(
+      'put',
+      '--wait',
+      '--hosts=@endpoint',
+      '/secret/line',
+      `${MARKER}-nobody on;`,
+    );
     expect(failed).toContain('Config check failed: exit 1: nginx.conf:5: [redacted');
     expect(failed).not.toContain(MARKER);
     expect(await asNobody('render', 'why', '--reveal', file)).toContain('--reveal is for root');

@@ -47,7 +47,7 @@ describe.skipIf(peer('nginx') === undefined)('a rollout whose probe already fail
         expect(await ctl(name, 'render', 'pause', NGINX.file)).toMatchObject({ exitCode: 0 }),
       );
     await until(async () => expect((await ctl('m1', 'render', 'status')).stdout).toContain(NGINX.file));
-    expect(await ctl('m1', 'put', '--wait', '/text', 'new')).toMatchObject({
+    expect(await ctl('m1', 'put', '--wait', '--hosts=@endpoint', '/text', 'new')).toMatchObject({
       exitCode: 0,
       stderr: expect.stringMatching(/unverified: nginx: .* the probe fails as it did before/),
     });

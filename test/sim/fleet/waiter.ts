@@ -8,7 +8,7 @@ import type { RenderingHost } from './host.js';
 
 const TIMEOUT_MS = 60_000;
 
-/** Does what `confetctl --wait --fleet` does after its write. Returns whether that is a success. */
+/** Does what `confetctl --wait` does after its write. Returns whether that is a success. */
 export async function waitForHosts(
   world: World,
   check: WaitCheck,

@@ -64,6 +64,7 @@ test('a daemon without a member serves its renderer, and nothing else', async ()
         commands.push(`retry ${dest}`);
         return [dest];
       },
+      host: () => Promise.reject(new Error('not used')),
       origins: () => Promise.reject(new Error('not used')),
       preview: () => Promise.reject(new Error('not used')),
       check: () => Promise.reject(new Error('not used')),

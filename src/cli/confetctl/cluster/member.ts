@@ -2,8 +2,9 @@ import type { Method } from '../../../client/index.js';
 import { flag } from '../../../lib/flags/index.js';
 import { ClusterService, type MemberListResponse } from '../../../proto/generated/etcd_rpc.js';
 import { parsePeerUrls } from '../../peer-urls.js';
-import { CONSISTENCY_FLAG, isLinearizable, parseMemberId } from '../arguments.js';
+import { CONSISTENCY_FLAG, isLinearizable } from '../arguments.js';
 import { badArguments, command, type Invocation } from '../command.js';
+import { resolveMemberId } from './member-id.js';
 
 const PEER_URLS_FLAG = {
   'peer-urls': flag.string('peer URLs that the member advertises, comma-separated'),
@@ -40,33 +41,34 @@ export const memberAdd = command({
 });
 
 export const memberRemove = command({
-  synopsis: 'ID',
-  description: 'The member stops, and its data directory can’t be used to rejoin the cluster.',
-  run: (invocation) =>
+  synopsis: 'NAME|ID',
+  description:
+    'The member stops, and its data directory can’t be used to rejoin the cluster. --wait no longer waits for its host. --drain does, because its load balancer may still run, until `fleet forget` removes the host.',
+  run: async (invocation) =>
     changeMember(
       invocation,
       ClusterService.memberRemove,
-      { ID: memberIdArgument(invocation) },
+      { ID: await memberIdArgument(invocation) },
       'removed from',
     ),
 });
 
 export const memberUpdate = command({
-  synopsis: 'ID --peer-urls=URL[,URL]',
+  synopsis: 'NAME|ID --peer-urls=URL[,URL]',
   flags: PEER_URLS_FLAG,
-  run(invocation, flags) {
-    const request = { ID: memberIdArgument(invocation), peerURLs: requirePeerUrls(flags['peer-urls']) };
+  async run(invocation, flags) {
+    const request = { ID: await memberIdArgument(invocation), peerURLs: requirePeerUrls(flags['peer-urls']) };
     return changeMember(invocation, ClusterService.memberUpdate, request, 'updated in');
   },
 });
 
 export const memberPromote = command({
-  synopsis: 'ID',
-  run: (invocation) =>
+  synopsis: 'NAME|ID',
+  run: async (invocation) =>
     changeMember(
       invocation,
       ClusterService.memberPromote,
-      { ID: memberIdArgument(invocation) },
+      { ID: await memberIdArgument(invocation) },
       'promoted in',
     ),
 });
@@ -82,9 +84,12 @@ async function changeMember<Request extends { readonly ID: bigint }>(
   await invocation.print((await invocation.printer()).memberChange(response, request.ID, change));
 }
 
-function memberIdArgument({ args: [text, ...more] }: Invocation): bigint {
+function memberIdArgument(invocation: Invocation): Promise<bigint> {
+  const [text, ...more] = invocation.args;
   if (text === undefined || more.length > 0) throw badArguments('member ID is not provided');
-  return parseMemberId(text, (reason) => badArguments(`bad member ID arg (${reason}), expecting ID in Hex`));
+  return resolveMemberId(invocation, text, (reason) =>
+    badArguments(`bad member ID arg (${reason}), expecting ID in Hex`),
+  );
 }
 
 function requirePeerUrls(text: string): string[] {

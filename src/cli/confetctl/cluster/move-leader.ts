@@ -1,9 +1,10 @@
 import type { Client } from '../../../client/index.js';
 import { MaintenanceService, type Member, type StatusResponse } from '../../../proto/generated/etcd_rpc.js';
 import { hexId } from '../../output/columns.js';
-import { onlyArgument, parseMemberId } from '../arguments.js';
+import { onlyArgument } from '../arguments.js';
 import { badArguments, command, type Invocation } from '../command.js';
 import { printMessage } from '../request.js';
+import { resolveMemberId } from './member-id.js';
 
 /** An endpoint of the leader, and its member ID. */
 interface Leader {
@@ -12,12 +13,12 @@ interface Leader {
 }
 
 export const moveLeader = command({
-  synopsis: 'ID',
+  synopsis: 'NAME|ID',
   description:
-    'ID must be that of a voting member. Any endpoint will do: confetctl finds the current leader through it.',
+    'The new leader must be a voting member. Any endpoint will do: confetctl finds the current leader through it.',
   async run(invocation) {
     const argument = onlyArgument(invocation, 'move-leader command needs 1 argument');
-    const targetID = parseMemberId(argument, badArguments);
+    const targetID = await resolveMemberId(invocation, argument, badArguments);
     const leader = await findLeader(invocation);
     const client = await invocation.createClient([leader.endpoint]);
     const text = `Leadership transferred from ${hexId(leader.id)} to ${hexId(targetID)}\n`;

@@ -13,28 +13,46 @@ import { awaitDrain } from './wait.js';
 export interface DrainSettings {
   /** The value of `--drain=`; undefined if the addresses are those in the previous values. */
   readonly named: string | undefined;
+  /** Whether a change may have no server to drain, as that of a command that is meant to be repeated. */
+  readonly mayBeEmpty: boolean;
   readonly hosts: string;
   readonly timeoutMs: number;
   readonly strictness: Strictness;
 }
 
-/** Fails, before anything is written, if a change has no server to drain, or if the hosts can't be asked. */
+/**
+ * Fails, before anything is written, if a change has no server to drain, or if the hosts can't be asked. With
+ * `mayBeEmpty`, such a change gets the plain wait of `prepareWait` instead.
+ */
 export async function prepareDrain(
   invocation: Invocation,
-  { named, hosts, timeoutMs, strictness }: DrainSettings,
+  { named, mayBeEmpty, hosts, timeoutMs, strictness }: DrainSettings,
   readPrevious: ReadPrevious,
+  prepareWait: () => Promise<WaitForChange>,
 ): Promise<WaitForChange> {
   const given = named === undefined ? undefined : parseAddressList('--drain', named);
   const expected = await readPrevious(0);
-  if (given === undefined) requireAddresses(expected, 'nothing was written, because');
-  const fleet = await prepareRequest(await invocation.client(), 'drain', hosts);
+  const isEmpty = (given ?? addressesIn(expected)).length === 0;
+  if (isEmpty && !mayBeEmpty) throw failure(`${whyEmpty(expected)}: name the server with --drain=HOST:PORT`);
+  const fleet = await prepareRequest(invocation, 'drain', hosts);
+  if (isEmpty) {
+    const wait = await prepareWait();
+    return async (report, change) => {
+      await report(`drained nothing: ${whyEmpty(expected)}\n`, { addresses: [] });
+      await wait(report, change);
+    };
+  }
 
   return async (report, change) => {
     // Somebody may have written a key since it was read. The earlier revision is missing only after a compaction.
     const previous =
       change.since === undefined ? [] : await readPrevious(change.since - 1).catch(() => expected);
     const replaced = previous.filter(isReplacedBy(change));
-    const addresses = given ?? requireAddresses(replaced, 'nothing is drained, because');
+    const addresses = given ?? addressesIn(replaced);
+    if (addresses.length === 0)
+      throw failure(
+        `nothing is drained, because ${whyEmpty(replaced)}: name the server in confetctl fleet wait --drain=HOST:PORT`,
+      );
     const others = given === undefined ? replaced.filter((pair) => addressesOf(pair).length === 0) : [];
     if (others.length > 0)
       await invocation.deps.stderr(
@@ -52,14 +70,14 @@ function isReplacedBy({ written, deleted }: Change): (pair: KeyValue) => boolean
   return ({ key }) => deleted === undefined || keys.has(byteText(key));
 }
 
-function requireAddresses(pairs: readonly KeyValue[], consequence: string): readonly string[] {
-  const addresses = limited(pairs.flatMap(addressesOf));
-  if (addresses.length > 0) return addresses;
-  const cause =
-    pairs.length === 0
-      ? 'no existing key is changed, so there is no previous value with an address'
-      : `the previous value of ${keysOf(pairs)} isn't a TCP address`;
-  throw failure(`${consequence} ${cause}: name the server with --drain=HOST:PORT`);
+function addressesIn(pairs: readonly KeyValue[]): readonly string[] {
+  return limited(pairs.flatMap(addressesOf));
+}
+
+function whyEmpty(pairs: readonly KeyValue[]): string {
+  return pairs.length === 0
+    ? 'no existing key is changed, so there is no previous value with an address'
+    : `the previous value of ${keysOf(pairs)} isn't a TCP address`;
 }
 
 function addressesOf({ value }: KeyValue): readonly string[] {

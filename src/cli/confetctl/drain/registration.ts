@@ -77,8 +77,8 @@ async function tryToDrain(
   if (revision === undefined) return notDrained("the key couldn't be removed");
   if (addresses.length === 0)
     return notDrained("the value isn't a TCP address: name the server with --drain-address HOST:PORT");
-  const fleet = await prepareRequest(await invocation.client(), 'drain', hosts);
-  if (fleet.hosts.length === 0 && !fleet.isAlone) return notDrained(NO_HOSTS);
+  const fleet = await prepareRequest(invocation, 'drain', hosts);
+  if (fleet.hosts.length === 0) return notDrained(NO_HOSTS);
   const removal = revision > 0 && { revision, change: { keys: [key], since: revision } };
   const request = { hosts, ...removal, addresses: [...addresses], stopsAnyway: true };
   const replies = await requestDrain(invocation, fleet, request, { timeoutMs, signal });

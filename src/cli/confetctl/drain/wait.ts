@@ -1,36 +1,55 @@
 import type { FleetRequest, Replies } from '../../../fleet/index.js';
 import { formatDuration, messageOf } from '../../../lib/index.js';
-import { plural, printableLine, shellQuote } from '../../../lib/text/index.js';
+import { plural, printableLine } from '../../../lib/text/index.js';
 import { isFailure } from '../../../proto/index.js';
 import { failure } from '../../exit-error.js';
 import { abbreviateList } from '../../progress.js';
 import type { Invocation } from '../command.js';
+import { exactPattern } from '../hosts/pattern.js';
 import { hostLines, printUncounted } from '../hosts/request.js';
 import { enforceFindings, type FleetWait, findUnread, printMessages } from '../hosts/wait.js';
+import { absentHostsAdvice, waitCommand } from '../hosts/wait-again.js';
 import type { Report } from '../report.js';
 import { describeHosts, type HostDrain, isDone, requestDrain } from './request.js';
 import { whyUnverified } from './unverified.js';
 
-const LEAVE_OUT = "leave it out with --hosts '!NAME'";
-const ABSENT_ADVICE = `Start confetd there, or ${LEAVE_OUT}. If the host no longer exists, run \`confetctl fleet forget NAME\`.`;
 const ADVICE: Readonly<Partial<Record<HostDrain['state'], string>>> = {
   pending: 'An idle connection counts too, and so does a WebSocket. To end them, stop the server.',
   routed:
     'Another key may list the address, or the template may keep it. To drain only some servers, name them with --drain=ADDRESS.',
-  unobservable: `Only the connections of service = "nginx" and service = "haproxy" can be seen. If a host balances no load, ${LEAVE_OUT}. Otherwise use --wait, and allow time for the longest request.`,
+  unobservable: `Only the connections of service = "nginx" and service = "haproxy" can be seen. If a host balances no load, leave it out with --hosts '!NAME'. Otherwise use --wait, and allow time for the longest request.`,
   unapplied: 'See `confetctl fleet why`.',
-  stopped: ABSENT_ADVICE,
-  offline: ABSENT_ADVICE,
 };
 
-/** Has every host apply a change and drain servers, prints the result of each, and fails unless that is a success. */
-export async function awaitDrain(
+type Drain = FleetWait & { readonly request: FleetRequest<'drain'> };
+
+/**
+ * Has every host apply a change and drain servers, prints the result of each, and fails unless that is a success. Every
+ * error ends with the command that waits again: the previous values are gone, so repeating the change wouldn't.
+ */
+export async function awaitDrain(invocation: Invocation, report: Report, drain: Drain): Promise<void> {
+  const { fleet, request, confdir, timeoutMs, strictness } = drain;
+  let replies: Replies<'drain'> | undefined;
+  try {
+    replies = await requestDrain(invocation, fleet, request, { timeoutMs });
+    await judgeDrain(invocation, report, drain, replies);
+  } catch (error) {
+    const hosts = (replies && concernedHosts(replies)) || fleet.pattern;
+    const again = { ...request, ...strictness, confdir, hosts };
+    const advice = replies === undefined ? [] : absentHostsAdvice(invocation, again, replies);
+    throw failure(
+      [messageOf(error), ...advice, `To wait again, run: ${waitCommand(invocation, again)}`].join('\n'),
+    );
+  }
+}
+
+async function judgeDrain(
   invocation: Invocation,
   report: Report,
-  { fleet, request, change, timeoutMs, strictness }: FleetWait & { readonly request: FleetRequest<'drain'> },
+  { request, change, timeoutMs, strictness }: Drain,
+  replies: Replies<'drain'>,
 ): Promise<void> {
   const { addresses } = request;
-  const replies = await requestDrain(invocation, fleet, request, { timeoutMs });
   const results = describeHosts(replies);
   const { uncounted } = replies;
   const answered = replies.answered.flatMap(({ name, answer: { applied } }) =>
@@ -55,25 +74,24 @@ export async function awaitDrain(
 
   if (problem !== undefined) {
     const lines = [
-      `${change === undefined ? '' : 'the change is stored, but '}${abbreviateList(addresses)} may still be in use: ${problem}`,
+      `${abbreviateList(addresses)} may still be in use: ${problem}`,
       ...new Set(results.flatMap(({ state }) => ADVICE[state] ?? [])),
-      ...(replies.silent.length > 0 || replies.outage !== undefined ? [resumeAdvice(request, results)] : []),
     ];
     throw failure(lines.map(printableLine).join('\n'));
   }
   if (unverified.length > 0 && isFailure('unconfirmed', strictness))
-    throw failure(
-      `--strict: ${change === undefined ? '' : 'the change is stored, but '}the drain is unverified`,
-    );
-  enforceFindings(answered, unread, strictness, request.revision ?? replies.revision - 1);
+    throw failure('the drain is unverified (--strict)');
+  enforceFindings(answered, unread, strictness);
 }
 
-function resumeAdvice({ addresses, hosts }: FleetRequest<'drain'>, results: readonly HostDrain[]): string {
-  // Without the keys of the change, a host can't tell that its files have nothing to do with it.
+/**
+ * Selects the hosts that have a load balancer; '' if all do. Without the keys of the change, a host can't tell that its
+ * files have nothing to do with it.
+ */
+function concernedHosts(replies: Replies<'drain'>): string {
+  const results = describeHosts(replies);
   const concerned = results.filter(({ state }) => state !== 'unconcerned').map(({ name }) => name);
-  const pattern = concerned.length < results.length ? concerned.join(',') : hosts;
-  const selection = pattern === '' ? '' : ` --hosts ${shellQuote(pattern)}`;
-  return `To wait again, run: confetctl fleet wait --drain=${shellQuote(addresses.join(','))}${selection}`;
+  return concerned.length < results.length ? exactPattern(concerned) : '';
 }
 
 /** Undefined if a load balancer has been observed, and all hosts that count are done with the servers. */

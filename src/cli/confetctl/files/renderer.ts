@@ -64,7 +64,7 @@ export async function awaitRender(
       const remainingMs = Math.max(1, Math.round(deadlineMs - clock.monotonicMs()));
       const requestedMs = Math.min(remainingMs, MAX_CALL_MS);
       const response = await client.renderWait(revision, requestedMs, request);
-      // A daemon that is shutting down returns early; retrying immediately would be a busy loop.
+      // If the daemon returns early, retrying would be a busy loop.
       const returnedEarly =
         deadlineMs - clock.monotonicMs() > remainingMs - requestedMs + EARLY_RETURN_TOLERANCE_MS;
       if (!response.timedOut || remainingMs <= MAX_CALL_MS || returnedEarly) return response;

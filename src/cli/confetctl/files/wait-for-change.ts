@@ -1,4 +1,4 @@
-import { formatDuration } from '../../../lib/index.js';
+import { formatDuration, messageOf } from '../../../lib/index.js';
 import type { GoJsonObject } from '../../../lib/text/index.js';
 import type { RenderWaitResponse } from '../../../proto/generated/render.js';
 import { outcomeOfChange, type Strictness } from '../../../proto/index.js';
@@ -7,7 +7,6 @@ import { formatMilliseconds } from '../../output/time.js';
 import { type Change, describeUnread, enforceContract } from '../change.js';
 import type { Invocation } from '../command.js';
 import type { Report } from '../report.js';
-import { ifImplemented } from '../request.js';
 import { deliveredLines } from './hooks.js';
 import { printProblems, problemJson } from './problems.js';
 import { awaitRender, fileLines, filesJson } from './renderer.js';
@@ -21,9 +20,13 @@ export async function waitForRender(
   strictness: Strictness,
 ): Promise<void> {
   const { revision } = change;
-  const response = await ifImplemented(
-    awaitRender(invocation, await invocation.client(), revision, timeoutMs, change),
-    STORED_WITHOUT_RENDERER,
+  const client = await invocation.client();
+  const response = await awaitRender(invocation, client, revision, timeoutMs, change).catch(
+    (error: unknown) => {
+      throw failure(
+        `the wait has ended without a result: ${messageOf(error)}\nTo wait again, run: confetctl render wait ${revision}`,
+      );
+    },
   );
   const unread = describeUnread(change, response, 'on this host');
   const { findings, problems, warnings } = outcomeOfChange(response);
@@ -34,17 +37,14 @@ export async function waitForRender(
     await invocation.deps.stderr(`warning: and ${response.moreNotices} more: see confetctl render status\n`);
   if (response.timedOut) {
     const within = `within ${formatDuration(timeoutMs)}`;
-    throw failure(`revision ${revision} was not rendered ${within}: see confetctl render status`);
+    throw failure(`it was not rendered ${within}: see confetctl render status`);
   }
   enforceContract(
     unread === undefined ? findings : [...findings, 'unread'],
     strictness,
-    (clause) => `revision ${revision} is stored, but ${clause}: see confetctl render status`,
+    (clause) => `${clause}: see confetctl render status`,
   );
 }
-
-const STORED_WITHOUT_RENDERER =
-  'the change is stored, but this server renders no files: --wait --fleet waits for the hosts that do';
 
 function formatText({ files, hooks, problems, timedOut, latencyMs, unread }: RenderWaitResponse): string {
   if (files.length + hooks.length > 0) return fileLines(files) + deliveredLines(hooks);

@@ -16,6 +16,7 @@ import { maxDisplayWidth, padToWidth } from '../../width.js';
 import { commandAuthor } from '../author.js';
 import type { Invocation } from '../command.js';
 import { askEndpoints } from '../files/endpoints.js';
+import { ENDPOINT } from './endpoint.js';
 import { printIgnored, reader } from './reports.js';
 import { NO_ANSWER_TEXT, prepareRequest, sendRequest } from './request.js';
 
@@ -36,7 +37,7 @@ interface Outcome {
  * reached or has failed, or if the control applies to none.
  */
 export async function sendControl(invocation: Invocation, control: Control, hosts: string): Promise<void> {
-  const { answers, others } = await (hosts === '' || hosts === '@endpoint'
+  const { answers, others } = await (hosts === '' || hosts === ENDPOINT
     ? throughEndpoints(invocation, control)
     : throughStore(invocation, control, hosts));
   const width = maxDisplayWidth(answers.map(({ name }) => name));
@@ -82,7 +83,7 @@ function remoteControls(client: Client): Controls {
 }
 
 async function throughStore(invocation: Invocation, control: Control, hosts: string): Promise<Outcome> {
-  const fleet = await prepareRequest(await invocation.client(), 'control', hosts);
+  const fleet = await prepareRequest(invocation, 'control', hosts);
   const request = { ...control, hosts, by: await commandAuthor(invocation) };
   const { answered, silent, uncounted, ignored, outage } = await sendRequest(
     invocation,

@@ -2,6 +2,7 @@ import type { Client } from '../../../client/index.js';
 import {
   type Fleet,
   type FleetApi,
+  fleetOfOne,
   type IgnoredRecord,
   type ReportedReason,
   readFleet,
@@ -11,6 +12,7 @@ import { type GoJson, plural, printableLine } from '../../../lib/text/index.js';
 import { KVService } from '../../../proto/generated/etcd_rpc.js';
 import { failure } from '../../exit-error.js';
 import type { Invocation } from '../command.js';
+import { hostAt } from './endpoint.js';
 
 const MAX_IGNORED = 5;
 
@@ -19,11 +21,21 @@ export function reader(client: Client): Pick<FleetApi, 'txn'> {
   return { txn: (request) => client.call(KVService.txn, request, 'read') };
 }
 
-/** Reads the summary of every host, and explains the errors that are common. */
-export function readHosts(client: Client): Promise<Fleet> {
+/** Reads the summary of every host. That of a single member without other hosts comes from the member itself. */
+export async function readHosts(client: Client): Promise<Fleet> {
+  const fleet = await readStoredHosts(client).catch((error: unknown) => {
+    if (codeOf(error) !== 'permission_denied') throw error;
+    throw failure(`this user may not see other hosts: that takes permission to read ${RESERVED_DIRECTORY}`);
+  });
+  if (fleet.hosts.length > 1 || (await hostAt(client))?.isOnly !== true) return fleet;
+  const { isOnly, records } = await client.renderHost(true);
+  return isOnly
+    ? { ...fleetOfOne(records, fleet.revision), ignored: fleet.ignored }
+    : await readStoredHosts(client);
+}
+
+export function readStoredHosts(client: Client): Promise<Fleet> {
   return readFleet(reader(client)).catch((error: unknown) => {
-    if (codeOf(error) === 'permission_denied')
-      throw failure(`this user may not see other hosts: that takes permission to read ${RESERVED_DIRECTORY}`);
     if (codeOf(error) !== 'data_loss') throw error;
     throw failure(
       'the CORRUPT alarm is raised, so the files of all members are blocked, and no host can report: replace the member that confetctl alarm list names, then run confetctl alarm disarm',
@@ -46,4 +58,4 @@ export function reportedReasonJson({ rolledBack, ...reason }: ReportedReason): G
 }
 
 export const NO_HOSTS =
-  'no host has reported: a single member without other hosts writes no reports, and others may have yet to start; see confetctl render status';
+  'no host has reported: start a confetd that renders files from this store, without --report=false';

@@ -7,80 +7,126 @@ import {
   checkMayAsk,
   clientApi,
   type FleetRequest,
+  hostMatcher,
+  isHostOf,
   isHostPattern,
   type Replies,
   type RequestKind,
+  removedMembers,
   requestPrefix,
 } from '../../../fleet/index.js';
 import { codeOf, formatDuration, messageOf, RESERVED_DIRECTORY } from '../../../lib/index.js';
-import { plural, printableLine, truncatedList } from '../../../lib/text/index.js';
+import { plural, printableLine, shellQuote, truncatedList } from '../../../lib/text/index.js';
 import { AlarmType } from '../../../proto/generated/etcd_rpc.js';
 import { failure } from '../../exit-error.js';
 import { labeled } from '../../output/layout.js';
 import { abbreviateList, formatElapsed } from '../../progress.js';
 import { maxDisplayWidth, padToWidth } from '../../width.js';
 import { badArguments, type Invocation } from '../command.js';
-import { NO_HOSTS, printIgnored, readHosts } from './reports.js';
+import { ENDPOINT, endpointHost, hostAt } from './endpoint.js';
+import { askAbsentMembers } from './members.js';
+import { exactPattern, withoutHosts } from './pattern.js';
+import { NO_HOSTS, printIgnored, readStoredHosts } from './reports.js';
 
 /** With more hosts than this, those with the same result share a line. */
 const MAX_HOST_LINES = 10;
 const MAX_NAMED_HOSTS = 10;
 
-function denial(kind: RequestKind): string {
-  return `this user needs permission to read ${RESERVED_DIRECTORY} and to write ${requestPrefix(kind)}, both with --prefix`;
-}
-
-/** The fleet before a request. `isAlone`: the endpoint is a single member that renders, and so needs no reports. */
-export interface KnownFleet {
+/** The fleet before a request. */
+export interface KnownFleet
+  extends Required<Pick<AskOptions<RequestKind>, 'members' | 'starting' | 'removed'>> {
   readonly hosts: readonly string[];
-  readonly isAlone: boolean;
-  readonly members: readonly string[];
+  /** Selects the hosts to ask. */
+  readonly pattern: string;
 }
 
-/** Fails, without writing anything, if a request to the hosts that `pattern` selects couldn't be sent. */
+/** Fails, without writing anything, if a request couldn't reach the hosts that `selection`, the value of --hosts, selects. */
 export async function prepareRequest(
-  client: Client,
+  invocation: Invocation,
   kind: RequestKind,
-  pattern: string,
+  selection: string,
 ): Promise<KnownFleet> {
-  if (!isHostPattern(pattern))
-    throw badArguments(`--hosts ${JSON.stringify(pattern)}: expected globs such as 'web-*,!web-3'`);
-  const hosts = (await readHosts(client)).hosts.map(({ name }) => name);
+  if (selection !== ENDPOINT && (!isHostPattern(selection) || selection.includes(ENDPOINT)))
+    throw badArguments(
+      `--hosts ${JSON.stringify(selection)}: expected globs such as 'web-*,!web-3', or only ${ENDPOINT}`,
+    );
+  const client = await invocation.client();
+  const own = selection === ENDPOINT ? await endpointHost(invocation) : await hostAt(client);
+  const pattern = own !== undefined && selection === ENDPOINT ? exactPattern([own.name]) : selection;
+  const isSelected = hostMatcher(pattern);
+  if (own?.isOnly === true && !isSelected(own.name))
+    throw failure(`--hosts selects no host: the only one is ${printableLine(own.name)}`);
+
+  const explainDenial = (error: unknown): never => {
+    throw codeOf(error) === 'permission_denied' ? denial(invocation, kind, own !== undefined) : error;
+  };
+  const { hosts } = await readStoredHosts(client).catch(explainDenial);
+  await checkMayAsk(clientApi(client), kind).catch(explainDenial);
   const { members } = await client.memberList(false);
-  const isAlone = hosts.length === 0 && members.length === 1 && (await rendersFiles(client));
-  // A single member's own API stands in for the other kinds.
-  if (!isAlone || kind !== 'wait')
-    await checkMayAsk(clientApi(client), kind).catch(explainUnsent(kind, hosts));
-  return { hosts, isAlone, members: members.flatMap(({ name }) => name || []) };
-}
-
-function rendersFiles(client: Client): Promise<boolean> {
-  return client.renderStatus().then(
-    () => true,
-    (error: unknown) => codeOf(error) !== 'unimplemented',
-  );
-}
-
-function explainUnsent(kind: RequestKind, hosts: readonly string[]): (error: unknown) => never {
-  return (error) => {
-    const reason = codeOf(error) === 'permission_denied' ? denial(kind) : messageOf(error);
-    const names = hosts.length === 0 ? 'the hosts' : printableLine(abbreviateList(hosts));
-    throw failure(`${names} can't be asked: ${reason}`);
+  // The members of an external etcd are no hosts.
+  const areHosts = members.some((one) => one.name === own?.name || hosts.some((host) => isHostOf(one, host)));
+  const asked = areHosts && own?.isOnly !== true ? members : [];
+  const { rendering, others } = await askAbsentMembers(invocation, asked, hosts);
+  const running = [...(own === undefined ? [] : [own]), ...rendering];
+  const unreporting = running.filter(({ name, reports }) => !reports && isSelected(name));
+  if (unreporting.length > 0) throw unreachable(kind, pattern, namesOf(unreporting));
+  return {
+    pattern,
+    hosts: namesOf([...hosts, ...running]),
+    members: asked
+      .filter(({ name }) => name !== '' && !others.includes(name))
+      .map((member) => (hosts.find((host) => isHostOf(member, host)) ?? member).name),
+    starting: namesOf(running),
+    removed: removedMembers(hosts, members),
   };
 }
 
-/** Sends a request, and collects the answers. */
+function namesOf(hosts: readonly { readonly name: string }[]): readonly string[] {
+  return [...new Set(hosts.map(({ name }) => name))];
+}
+
+function denial({ globals }: Invocation, kind: RequestKind, isEndpointHost: boolean): Error {
+  const [first = '', ...more] = globals.endpoints;
+  const flags = `${more.length === 0 ? '' : `--endpoints ${shellQuote(first)} `}--hosts ${ENDPOINT}`;
+  const alternative = isEndpointHost
+    ? `To wait only for the endpoint's host, which needs no further permission, add ${flags}`
+    : `At an endpoint that renders files, --hosts ${ENDPOINT} waits only for that host, and needs no further permission.`;
+  return failure(
+    [
+      'this user may not ask the hosts. An administrator can allow that for a ROLE of the user:',
+      `  confetctl role grant-permission ROLE read ${RESERVED_DIRECTORY} --prefix`,
+      `  confetctl role grant-permission ROLE write ${requestPrefix(kind)} --prefix`,
+      ...(kind === 'wait' ? [alternative] : []),
+    ].join('\n'),
+  );
+}
+
+function unreachable(kind: RequestKind, pattern: string, names: readonly string[]): Error {
+  const alternative =
+    kind === 'wait' ? `, or wait only for the endpoint's host with --hosts ${ENDPOINT}` : '';
+  return failure(
+    printableLine(
+      `${abbreviateList(names)} can't be asked, because confetd runs with --report=false there: ask only the other hosts with --hosts ${shellQuote(withoutHosts(pattern, names))}${alternative}`,
+    ),
+  );
+}
+
+/** Sends a request to the hosts that `fleet` selects, and collects the answers. */
 export async function ask<Kind extends RequestKind>(
   invocation: Invocation,
-  { hosts, members }: KnownFleet,
+  { hosts, pattern, ...known }: KnownFleet,
   kind: Kind,
   request: FleetRequest<Kind>,
-  options: Omit<AskOptions<Kind>, 'members'>,
+  options: Omit<AskOptions<Kind>, keyof KnownFleet>,
 ): Promise<Replies<Kind>> {
   const { clock, random } = invocation.deps;
-  const api = clientApi(await invocation.client());
-  return await askHosts(kind, request, { ...options, members }, { api, clock, random }).catch(
-    explainUnsent(kind, hosts),
+  const deps = { api: clientApi(await invocation.client()), clock, random };
+  return await askHosts(kind, { ...request, hosts: pattern }, { ...options, ...known }, deps).catch(
+    (error: unknown) => {
+      throw failure(
+        `${printableLine(abbreviateList(hosts)) || 'the hosts'} can't be asked: ${messageOf(error)}`,
+      );
+    },
   );
 }
 

@@ -1,21 +1,25 @@
+import { awaitAllFiles, type FleetRequest, type Replies } from '../../../fleet/index.js';
 import { flag } from '../../../lib/flags/index.js';
 import { messageOf } from '../../../lib/index.js';
-import { failure } from '../../exit-error.js';
+import { sleep } from '../../../lib/io/index.js';
 import { revisionArgument } from '../arguments.js';
 import { badArguments, command, type Invocation } from '../command.js';
 import { parseAddressList } from '../drain/addresses.js';
 import { awaitDrain } from '../drain/wait.js';
 import { DRAIN_TIMEOUT_MS, HOSTS_FLAG } from '../keys/wait-flags.js';
 import { withReport } from '../report.js';
-import { NO_HOSTS } from './reports.js';
+import { ENDPOINT, endpointHost } from './endpoint.js';
 import { prepareRequest } from './request.js';
-import { awaitHosts } from './wait.js';
+import { awaitHosts, judgeReplies } from './wait.js';
+
+/** How often the endpoint is asked whether it has the configuration of --confdir. */
+const POLL_MS = 500;
 
 export const fleetWait = command({
   synopsis: '[REVISION] [--confdir DIR] [--drain=ADDRESSES] [--hosts GLOBS] [--timeout 60s] [--strict]',
   description:
     'The default is the newest revision. Each host answers when its files and hooks have it, with the conf.d and templates that are on its disk.\n' +
-    'The exit code is 1 if one has failed or is blocked or paused, if a host is offline, if no host was counted, or on timeout. Hosts whose confetd was stopped cleanly aren’t counted, except by --drain.',
+    'The exit code is 1 if one has failed or is blocked or paused, if a host is offline, if no host was counted, or on timeout. Hosts whose confetd was stopped cleanly, and removed members, aren’t counted, except by --drain.',
   flags: {
     confdir: flag.string('also wait until the hosts have the conf.d and templates of this local directory'),
     drain: flag.string(
@@ -30,18 +34,58 @@ export const fleetWait = command({
     if (timeout < 0) throw badArguments('--timeout must not be negative');
     const digest = confdir === '' ? undefined : await digestOf(invocation, confdir);
     const addresses = origins.drain === 'default' ? undefined : [...parseAddressList('--drain', drain)];
-    const fleet = await prepareRequest(await invocation.client(), addresses ? 'drain' : 'wait', hosts);
-    if (fleet.isAlone && addresses === undefined) throw failure(NO_HOSTS);
     const request = { hosts, ...(revision !== undefined && { revision }), ...(digest && { digest }) };
     const timeoutMs = addresses && origins.timeout === 'default' ? DRAIN_TIMEOUT_MS : timeout;
-    const wait = { fleet, timeoutMs, strictness: { strict } };
-    await withReport(invocation, (report) =>
-      addresses === undefined
-        ? awaitHosts(invocation, report, { ...wait, request })
-        : awaitDrain(invocation, report, { ...wait, request: { ...request, addresses } }),
-    );
+    const wait = { request, confdir, timeoutMs, strictness: { strict } };
+    await withReport(invocation, async (report) => {
+      if (hosts === ENDPOINT && addresses === undefined)
+        return await judgeReplies(
+          invocation,
+          report,
+          wait,
+          await askEndpoint(invocation, request, timeoutMs),
+        );
+      const fleet = await prepareRequest(invocation, addresses ? 'drain' : 'wait', hosts);
+      if (addresses === undefined) await awaitHosts(invocation, report, { ...wait, fleet });
+      else await awaitDrain(invocation, report, { ...wait, fleet, request: { ...request, addresses } });
+    });
   },
 });
+
+/** Gets the answer of the endpoint's host through its own API, which needs no permission for requests. */
+async function askEndpoint(
+  invocation: Invocation,
+  request: FleetRequest<'wait'>,
+  timeoutMs: number,
+): Promise<Replies<'wait'>> {
+  const { clock } = invocation.deps;
+  const { name } = await endpointHost(invocation);
+  const client = await invocation.client();
+  const deadlineMs = clock.monotonicMs() + timeoutMs;
+  const revision = request.revision ?? (await client.renderRefresh(timeoutMs));
+  const renderer = {
+    status: () => client.renderStatus(),
+    wait: (wanted: number, limitMs: number) => client.renderWait(wanted, limitMs, { includesEarlier: true }),
+  };
+  // A request in the store would have had the next revision.
+  const none = {
+    revision: revision + 1,
+    answered: [],
+    silent: [],
+    pending: new Map(),
+    uncounted: [],
+    ignored: [],
+    outage: undefined,
+  };
+  for (;;) {
+    const remainingMs = Math.max(1, Math.round(deadlineMs - clock.monotonicMs()));
+    const answer = await awaitAllFiles(renderer, revision, request.digest, remainingMs);
+    if (answer !== undefined) return { ...none, answered: [{ name, answer }] };
+    if (clock.monotonicMs() >= deadlineMs)
+      return { ...none, silent: [{ name, presence: 'running', summary: undefined }] };
+    await sleep(clock, POLL_MS);
+  }
+}
 
 function digestOf({ deps }: Invocation, confdir: string): Promise<string> {
   return deps.configDigest(confdir).catch((error: unknown) => {

@@ -1,3 +1,4 @@
+import type { Client } from '../../../client/index.js';
 import {
   type AnswerMessage,
   type FleetAnswer,
@@ -8,24 +9,26 @@ import {
   readDetails,
   unreadByAll,
 } from '../../../fleet/index.js';
+import { messageOf } from '../../../lib/index.js';
 import { byteText, printable } from '../../../lib/text/index.js';
 import type { Finding, State, Strictness } from '../../../proto/index.js';
 import { cleanKey } from '../../../render/backends/index.js';
+import { failure } from '../../exit-error.js';
 import { abbreviateList } from '../../progress.js';
 import { type Change, describeUnread, enforceContract, waitRequestOf } from '../change.js';
 import type { Invocation } from '../command.js';
 import type { Report } from '../report.js';
-import { reader } from './reports.js';
+import { reader, readHosts } from './reports.js';
 import {
   groupByMessage,
   hostLines,
   type KnownFleet,
   NO_ANSWER_TEXT,
-  OFFLINE_TEXT,
   printUncounted,
   requireAllHosts,
   sendRequest,
 } from './request.js';
+import { absentHostsAdvice } from './wait-again.js';
 
 /** Bounds the problems, and the warnings, that are printed for all hosts together. */
 const MAX_MESSAGES = 20;
@@ -38,6 +41,8 @@ export interface FleetWait {
   readonly fleet: KnownFleet;
   readonly request: FleetRequest<'wait'>;
   readonly change?: Change;
+  /** The directory whose digest the request has. */
+  readonly confdir?: string;
   readonly timeoutMs: number;
   readonly strictness: Strictness;
 }
@@ -47,24 +52,28 @@ export function requestForChange(change: Change, hosts: string): FleetRequest<'w
   return { hosts, revision: change.revision, change: { keys: keys.map((key) => byteText(key)), since } };
 }
 
-/** Has every host wait as a local `--wait` does, prints the result of each, and fails unless that is a success. */
-export async function awaitHosts(
+/** Has every host wait for its files and hooks, prints the result of each, and fails unless that is a success. */
+export async function awaitHosts(invocation: Invocation, report: Report, wait: FleetWait): Promise<void> {
+  const replies = await sendRequest(invocation, wait.fleet, 'wait', wait.request, wait.timeoutMs);
+  await judgeReplies(invocation, report, wait, replies);
+}
+
+export async function judgeReplies(
   invocation: Invocation,
   report: Report,
-  { fleet, request, change, timeoutMs, strictness }: FleetWait,
+  { request, change, confdir, timeoutMs, strictness }: Omit<FleetWait, 'fleet'>,
+  replies: Replies<'wait'>,
 ): Promise<void> {
   const client = await invocation.client();
-  const replies = await sendRequest(invocation, fleet, 'wait', request, timeoutMs);
   const { answered, silent, uncounted } = replies;
   const revision = request.revision ?? replies.revision - 1;
-  const late = { hosts: silent.filter(({ presence }) => presence === 'running'), revision: 0 };
-  const details = await readDetails(reader(client), late, DETAILS_LIMIT).catch(() => undefined);
+  const late = await readLateHosts(client, silent).catch(() => undefined);
   const { compare } = new Intl.Collator('en', { numeric: true });
   const results = [
     ...answered.map(({ name, answer }) => ({ name, ...describeAnswer(answer), answer })),
     ...silent.map((host) => ({
       name: host.name,
-      ...describeSilence(host, details?.of(host), request),
+      ...describeSilence(host, late?.get(host.name), request),
       answer: undefined,
     })),
   ].sort((a, b) => compare(a.name, b.name));
@@ -87,8 +96,12 @@ export async function awaitHosts(
   if (unread !== undefined) await invocation.deps.stderr(`warning: ${unread}\n`);
 
   const failed = answered.filter(({ answer }) => answer.state !== 'up_to_date').length;
-  await requireAllHosts(client, replies, { failed, task: `applied revision ${revision}`, timeoutMs });
-  enforceFindings(answered, unread, strictness, revision);
+  const task = change?.since === undefined ? `applied revision ${revision}` : 'applied it';
+  await requireAllHosts(client, replies, { failed, task, timeoutMs }).catch((error: unknown) => {
+    const advice = absentHostsAdvice(invocation, { ...request, ...strictness, confdir }, replies);
+    throw failure([messageOf(error), ...advice].join('\n'));
+  });
+  enforceFindings(answered, unread, strictness);
 }
 
 /** Fails if the findings of the hosts, or a key that is `unread`, are a failure. */
@@ -96,7 +109,6 @@ export function enforceFindings(
   answered: Answered,
   unread: string | undefined,
   strictness: Strictness,
-  revision: number,
 ): void {
   const hostsWith = (finding: Finding): string[] =>
     answered.filter(({ answer }) => answer.findings?.includes(finding)).map(({ name }) => name);
@@ -106,7 +118,7 @@ export function enforceFindings(
     strictness,
     (clause, finding) => {
       const where = finding === 'unread' ? '' : ` on ${printable(abbreviateList(hostsWith(finding)))}`;
-      return `revision ${revision} is stored, but ${clause}${where}: see \`confetctl fleet status\``;
+      return `${clause}${where}: see \`confetctl fleet status\``;
     },
   );
 }
@@ -128,12 +140,31 @@ export function describeAnswer({
   return { state, message: isUnconfirmed ? 'written, but a service is stopped or unverified' : 'up to date' };
 }
 
+interface LastReport {
+  readonly summary: Host['summary'];
+  readonly details: HostDetails | undefined;
+}
+
+/** By name, the reports of the hosts that run, but haven't answered. */
+async function readLateHosts(
+  client: Client,
+  silent: readonly Host[],
+): Promise<ReadonlyMap<string, LastReport>> {
+  const names = new Set(silent.filter(({ presence }) => presence === 'running').map(({ name }) => name));
+  if (names.size === 0) return new Map();
+  const fleet = await readHosts(client);
+  const hosts = fleet.hosts.filter(({ name }) => names.has(name));
+  const details = await readDetails(reader(client), { ...fleet, hosts }, DETAILS_LIMIT);
+  return new Map(hosts.map((host) => [host.name, { summary: host.summary, details: details.of(host) }]));
+}
+
 function describeSilence(
-  { presence, summary }: Host,
-  details: HostDetails | undefined,
+  { presence }: Host,
+  report: LastReport | undefined,
   { digest }: FleetRequest<'wait'>,
 ): HostResult {
-  if (presence === 'offline') return { state: 'offline', message: OFFLINE_TEXT };
+  if (presence === 'offline') return { state: 'offline', message: 'offline: not running, or cut off' };
+  const { summary, details } = report ?? {};
   if (digest !== undefined && summary !== undefined && summary.digest !== digest)
     return { state: 'pending', message: `pending: has the configuration ${summary.digest}, not ${digest}` };
   const hooks = details?.hooks.map(({ name, ...hook }) => ({ dest: name, ...hook })) ?? [];

@@ -1,16 +1,20 @@
 import { type FlagSet, type FlagValues, flag, type Origin } from '../../../lib/flags/index.js';
+import { messageOf } from '../../../lib/index.js';
 import type { Strictness } from '../../../proto/index.js';
-import { failure } from '../../exit-error.js';
+import { ExitError, exitCodeOf } from '../../exit-error.js';
 import type { RangeSelector } from '../arguments.js';
-import type { ReadPrevious, WaitForChange } from '../change.js';
+import type { Change, ReadPrevious, WaitForChange } from '../change.js';
 import { badArguments, type Invocation } from '../command.js';
+import { ENDPOINT, endpointHost, hostAt } from '../hosts/endpoint.js';
 import type { Report } from '../report.js';
 
 export const STRICT_FLAG = flag.boolean(
   'also fail if a service is stopped, is unverified or has a new warning, if a check can’t run, or if no file reads a key',
 );
 
-export const HOSTS_FLAG = flag.string("only the hosts whose names match, such as 'web-*,lb-?,!web-3'");
+export const HOSTS_FLAG = flag.string(
+  `only the hosts whose names match, such as 'web-*,lb-?,!web-3'; ${ENDPOINT} is the endpoint’s host`,
+);
 
 /** The value of a `--drain` that names no address. */
 const PREVIOUS = 'previous';
@@ -18,10 +22,9 @@ export const DRAIN_TIMEOUT_MS = 300_000;
 
 /** Flags of all commands that change keys. */
 export const WAIT_FLAGS = {
-  wait: flag.boolean('wait until the daemon has rendered the change, and print the files'),
-  fleet: flag.boolean('with --wait: wait for all hosts, not only for this one'),
+  wait: flag.boolean('wait until all hosts have applied the change'),
   drain: flag.string(
-    'like --wait --fleet, and then wait until no nginx or HAProxy uses the servers in the previous values, or those that follow an = sign: HOST:PORT,…',
+    'like --wait, and then wait until no nginx or HAProxy uses the servers in the previous values, or those that follow an = sign: HOST:PORT,…',
     { bare: PREVIOUS },
   ),
   hosts: HOSTS_FLAG,
@@ -31,7 +34,7 @@ export const WAIT_FLAGS = {
   strict: STRICT_FLAG,
 } satisfies FlagSet;
 
-type WaitFlags = FlagValues<typeof WAIT_FLAGS> & Strictness;
+type WaitFlags = FlagValues<typeof WAIT_FLAGS> & Strictness & { readonly mayDrainNothing?: boolean };
 
 type Origins = Readonly<Record<'drain' | 'wait-timeout', Origin>>;
 
@@ -40,11 +43,10 @@ export function validateWaitFlags(flags: WaitFlags, origins: Origins): void {
   // A variable of the shell that is unset must not turn the drain off.
   if (drain === '' && origins.drain !== 'default')
     throw badArguments('--drain= names no address: expected HOST:PORT');
-  const [wait, fleet] = [flags.wait || drain !== '', flags.fleet || drain !== ''];
+  const wait = flags.wait || drain !== '';
   if (strict && !wait && check !== true)
     throw badArguments(`--strict needs --wait${check === undefined ? '' : ' or --check'}`);
-  if (fleet && !wait) throw badArguments('--fleet needs --wait');
-  if (hosts !== '' && !fleet) throw badArguments('--hosts needs a wait for the fleet');
+  if (hosts !== '' && !wait) throw badArguments('--hosts needs --wait or --drain');
   if (timeoutMs !== WAIT_FLAGS['wait-timeout'].default && !wait)
     throw badArguments('--timeout and --wait-timeout need --wait; to limit a request, use --command-timeout');
 }
@@ -56,38 +58,73 @@ export function previousIn(invocation: Invocation, ranges: readonly RangeSelecto
   };
 }
 
-/** Must be called before the write, so that nothing is stored if the hosts couldn't be asked afterwards. */
+/**
+ * Must be called before the write, so that nothing is stored if the hosts couldn't be asked afterwards. Every error, of
+ * this call and of the wait, says whether the change is stored.
+ */
 export async function prepareWait(
   invocation: Invocation,
   flags: WaitFlags,
   origins: Origins,
   readPrevious: ReadPrevious,
 ): Promise<WaitForChange> {
-  const { wait, drain, hosts, 'wait-timeout': timeoutMs, ...strictness } = flags;
-  if (drain !== '') {
-    const settings = {
-      named: drain === PREVIOUS ? undefined : drain,
-      hosts,
-      timeoutMs: origins['wait-timeout'] === 'default' ? DRAIN_TIMEOUT_MS : timeoutMs,
-      strictness,
-    };
-    return await (await import('../drain/change.js')).prepareDrain(invocation, settings, readPrevious);
-  }
-  if (!wait) return () => Promise.resolve();
-  const fleet = flags.fleet
-    ? await (await import('../hosts/request.js')).prepareRequest(await invocation.client(), 'wait', hosts)
-    : undefined;
-  if (fleet?.isAlone === true && hosts !== '')
-    throw failure('--hosts selects no host, because a single member without other hosts doesn’t report');
-  return async (report, change) => {
-    const reportWait: Report = (text, fields) => report(text, { wait: fields });
-    if (fleet === undefined || fleet.isAlone) {
-      const { waitForRender } = await import('../files/wait-for-change.js');
-      await waitForRender(invocation, reportWait, change, timeoutMs, strictness);
-    } else {
-      const { awaitHosts, requestForChange } = await import('../hosts/wait.js');
-      const request = requestForChange(change, hosts);
-      await awaitHosts(invocation, reportWait, { fleet, request, change, timeoutMs, strictness });
-    }
+  if (!flags.wait && flags.drain === '') return () => Promise.resolve();
+  const wait = await chooseWait(invocation, flags, origins, readPrevious).catch(
+    rethrowAfter('nothing was stored:'),
+  );
+  return (report, change) => wait(report, change).catch(rethrowAfter(describeStored(change)));
+}
+
+function describeStored({ revision, since }: Change): string {
+  return since === undefined ? 'there was nothing to store, and' : `revision ${revision} is stored, but`;
+}
+
+function rethrowAfter(beginning: string): (error: unknown) => never {
+  return (error) => {
+    throw new ExitError(exitCodeOf(error), `${beginning} ${messageOf(error)}`);
   };
+}
+
+async function chooseWait(
+  invocation: Invocation,
+  { drain, hosts, 'wait-timeout': givenMs, mayDrainNothing = false, ...strictness }: WaitFlags,
+  origins: Origins,
+  readPrevious: ReadPrevious,
+): Promise<WaitForChange> {
+  const timeoutMs = drain !== '' && origins['wait-timeout'] === 'default' ? DRAIN_TIMEOUT_MS : givenMs;
+  const plainWait = () => preparePlainWait(invocation, hosts, timeoutMs, strictness);
+  if (drain === '') return await plainWait();
+  const { prepareDrain } = await import('../drain/change.js');
+  const named = drain === PREVIOUS ? undefined : drain;
+  const settings = { named, mayBeEmpty: mayDrainNothing, hosts, timeoutMs, strictness };
+  return await prepareDrain(invocation, settings, readPrevious, plainWait);
+}
+
+async function preparePlainWait(
+  invocation: Invocation,
+  hosts: string,
+  timeoutMs: number,
+  strictness: Strictness,
+): Promise<WaitForChange> {
+  const nested =
+    (report: Report): Report =>
+    (text, fields) =>
+      report(text, { wait: fields });
+  if (await selectsOnlyEndpoint(invocation, hosts)) {
+    const { waitForRender } = await import('../files/wait-for-change.js');
+    return (report, change) => waitForRender(invocation, nested(report), change, timeoutMs, strictness);
+  }
+  const fleet = await (await import('../hosts/request.js')).prepareRequest(invocation, 'wait', hosts);
+  const { awaitHosts, requestForChange } = await import('../hosts/wait.js');
+  return (report, change) => {
+    const request = requestForChange(change, hosts);
+    return awaitHosts(invocation, nested(report), { fleet, request, change, timeoutMs, strictness });
+  };
+}
+
+/** The endpoint's own API then suffices, which needs no further permission, and also names the files. */
+async function selectsOnlyEndpoint(invocation: Invocation, hosts: string): Promise<boolean> {
+  if (hosts === '') return (await hostAt(await invocation.client()))?.isOnly === true;
+  if (hosts === ENDPOINT) await endpointHost(invocation);
+  return hosts === ENDPOINT;
 }

@@ -50,6 +50,7 @@ export interface RendererClientOptions
   readonly reportedAs?: () => string;
   /** The newest revision of the store, from a linearizable read; undefined if the backend is no such store. */
   readonly newestRevision?: () => Promise<number | undefined>;
+  readonly host: RenderControl['host'];
   /** Called when the renderer's thread has exited. */
   readonly onExit?: () => void;
   /** Replaces the worker thread in tests. */
@@ -78,8 +79,13 @@ export class RendererClient implements RenderControl {
   readonly #checks: PreviewClient;
   /** Paths of the templates that have made a thread run out of memory. The next thread doesn't render them. */
   readonly #quarantined = new Set<string>();
-  readonly wait: RenderControl['wait'] = async (...args) =>
-    await this.#requireConnection().call('wait', ...args);
+  readonly host: RenderControl['host'] = (readStatus) => this.#options.host(readStatus);
+  readonly wait: RenderControl['wait'] = async (...args) => {
+    const response = await this.#requireConnection().call('wait', ...args);
+    // A shutdown ends all waits as if their time were up.
+    if (response.timedOut && this.#isClosed) throw new ConfetdError('unavailable', 'confetd has stopped');
+    return response;
+  };
   readonly why: RenderControl['why'] = async (...args) =>
     await this.#requireConnection().call('why', ...args);
   readonly origins: RenderControl['origins'] = async () => await this.#requireConnection().call('origins');

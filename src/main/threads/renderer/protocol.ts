@@ -40,7 +40,7 @@ export interface RendererSettings extends Omit<LoadOptions, 'env'> {
 }
 
 /** The methods of the renderer's thread, which the main thread calls. */
-export interface RendererMethods extends Omit<RenderControl, 'preview' | 'check' | 'refresh'> {
+export interface RendererMethods extends Omit<RenderControl, 'host' | 'preview' | 'check' | 'refresh'> {
   /** Must be called first. Resolves with the problems of the initial configuration once that is loaded. */
   start(settings: RendererSettings, quarantine?: QuarantineData): Promise<readonly Problem[]>;
   /**

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { FleetReports } from '../../../../src/fleet/daemon/reports.js';
 import { FleetStore } from '../../../../src/fleet/daemon/store.js';
 import { silentLog } from '../../../../src/lib/io/log.js';
+import { MemberListResponse } from '../../../../src/proto/generated/etcd_rpc.js';
 import { RenderStatusResponse } from '../../../../src/proto/generated/render.js';
 import { put, textAt } from '../../store/member/single-member.js';
 import { fleetStore } from '../support.js';
@@ -12,7 +13,8 @@ async function singleMember() {
   const cluster = { size: 1, notify: (): void => undefined };
   const local = {
     ...connection.api,
-    clusterSize: async () => cluster.size,
+    memberList: async () =>
+      MemberListResponse.fromPartial({ members: Array.from({ length: cluster.size }, () => ({})) }),
     onClusterChange(listener: () => void) {
       cluster.notify = listener;
       return () => undefined;

@@ -304,3 +304,18 @@ test('a member that does not report does not delay a drain', async () => {
   expect(replies).toMatchObject({ answered: [{ name: 'a' }], uncounted: [{ why: 'unreported' }] });
   expect(clock.monotonicMs() - startMs).toBeLessThan(500);
 });
+
+test('a host that is known to be starting is waited for, although its records are missing or say stopped', async () => {
+  const { clock, random, waiter, start } = await fleet();
+  await start('a');
+  await (await start('restarted')).stop();
+  const options = { timeoutMs: TIMEOUT_MS, members: [], starting: ['restarted', 'new'] };
+  const asked = askHosts('wait', { hosts: '' }, options, { api: waiter.api, clock, random });
+  await clock.advance(20_000);
+  await start('restarted', async () => ({ state: 'failed' }));
+  expect(names(await clock.until(asked))).toEqual([
+    'a up_to_date',
+    'restarted failed',
+    'new silent, running',
+  ]);
+});

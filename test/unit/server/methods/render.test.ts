@@ -52,6 +52,7 @@ const render: RenderControl = {
     if (subtrees === undefined) throw new ConfetdError('not_found', `no resource has dest ${dest}`);
     return RenderWhyResponse.fromPartial({ subtrees });
   },
+  host: () => Promise.reject(new Error('not used')),
   origins: async () => ({
     files: new Map(Object.entries(FILES).map(([dest, subtrees]) => [dest, { subtrees, groups: [] }])),
     groups: new Map(),

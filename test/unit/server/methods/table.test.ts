@@ -55,6 +55,7 @@ beforeEach(async () => {
       accept: unused,
       refresh: async () => 0,
       retry: unused,
+      host: unused,
       origins: unused,
       preview: unused,
       check: unused,

@@ -25,6 +25,7 @@ function renderer(status: () => Promise<Partial<RenderStatusResponse>>): RenderC
     status: async () => RenderStatusResponse.fromPartial(await status()),
     wait: unused,
     why: unused,
+    host: unused,
     origins: unused,
     pause: unused,
     resume: unused,

@@ -24,6 +24,7 @@ function setup() {
       accept: () => Promise.reject(new Error('not used')),
       refresh: async () => 0,
       retry: () => Promise.reject(new Error('not used')),
+      host: () => Promise.reject(new Error('not used')),
       origins: () => Promise.reject(new Error('not used')),
       preview: () => Promise.reject(new Error('not used')),
       check: () => Promise.reject(new Error('not used')),

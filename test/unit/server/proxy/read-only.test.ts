@@ -15,6 +15,7 @@ test('a method that isn’t known to only read counts as a write', () => {
 test.each([
   HistoryService.changes.path,
   RenderService.status.path,
+  RenderService.host.path,
   RenderService.wait.path,
   RenderService.why.path,
   ServerReflectionService.serverReflectionInfo.path,

@@ -34,11 +34,7 @@ export const apply = command({
     ),
     'dry-run': flag.boolean('show and check the changes without writing them'),
     'exit-code': flag.boolean(`with --dry-run: exit ${EXIT.wouldChange} if a key would change`),
-    wait: flag.boolean('wait until all hosts have applied the change'),
-    drain: WAIT_FLAGS.drain,
-    hosts: WAIT_FLAGS.hosts,
-    'wait-timeout': WAIT_FLAGS['wait-timeout'],
-    strict: WAIT_FLAGS.strict,
+    ...WAIT_FLAGS,
     batches: flag.boolean("write what exceeds one transaction in several, which isn't atomic"),
     ...MAX_TXN_OPS_FLAG,
   },
@@ -48,13 +44,13 @@ export const apply = command({
     if (flags['exit-code'] && !flags['dry-run']) throw badArguments('--exit-code needs --dry-run');
     if (flags.prune && flags.prefix === '')
       throw badArguments('--prune needs --prefix, the path under which keys may be deleted');
-    validateWaitFlags({ ...flags, fleet: flags.wait }, origins);
+    validateWaitFlags(flags, origins);
     // The checks run by default, but only an explicit --check insists on them.
     const strictness = { strict: flags.strict, check: flags.check && origins.check === 'flag' };
     const waitFlags = {
       ...flags,
       ...strictness,
-      fleet: true,
+      mayDrainNothing: true,
       ...(flags['dry-run'] && { wait: false, drain: '' }),
     };
     // Fails for other formats before anything is written.

@@ -8,6 +8,7 @@ import {
 } from '../../../../../src/proto/generated/etcd_rpc.js';
 import {
   Exit_Type,
+  RenderHostResponse,
   RenderService,
   type RenderStatusRequest,
   RenderStatusResponse,
@@ -46,6 +47,8 @@ describe('a daemon that renders', () => {
       [
         RenderService,
         {
+          host: (_call: unknown, callback: sendUnaryData<RenderHostResponse>) =>
+            callback(null, RenderHostResponse.fromPartial({ isOnly: true })),
           wait: (
             call: ServerUnaryCall<RenderWaitRequest, RenderWaitResponse>,
             callback: sendUnaryData<RenderWaitResponse>,

@@ -62,6 +62,7 @@ class Threads {
       logLevel: 'silent',
       diffs: false,
       warnings: () => ['an open port'],
+      host: () => Promise.reject(new Error('not used')),
       onEvent: () => undefined,
       startThread: () => {
         const thread = new FakeThread(this.startError);

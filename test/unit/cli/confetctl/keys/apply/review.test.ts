@@ -11,6 +11,7 @@ import {
 import {
   type DeepPartial,
   PreviewedFile_Effect as Effect,
+  RenderHostResponse,
   RenderPreviewResponse,
   RenderService,
   RenderStatusResponse,
@@ -66,6 +67,7 @@ async function apply({ check, sensitiveSubtrees = [], hidesReports }: Daemon, ..
           typeof check === 'number' ? check : RenderPreviewResponse.fromPartial({ host: 'web1', ...check }),
         ),
         status: respond(RenderStatusResponse.fromPartial({ sensitiveSubtrees })),
+        host: respond(RenderHostResponse.fromPartial({ isOnly: !hidesReports })),
         wait: respond(RenderWaitResponse.fromPartial({ problems })),
       },
     ],

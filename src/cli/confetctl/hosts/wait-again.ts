@@ -1,0 +1,49 @@
+// The commands that a wait or a drain suggests when it fails.
+
+import type { Replies, RequestKind } from '../../../fleet/index.js';
+import { printableLine, shellQuote } from '../../../lib/text/index.js';
+import { abbreviateList } from '../../progress.js';
+import type { Invocation } from '../command.js';
+import { withoutHosts } from './pattern.js';
+
+/** The arguments of `fleet wait`. */
+export interface RepeatedWait {
+  readonly hosts: string;
+  readonly revision?: number | undefined;
+  readonly addresses?: readonly string[];
+  readonly confdir?: string | undefined;
+  readonly strict?: boolean;
+}
+
+export function waitCommand(
+  _invocation: Invocation,
+  { hosts, revision, addresses, confdir, strict }: RepeatedWait,
+): string {
+  const words = [
+    'confetctl fleet wait',
+    addresses === undefined ? revision : `--drain=${shellQuote(addresses.join(','))}`,
+    confdir && `--confdir ${shellQuote(confdir)}`,
+    hosts && `--hosts ${shellQuote(hosts)}`,
+    strict && '--strict',
+  ];
+  return printableLine(words.filter(Boolean).join(' '));
+}
+
+/** The lines that say how to get past the hosts that count, but whose confetd doesn't run. */
+export function absentHostsAdvice(
+  invocation: Invocation,
+  wait: RepeatedWait,
+  { answered, silent }: Replies<RequestKind>,
+): readonly string[] {
+  const names = silent.filter(({ presence }) => presence !== 'running').map(({ name }) => name);
+  if (names.length === 0) return [];
+  const [them, areGone] =
+    names.length === 1 ? ['it', 'it no longer exists'] : ['them', 'they no longer exist'];
+  const others = waitCommand(invocation, { ...wait, hosts: withoutHosts(wait.hosts, names) });
+  const operands = [...(names.some((name) => name.startsWith('-')) ? ['--'] : []), ...names.map(shellQuote)];
+  return [
+    `Start confetd on ${abbreviateList(names)}.`,
+    ...(answered.length + silent.length > names.length ? [`To leave ${them} out, run: ${others}`] : []),
+    `If ${areGone}, run: confetctl fleet forget ${operands.join(' ')}`,
+  ].map(printableLine);
+}

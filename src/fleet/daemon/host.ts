@@ -1,0 +1,38 @@
+import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
+import type { RenderHostResponse, RenderStatusResponse } from '../../proto/generated/render.js';
+import { listHosts } from '../hosts/list.js';
+import { buildReport } from '../hosts/report.js';
+import { recordsOf } from '../hosts/writer.js';
+import { ALIVE_PREFIX, HOSTS_PREFIX } from '../keys.js';
+import { toEntry, withPrefix } from '../records/api.js';
+import type { LocalMember } from './store.js';
+
+/** More records than this count as other hosts, even if the first are only copies from another store. */
+const MAX_RECORDS = 16;
+
+export interface LocalHost extends Pick<RenderHostResponse, 'name' | 'reports'> {
+  /** The version of confetd. */
+  readonly version: string;
+  readonly member: LocalMember | undefined;
+}
+
+/** Says which host this daemon is. The only host stores no report, so with `readStatus` it returns one instead. */
+export async function describeHost(
+  { name, reports, version, member }: LocalHost,
+  readStatus?: () => Promise<RenderStatusResponse>,
+): Promise<RenderHostResponse> {
+  const isOnly = member !== undefined && (await isOnlyHost(member, name));
+  const status = isOnly ? await readStatus?.() : undefined;
+  const records = status && recordsOf(name, buildReport(status), { version, digest: status.configDigest });
+  return { name, isOnly, reports, records: records ?? [] };
+}
+
+async function isOnlyHost(member: LocalMember, name: string): Promise<boolean> {
+  if ((await member.memberList()).members.length > 1) return false;
+  for (const prefix of [ALIVE_PREFIX, HOSTS_PREFIX]) {
+    const request = { ...withPrefix(prefix), limit: MAX_RECORDS, serializable: true };
+    const { kvs, more } = await member.range(RangeRequest.fromPartial(request));
+    if (more || listHosts(kvs.map(toEntry)).hosts.some((host) => host.name !== name)) return false;
+  }
+  return true;
+}

@@ -1,0 +1,65 @@
+// Which members of a cluster `--wait` waits for.
+
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { CLUSTER_TEST_TIMEOUT_MS, Cluster, NO_RECONFIG_CHECK } from '../../support/cluster.js';
+import { confetctl } from '../../support/confetctl.js';
+import { directoryWith } from '../../support/daemon.js';
+
+function confdir(): string {
+  const dest = `${directoryWith({})}/web.conf`;
+  return directoryWith({
+    'conf.d/web.toml': `[template]\nsrc = "web.tmpl"\ndest = "${dest}"\nkeys = ["/web"]\n`,
+    'templates/web.tmpl': '{{getv "/web" "none"}}\n',
+  });
+}
+
+describe('two members that report, one that does not, and one without files', {
+  timeout: CLUSTER_TEST_TIMEOUT_MS,
+}, () => {
+  const FLAGS: Readonly<Record<string, readonly string[]>> = { m3: ['--report=false'], m4: ['--no-render'] };
+  let cluster: Cluster;
+  const ctl = (line: string, endpoints = cluster.member('m1').endpoint) =>
+    confetctl(['--endpoints', endpoints, ...line.split(' ')]);
+
+  beforeAll(async () => {
+    const args = (name: string) => ['--confdir', confdir(), ...NO_RECONFIG_CHECK, ...(FLAGS[name] ?? [])];
+    cluster = await Cluster.start({ kind: 'confetd', size: 4, renders: true, args });
+  }, CLUSTER_TEST_TIMEOUT_MS);
+  afterAll(() => cluster?.close());
+
+  test('the one that does not report has to be left out', async () => {
+    expect(await ctl('put --wait --hosts !m3 /web 1')).toMatchObject({
+      exitCode: 0,
+      stdout: 'OK\nm1  up to date\nm2  up to date\n',
+    });
+    expect(await ctl('put --wait /web 2')).toMatchObject({
+      exitCode: 1,
+      stdout: '',
+      stderr: expect.stringMatching(/nothing was stored: m3 .*--report=false.*--hosts '!m3'/),
+    });
+  });
+
+  test('--hosts @endpoint reaches it, but picks none of several endpoints', async () => {
+    const line = 'put --wait --hosts @endpoint /web 3';
+    expect(await ctl(line, cluster.endpoints)).toMatchObject({ exitCode: 128, stdout: '' });
+    expect(await ctl(line, cluster.member('m3').endpoint)).toMatchObject({
+      exitCode: 0,
+      stdout: expect.stringContaining('web.conf'),
+    });
+  });
+
+  test('only a drain waits for a removed member', async () => {
+    await cluster.member('m2').kill();
+    await cluster.waitForStableLeader(cluster.others(cluster.member('m2')));
+    expect(await ctl('member remove m2')).toMatchObject({ exitCode: 0 });
+    expect(await ctl('put --wait --hosts !m3 /web 4')).toMatchObject({
+      exitCode: 0,
+      stdout: 'OK\nm1  up to date\n',
+      stderr: expect.stringContaining('were removed: m2'),
+    });
+    expect(await ctl('fleet wait --drain=127.0.0.1:1 --hosts !m3 --timeout 1s')).toMatchObject({
+      exitCode: 1,
+      stdout: expect.stringMatching(/^m2 /m),
+    });
+  });
+});

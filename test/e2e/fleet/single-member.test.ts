@@ -1,0 +1,102 @@
+// A single member is a fleet of one.
+
+import { expect, onTestFinished, test } from 'vitest';
+import { confetctl } from '../../support/confetctl.js';
+import { Daemon, directoryWith, eventually } from '../../support/daemon.js';
+
+const files = (setting = 'check_cmd = "! grep bad {{.src}}"') => ({
+  'conf.d/web.toml': `[template]\nsrc = "web.tmpl"\ndest = "web.conf"\nkeys = ["/web"]\n${setting}\n`,
+  'templates/web.tmpl': '{{getv "/web/a" "none"}}\n',
+});
+
+async function start(directory = directoryWith(files()), ...flags: readonly string[]) {
+  const daemon = await Daemon.start({
+    cwd: directory,
+    args: ['--name', 'solo', '--confdir', directory, ...flags],
+  });
+  onTestFinished(async () => void (await daemon.kill()));
+  const ctl = (line: string, stdin = '') =>
+    confetctl(['--endpoints', daemon.endpoint, ...line.split(' ')], stdin);
+  return { daemon, directory, ctl };
+}
+
+const fails = (pattern: RegExp) => ({ exitCode: 1, stderr: expect.stringMatching(pattern) });
+
+test('the commands of the fleet show it and wait for it, although it stores no report', async () => {
+  const { ctl, directory } = await start();
+  expect((await ctl('put --wait /web/a good')).stdout).toMatch(/^OK\n\S*web.conf {2}rev 2 /);
+  expect(await ctl('fleet status')).toMatchObject({
+    exitCode: 0,
+    stdout: expect.stringMatching(/^up to date solo +1 file, rev 2$/m),
+  });
+  const other = directoryWith(files(''));
+  for (const hosts of ['', ' --hosts solo', ' --hosts @endpoint']) {
+    expect(await ctl(`fleet wait --confdir ${directory}${hosts}`)).toEqual({
+      exitCode: 0,
+      stdout: 'solo  up to date\n',
+      stderr: '',
+    });
+    expect(await ctl(`fleet wait --confdir ${other} --timeout 100ms${hosts}`)).toMatchObject({
+      exitCode: 1,
+      stdout: expect.stringContaining('has the configuration'),
+    });
+  }
+  expect(await ctl('put --wait --hosts other /web/a 1')).toMatchObject(
+    fails(/nothing was stored: .*only one is solo/),
+  );
+
+  expect(await ctl('put --wait --hosts solo /web/a bad')).toMatchObject(fails(/revision \d+ is stored, but/));
+  for (const line of ['fleet status', 'fleet wait', 'fleet wait --hosts @endpoint'])
+    expect(await ctl(line)).toMatchObject({ exitCode: 1, stdout: expect.stringContaining('web.conf') });
+  expect((await ctl('fleet why')).stdout).toMatch(/solo.*exit 1/s);
+  expect((await ctl('get --prefix /_confetd/')).stdout).toBe('');
+});
+
+test('a restricted user waits without further permission, and is never told that a hidden file is up to date', async () => {
+  const { ctl } = await start();
+  for (const line of [
+    'put --wait /web/a bad',
+    'user add root:secret',
+    'user grant-role root root',
+    'role add ci',
+    'role grant-permission ci readwrite /other',
+    'user add ci:secret',
+    'user grant-role ci ci',
+    'auth enable',
+  ])
+    await ctl(line);
+  const asCi = (line: string) => ctl(`${line} --user ci:secret`);
+  expect(await asCi('put --wait /other 1')).toMatchObject({ exitCode: 0 });
+  expect(await asCi('fleet status')).toMatchObject(fails(/permission to read/));
+  expect((await asCi('fleet wait --hosts @endpoint')).stdout).toMatch(/^solo {2}failed/);
+  const grants =
+    (await asCi('fleet wait')).stderr.match(/role grant-permission ROLE \S+ \S+ --prefix/g) ?? [];
+  for (const grant of grants) await ctl(`${grant.replace('ROLE', 'ci')} --user root:secret`);
+  expect((await asCi('fleet wait')).stdout).toMatch(/^solo {2}failed/);
+  expect((await asCi('fleet status')).stdout).toMatch(/^FAILED +solo/m);
+});
+
+test('apply --drain can be repeated, and still waits, but put and del need something to drain', async () => {
+  const { ctl } = await start();
+  for (let run = 0; run < 2; run++)
+    expect(await ctl('apply - --drain', '/web/a: good')).toMatchObject({
+      exitCode: 0,
+      stdout: expect.stringContaining('drained nothing'),
+    });
+  expect(await ctl('apply - --drain --check=false', '/web/a: bad')).toMatchObject(fails(/is stored, but/));
+  for (const line of ['put --drain /web/b 127.0.0.1:1', 'del --drain /web/b'])
+    expect(await ctl(line)).toMatchObject(fails(/nothing was stored/));
+  expect(await ctl('del --drain=127.0.0.1:1 /web/a')).toMatchObject(
+    fails(/is stored, but.*To wait again, run: .*fleet wait --drain=127.0.0.1:1/s),
+  );
+});
+
+test('a wait that a shutdown ends does not claim a timeout', async () => {
+  const { ctl, daemon } = await start(directoryWith(files('debounce = "1m"')));
+  await ctl('render wait');
+  const waited = ctl('put --wait /web/a 1');
+  await eventually(async () => expect((await ctl('render status')).stdout).toContain('pending'));
+  await ctl('render wait --timeout 200ms');
+  await daemon.stop();
+  expect(await waited).toMatchObject(fails(/revision 2 is stored, but .*has stopped/));
+});

@@ -1,0 +1,32 @@
+import { expect, test } from 'vitest';
+import { listHosts } from '../../../../src/fleet/hosts/list.js';
+import { removedMembers, whyUncounted } from '../../../../src/fleet/requests/counted.js';
+
+const SUMMARY = { state: 'up_to_date', revision: 1, version: '1', digest: 'd' };
+const MEMBERS = [{ ID: 0xan, name: 'lb1' }];
+
+// The summary has revision 5.
+test.each([
+  ['an offline member', 'hostname', 'a', undefined, undefined],
+  ['an offline member that a restore has given a new ID', 'lb1', 'b', undefined, undefined],
+  ['an offline host that has never been a member', 'web', undefined, undefined, undefined],
+  ['a removed member', 'lb2', 'b', undefined, 'removed'],
+  ['a removed member whose lease has yet to expire', 'lb2', 'b', 4, 'removed'],
+  ['a removed member that has come back as a proxy', 'lb2', 'b', 6, undefined],
+])('whether a wait counts %s; a drain always does', (_what, name, member, aliveRevision, expected) => {
+  const { hosts } = listHosts([
+    {
+      key: `/_confetd/hosts/${name}`,
+      value: JSON.stringify({ ...SUMMARY, member }),
+      lease: 1n,
+      modRevision: 5,
+    },
+    ...(aliveRevision
+      ? [{ key: `/_confetd/alive/${name}`, value: '', lease: 2n, modRevision: aliveRevision }]
+      : []),
+  ]);
+  const removed = removedMembers(hosts, MEMBERS);
+  expect(
+    hosts.map((host) => [whyUncounted(host, 'wait', removed), whyUncounted(host, 'drain', removed)]),
+  ).toEqual([[expected, undefined]]);
+});
