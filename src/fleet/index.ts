@@ -20,15 +20,22 @@ export { FleetRequests } from './daemon/requests.js';
 export { FleetSlots, fleetHostName } from './daemon/rollout-slots.js';
 export { FleetStore, type LocalMember } from './daemon/store.js';
 export {
+  type Cause,
+  groupByCause,
+  headingOf,
+  type Occurrence,
+  occurrencesOf,
+} from './hosts/causes.js';
+export {
   type ChangeSummary,
   type HostDetails,
   isSkipped,
   isUnconfirmed,
-  type ReportedReason,
 } from './hosts/details.js';
 export { type Host, type HostList, listHosts, type Presence } from './hosts/list.js';
 export { type FleetProblem, groupProblems } from './hosts/problems.js';
 export { type Fleet, fleetOfOne, readDetails, readFleet, readResources } from './hosts/read.js';
+export { type ReportedReason, reportedReason } from './hosts/reason.js';
 export { buildReport } from './hosts/report.js';
 export {
   ALL_RESOURCES,

@@ -1,8 +1,6 @@
 // Decides what counts as success for `--wait`, `--check`, `apply`, `validate`, one-shots and the web page. They only
 // collect findings. docs/reference/exit-codes.md has the same table for users.
 
-import type { ReasonName } from './render-status.js';
-
 /** What a command may find out about its change, other than that it was applied; the most severe first. */
 export const FINDINGS = [
   // A file or a hook that reads the change has failed, or is blocked or paused, or would be.
@@ -45,19 +43,10 @@ export function isFailure(finding: Finding, { check = false, strict = false }: S
 }
 
 /** The findings that a warning of a file stands for if a change concerns that file. */
-type Caveat = Extract<Finding, 'unconfirmed' | 'unchecked' | 'warned'>;
-
-const WARNED: ReadonlySet<ReasonName> = new Set([
-  'ServiceWarning',
-  'LookupUnanswered',
-  'CertificateProblem',
-  'CertificateShadowed',
-  'CheckBlind',
-]);
+const CAVEATS = ['unconfirmed', 'unchecked', 'warned'] as const;
+export type Caveat = (typeof CAVEATS)[number];
 
 /** Undefined for a warning that doesn't put in doubt that the file's service runs with all of it. */
-export function caveatOf(warning: ReasonName): Caveat | undefined {
-  if (warning === 'NotRunning' || warning === 'NotIncluded' || warning === 'Unverified') return 'unconfirmed';
-  if (WARNED.has(warning)) return 'warned';
-  return warning === 'CheckSkipped' ? 'unchecked' : undefined;
+export function caveatOf(warning: { readonly caveat?: string | undefined }): Caveat | undefined {
+  return CAVEATS.find((caveat) => caveat === warning.caveat);
 }

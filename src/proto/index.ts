@@ -8,6 +8,7 @@
 
 export { alarmName, FROZEN_ALARM } from './alarms.js';
 export {
+  type Caveat,
   caveatOf,
   FINDINGS,
   type Finding,
@@ -29,14 +30,20 @@ export {
   tooLarge,
   writeMessagePrefix,
 } from './grpc-framing.js';
+export {
+  commandLine,
+  isForOwnHost,
+  STEP_COMMANDS,
+  type Step,
+  type StepCommand,
+  stepText,
+} from './next-steps.js';
 export { createdAt, deleteOp, modifiedAt, putOp, rangeOp } from './operations.js';
 export { findingOfProposal } from './proposal.js';
 export {
   describeTrigger,
   isProblem,
   MAX_WAIT_KEYS,
-  reasonName,
-  reasonNames,
   STATES,
   type State,
   stateName,

@@ -1,7 +1,7 @@
 // The names of states and reasons, which confetctl, the hosts' reports, the metrics and the web page have in common.
 
 import { TRIGGER_TEXT } from '../lib/text/index.js';
-import { Reason_Code, RenderReconcile_Trigger, type Status, Status_State } from './generated/render.js';
+import { RenderReconcile_Trigger, type Status, Status_State } from './generated/render.js';
 
 /** The maximum number of `keys` in a `RenderWaitRequest`. */
 export const MAX_WAIT_KEYS = 1_000;
@@ -26,23 +26,6 @@ export function isProblem(state: State): state is ProblemState {
 /** A state as people read it, such as `up to date`. */
 export function stateText(state: State | 'offline' | 'stopped' | 'unknown'): string {
   return state.replaceAll('_', ' ');
-}
-
-type PascalCase<Name extends string> = Name extends `${infer Word}_${infer Rest}`
-  ? `${PascalCase<Word>}${PascalCase<Rest>}`
-  : Capitalize<Lowercase<Name>>;
-
-/** The code of a reason as the documentation spells it, such as `CheckFailed`. */
-export type ReasonName = PascalCase<keyof typeof Reason_Code>;
-
-/** Returns `Unspecified` for a code that this version doesn't know. */
-export function reasonName(code: Reason_Code): ReasonName {
-  const words = (Reason_Code[code] ?? 'UNSPECIFIED').split('_');
-  return words.map((word) => word.charAt(0) + word.slice(1).toLowerCase()).join('') as ReasonName;
-}
-
-export function reasonNames(): readonly ReasonName[] {
-  return Object.values(Reason_Code).flatMap((code) => (typeof code === 'number' ? [reasonName(code)] : []));
 }
 
 /** Describes the event that made the renderer render a file, such as `keys changed`. */

@@ -2,14 +2,13 @@
 
 import { caveatOf, type Finding } from './contract.js';
 import {
-  Reason_Code,
   RenderProblem,
   type RenderStatusResponse,
   type RenderWaitResponse,
   type ResourceStatus,
   Status_State,
 } from './generated/render.js';
-import { isProblem, reasonName, stateName } from './render-status.js';
+import { isProblem, stateName } from './render-status.js';
 
 /** What a wait on one host has found, and the messages that explain it. Whether a key is unread isn't among it. */
 export interface WaitOutcome {
@@ -21,7 +20,7 @@ export interface WaitOutcome {
 /** The outcome of a wait for one change. The problems of unrelated files become warnings of one line. */
 export function outcomeOfChange({ problems, notices }: RenderWaitResponse): WaitOutcome {
   const findings = [
-    ...problems.map(({ reason }) => (reason?.code === Reason_Code.KEYS_SKIPPED ? 'skipped' : 'failed')),
+    ...problems.map(({ reason }) => (reason?.code === 'KeysSkipped' ? 'skipped' : 'failed')),
     ...notices.flatMap((notice) => caveatOfNotice(notice) ?? []),
   ];
   return { findings: [...new Set(findings)], problems, warnings: notices.map(abridged) };
@@ -58,7 +57,7 @@ export function outcomeOfRevision(
       .map((message) =>
         RenderProblem.fromPartial({
           state: Status_State.FAILED,
-          reason: { code: Reason_Code.CONFIG_INVALID, message },
+          reason: { code: 'ConfigInvalid', message },
         }),
       ),
   ];
@@ -76,7 +75,7 @@ export function isWarning({ state }: RenderProblem): boolean {
 }
 
 function caveatOfNotice({ reason }: RenderProblem): Finding | undefined {
-  return reason && caveatOf(reasonName(reason.code));
+  return reason && caveatOf(reason);
 }
 
 function abridged(notice: RenderProblem): RenderProblem {
@@ -98,5 +97,5 @@ function lacksRevision({ status, reloadDue, cause }: ResourceStatus, revision: n
 
 function isMisconfigured({ status }: ResourceStatus): boolean {
   const code = status?.reason?.code;
-  return code === Reason_Code.CONFIG_INVALID || code === Reason_Code.TEMPLATE_FAILED;
+  return code === 'ConfigInvalid' || code === 'TemplateFailed';
 }

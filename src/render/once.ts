@@ -1,5 +1,5 @@
 import { dirname } from 'node:path';
-import { caveatOf, isFailure } from '../proto/index.js';
+import { isFailure } from '../proto/index.js';
 import { combinedSubtrees, Mirror, type Source } from './backends/index.js';
 import { type Resource, reservedDirectories } from './confdir/index.js';
 import { type ManagedFile, Templates } from './desired/index.js';
@@ -8,6 +8,7 @@ import {
   awaitsStart,
   describeReason,
   type Policy,
+  REASONS,
   type RenderEvent,
   type RenderOptions,
   reasonOfFile,
@@ -171,7 +172,7 @@ async function run(
   const fatal = managed.flatMap((file) =>
     [...file.warnings, ...changeWarnings(file, controller.scheduleOf(file).health, false)]
       .filter(({ code }) => !(startsCommand && code === 'NotRunning'))
-      .filter(({ code }) => isFailure(caveatOf(code) ?? 'warning', { strict }))
+      .filter(({ code }) => isFailure(REASONS[code].caveat ?? 'warning', { strict }))
       .map((warning) => ({ dest: file.dest, warning })),
   );
   for (const { dest, warning } of fatal)

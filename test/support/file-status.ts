@@ -1,14 +1,7 @@
 // The status of a file as the API returns it, and as a host reports it.
 
 import type { ReportedFile } from '../../src/fleet/hosts/details.js';
-import {
-  type DeepPartial,
-  type Reason,
-  Reason_Code,
-  Status,
-  Status_State,
-} from '../../src/proto/generated/render.js';
-import type { ReasonName } from '../../src/proto/render-status.js';
+import { type DeepPartial, type Reason, Status, Status_State } from '../../src/proto/generated/render.js';
 
 type Fields = DeepPartial<Omit<Status, 'state' | 'reason'>>;
 
@@ -17,7 +10,7 @@ export const upToDate = (fields: Fields = {}): Status =>
 
 /** Returns a function that creates a status in a state. Its reason has `code`, unless another one is given. */
 const statusIn =
-  (state: Status_State, code: Reason_Code) =>
+  (state: Status_State, code: string) =>
   (reason: string | DeepPartial<Reason> = '', fields: Fields = {}): Status =>
     Status.fromPartial({
       ...fields,
@@ -25,18 +18,22 @@ const statusIn =
       reason: { code, ...(typeof reason === 'string' ? { message: reason } : reason) },
     });
 
-export const pending = statusIn(Status_State.PENDING, Reason_Code.APPLYING);
-export const blocked = statusIn(Status_State.BLOCKED, Reason_Code.TOO_FEW_KEYS);
-export const paused = statusIn(Status_State.PAUSED, Reason_Code.PAUSED);
-export const failed = statusIn(Status_State.FAILED, Reason_Code.CHECK_FAILED);
+export const pending = statusIn(Status_State.PENDING, 'Applying');
+export const blocked = statusIn(Status_State.BLOCKED, 'TooFewKeys');
+export const paused = statusIn(Status_State.PAUSED, 'Paused');
+export const failed = statusIn(Status_State.FAILED, 'CheckFailed');
 
-export const UNVERIFIED = { code: Reason_Code.UNVERIFIED, message: 'nginx: its workers can not be seen' };
+export const UNVERIFIED = {
+  code: 'Unverified',
+  caveat: 'unconfirmed',
+  message: 'nginx: its workers can not be seen',
+};
 
 /** A file in a host's report, at revision 3. Its resource is named like the file. */
 export function reportedFile(
   dest: string,
   state: ReportedFile['state'],
-  code: ReasonName,
+  code: string,
   message: string,
   more: Partial<ReportedFile> = {},
 ): ReportedFile {

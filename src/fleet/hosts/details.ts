@@ -1,9 +1,10 @@
 import * as v from 'valibot';
 import { withoutVolatile } from '../../lib/text/index.js';
-import { caveatOf, reasonName, reasonNames, STATES, type State, stateName } from '../../proto/index.js';
+import { caveatOf, STATES, type State, stateName } from '../../proto/index.js';
 import { RevisionSchema } from '../records/parse.js';
 import { limitJsonLength, listOf, StringsSchema, truncateMiddle, widenSubtrees } from './bounds.js';
-import type { FileStatus, ReasonFields, ReportedStatus } from './status.js';
+import { type ReportedReason, ReportedReasonSchema, reportedReason } from './reason.js';
+import type { FileStatus, ReportedStatus } from './status.js';
 import { CountSchema } from './summary.js';
 
 const ChangeSummarySchema = v.object({
@@ -18,21 +19,6 @@ const ChangeSummarySchema = v.object({
   at: v.number(),
 });
 export type ChangeSummary = Readonly<v.InferOutput<typeof ChangeSummarySchema>>;
-
-/** See `Reason` in render.proto. Fields that don't apply are absent. */
-const ReportedReasonSchema = v.object({
-  /** A newer version may report a code that this one doesn't know. Its message can still be shown. */
-  code: v.fallback(v.picklist(reasonNames()), 'Unspecified'),
-  /** After a failure, this includes the last lines of the command or the service. */
-  message: v.string(),
-  rolledBack: v.optional(v.boolean()),
-  service: v.optional(v.string()),
-  by: v.optional(v.string()),
-  rollout: v.optional(v.string()),
-  host: v.optional(v.string()),
-  all: v.optional(v.boolean()),
-});
-export type ReportedReason = Readonly<v.InferOutput<typeof ReportedReasonSchema>>;
 
 const OutdatedStateSchema = v.picklist(['failed', 'blocked', 'paused', 'pending']);
 
@@ -81,7 +67,7 @@ export const NO_DETAILS: HostDetails = {
   skipped: [],
 };
 
-/** With these bounds, the record has about 60 KB at most. */
+/** With these bounds, the record has about 100 KB at most. */
 const MAX_FILES = 20;
 const MAX_HOOKS = 10;
 const MAX_ERRORS = 5;
@@ -128,8 +114,8 @@ export function detailsFingerprint(details: HostDetails): string {
 }
 
 /** Whether a warning says that a service is stopped, or may not have loaded its file. */
-export function isUnconfirmed({ code }: ReportedReason): boolean {
-  return caveatOf(code) === 'unconfirmed';
+export function isUnconfirmed(warning: ReportedReason): boolean {
+  return caveatOf(warning) === 'unconfirmed';
 }
 
 /** Whether a key, or a directory above it, is among skipped keys. */
@@ -139,7 +125,7 @@ export function isSkipped(skipped: readonly string[], key: string): boolean {
 
 /** Whether a file was rendered from a revision that the store doesn't have, or may not have. */
 export function isAheadOfStore({ status }: Pick<FileStatus, 'status'>): boolean {
-  const code = status?.reason && reasonName(status.reason.code);
+  const code = status?.reason?.code;
   return code === 'SourceBehind' || code === 'SourceChanged';
 }
 
@@ -174,11 +160,4 @@ function reportedFile(file: FileStatus & Pick<ReportedFile, 'state'>, changedRev
     }),
     subtrees: widenSubtrees(MAX_SUBTREES_LENGTH, subtrees),
   };
-}
-
-function reportedReason(reason: ReasonFields | undefined): ReportedReason {
-  if (reason === undefined) return { code: 'Unspecified', message: '' };
-  const { code, message, rolledBack, service, by, rollout, host, all } = reason;
-  const fields = Object.entries({ rolledBack, service, by, rollout, host, all }).filter(([, value]) => value);
-  return { code: reasonName(code), message: truncateMiddle(message), ...Object.fromEntries(fields) };
 }

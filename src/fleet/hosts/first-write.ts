@@ -4,7 +4,7 @@
 
 import { type Clock, sleep, withTimeout } from '../../lib/io/index.js';
 import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
-import { Reason_Code, type RenderStatusResponse } from '../../proto/generated/render.js';
+import type { RenderStatusResponse } from '../../proto/generated/render.js';
 import { ALIVE_PREFIX, HOSTS_PREFIX } from '../keys.js';
 import { type FleetApi, singleKey, toEntry, withPrefix } from '../records/api.js';
 import { isUnreachable } from '../registration/registration.js';
@@ -65,7 +65,7 @@ async function looksRestored(claim: NameClaim, api: FirstWriteDeps['api']): Prom
 }
 
 function hasCompared({ filesKnown, hooks }: RenderStatusResponse): boolean {
-  return filesKnown && hooks.every(({ status }) => status?.reason?.code !== Reason_Code.HOOK_WAITING);
+  return filesKnown && hooks.every(({ status }) => status?.reason?.code !== 'HookWaiting');
 }
 
 function isAhead({ resources, sourceRevision }: RenderStatusResponse): boolean {

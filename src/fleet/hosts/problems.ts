@@ -1,6 +1,7 @@
 import { withoutVolatile } from '../../lib/text/index.js';
-import type { HostDetails, ReportedFile, ReportedReason } from './details.js';
+import type { HostDetails, ReportedFile } from './details.js';
 import type { Host } from './list.js';
+import type { ReportedReason } from './reason.js';
 
 /** A problem of a file, or an error, that one or more hosts have in common. */
 export interface FleetProblem {

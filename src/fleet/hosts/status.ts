@@ -34,5 +34,15 @@ export interface FileStatus extends Pick<ResourceStatus, 'name' | 'dest' | 'subt
 /** The fields of a reason that are reported. The others, such as the output of a command, are quoted in its message. */
 export type ReasonFields = Pick<
   Reason,
-  'code' | 'message' | 'rolledBack' | 'service' | 'by' | 'rollout' | 'host' | 'all'
+  | 'code'
+  | 'message'
+  | 'summary'
+  | 'steps'
+  | 'caveat'
+  | 'rolledBack'
+  | 'service'
+  | 'by'
+  | 'rollout'
+  | 'host'
+  | 'all'
 >;

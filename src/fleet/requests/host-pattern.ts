@@ -41,3 +41,8 @@ function globsOf(pattern: string): string[] {
     .map((part) => part.trim())
     .filter((part) => part !== '');
 }
+
+/** The pattern that selects these hosts. A pattern can't contain a comma or begin with a space, so `?` stands for those. */
+export function patternFor(hosts: readonly string[]): string {
+  return [...new Set(hosts)].map((host) => host.replace(/[*?[\\!@]/g, '\\$&').replace(/[,\s]/g, '?')).join();
+}

@@ -121,10 +121,12 @@ function stop(situation: Situation, host: string | undefined, advice: string): S
       ? 'no good revision is known: undo or correct the change'
       : "its templates or conf.d aren't the last good ones: deploy those, or correct the change";
   const detail = advice || (isNew && goodRevision === undefined ? `this host is new, and ${lack}` : '');
+  const { phase } = situation.record;
+  const undos = phase.state === 'halted' ? phase.failure.undos : undefined;
   const reason: RolloutStop =
     host === undefined
       ? { code: 'RolloutPaused', rollout, detail }
-      : { code: 'RolloutHalted', rollout, host, detail };
+      : { code: 'RolloutHalted', rollout, host, detail, ...(undos && { undos }) };
   return { is: 'Stop', reason, goodRevision };
 }
 

@@ -20,6 +20,10 @@ const FailureSchema = v.object({
   reason: v.string(),
   /** The revision of the keys with which the host has failed. */
   revision: RevisionSchema,
+  /** Ways to undo the keys that have failed, the smallest first. The blocked hosts suggest them. */
+  undos: v.optional(
+    v.pipe(v.array(v.object({ keys: TextsSchema, revision: RevisionSchema })), v.maxLength(2), v.readonly()),
+  ),
   /** The files that have to recover. Empty if they are too many, so that all have to. */
   dests: TextsSchema,
   /** The files weren't rolled back, so they have to pass in a slot: matching the keys isn't enough. */

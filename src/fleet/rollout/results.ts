@@ -89,6 +89,8 @@ function afterFailure(
     service,
     reason: outcome.reason.slice(0, MAX_REASON_LENGTH),
     revision,
+    // The failure of another file doesn't replace the one that has halted the rollout.
+    undos: dests.length > outcome.dests.length ? before?.undos : outcome.undos,
     dests: dests.length > MAX_DESTS || before?.dests.length === 0 ? [] : dests,
     isInPlace: outcome.isInPlace || before?.isInPlace === true,
     wasStopped: wasStopped === true && before?.wasStopped !== false,

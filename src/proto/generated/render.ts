@@ -41,13 +41,21 @@ export enum Status_State {
 }
 
 /**
- * Why a file or a hook isn't up to date, or a warning. Programs decide by `code` and the typed fields, and show `message`
- * for a code that they don't know. A caller who may not see the reason gets only a `message` that says so.
+ * Why a file or a hook isn't up to date, or a warning. Clients show `message` and `steps`, and add no advice of their
+ * own. A caller who may not see the reason gets only a `message` that says so.
  */
 export interface Reason {
-  code: Reason_Code;
-  /** For people: what has happened, and what to do about it. The wording may change in any release. */
+  /** Such as CheckFailed; docs/reference/states.md lists them. Programs decide by this and by the typed fields. */
+  code: string;
+  /** For people: what has happened. The wording may change in any release. */
   message: string;
+  /** The same in a fixed phrase that quotes nothing, such as "check failed". */
+  summary: string;
+  /** What to do, the safest step first. */
+  steps: NextStep[];
+  /** How a warning counts for a command whose change concerns the file: unconfirmed, unchecked, warned, or empty. */
+  caveat: string;
+  quotes: Reason_Quotes;
   /** How a command ended, and the end of what it or a service has written; redacted if it may quote a sensitive file. */
   exit: Exit | undefined;
   output: string;
@@ -56,8 +64,8 @@ export interface Reason {
   /** The name of the service. */
   service: string;
   /**
-   * GROUP_BLOCKED and GROUP_ROLLED_BACK: the other file, and its reason. SERVICE_REJECTED has a `cause` if the service
-   * has also rejected the previous file. HOOK_HELD: the file that hasn't taken the changes.
+   * GroupBlocked and GroupRolledBack: the other file, and its reason. ServiceRejected has a `cause` if the service
+   * has also rejected the previous file. HookHeld: the file that hasn't taken the changes.
    */
   by: string;
   cause:
@@ -66,91 +74,43 @@ export interface Reason {
   /** The name of the rollout, and the host at which it was halted. */
   rollout: string;
   host: string;
-  /** PAUSED: its end in Unix milliseconds, 0 if it has none; and whether all files are paused. */
+  /** Paused: its end in Unix milliseconds, 0 if it has none; and whether all files are paused. */
   until: number;
   all: boolean;
   /** The keys or directories of keys that it is about. */
   keys: string[];
-  /** TOO_FEW_KEYS: how many there are, and min_entries. KEYS_RETAINED: how many the file keeps. */
+  /** TooFewKeys: how many there are, and min_entries. KeysRetained: how many the file keeps. */
   count: number;
   minimum: number;
-  /** WRITE_FAILED: the system's code, such as ENOSPC. */
+  /** WriteFailed: the system's code, such as ENOSPC. */
   errno: string;
-  /** SERVICE_WARNING: the revision with which the service has begun to print it. */
+  /** ServiceWarning: the revision with which the service has begun to print it. */
   since: number;
 }
 
-export enum Reason_Code {
-  UNSPECIFIED = 0,
-  /** APPLYING - Pending. */
-  APPLYING = 1,
-  DEBOUNCING = 2,
-  RATE_LIMITED = 3,
-  RELOAD_LOOP = 4,
-  ROLLOUT_WAIT = 5,
-  HOOK_RUNNING = 15,
-  HOOK_WAITING = 16,
-  HOOK_AWAITS_FILES = 18,
-  HOOK_LOOP = 19,
-  /** PAUSED - Paused. */
-  PAUSED = 20,
-  ROLLOUT_PAUSED = 21,
-  /** TOO_FEW_KEYS - Blocked. */
-  TOO_FEW_KEYS = 30,
-  EMPTY_OUTPUT = 31,
-  MODIFIED = 32,
-  SOURCE_BEHIND = 33,
-  SOURCE_CHANGED = 34,
-  KEYS_MISSING = 35,
-  GROUP_BLOCKED = 36,
-  ROLLOUT_HALTED = 37,
-  NOT_PRUNED = 38,
-  SOURCE_CORRUPT = 39,
-  CERTIFICATE_INVALID = 45,
-  HOOK_HELD = 47,
-  HOOK_REFUSED = 48,
-  /** CONFIG_INVALID - Failed. */
-  CONFIG_INVALID = 50,
-  TEMPLATE_FAILED = 51,
-  WRITE_FAILED = 52,
-  STATE_FAILED = 53,
-  CHECK_FAILED = 54,
-  VERIFY_FAILED = 55,
-  RELOAD_FAILED = 56,
-  RELOAD_INTERRUPTED = 57,
-  SERVICE_CONFLICT = 58,
-  SERVICE_UNREACHABLE = 59,
-  SERVICE_REJECTED = 60,
-  SERVICE_FAILED = 61,
-  GROUP_ROLLED_BACK = 62,
-  HOOK_FAILED = 63,
-  SERVICE_CRASHED = 64,
-  RESTART_REQUIRED = 65,
-  NOT_IN_EFFECT = 66,
-  KEY_UNUSABLE = 70,
-  /** UNVERIFIED - Warnings. RELOAD_LOOP and HOOK_LOOP can be warnings too. */
-  UNVERIFIED = 100,
-  NOT_RUNNING = 101,
-  CHECK_SKIPPED = 102,
-  CONFIG_IGNORED = 103,
-  KEYS_SKIPPED = 104,
-  NONDETERMINISTIC = 105,
-  KEYS_DELETED = 106,
-  OTHER_WRITER = 107,
-  EDIT_OVERWRITTEN = 108,
-  KEYS_UNUSED = 110,
-  KEYS_ABSENT = 111,
-  KEYS_RETAINED = 112,
-  NOT_INCLUDED = 113,
-  SERVICE_WARNING = 114,
-  TEMPLATE_MISTAKE = 115,
-  LOOKUP_UNANSWERED = 116,
-  CHECK_BLIND = 119,
-  HOOK_GAP = 120,
-  HOOK_VALUE_OMITTED = 125,
-  CERTIFICATE_PROBLEM = 130,
-  CERTIFICATE_NAMES_LOST = 131,
-  CERTIFICATE_SHADOWED = 135,
+/** What the message and the other fields may quote, which decides who may see them. */
+export enum Reason_Quotes {
+  /** ANYTHING - The output of commands and services, and so any file that these read. */
+  ANYTHING = 0,
+  OWN_FILE = 1,
+  /** NAMES - Only the names of keys, files and hosts. */
+  NAMES = 2,
+  NOTHING = 3,
+}
+
+/** Something that an operator can do about a problem. */
+export interface NextStep {
+  /** With a command, its purpose, such as "To end the pause". Otherwise a whole instruction. */
+  text: string;
+  /** A command of confetctl, such as "render retry" or "rollback"; empty: the step is done by hand. */
+  command: string;
+  /** Its files, hooks, keys or rollout. Without any, a command of `render` is for all files. */
+  operands: string[];
+  /** Its --revision and its --hosts; 0 or empty: it has none. */
+  revision: number;
+  hosts: string;
+  /** For a command that goes to the store: the flags with which confetctl reaches that from the daemon's host. */
+  storeFlags: string[];
 }
 
 /** How a command ended, or why it didn't start. */
@@ -232,7 +192,7 @@ export interface PreviewedFile {
   check:
     | FileCheck
     | undefined;
-  /** KEYS_SKIPPED, if its template would leave out a proposed value. */
+  /** KeysSkipped, if its template would leave out a proposed value. */
   skipped: Reason | undefined;
 }
 
@@ -564,6 +524,8 @@ export interface RenderStatusResponse {
   declared: DeclaredResource[];
   /** Identifies the contents of conf.d, templates, helpers and services when they were last loaded; empty before that. */
   configDigest: string;
+  /** The daemon is a member or a proxy, so its client port also takes commands for keys. */
+  servesKeys: boolean;
   /** The name of this host, whether or not it reports. */
   host: string;
 }
@@ -819,7 +781,7 @@ export interface RenderWaitResponse {
   timedOut: boolean;
   /**
    * Files that the change concerns and that have failed or are blocked or paused, errors of conf.d and templates that
-   * may read its keys, and KEYS_SKIPPED for each file that has left out one of its values.
+   * may read its keys, and KeysSkipped for each file that has left out one of its values.
    */
   problems: RenderProblem[];
   /** The same for other files and other errors of the configuration, and the warnings of the files that it concerns. */
@@ -944,8 +906,12 @@ export const Status: MessageFns<Status> = {
 
 function createBaseReason(): Reason {
   return {
-    code: 0,
+    code: "",
     message: "",
+    summary: "",
+    steps: [],
+    caveat: "",
+    quotes: 0,
     exit: undefined,
     output: "",
     rolledBack: false,
@@ -966,11 +932,23 @@ function createBaseReason(): Reason {
 
 export const Reason: MessageFns<Reason> = {
   encode(message: Reason, writer: BinaryWriter = takeWriter()): BinaryWriter {
-    if (message.code !== 0) {
-      writer.uint32(8).int32(message.code);
+    if (message.code !== "") {
+      writer.uint32(10).string(message.code);
     }
     if (message.message !== "") {
       writer.uint32(18).string(message.message);
+    }
+    if (message.summary !== "") {
+      writer.uint32(146).string(message.summary);
+    }
+    for (const v of message.steps) {
+      NextStep.encode(v!, writer.uint32(154).fork()).join();
+    }
+    if (message.caveat !== "") {
+      writer.uint32(162).string(message.caveat);
+    }
+    if (message.quotes !== 0) {
+      writer.uint32(168).int32(message.quotes);
     }
     if (message.exit !== undefined) {
       Exit.encode(message.exit, writer.uint32(26).fork()).join();
@@ -1034,15 +1012,39 @@ export const Reason: MessageFns<Reason> = {
         const tag = reader.uint32();
         switch (tag >>> 3) {
           case 1: {
-            if (tag !== 8) throw wrongWireType(tag);
+            if (tag !== 10) throw wrongWireType(tag);
 
-            message.code = reader.int32() as any;
+            message.code = reader.string();
             continue;
           }
           case 2: {
             if (tag !== 18) throw wrongWireType(tag);
 
             message.message = reader.string();
+            continue;
+          }
+          case 18: {
+            if (tag !== 146) throw wrongWireType(tag);
+
+            message.summary = reader.string();
+            continue;
+          }
+          case 19: {
+            if (tag !== 154) throw wrongWireType(tag);
+
+            message.steps.push(NextStep.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 20: {
+            if (tag !== 162) throw wrongWireType(tag);
+
+            message.caveat = reader.string();
+            continue;
+          }
+          case 21: {
+            if (tag !== 168) throw wrongWireType(tag);
+
+            message.quotes = reader.int32() as any;
             continue;
           }
           case 3: {
@@ -1150,8 +1152,12 @@ export const Reason: MessageFns<Reason> = {
   },
   fromPartial<I extends Exact<DeepPartial<Reason>, I>>(object: I): Reason {
     const message = createBaseReason();
-    message.code = object.code ?? 0;
+    message.code = object.code ?? "";
     message.message = object.message ?? "";
+    message.summary = object.summary ?? "";
+    message.steps = object.steps?.map((e) => NextStep.fromPartial(e)) || [];
+    message.caveat = object.caveat ?? "";
+    message.quotes = object.quotes ?? 0;
     message.exit = (object.exit !== undefined && object.exit !== null) ? Exit.fromPartial(object.exit) : undefined;
     message.output = object.output ?? "";
     message.rolledBack = object.rolledBack ?? false;
@@ -1169,6 +1175,107 @@ export const Reason: MessageFns<Reason> = {
     message.minimum = object.minimum ?? 0;
     message.errno = object.errno ?? "";
     message.since = object.since ?? 0;
+    return message;
+  },
+};
+
+function createBaseNextStep(): NextStep {
+  return { text: "", command: "", operands: [], revision: 0, hosts: "", storeFlags: [] };
+}
+
+export const NextStep: MessageFns<NextStep> = {
+  encode(message: NextStep, writer: BinaryWriter = takeWriter()): BinaryWriter {
+    if (message.text !== "") {
+      writer.uint32(10).string(message.text);
+    }
+    if (message.command !== "") {
+      writer.uint32(18).string(message.command);
+    }
+    for (const v of message.operands) {
+      writer.uint32(26).string(v!);
+    }
+    if (message.revision !== 0) {
+      writer.uint32(32).int64(message.revision);
+    }
+    if (message.hosts !== "") {
+      writer.uint32(42).string(message.hosts);
+    }
+    for (const v of message.storeFlags) {
+      writer.uint32(50).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): NextStep {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseNextStep();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) throw wrongWireType(tag);
+
+            message.text = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) throw wrongWireType(tag);
+
+            message.command = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) throw wrongWireType(tag);
+
+            message.operands.push(reader.string());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) throw wrongWireType(tag);
+
+            message.revision = reader.int64Number();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) throw wrongWireType(tag);
+
+            message.hosts = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) throw wrongWireType(tag);
+
+            message.storeFlags.push(reader.string());
+            continue;
+          }
+        }
+        reader.skip(tag & 7, tag >>> 3);
+      }
+      reader.endAt(end);
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create<I extends Exact<DeepPartial<NextStep>, I>>(base?: I): NextStep {
+    return NextStep.fromPartial(base ?? ({} as any));
+  },
+  fromPartial<I extends Exact<DeepPartial<NextStep>, I>>(object: I): NextStep {
+    const message = createBaseNextStep();
+    message.text = object.text ?? "";
+    message.command = object.command ?? "";
+    message.operands = object.operands?.map((e) => e) || [];
+    message.revision = object.revision ?? 0;
+    message.hosts = object.hosts ?? "";
+    message.storeFlags = object.storeFlags?.map((e) => e) || [];
     return message;
   },
 };
@@ -3624,6 +3731,7 @@ function createBaseRenderStatusResponse(): RenderStatusResponse {
     changedRevision: 0,
     declared: [],
     configDigest: "",
+    servesKeys: false,
     host: "",
   };
 }
@@ -3698,6 +3806,9 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
     }
     if (message.configDigest !== "") {
       writer.uint32(210).string(message.configDigest);
+    }
+    if (message.servesKeys !== false) {
+      writer.uint32(216).bool(message.servesKeys);
     }
     if (message.host !== "") {
       writer.uint32(482).string(message.host);
@@ -3856,6 +3967,12 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
             message.configDigest = reader.string();
             continue;
           }
+          case 27: {
+            if (tag !== 216) throw wrongWireType(tag);
+
+            message.servesKeys = reader.bool();
+            continue;
+          }
           case 60: {
             if (tag !== 482) throw wrongWireType(tag);
 
@@ -3900,6 +4017,7 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
     message.changedRevision = object.changedRevision ?? 0;
     message.declared = object.declared?.map((e) => DeclaredResource.fromPartial(e)) || [];
     message.configDigest = object.configDigest ?? "";
+    message.servesKeys = object.servesKeys ?? false;
     message.host = object.host ?? "";
     return message;
   },

@@ -43,6 +43,7 @@ export {
   reloaderOf,
   type WarningTopic,
 } from './file/managed-file.js';
+export { combineUndos, endingOf, undoOf } from './file/undo.js';
 export { environmentOf, LOOKUP_RETRY_MS, LOOKUP_TIMEOUT_MS } from './file-renderer.js';
 export { type KeysChanged, type Range, UNKNOWN_ORIGIN } from './keys/changes.js';
 export { type KeyEvent, KeyFeed } from './keys/feed.js';

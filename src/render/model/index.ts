@@ -2,11 +2,12 @@
  * What the renderer knows about a file, and the rules that derive the rest. Nothing here does I/O or keeps state.
  *
  * Start with `loaded.ts`, the rule for when a reload is due, and `status.ts`, the rule for a file's status. `record.ts`
- * has what is remembered across restarts, `reasons.ts` every reason why a file isn't up to date, and `messages.ts` their
- * wording.
+ * has what is remembered across restarts, and `reasons/` every reason why a file isn't up to date, with its wording and
+ * its next steps.
  */
 
 export type { Activity, RenderEvent, ServiceSummary } from './events.js';
+export { type Failure, ReasonError, reasonOf } from './failure.js';
 export {
   afterObservation,
   type DiskState,
@@ -17,28 +18,27 @@ export {
   OUTDATED,
   type Outdated,
 } from './loaded.js';
-export { describeReason } from './messages.js';
 export { DEFAULT_OPTIONS, type RenderOptions } from './options.js';
 export type { Policy } from './policy.js';
+export type { GuardReason, MissingKeys } from './reasons/blocked.js';
+export type { CertificateProblem, KeyProblem, PairProblem } from './reasons/certificates.js';
+export type { Situation, StateName, Undo } from './reasons/entry.js';
+export type { PendingReason } from './reasons/pending.js';
 export {
   APPLYING,
-  type CertificateProblem,
+  describeReason,
   type EntryWarning,
-  type Failure,
-  type GuardReason,
+  explain,
   type HookLoop,
-  type KeyProblem,
-  type MissingKeys,
   type NotInEffectReason,
-  type PairProblem,
-  type PendingReason,
+  nextSteps,
+  REASONS,
   type Reason,
-  ReasonError,
   type ReloadLoop,
   type RolloutStop,
-  reasonOf,
+  stateOf,
   type Warning,
-} from './reasons.js';
+} from './reasons/table.js';
 export {
   type CommandKind,
   type CommandRecord,
@@ -71,9 +71,7 @@ export {
   type FileFacts,
   isNotInEffect,
   reasonOfFile,
-  type StateName,
   type Status,
-  stateOf,
 } from './status.js';
 export {
   type ChangeFacts,

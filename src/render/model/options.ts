@@ -15,6 +15,8 @@ export interface RenderOptions {
   readonly acceptSource: boolean;
   /** A command starts once the files are there. Until then, it is no surprise that a service isn't running. */
   readonly startsCommand: boolean;
+  /** For the commands that are suggested to an operator: see `Situation`. */
+  readonly storeFlags?: readonly string[] | undefined;
 }
 
 export const DEFAULT_OPTIONS: RenderOptions = {

@@ -11,7 +11,7 @@ import {
   type Outdated,
   type ReloadedFile,
 } from './loaded.js';
-import type { Reason } from './reasons.js';
+import type { Reason } from './reasons/table.js';
 import { failureInPlace, type Reload } from './reload.js';
 
 export interface FileRecord {

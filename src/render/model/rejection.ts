@@ -3,7 +3,7 @@
  * has rejected the last change of a file, the keys probably still have the mistake, and no check has found it. The service
  * would then fail at its next start, as at a boot. So that file stays as it is until a running service can judge new content.
  */
-import type { Reason } from './reasons.js';
+import type { Reason } from './reasons/table.js';
 import type { ChangeFacts, Result } from './types.js';
 
 /**

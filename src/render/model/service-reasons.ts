@@ -1,5 +1,5 @@
 import type { Health, Master } from '../service/index.js';
-import type { Reason, Warning } from './reasons.js';
+import type { Reason, Warning } from './reasons/table.js';
 import type { FileRecord, ServiceAnswer, ServiceRecord } from './record.js';
 import type { ChangeFacts } from './types.js';
 

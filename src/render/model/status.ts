@@ -1,9 +1,7 @@
 /** The status of a file is never stored. It is derived here, whenever somebody asks or waits. */
-import type { NotInEffectReason, Reason, Warning } from './reasons.js';
+import { APPLYING, type NotInEffectReason, type Reason, type Warning } from './reasons/table.js';
 
-export type StateName = 'UpToDate' | 'Pending' | 'Blocked' | 'Paused' | 'Failed';
-
-/** The status of a file or a hook. It has no state of its own: {@link stateOf} derives that from the reason. */
+/** The status of a file or a hook. It has no state of its own: `stateOf` derives that from the reason. */
 export interface Status {
   /** Undefined if the file or hook is up to date. */
   readonly reason: Reason | undefined;
@@ -13,56 +11,6 @@ export interface Status {
   /** Unix milliseconds of the next attempt; undefined if none is scheduled. */
   readonly retryAt?: number | undefined;
 }
-
-const APPLYING: Reason = { code: 'Applying' };
-
-const STATES: Readonly<Record<Reason['code'], Exclude<StateName, 'UpToDate'>>> = {
-  Applying: 'Pending',
-  Debouncing: 'Pending',
-  RateLimited: 'Pending',
-  ReloadLoop: 'Pending',
-  RolloutWait: 'Pending',
-  HookRunning: 'Pending',
-  HookWaiting: 'Pending',
-  HookAwaitsFiles: 'Pending',
-  HookLoop: 'Pending',
-
-  Paused: 'Paused',
-  RolloutPaused: 'Paused',
-
-  TooFewKeys: 'Blocked',
-  EmptyOutput: 'Blocked',
-  CertificateInvalid: 'Blocked',
-  Modified: 'Blocked',
-  SourceBehind: 'Blocked',
-  SourceChanged: 'Blocked',
-  SourceCorrupt: 'Blocked',
-  KeysMissing: 'Blocked',
-  NotPruned: 'Blocked',
-  GroupBlocked: 'Blocked',
-  RolloutHalted: 'Blocked',
-  HookHeld: 'Blocked',
-  HookRefused: 'Blocked',
-
-  ConfigInvalid: 'Failed',
-  TemplateFailed: 'Failed',
-  WriteFailed: 'Failed',
-  StateFailed: 'Failed',
-  CheckFailed: 'Failed',
-  VerifyFailed: 'Failed',
-  ReloadFailed: 'Failed',
-  ReloadInterrupted: 'Failed',
-  KeyUnusable: 'Failed',
-  ServiceConflict: 'Failed',
-  ServiceUnreachable: 'Failed',
-  ServiceRejected: 'Failed',
-  ServiceFailed: 'Failed',
-  RestartRequired: 'Failed',
-  NotInEffect: 'Failed',
-  ServiceCrashed: 'Failed',
-  GroupRolledBack: 'Failed',
-  HookFailed: 'Failed',
-};
 
 /** All that the status of a file follows from. */
 export interface FileFacts {
@@ -103,8 +51,4 @@ function withCause(reason: Reason, reloadFailure: Reason | undefined): Reason {
 /** Whether a file stays in place, although its service doesn't run with it. */
 export function isNotInEffect(reason: Reason | Warning | undefined): reason is NotInEffectReason {
   return reason?.code === 'RestartRequired' || reason?.code === 'NotInEffect';
-}
-
-export function stateOf(reason: Reason | undefined): StateName {
-  return reason === undefined ? 'UpToDate' : STATES[reason.code];
 }

@@ -1,5 +1,5 @@
 /** What the decisions in this directory are about. All times are milliseconds of a monotonic clock. */
-import type { Reason } from './reasons.js';
+import type { Reason } from './reasons/table.js';
 import type { RecordUpdate, Rejection } from './record.js';
 
 /** What the rules in this directory need to know of a `Change`: a file whose desired version differs from the one in place. */

@@ -148,10 +148,10 @@ export function compareFiles(
   const diffIsPrivate = (isKnown && before?.isPrivate === true) || after?.isPrivate === true;
   const sensitive = file.isSensitive;
   const warning = after && skippedOfChange(after.skipped, written);
-  const skipped = warning && encodeReason(warning, dest);
+  const skipped = warning && encodeReason(warning, { dest });
   const common = { dest, subtrees, diffIsPrivate, sensitive, skipped, check: undefined };
   const { failure, blocked, content } = after ?? {};
-  const withProblem = (reason: Reason) => ({ ...common, problem: encodeReason(reason, dest) });
+  const withProblem = (reason: Reason) => ({ ...common, problem: encodeReason(reason, { dest }) });
   if (failure !== undefined) return { ...withProblem(failure), effect: Effect.FAILED, diff: '' };
   const oldContent = before?.content;
   if (isKnown && (oldContent === undefined ? content === undefined : content?.equals(oldContent) === true))

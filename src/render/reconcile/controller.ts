@@ -410,13 +410,14 @@ export class Controller {
       const file = this.files.get(dest);
       if (file !== undefined) this.files.refresh(file);
     }
-    group.rollout.report(report.files, report.revision);
     listener.onReconciled(
       group,
       report,
       (file) => this.scheduleOf(file).retryAtMs,
       () => snapshot().keys,
     );
+    // The histories of the files now know how to undo a failure, which the other hosts should learn too.
+    group.rollout.report(report.files, report.revision);
   }
 
   #schedule(group: ReloadGroup, wakeAtMs: number | undefined): void {

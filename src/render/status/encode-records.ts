@@ -39,7 +39,7 @@ export function encodeHistoryEntry(
     ...entry,
     startedBy: TRIGGERS[trigger],
     state: encodeState(stateOf(reason)),
-    problem: reason && encodeReason(reason, dest),
+    problem: reason && encodeReason(reason, { dest }),
   };
 }
 

@@ -5,7 +5,7 @@ import {
   RunningCommand_Kind,
 } from '../../proto/generated/render.js';
 import type { ManagedFile } from '../desired/index.js';
-import { reasonOfFile, stateOf } from '../model/index.js';
+import { reasonOfFile, type Situation, stateOf } from '../model/index.js';
 import { factsOf, type Schedule } from '../reconcile/index.js';
 import { changeWarnings } from './change-warnings.js';
 import { encodeStatus } from './encode.js';
@@ -19,6 +19,7 @@ export interface StatusInput extends Schedule {
   readonly configError: string;
   readonly sensitive: boolean;
   readonly syncOnly: boolean;
+  readonly situation: Situation;
 }
 
 /** The status of a file, as shown by `render status`. */
@@ -47,7 +48,7 @@ export function statusOf(file: ManagedFile, input: StatusInput, clock: Clock): R
     src: resource.src,
     dest,
     subtrees: [...resource.subtrees],
-    status: encodeStatus(status, dest),
+    status: encodeStatus(status, input.situation),
     wantedRevision: revision,
     configError,
     sensitive,

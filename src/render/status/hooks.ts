@@ -2,6 +2,7 @@ import { printableLine, wellFormed } from '../../lib/text/index.js';
 import type {
   CommandStatus,
   HookStatus,
+  RenderProblem,
   RenderStatusResponse,
   RenderWaitResponse,
 } from '../../proto/generated/render.js';
@@ -15,14 +16,16 @@ import {
 } from '../hooks/index.js';
 import {
   describeReason,
+  explain,
   type HookLoop,
   type Reason,
   type RenderEvent,
+  type Situation,
   stateOf,
   type Warning,
 } from '../model/index.js';
 import { encodeExit, encodeStatus } from './encode.js';
-import { encodeProblem } from './problems.js';
+import { encodeProblem, type Notice } from './problems.js';
 
 const MAX_KEY_LENGTH = 200;
 
@@ -48,7 +51,7 @@ function encodeHook(report: HookReport): HookStatus {
   const { name, subtrees } = hook;
   return {
     name,
-    status: encodeStatus(status, name),
+    status: encodeStatus(status, situationOf(name)),
     subtrees: [...subtrees],
     patterns: [...(hook.patterns ?? [])],
     wantedRevision,
@@ -57,6 +60,15 @@ function encodeHook(report: HookReport): HookStatus {
     lastRun: lastRun && encodeRun(lastRun),
     lastOutput: lastRun?.result.output ?? '',
   };
+}
+
+/** Only a daemon runs hooks. No step of a hook changes keys, because a rollback would be delivered to it as well. */
+function situationOf(name: string): Situation {
+  return { dest: name, isDaemon: true };
+}
+
+function encodeHookProblem(problem: Notice): RenderProblem {
+  return encodeProblem(problem, situationOf(problem.dest));
 }
 
 function encodeRun({ at, revision, result: { is, outcome, exit, durationMs } }: HookRun): CommandStatus {
@@ -82,17 +94,17 @@ export function withHookOutcomes(
     outcomes.flatMap(({ outcome, report }) => {
       const { hook } = report;
       const reason = outcome === wanted ? reasonOfHook(report) : undefined;
-      return reason === undefined ? [] : [encodeProblem({ dest: hook.name, reason })];
+      return reason === undefined ? [] : [encodeHookProblem({ dest: hook.name, reason })];
     });
   const omissions = outcomes.flatMap(({ outcome, report: { hook, lastRun } }) =>
     warningsOf(outcome === 'delivered' ? lastRun : undefined)
       .filter(({ code }) => code === 'HookValueOmitted')
-      .map((warning) => encodeProblem({ dest: hook.name, warning })),
+      .map((warning) => encodeHookProblem({ dest: hook.name, warning })),
   );
   const missed = outcomes
     .filter(({ outcome }) => outcome === 'missed')
     .map(({ report }) =>
-      encodeProblem({ dest: report.hook.name, reason: { code: 'HookFailed', isMissed: true } }),
+      encodeHookProblem({ dest: report.hook.name, reason: { code: 'HookFailed', isMissed: true } }),
     );
   const readers = outcomes
     .filter(({ outcome }) => outcome !== 'failedEarlier')
@@ -118,7 +130,7 @@ export function hookEvent({ hook: { name }, state }: HookReport, run: HookRun | 
     run: {
       revision: run.revision,
       durationMs: run.result.durationMs,
-      error: run.result.is === 'succeeded' ? undefined : describeReason(failureOf(run), name),
+      error: run.result.is === 'succeeded' ? undefined : explain(failureOf(run), situationOf(name)),
       warning: warning && describeReason(warning, name),
       retryInMs: retryAt && retryAt - run.at,
     },

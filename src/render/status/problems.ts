@@ -1,6 +1,5 @@
 import { type RenderProblem, type RenderWaitResponse, Status_State } from '../../proto/generated/render.js';
-import { caveatOf } from '../../proto/index.js';
-import { type Reason, stateOf, type Warning } from '../model/index.js';
+import { REASONS, type Reason, type Situation, stateOf, type Warning } from '../model/index.js';
 import { encodeReason, encodeState } from './encode.js';
 
 /** Something that a caller who waits for a change should know. `dest` is '' for conf.d and templates. */
@@ -17,6 +16,7 @@ const MAX_NOTICES = 100;
 export function encodeProblems(
   problems: readonly Notice[],
   notices: readonly Notice[],
+  situationOf: (dest: string) => Situation,
 ): Omit<RenderWaitResponse, 'files' | 'hooks' | 'latencyMs' | 'timedOut' | 'unread' | 'unreadKeys'> {
   const fileErrors = new Set(problems.filter(({ dest }) => dest !== '').map(errorOf));
   const failures = problems.filter((problem) => problem.dest !== '' || !fileErrors.has(errorOf(problem)));
@@ -35,15 +35,15 @@ export function encodeProblems(
       ? others
       : others.toSorted((a, b) => rank(a) - rank(b)).slice(0, MAX_NOTICES);
   return {
-    problems: failures.map(encodeProblem),
-    notices: listed.map(encodeProblem),
+    problems: failures.map((one) => encodeProblem(one, situationOf(one.dest))),
+    notices: listed.map((one) => encodeProblem(one, situationOf(one.dest))),
     moreNotices: others.length - listed.length,
   };
 }
 
 function rank(problem: Notice): number {
   if ('reason' in problem) return 2;
-  return caveatOf(problem.warning.code) === undefined ? 1 : 0;
+  return REASONS[problem.warning.code].caveat === undefined ? 1 : 0;
 }
 
 /** The error of the configuration that a problem may go back to. */
@@ -53,9 +53,9 @@ function errorOf(problem: Notice): string | undefined {
   return 'detail' in reason ? reason.detail : undefined;
 }
 
-export function encodeProblem(problem: Notice): RenderProblem {
+export function encodeProblem(problem: Notice, situation: Situation): RenderProblem {
   const { dest } = problem;
   return 'reason' in problem
-    ? { dest, state: encodeState(stateOf(problem.reason)), reason: encodeReason(problem.reason, dest) }
-    : { dest, state: Status_State.UNSPECIFIED, reason: encodeReason(problem.warning, dest) };
+    ? { dest, state: encodeState(stateOf(problem.reason)), reason: encodeReason(problem.reason, situation) }
+    : { dest, state: Status_State.UNSPECIFIED, reason: encodeReason(problem.warning, situation) };
 }

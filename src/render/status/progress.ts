@@ -20,7 +20,7 @@ import {
   skippedOfChange,
 } from '../desired/index.js';
 import type { FilesVerdict } from '../hooks/index.js';
-import { type RenderOptions, reasonOfFile, stateOf, type Warning } from '../model/index.js';
+import { type RenderOptions, reasonOfFile, type Situation, stateOf, type Warning } from '../model/index.js';
 import { type FileReport, factsOf, type ReloadGroup } from '../reconcile/index.js';
 import { changeWarnings } from './change-warnings.js';
 import { statusOf } from './file-status.js';
@@ -42,7 +42,7 @@ export interface ProgressDeps {
   };
   readonly sensitivity: Pick<Sensitivity, 'isSensitive'>;
   readonly reporter: Pick<Reporter, 'emit' | 'meters'>;
-  readonly options: Pick<RenderOptions, 'syncOnly'>;
+  readonly options: Pick<RenderOptions, 'syncOnly' | 'storeFlags'>;
 }
 
 /** Bounds the skipped keys in the status, and the warnings about skipped items in the response to a wait. */
@@ -134,6 +134,7 @@ export class Progress {
       reportedAs: '',
       host: '',
       configDigest: '',
+      servesKeys: false,
       hidden: 0,
       hooks: [],
       hiddenHooks: 0,
@@ -148,6 +149,7 @@ export class Progress {
       configError: errors.find((error) => concerns(error, file.resource))?.message ?? '',
       sensitive: sensitivity.isSensitive(file.resource),
       syncOnly: options.syncOnly,
+      situation: this.#situationOf(file.dest),
     };
     return statusOf(file, input, clock);
   }
@@ -217,7 +219,18 @@ export class Progress {
     );
     // What has failed on a key may well read it.
     const unread = failures.length > 0 ? { unread: false, unreadKeys: [] } : {};
-    return { ...progress, ...unread, hooks: [], ...encodeProblems(failures, notices) };
+    return {
+      ...progress,
+      ...unread,
+      hooks: [],
+      ...encodeProblems(failures, notices, (dest) => this.#situationOf(dest)),
+    };
+  }
+
+  #situationOf(dest: string): Situation {
+    const { controller, options } = this.#deps;
+    const undos = controller.files.get(dest)?.history.undo.undos;
+    return { dest, isDaemon: true, storeFlags: options.storeFlags, undos };
   }
 
   /** The files that a change concerns, and those of the others that are already known to have a problem. */

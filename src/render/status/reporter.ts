@@ -4,10 +4,12 @@ import type { Mirror } from '../backends/index.js';
 import type { Resource } from '../confdir/index.js';
 import {
   type Evaluation,
+  endingOf,
   isForeign,
   type ManagedFile,
   numberOfLines,
   type Sensitivity,
+  undoOf,
 } from '../desired/index.js';
 import {
   type Activity,
@@ -15,6 +17,7 @@ import {
   type CommandKind,
   crashOf,
   describeReason,
+  explain,
   failureInPlace,
   type Policy,
   type Reason,
@@ -36,7 +39,7 @@ export interface ReporterDeps {
   readonly log: Log;
   readonly sensitivity: Pick<Sensitivity, 'isSensitive'>;
   readonly policy: Pick<Policy, 'logsLikeConfd' | 'retries'>;
-  readonly options: Pick<RenderOptions, 'diffs' | 'diffContext' | 'startsCommand'>;
+  readonly options: Pick<RenderOptions, 'diffs' | 'diffContext' | 'startsCommand' | 'storeFlags'>;
   /** Neither may throw. */
   readonly onEvent?: ((event: RenderEvent) => void) | undefined;
   readonly onActivity?: ((activity: Activity) => void) | undefined;
@@ -202,7 +205,7 @@ export class Reporter implements Listener {
     const service = file?.resource.service?.name;
     if (file === undefined || service === undefined || health === undefined) return;
     const crash = crashOf(service, health);
-    const message = crash === undefined ? `${service}: ${health.reason}` : describeReason(crash, file.dest);
+    const message = crash === undefined ? `${service}: ${health.reason}` : this.#explain(crash, file);
     this.#deps.log[crash === undefined ? 'info' : 'error']({ service, status: health.status }, message);
     this.emit({ type: 'service', service, status: health.status, message });
   }
@@ -235,15 +238,28 @@ export class Reporter implements Listener {
     const { dest, notInEffect, resource, record } = file;
     if (notInEffect === undefined) return;
     this.#reportedNotInEffect.add(file);
-    const error = describeReason(notInEffect, dest);
+    const error = this.#explain(notInEffect, file);
     this.#deps.log.error({ dest, resource: resource.name }, error);
     const revision = record.value.applied?.revision ?? 0;
     if (!this.#deps.policy.logsLikeConfd)
       this.emit({ type: 'failed', resource: resource.name, dest, revision, error, retryInMs: undefined });
   }
 
+  #explain(
+    reason: Reason | Warning,
+    { dest, history }: { dest: string; history?: ManagedFile['history'] },
+  ): string {
+    const { policy, options } = this.#deps;
+    return explain(reason, {
+      dest,
+      isDaemon: policy.retries,
+      storeFlags: options.storeFlags,
+      undos: history?.undo.undos,
+    });
+  }
+
   #warn({ name, dest }: Resource, warning: Warning): void {
-    const message = describeReason(warning, dest);
+    const message = this.#explain(warning, { dest });
     this.#deps.log.warn({ dest, resource: name }, message);
     this.emit({ type: 'warning', resource: name, dest, message });
   }
@@ -265,10 +281,16 @@ export class Reporter implements Listener {
         : undefined;
     const at = this.#deps.clock.wallMs();
     const written = swappedAtMs !== undefined;
+    const change = cause ?? missed;
+    history.undo.record(
+      endingOf(reason ?? file.reloadFailure),
+      change && undoOf(change, resource.subtrees, keys()),
+      written || change !== undefined,
+    );
     history.record(
       { at, durationMs: endedAtMs - beganAtMs, trigger, revision, written, reason },
       cause,
-      cause ?? missed,
+      change,
     );
   }
 
@@ -282,7 +304,7 @@ export class Reporter implements Listener {
     const { name: resource, dest } = file.resource;
     const state = stateOf(reason);
     const retryInMs = retryAtMs === undefined ? undefined : Math.max(0, retryAtMs - clock.monotonicMs());
-    const message = describeReason(reason, dest);
+    const message = this.#explain(reason, file);
     const because = file.history.because(dirty);
     // The errors of a one-shot run are its result.
     if (this.#deps.policy.logsLikeConfd) log[isNew ? 'error' : 'debug']({ dest, resource }, message);
@@ -338,10 +360,13 @@ export class Reporter implements Listener {
     const used = dests.filter((one) => result.notInEffect?.has(one) !== true && !isUnused(one));
     if (used.length === 0 && dests.length > 0) return;
     if (failure !== undefined && policy.logsLikeConfd)
-      log.error({ command, dests }, describeReason(failure, dest));
+      log.error({ command, dests }, this.#explain(failure, file ?? { dest }));
     else if (failure !== undefined) {
       const level = isKnown ? 'debug' : failure.code === 'ReloadInterrupted' ? 'warn' : 'error';
-      log[level]({ command, dests, ms, retryInMs: rounded(retryInMs) }, describeReason(failure, dest));
+      log[level](
+        { command, dests, ms, retryInMs: rounded(retryInMs) },
+        this.#explain(failure, file ?? { dest }),
+      );
     } else if (!isService) log[success]({ command, dests, ms }, 'reloaded');
     else if (warning === undefined)
       log[success]({ service: command, dests: used, ms }, `${command} uses the files: ${outcome}`);

@@ -1,6 +1,6 @@
 import { printable } from '../../lib/text/index.js';
 import type { RenderStatusResponse, ResourceStatus } from '../../proto/generated/render.js';
-import { isProblem, reasonName, stateName } from '../../proto/index.js';
+import { isProblem, stateName } from '../../proto/index.js';
 import { type Reply, text } from './response.js';
 
 /** Maximum number of lines in a response; the remaining ones are only counted. */
@@ -67,7 +67,7 @@ function sourceErrorSuffix({ sourceError }: RenderStatusResponse): string {
 
 /** Health checks are public, so this has only the code of the reason: its message may quote keys and files. */
 function formatResource({ dest, status }: Pick<ResourceStatus, 'dest' | 'status'>): string {
-  const reason = status?.reason === undefined ? [] : [reasonName(status.reason.code)];
+  const reason = status?.reason === undefined ? [] : [status.reason.code];
   return [tsvField(dest), stateName(status), ...reason].join('\t');
 }
 

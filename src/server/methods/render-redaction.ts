@@ -1,10 +1,10 @@
 // Removes from the renderer's responses what `maySee` denies to their caller.
 import {
-  Reason_Code as Code,
   type CommandStatus,
   FileText,
   FileText_Omission,
   type HookStatus,
+  Reason_Quotes as Quotes,
   Reason,
   type RenderPreviewResponse,
   type RenderProblem,
@@ -16,82 +16,12 @@ import {
   type ServiceStatus,
   type Status,
 } from '../../proto/generated/render.js';
-import { caveatOf, reasonName } from '../../proto/index.js';
+import { caveatOf } from '../../proto/index.js';
 import { maySee, type Origin, type Viewer, WHOLE_HOST } from '../authorization/visibility.js';
 import type { Explanation, FileOrigins } from './render-control.js';
 
 // A reason may quote keys, files and the output of commands in any of its fields. So for a caller who may not see those,
 // it is replaced as a whole, and a field or a code that is added later is hidden too.
-
-/** These have no fields, and their messages are fixed. */
-const PUBLIC_CODES: ReadonlySet<Code> = new Set([Code.APPLYING, Code.DEBOUNCING, Code.RATE_LIMITED]);
-
-/** These quote no file and no command. */
-const UNQUOTING_CODES: ReadonlySet<Code> = new Set([
-  ...PUBLIC_CODES,
-  Code.ROLLOUT_WAIT,
-  Code.PAUSED,
-  Code.ROLLOUT_PAUSED,
-  Code.TOO_FEW_KEYS,
-  Code.EMPTY_OUTPUT,
-  Code.SOURCE_BEHIND,
-  Code.SOURCE_CHANGED,
-  Code.SOURCE_CORRUPT,
-  Code.KEYS_MISSING,
-  Code.RELOAD_INTERRUPTED,
-  Code.NOT_INCLUDED,
-  Code.CHECK_SKIPPED,
-  Code.CHECK_BLIND,
-  Code.CONFIG_IGNORED,
-  Code.KEYS_DELETED,
-  Code.OTHER_WRITER,
-  Code.EDIT_OVERWRITTEN,
-  Code.KEYS_UNUSED,
-  Code.KEYS_ABSENT,
-  Code.KEYS_RETAINED,
-]);
-
-/** These may quote their own file, but no other. */
-const OWN_FILE_CODES: ReadonlySet<Code> = new Set([
-  Code.MODIFIED,
-  Code.NOT_PRUNED,
-  Code.CONFIG_INVALID,
-  Code.TEMPLATE_FAILED,
-  Code.WRITE_FAILED,
-  Code.STATE_FAILED,
-  Code.KEYS_SKIPPED,
-  Code.NONDETERMINISTIC,
-  Code.TEMPLATE_MISTAKE,
-  Code.LOOKUP_UNANSWERED,
-]);
-
-/** What remains of the messages that most often need redaction. */
-const SUMMARIES: Readonly<Partial<Record<Code, string>>> = {
-  [Code.TEMPLATE_FAILED]: "it can't be rendered",
-  [Code.CHECK_FAILED]: 'check failed',
-  [Code.VERIFY_FAILED]: 'verify failed',
-  [Code.RELOAD_FAILED]: 'reload failed',
-  [Code.GROUP_BLOCKED]: 'its group waits for another file',
-  [Code.GROUP_ROLLED_BACK]: 'its group was rolled back',
-  [Code.ROLLOUT_HALTED]: 'the rollout was halted',
-  [Code.SERVICE_CONFLICT]: "its service can't use the new file",
-  [Code.SERVICE_UNREACHABLE]: "its service doesn't know of the new file yet",
-  [Code.SERVICE_REJECTED]: 'its service rejected the new file',
-  [Code.SERVICE_FAILED]: 'its service rejected its files',
-  [Code.SERVICE_CRASHED]: 'its service has crashed',
-  [Code.RESTART_REQUIRED]: 'not in effect until its service is restarted',
-  [Code.NOT_IN_EFFECT]: 'not in effect in all processes of its service',
-  [Code.KEYS_SKIPPED]: 'its template skips keys',
-  [Code.LOOKUP_UNANSWERED]: "DNS doesn't answer its template",
-  [Code.CERTIFICATE_PROBLEM]: 'its certificate or revocation list is invalid',
-  [Code.CHECK_SKIPPED]: 'check skipped',
-  [Code.CHECK_BLIND]: "its check can't see the new file",
-  [Code.UNVERIFIED]: 'unverified',
-  [Code.NOT_INCLUDED]: "its service doesn't include it",
-  [Code.SERVICE_WARNING]: 'its service has a warning',
-  [Code.CERTIFICATE_SHADOWED]: 'its service presents another certificate for one of its names',
-  [Code.NOT_RUNNING]: "its service isn't running",
-};
 
 const PRIVATE =
   '[redacted: the file may contain secrets of its host, so only root on that host, or a user, sees the reason]';
@@ -103,7 +33,7 @@ const HIDDEN_ITEM_ERROR = 'the items of a for_each would have an error, which th
 /** What health checks and metrics, which need no user, may know of a file or a hook: its state and the codes. */
 export function redactStatus(status: Status, message: string): Status {
   return mapReasons(status, (reason) =>
-    PUBLIC_CODES.has(reason.code) ? reason : Reason.fromPartial({ code: reason.code, message }),
+    reason.quotes === Quotes.NOTHING ? reason : Reason.fromPartial({ code: reason.code, message }),
   );
 }
 
@@ -224,15 +154,28 @@ export class Redactor {
   }
 
   #reason(reason: Reason, dest: string): Reason {
-    const { code, by, rolledBack, service, rollout, host, since } = reason;
-    if (UNQUOTING_CODES.has(code)) return reason;
-    const note = OWN_FILE_CODES.has(code)
-      ? this.#quoteNote(dest)
-      : (this.#outputNote(dest) ?? (by === '' ? undefined : this.#outputNote(by)));
+    const { code, summary, steps, caveat, quotes, by, rolledBack, service, rollout, host, since } = reason;
+    if (quotes === Quotes.NOTHING || quotes === Quotes.NAMES) return reason;
+    const note =
+      quotes === Quotes.OWN_FILE
+        ? this.#quoteNote(dest)
+        : (this.#outputNote(dest) ?? (by === '' ? undefined : this.#outputNote(by)));
     if (note === undefined) return reason;
-    const summary = SUMMARIES[code] ?? 'there is a problem';
     const message = `${summary}${rolledBack ? ', and the previous file was restored' : ''}: ${note}`;
-    return Reason.fromPartial({ code, message, rolledBack, service, rollout, host, since });
+    // Steps name no values, but those that come from another file or host may name keys and files that are hidden.
+    const ownSteps = by === '' && host === '' ? steps : [];
+    return Reason.fromPartial({
+      code,
+      message,
+      summary,
+      steps: ownSteps,
+      caveat,
+      rolledBack,
+      service,
+      rollout,
+      host,
+      since,
+    });
   }
 
   /** A command may print anything of its host. */
@@ -275,9 +218,9 @@ function hideProblem(problem: RenderProblem): RenderProblem {
 
 /** Keeps only the code of a warning that `--strict` has to know of. */
 function hideNotice({ dest, state, reason }: RenderProblem): readonly RenderProblem[] {
-  if (reason === undefined || caveatOf(reasonName(reason.code)) === undefined) return [];
-  const { code } = reason;
-  return [{ dest, state, reason: Reason.fromPartial({ code, message: SUMMARIES[code] ?? '' }) }];
+  if (reason === undefined || caveatOf(reason) === undefined) return [];
+  const { code, summary, caveat } = reason;
+  return [{ dest, state, reason: Reason.fromPartial({ code, summary, caveat, message: summary }) }];
 }
 
 /** Without an exit status, the outcome is the reason that a service has given. */
@@ -320,7 +263,7 @@ export function redactPreview(viewer: Viewer, preview: RenderPreviewResponse): R
           file.skipped &&
           Reason.fromPartial({
             code: file.skipped.code,
-            message: `${SUMMARIES[Code.KEYS_SKIPPED]}: ${PRIVATE}`,
+            message: `${file.skipped.summary}: ${PRIVATE}`,
           }),
         check: file.check && { ...file.check, detail: file.check.detail && PRIVATE },
       };

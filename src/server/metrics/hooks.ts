@@ -1,5 +1,5 @@
 import type { HookStatus } from '../../proto/generated/render.js';
-import { reasonName, stateName } from '../../proto/index.js';
+import { stateName } from '../../proto/index.js';
 import type { StatusPoller } from '../methods/render-status.js';
 import type { Registry } from './registry.js';
 
@@ -23,7 +23,7 @@ export function registerHookMetrics(registry: Registry, poller: StatusPoller): v
   registry.gauge(byState, async () =>
     (await poller.get()).hooks.map(({ name, status }) => [
       1,
-      { hook: name, state: stateName(status), reason: status?.reason ? reasonName(status.reason.code) : '' },
+      { hook: name, state: stateName(status), reason: status?.reason ? status.reason.code : '' },
     ]),
   );
 }

@@ -1,11 +1,10 @@
 import type { Clock } from '../../lib/io/index.js';
 import {
-  Reason_Code,
   type RenderStatusResponse,
   type ResourceStatus,
   ServiceStatus_Result,
 } from '../../proto/generated/render.js';
-import { reasonName, STATES, stateName } from '../../proto/index.js';
+import { STATES, stateName } from '../../proto/index.js';
 import type { RenderControl } from '../methods/render-control.js';
 import { StatusPoller } from '../methods/render-status.js';
 import { registerHookMetrics } from './hooks.js';
@@ -98,7 +97,7 @@ function registerResourceMetrics(registry: Registry, poller: StatusPoller): void
     reload === undefined || reload.at === 0 || reload.ok ? 1 : 0,
   );
   gauge('unverified', '1 if nothing proves that the service has loaded the file.', ({ status }) =>
-    status?.warnings.some(({ code }) => code === Reason_Code.UNVERIFIED) ? 1 : 0,
+    status?.warnings.some(({ code }) => code === 'Unverified') ? 1 : 0,
   );
   gauge(
     'restart_required',
@@ -109,7 +108,7 @@ function registerResourceMetrics(registry: Registry, poller: StatusPoller): void
   gauge(
     'retained_keys',
     'Expired keys that the file keeps.',
-    ({ status }) => status?.warnings.find(({ code }) => code === Reason_Code.KEYS_RETAINED)?.count ?? 0,
+    ({ status }) => status?.warnings.find(({ code }) => code === 'KeysRetained')?.count ?? 0,
   );
   const expiry = {
     name: 'confetd_render_resource_certificate_expiry_timestamp_seconds',
@@ -147,7 +146,7 @@ function registerStates(registry: Registry, poller: StatusPoller): void {
   };
   registry.gauge(metric, async () =>
     (await poller.get()).resources.slice(0, MAX_SERIES).map(({ name, dest, status }) => {
-      const reason = status?.reason === undefined ? '' : reasonName(status.reason.code);
+      const reason = status?.reason === undefined ? '' : status.reason.code;
       return [1, { resource: name, dest, state: stateName(status), reason }];
     }),
   );

@@ -5,7 +5,6 @@ import {
   PreviewedFile_Effect,
   type PreviewedFile as PreviewedFileMessage,
   type Reason,
-  Reason_Code,
   type RenderPreviewResponse,
   type RenderReconcile,
   type RenderStatusResponse,
@@ -78,8 +77,10 @@ function toStatus(status: GatewayJson<Status> | undefined) {
 
 function toReason(reason: GatewayJson<Reason>): ReasonFields {
   const {
-    code,
+    code = '',
     message = '',
+    summary = '',
+    caveat = '',
     rolled_back: rolledBack = false,
     service = '',
     by = '',
@@ -87,7 +88,17 @@ function toReason(reason: GatewayJson<Reason>): ReasonFields {
     host = '',
     all = false,
   } = reason;
-  return { code: toEnum(Reason_Code, code), message, rolledBack, service, by, rollout, host, all };
+  const steps = (reason.steps ?? []).map(
+    ({ text = '', command = '', operands = [], revision, hosts = '' }) => ({
+      text,
+      command,
+      operands: [...operands],
+      revision: toNumber(revision),
+      hosts,
+      storeFlags: [],
+    }),
+  );
+  return { code, message, summary, steps, caveat, rolledBack, service, by, rollout, host, all };
 }
 
 export function toChangedKey({

@@ -1,8 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { reasonNames, STATES, stateText } from '../../../src/proto/render-status.js';
-import type { Reason } from '../../../src/render/model/reasons.js';
-import { stateOf } from '../../../src/render/model/status.js';
+import { STATES, stateText } from '../../../src/proto/render-status.js';
+import { REASONS, type Reason, stateOf } from '../../../src/render/model/index.js';
 
 const page = readFileSync('docs/reference/states.md', 'utf8');
 
@@ -15,12 +14,15 @@ test('docs/reference/states.md explains every state', () => {
   for (const state of STATES) expect(page).toContain(`| **${stateText(state)}** |`);
 });
 
-test('docs/reference/states.md explains every reason and warning of render.proto once, and no others', () => {
-  const codes = reasonNames().filter((code) => code !== 'Unspecified');
+test('docs/reference/states.md explains every reason and warning once, and no others', () => {
+  const codes = Object.keys(REASONS);
   expect(rows.map(({ code }) => code).sort()).toEqual(codes.sort());
 });
 
 test('docs/reference/states.md lists each reason under its state', () => {
-  const expected = rows.map(({ code }) => ({ code, heading: stateOf({ code } as Reason) ?? 'Warnings' }));
+  const expected = rows.map(({ code }) => ({
+    code,
+    heading: stateOf({ code } as Reason).replace('UpToDate', 'Warnings'),
+  }));
   expect(rows).toEqual(expected);
 });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { Reason_Code, RenderReconcile_Trigger, Status_State } from '../../../src/proto/generated/render.js';
-import { describeTrigger, reasonName, STATES, stateName } from '../../../src/proto/render-status.js';
+import { RenderReconcile_Trigger, Status_State } from '../../../src/proto/generated/render.js';
+import { describeTrigger, STATES, stateName } from '../../../src/proto/render-status.js';
 
 const values = <Value>(names: Record<string, Value | string>) =>
   Object.values(names).filter((value): value is Value => typeof value === 'number' && value > 0);
@@ -13,11 +13,9 @@ test('every state has a name of its own', () => {
   ).toEqual(STATES.toSorted());
 });
 
-test('a state or a code of a newer version is never taken for a known one', () => {
+test('a state of a newer version is never taken for a known one', () => {
   expect(stateName({ state: Number('99') })).toBe('pending');
   expect(stateName(undefined)).toBe('pending');
-  expect(reasonName(Number('9999'))).toBe('Unspecified');
-  expect(reasonName(Reason_Code.TOO_FEW_KEYS)).toBe('TooFewKeys');
 });
 
 test('every trigger has a description', () => {

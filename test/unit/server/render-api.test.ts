@@ -36,6 +36,7 @@ test('a daemon without a member serves its renderer, and nothing else', async ()
           reportedAs: '',
           host: '',
           configDigest: '',
+          servesKeys: false,
           skippedKeys: [],
           declared: [],
           changedRevision: 0,

@@ -10,10 +10,11 @@ import { fieldLine } from '../../output/fields.js';
 import { jsonLine } from '../../output/json-line.js';
 import { goQuote } from '../../output/text.js';
 import type { Invocation } from '../command.js';
+import { type Connection, daemonConnection } from '../suggestions.js';
 import { callRenderer } from './renderer.js';
 
 /** Works with one host, whose status has just been read. */
-type Task<Value> = (client: Client, status: RenderStatusResponse) => Promise<Value>;
+type Task<Value> = (client: Client, status: RenderStatusResponse, connection: Connection) => Promise<Value>;
 
 /** `host` is the daemon's name, or '' if the endpoint hasn't told it. */
 export type EndpointResult<Value> = { readonly endpoint: string; readonly host: string } & (
@@ -29,7 +30,10 @@ export async function askEndpoints<Value>(
 ): Promise<readonly EndpointResult<Value>[]> {
   const endpoints = [...new Set(invocation.globals.endpoints)];
   const run = (endpoint: string, client: Client, status: RenderStatusResponse) =>
-    task(client, status).then<EndpointResult<Value>, EndpointResult<Value>>(
+    task(client, status, daemonConnection(invocation, endpoint, status)).then<
+      EndpointResult<Value>,
+      EndpointResult<Value>
+    >(
       (value) => ({ endpoint, host: status.host, is: 'done', value }),
       (error: unknown) => ({
         endpoint,

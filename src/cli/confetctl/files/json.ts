@@ -10,7 +10,7 @@ import {
   ServiceStep_Kind,
   type Status,
 } from '../../../proto/generated/render.js';
-import { reasonName, stateName } from '../../../proto/index.js';
+import { commandLine, type Step, stateName } from '../../../proto/index.js';
 import { omitEmpty, snakeCase } from '../../output/json-line.js';
 
 /** Formats a time in RFC 3339; 0 means never, and becomes null. */
@@ -39,8 +39,9 @@ export function reasonJson(reason: Reason | undefined): GoJson {
   if (reason === undefined) return null;
   const { code, message, exit, cause, until } = reason;
   return {
-    code: reasonName(code),
+    code,
     message,
+    ...stepsJson(reason.steps),
     ...(exit && {
       exit: {
         type: enumJson(Exit_Type, exit.type),
@@ -52,6 +53,13 @@ export function reasonJson(reason: Reason | undefined): GoJson {
     ...(until > 0 && { until: timeJson(until) }),
     ...(cause && { cause: reasonJson(cause) }),
   };
+}
+
+/** The field `steps`, unless there are none. A script adds its own flags for the connection to each `command`. */
+export function stepsJson(steps: readonly Step[] = []): GoJsonObject {
+  return steps.length === 0
+    ? {}
+    : { steps: steps.map((step) => ({ text: step.text, command: commandLine(step) ?? null })) };
 }
 
 /** Returns null if the command has never run. */

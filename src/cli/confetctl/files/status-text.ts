@@ -1,6 +1,8 @@
-import { authorText, oneLine, printableLine } from '../../../lib/text/index.js';
+import { groupByCause } from '../../../fleet/index.js';
+import { authorText, oneLine, plural, printableLine } from '../../../lib/text/index.js';
 import {
   type ChangedKey,
+  type HookStatus,
   type LineCounts,
   type RegistrationStatus,
   type RenderCause,
@@ -8,52 +10,113 @@ import {
   type ResourceStatus,
   RunningCommand_Kind,
   ServiceStatus_Result,
+  type Status,
 } from '../../../proto/generated/render.js';
-import { caveatOf, reasonName, type State, stateName } from '../../../proto/index.js';
+import { caveatOf, isProblem, type State, type Step, stateName } from '../../../proto/index.js';
 import { INDENT, type Indicators, labeled, wrap } from '../../output/layout.js';
 import { formatAge, formatTimestamp } from '../../output/time.js';
 import { maxDisplayWidth, padToWidth } from '../../width.js';
-import { hookLines } from './hooks.js';
+import { type Connection, stepLines } from '../suggestions.js';
 import { shortenPath, shortenPathsIn } from './paths.js';
+import { occurrenceOf } from './problems.js';
 
 /** Maximum number of changed keys that are named for a file. */
 const MAX_KEYS = 3;
 
-/** Formats the state of each file in 80 columns: one line per file, followed by the reason if the file isn't up to date. */
-export function statusText(response: RenderStatusResponse, nowMs: number, indicators: Indicators): string {
-  const { resources, configErrors, warnings, registrations, source, sourceState } = response;
+/** A file or a hook in the list. */
+interface Row {
+  /** The path of the file, or the name of the hook. */
+  readonly dest: string;
+  readonly status: Status | undefined;
+  /** Its state, its name, and how far it has come. */
+  readonly heading: readonly string[];
+  /** The change of keys with which its problem began; '' if there is none. */
+  readonly change: string;
+}
+
+/**
+ * Formats the state of each file and hook in 80 columns. Problems come first: the files that have the same one, its
+ * explanation with the next steps, and then what it holds back.
+ */
+export function statusText(
+  response: RenderStatusResponse,
+  nowMs: number,
+  indicators: Indicators,
+  connection: Connection,
+): string {
+  const { resources, hooks, configErrors, warnings, registrations, source, sourceState } = response;
   const width = maxDisplayWidth(resources.map(({ dest }) => shortenPath(dest)));
+  const rows = [
+    ...resources.map((resource) => fileRow(resource, width, indicators, nowMs)),
+    ...hooks.map((hook) => hookRow(hook, indicators, nowMs)),
+  ];
+  const hasProblem = ({ status }: Row): boolean => isProblem(stateName(status));
+  const causes = groupByCause(
+    rows.filter(hasProblem).map((row) => ({ ...row, ...occurrenceOf(row.dest, row.status) })),
+  );
   const isHealthyLocalStore = source === 'embedded' && (sourceState === '' || sourceState === 'connected');
   const lines = [
     // The source (where the keys come from) is omitted if it is the member's own store, except when the member is cut
     // off from its cluster.
     ...(isHealthyLocalStore ? [] : wrap(sourceLine(response, nowMs), '')),
-    ...resources.flatMap((resource) => fileStatusLines(resource, width, indicators, nowMs)),
-    ...wrap(unlistedFilesNote(response), ''),
-    ...hookLines(response, indicators, nowMs),
-    ...registrations.flatMap((registration) => registrationLines(registration, indicators)),
     ...configErrors.flatMap((error) => wrap(`config error: ${error}`, '')),
+    ...causes
+      .flatMap((cause) => [cause, ...cause.consequences])
+      .flatMap(({ occurrences, steps }) => rowLines(occurrences, steps, connection)),
+    ...rows
+      .filter((row) => !hasProblem(row))
+      .flatMap((row) => rowLines([row], row.status?.reason?.steps ?? [], connection)),
+    ...wrap(unlistedFilesNote(response), ''),
+    ...wrap(hiddenHooksNote(response), ''),
+    ...registrations.flatMap((registration) => registrationLines(registration, indicators)),
     ...warnings.flatMap((warning) => wrap(`warning: ${warning}`, '')),
   ];
   return lines.map((line) => `${printableLine(line)}\n`).join('');
 }
 
-function fileStatusLines(
-  resource: ResourceStatus,
-  width: number,
-  indicators: Indicators,
-  nowMs: number,
-): string[] {
+function fileRow(resource: ResourceStatus, width: number, indicators: Indicators, nowMs: number): Row {
   const { dest, status, cause, lines } = resource;
+  const label = `${indicators[stateName(status)]} ${padToWidth(shortenPath(dest), width)}`;
+  const change = cause === undefined ? '' : describeCause(cause, lines, nowMs);
+  return { dest, status, heading: labeled(label, describeProgress(resource, nowMs)), change };
+}
+
+/** Rows that have the same reason. The first one has the explanation, so that it isn't hidden below hundreds of files. */
+function rowLines(
+  [first, ...others]: readonly [Row, ...Row[]],
+  steps: readonly Step[],
+  connection: Connection,
+): string[] {
+  const warningLines = ({ status }: Row): string[] =>
+    (status?.warnings ?? []).flatMap((warning) => [
+      ...wrap(`warning: ${warning.message}`, INDENT),
+      ...stepLines(warning.steps, connection),
+    ]);
   return [
-    ...labeled(
-      `${indicators[stateName(status)]} ${padToWidth(shortenPath(dest), width)}`,
-      describeProgress(resource, nowMs),
-    ),
-    ...wrap(shortenPathsIn(status?.reason?.message ?? ''), INDENT),
-    ...wrap(cause === undefined ? '' : describeCause(cause, lines, nowMs), INDENT),
-    ...(status?.warnings ?? []).flatMap(({ message }) => wrap(`warning: ${message}`, INDENT)),
+    ...first.heading,
+    ...wrap(shortenPathsIn(first.status?.reason?.message ?? ''), INDENT),
+    ...wrap(first.change, INDENT),
+    ...stepLines(steps, connection),
+    ...warningLines(first),
+    ...others.flatMap((row) => [...row.heading, `${INDENT}for the same reason`, ...warningLines(row)]),
   ];
+}
+
+function hookRow({ name, status, backlog }: HookStatus, indicators: Indicators, nowMs: number): Row {
+  const retryInSeconds = Math.max(1, Math.ceil(((status?.retryAt ?? 0) - nowMs) / 1000));
+  const progress = [
+    `rev ${status?.appliedRevision ?? 0}`,
+    backlog > 0 ? `, ${plural(backlog, 'change')} to deliver` : '',
+    status?.retryAt ? `; retry in ${retryInSeconds} s` : '',
+  ];
+  const heading = labeled(`${indicators[stateName(status)]} hook ${name}`, progress.join(''));
+  return { dest: name, status, heading, change: '' };
+}
+
+function hiddenHooksNote({ hiddenHooks }: RenderStatusResponse): string {
+  return hiddenHooks === 0
+    ? ''
+    : `${plural(hiddenHooks, 'hook')} not shown: this user may not read all of their keys`;
 }
 
 function registrationLines(registration: RegistrationStatus, indicators: Indicators): string[] {
@@ -117,7 +180,7 @@ function isLoaded({ status, service }: ResourceStatus): boolean {
   return (
     stateName(status) === 'up_to_date' &&
     (service?.restored ?? service)?.result === ServiceStatus_Result.ACTIVE &&
-    !status?.warnings.some(({ code }) => caveatOf(reasonName(code)) === 'unconfirmed')
+    !status?.warnings.some((warning) => caveatOf(warning) === 'unconfirmed')
   );
 }
 

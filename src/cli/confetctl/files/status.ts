@@ -1,6 +1,6 @@
 import { type GoJsonObject, oneLine, printableLine } from '../../../lib/text/index.js';
 import type { CommandStatus, RenderStatusResponse, ResourceStatus } from '../../../proto/generated/render.js';
-import { reasonName, stateName, stateText } from '../../../proto/index.js';
+import { stateName, stateText } from '../../../proto/index.js';
 import { EXIT, ExitError, failure } from '../../exit-error.js';
 import type { Columns } from '../../output/columns.js';
 import { fieldLine } from '../../output/fields.js';
@@ -10,6 +10,7 @@ import { listTable } from '../../output/table.js';
 import { goQuote } from '../../output/text.js';
 import { formatAge, formatTimestamp } from '../../output/time.js';
 import { command, type Invocation } from '../command.js';
+import type { Connection } from '../suggestions.js';
 import { type Section, showEndpoints } from './endpoints.js';
 import { hookJson, hookSummary } from './hooks.js';
 import { commandJson, serviceJson, statusJson, timeJson } from './json.js';
@@ -29,10 +30,10 @@ export const renderStatus = command({
     const { clock } = invocation.deps;
     const indicators = chooseIndicators(invocation.deps);
     const format = selectFormat(invocation.globals['write-out'], indicators);
-    await showEndpoints(invocation, async (_client, status) => {
+    await showEndpoints(invocation, async (_client, status, connection) => {
       const response = selectFiles(invocation, status);
       return {
-        output: format(response, clock.wallMs()),
+        output: format(response, clock.wallMs(), connection),
         check() {
           if (needsAttention(response, invocation)) throw failure();
         },
@@ -63,12 +64,12 @@ function selectFiles({ args }: Invocation, response: RenderStatusResponse): Rend
   return { ...response, hooks, resources: [...new Set(named.flat())] };
 }
 
-type Format = (response: RenderStatusResponse, nowMs: number) => Section['output'];
+type Format = (response: RenderStatusResponse, nowMs: number, connection: Connection) => Section['output'];
 
 function selectFormat(name: string, indicators: Indicators): Format {
   switch (name) {
     case 'simple':
-      return (response, nowMs) => statusText(response, nowMs, indicators);
+      return (response, nowMs, connection) => statusText(response, nowMs, indicators, connection);
     case 'table':
       return formatTable;
     case 'json':
@@ -111,7 +112,7 @@ const formatTable: Format = (response, nowMs) => {
   ].join('');
 };
 
-function responseJson(response: RenderStatusResponse): GoJsonObject {
+export function responseJson(response: RenderStatusResponse): GoJsonObject {
   return {
     ...snakeCase(response, 'source', 'sourceRevision'),
     source_seen: timeJson(response.sourceRevisionAt),
@@ -146,7 +147,7 @@ const formatFields: Format = (response, nowMs) => {
       fieldLine('Src', goQuote(resource.src)),
       fieldLine('Dest', goQuote(resource.dest)),
       fieldLine('State', goQuote(stateName(status))),
-      fieldLine('Reason', goQuote(status?.reason === undefined ? '' : reasonName(status.reason.code))),
+      fieldLine('Reason', goQuote(status?.reason?.code ?? '')),
       fieldLine('Message', goQuote(status?.reason?.message ?? '')),
       fieldLine('AppliedRevision', status?.appliedRevision ?? 0),
       fieldLine('WantedRevision', resource.wantedRevision),

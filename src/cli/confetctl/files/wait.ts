@@ -13,6 +13,7 @@ import { abbreviateList } from '../../progress.js';
 import { revisionArgument } from '../arguments.js';
 import { enforceContract } from '../change.js';
 import { badArguments, command, type Invocation } from '../command.js';
+import type { Connection } from '../suggestions.js';
 import { showEndpoints } from './endpoints.js';
 import { shortenPath } from './paths.js';
 import { printProblems, problemJson } from './problems.js';
@@ -31,7 +32,7 @@ export const renderWait = command({
     const requested = revisionArgument(invocation, 'render wait');
     if (timeout < 0) throw badArguments('--timeout must not be negative');
     const isJson = textOrJson(invocation.globals['write-out'], false, true);
-    await showEndpoints(invocation, async (client, before) => {
+    await showEndpoints(invocation, async (client, before, connection) => {
       const { clock } = invocation.deps;
       const deadlineMs = clock.monotonicMs() + timeout;
       const revision = requested ?? (await client.renderRefresh(timeout));
@@ -40,7 +41,7 @@ export const renderWait = command({
       const result = summarize(revision, response, before, await client.renderStatus());
       return {
         output: isJson ? formatJson(result) : formatText(result),
-        check: () => requireSuccess(invocation, result, timeout, strict),
+        check: () => requireSuccess(invocation, connection, result, timeout, strict),
       };
     });
   },
@@ -48,12 +49,13 @@ export const renderWait = command({
 
 async function requireSuccess(
   invocation: Invocation,
+  connection: Connection,
   result: WaitResult,
   timeout: number,
   strict: boolean,
 ): Promise<void> {
   const { revision } = result;
-  await printProblems(invocation, result.errors, result.warnings);
+  await printProblems(invocation, result.errors, result.warnings, connection);
   if (result.timedOut) throw failure(timeoutMessage(result, timeout));
   if (result.errors.length > 0) {
     if (result.failedCount === 0 && result.failedHooks > 0)

@@ -1,14 +1,16 @@
 import { resolve } from 'node:path';
+import { groupByCause } from '../../../fleet/index.js';
 import { flag } from '../../../lib/flags/index.js';
 import { type GoJson, type GoJsonObject, oneLine, plural, printableLine } from '../../../lib/text/index.js';
 import {
   type CommandStatus,
   type HookStatus,
-  Reason_Code,
+  type Reason,
   type RenderCause,
   type RenderReconcile,
   RenderReconcile_Trigger,
   RenderService,
+  type RenderStatusResponse,
   type RenderWhyResponse,
   type ResourceStatus,
   type ServiceStatus,
@@ -16,19 +18,24 @@ import {
   type ServiceStep,
   ServiceStep_Kind,
 } from '../../../proto/generated/render.js';
-import { describeTrigger, reasonName, stateName, stateText } from '../../../proto/index.js';
+import { describeTrigger, stateName, stateText } from '../../../proto/index.js';
 import { snakeCase } from '../../output/json-line.js';
+import { chooseIndicators } from '../../output/layout.js';
 import { textOrJson } from '../../output/printer.js';
 import { formatAge, formatTimestamp, formatTook } from '../../output/time.js';
 import { badArguments, command } from '../command.js';
+import { type Connection, stepLines } from '../suggestions.js';
 import { showEndpoints } from './endpoints.js';
 import { hookJson } from './hooks.js';
 import { commandJson, enumJson, reasonJson, serviceJson, statusJson, timeJson } from './json.js';
-import { describeAuthor, describeNextStep } from './status-text.js';
+import { occurrenceOf } from './problems.js';
+import { responseJson } from './status.js';
+import { describeAuthor, describeNextStep, statusText } from './status-text.js';
 
 export const renderWhy = command({
-  synopsis: '[flags] FILE | HOOK',
+  synopsis: '[flags] [FILE | HOOK]',
   description:
+    'Without an argument, explains the most severe problem.\n' +
     'FILE is the path of a file, or the name of its resource. Also shows what the last reconciles did.\n' +
     'For a HOOK, such as notify#1, shows its state, its keys, how far it has got, and the output of its last run.',
   flags: {
@@ -38,24 +45,37 @@ export const renderWhy = command({
     ),
   },
   async run(invocation, { limit, reveal }) {
-    const [name, ...more] = invocation.args;
-    if (name === undefined || name === '') throw badArguments('render why needs the path of a file');
+    const [argument, ...more] = invocation.args;
+    if (argument === '') throw badArguments('render why needs the path of a file');
     if (more.length > 0) throw badArguments('render why takes one file');
     const isJson = textOrJson(invocation.globals['write-out'], false, true);
     const { clock } = invocation.deps;
-    await showEndpoints(invocation, async (client, { hooks }) => {
+    await showEndpoints(invocation, async (client, status, connection) => {
+      const name = argument ?? mostSevere(status);
+      if (name === undefined) {
+        const text = statusText(status, clock.wallMs(), chooseIndicators(invocation.deps), connection);
+        return { output: isJson ? responseJson(status) : text };
+      }
       const explain = (dest: string) =>
         client.call(RenderService.why, { dest, resource: name, limit, reveal, texts: false }, 'read');
-      const found = hooks.find((hook) => hook.name === name);
+      const found = status.hooks.find((hook) => hook.name === name);
       if (found !== undefined) {
         const hook = reveal ? { ...found, lastOutput: (await explain('')).hookOutput } : found;
-        return { output: isJson ? hookWhyJson(hook) : hookText(hook, clock.wallMs()) };
+        return { output: isJson ? hookWhyJson(hook) : hookText(hook, clock.wallMs(), connection) };
       }
       const response = { ...(await explain(resolve(name))), ...(!reveal && { diff: '' }) };
-      return { output: isJson ? whyJson(response) : whyText(response, clock.wallMs()) };
+      return { output: isJson ? whyJson(response) : whyText(response, clock.wallMs(), connection) };
     });
   },
 });
+
+/** The file or hook to begin with. Undefined if none has a problem or a warning, or if a lost source overshadows them. */
+function mostSevere({ resources, hooks, sourceState }: RenderStatusResponse): string | undefined {
+  const occurrences = [...resources, ...hooks.map(({ name, status }) => ({ dest: name, status }))]
+    .filter(({ status }) => (status?.reason ?? status?.warnings[0]) !== undefined)
+    .map(({ dest, status }) => occurrenceOf(dest, status));
+  return sourceState === 'lost' ? undefined : groupByCause(occurrences)[0]?.occurrences[0].dest;
+}
 
 function hookWhyJson(hook: HookStatus): GoJsonObject {
   return {
@@ -68,9 +88,9 @@ function hookWhyJson(hook: HookStatus): GoJsonObject {
 }
 
 /** Formats the text output: a paragraph for the file, one for its last render, and one for each kind of dependency. */
-function whyText(response: RenderWhyResponse, nowMs: number): string {
+function whyText(response: RenderWhyResponse, nowMs: number, connection: Connection): string {
   return [
-    overviewLines(response, nowMs),
+    overviewLines(response, nowMs, connection),
     historyLines(response, nowMs),
     dependencyLines(response),
     diffLines(response),
@@ -84,10 +104,10 @@ function diffLines({ diff }: RenderWhyResponse): string[] {
   return diff === '' ? [] : diff.trimEnd().split('\n');
 }
 
-function hookText(hook: HookStatus, nowMs: number): string {
+function hookText(hook: HookStatus, nowMs: number, connection: Connection): string {
   const { name, subtrees, patterns, backlog, runs, failures } = hook;
   return [
-    ...stateLines(`hook ${name}`, { ...hook, running: undefined, reloadDue: false }, nowMs),
+    ...stateLines(`hook ${name}`, { ...hook, running: undefined, reloadDue: false }, nowMs, connection),
     field('keys', (patterns.length > 0 ? patterns : subtrees).map((entry) => entry || '/').join(', ')),
     ...(backlog > 0 ? [field('backlog', `${plural(backlog, 'change')} to deliver`)] : []),
     field('runs', `${runs} on this host since the renderer started, of which ${failures} failed`),
@@ -113,29 +133,32 @@ function stateLines(
   subject: string,
   progress: Pick<ResourceStatus, 'status' | 'wantedRevision' | 'running' | 'reloadDue'>,
   nowMs: number,
+  connection: Connection,
 ): string[] {
   const { status, wantedRevision } = progress;
   const { reason, warnings = [], appliedRevision = 0 } = status ?? {};
   const at = appliedRevision === 0 ? '' : ` at revision ${appliedRevision}`;
   const behind = at !== '' && appliedRevision < wantedRevision ? `, the keys are at ${wantedRevision}` : '';
   const next = describeNextStep(progress, nowMs);
+  const reasonLines = (label: string, { message, code, steps }: Reason): string[] => [
+    field(label, `${oneLine(message)} (${code})`),
+    ...stepLines(steps, connection, '').map((line, index) => field(index === 0 ? 'to do' : '', line)),
+  ];
   return [
     `${subject}: ${stateText(stateName(status))}${at}${behind}`,
-    ...(reason === undefined
-      ? []
-      : [field('because', `${oneLine(reason.message)} (${reasonName(reason.code)})`)]),
+    ...(reason === undefined ? [] : reasonLines('because', reason)),
     ...(next === '' ? [] : [field('next', next)]),
-    ...warnings.map(({ code, message }) => field('warning', `${oneLine(message)} (${reasonName(code)})`)),
+    ...warnings.flatMap((warning) => reasonLines('warning', warning)),
   ];
 }
 
-function overviewLines(response: RenderWhyResponse, nowMs: number): string[] {
+function overviewLines(response: RenderWhyResponse, nowMs: number, connection: Connection): string[] {
   const { status: resource, file, line, templateFiles, item } = response;
   if (resource === undefined) return [];
   const { name, dest } = resource;
   const [template = resource.src, ...partials] = templateFiles;
   return [
-    ...stateLines(dest, resource, nowMs),
+    ...stateLines(dest, resource, nowMs, connection),
     field('resource', `${name} (${file}:${line})`),
     ...(item === '' ? [] : [field('item', item)]),
     ...(resource.sensitive
@@ -199,7 +222,7 @@ function attemptsByRevision({ status, verify }: RenderWhyResponse, nowMs: number
       field(name, `${oneLine(result)}, ${formatAge(at, nowMs)} ago, took ${formatTook(durationMs)}`),
     );
   }
-  const isUnused = status?.status?.warnings.some(({ code }) => code === Reason_Code.NOT_INCLUDED) === true;
+  const isUnused = status?.status?.warnings.some(({ code }) => code === 'NotIncluded') === true;
   if (service !== undefined) add(service.revision, ...serviceLines(service, isUnused, nowMs));
   return attempts;
 }
@@ -223,7 +246,7 @@ function serviceLines(
       : (OUTCOMES[outcome] ?? 'does not show whether it uses the file');
   return [
     field(name, `${describeOutcome(result)}, ${formatAge(at, nowMs)} ago: ${oneLine(reason)}`),
-    ...stepLines(steps),
+    ...serviceStepLines(steps),
     ...(output === ''
       ? []
       : output.split('\n').map((line, index) => field(index === 0 ? 'output' : '', line))),
@@ -231,12 +254,12 @@ function serviceLines(
       ? []
       : [
           field('restored', `${name} ${describeOutcome(restored.result)}: ${oneLine(restored.reason)}`),
-          ...stepLines(restored.steps),
+          ...serviceStepLines(restored.steps),
         ]),
   ];
 }
 
-function stepLines(steps: readonly ServiceStep[]): string[] {
+function serviceStepLines(steps: readonly ServiceStep[]): string[] {
   return steps.map(({ kind, ok, text, durationMs }) =>
     field(
       `  ${enumJson(ServiceStep_Kind, kind)}`,

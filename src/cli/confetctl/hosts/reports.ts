@@ -4,7 +4,7 @@ import {
   type FleetApi,
   fleetOfOne,
   type IgnoredRecord,
-  type ReportedReason,
+  type Occurrence,
   readFleet,
 } from '../../../fleet/index.js';
 import { codeOf, RESERVED_DIRECTORY } from '../../../lib/index.js';
@@ -12,6 +12,7 @@ import { type GoJson, plural, printableLine } from '../../../lib/text/index.js';
 import { KVService } from '../../../proto/generated/etcd_rpc.js';
 import { failure } from '../../exit-error.js';
 import type { Invocation } from '../command.js';
+import { stepsJson } from '../files/json.js';
 import { hostAt } from './endpoint.js';
 
 const MAX_IGNORED = 5;
@@ -53,8 +54,8 @@ export async function printIgnored({ deps }: Invocation, ignored: readonly Ignor
   for (const line of lines) await deps.stderr(`warning: ${printableLine(line)}\n`);
 }
 
-export function reportedReasonJson({ rolledBack, ...reason }: ReportedReason): GoJson {
-  return { ...reason, rolled_back: rolledBack };
+export function reportedReasonJson({ rolledBack, steps, ...reason }: Occurrence['reason']): GoJson {
+  return { ...reason, rolled_back: rolledBack, ...stepsJson(steps) };
 }
 
 export const NO_HOSTS =

@@ -1,16 +1,19 @@
 import {
   describeTotals,
+  groupByCause,
   HOST_STATES,
   type Host,
   type HostDetails,
   type HostState,
+  occurrencesOf,
   type Variant,
   variantsOf,
 } from '../../../fleet/index.js';
-import { goQuote, plural, printableLine } from '../../../lib/text/index.js';
+import { plural, printableLine } from '../../../lib/text/index.js';
 import { INDENT, type Indicators, labeled, wrap } from '../../output/layout.js';
 import { abbreviateList } from '../../progress.js';
 import { maxDisplayWidth, padToWidth } from '../../width.js';
+import { type Connection, causeLines } from '../suggestions.js';
 import { STORE_FULL_TEXT, type StoreSpace } from './store-space.js';
 
 export interface HostStatus {
@@ -39,12 +42,18 @@ export function formatStatus(
   { hosts, store }: FleetStatus,
   indicators: Indicators,
   listsAll: boolean,
+  connection: Connection,
 ): string {
   const sorted = HOST_STATES.flatMap((state) => hosts.filter((host) => host.state === state));
   const isGrouped = !listsAll && hosts.length > MAX_HOST_LINES;
   const groups = isGrouped ? groupHosts(sorted) : sorted.map((host): Group => [host]);
   const width = isGrouped ? 0 : maxDisplayWidth(hosts.map(({ host }) => host.name));
   const unread = hosts.filter(({ host, details }) => host.summary !== undefined && details === undefined);
+  const causes = groupByCause(
+    sorted
+      .flatMap(({ host, state, details }) => (state === 'stopped' ? [] : occurrencesOf(host.name, details)))
+      .filter(({ state }) => state !== 'pending'),
+  );
   const lines = [
     ...wrap(describeTotals(hosts.map(({ state }) => state)), ''),
     ...(store.isFull ? wrap(STORE_FULL_TEXT, '') : []),
@@ -57,6 +66,7 @@ export function formatStatus(
         ...detailLines(group[0]),
       ];
     }),
+    ...causes.flatMap((cause) => ['', ...causeLines(cause, connection)]),
     ...(unread.length === 0
       ? []
       : wrap(
@@ -103,26 +113,24 @@ function describeRevision({ host: { summary }, wantedRevision }: HostStatus): st
   return `rev ${summary.revision}${wantedRevision === undefined ? '' : `, wanted ${wantedRevision}`}`;
 }
 
+/** What a host is working on. Its problems follow the list of hosts, where each cause is told once. */
 function detailLines({ host, state, details }: HostStatus): readonly string[] {
   if (details === undefined || state === 'stopped') return [];
-  const { errors, files, counts, hooks, hookCount, warnings, skipped } = details;
-  const shown = [
-    ...files.filter((file) => file.state !== 'pending'),
-    ...files.filter((file) => file.state === 'pending').slice(0, MAX_PENDING_FILES),
-  ];
+  const { files, counts, hooks, hookCount } = details;
+  const pending = files.filter((file) => file.state === 'pending');
   const total = Object.values(counts).reduce((sum, count) => sum + count, hookCount);
-  const omitted = total - shown.length - hooks.length;
-  const [skippedKey] = warnings.some(({ reason }) => reason.code === 'KeysSkipped') ? [] : skipped;
+  const omitted = total - files.length - hooks.length + pending.slice(MAX_PENDING_FILES).length;
   return [
-    ...errors,
-    ...shown.map(
-      ({ dest, revision, reason }) =>
-        `${dest}${revision === 0 ? '' : `, rev ${revision}`}: ${reason.message}`,
+    ...pending
+      .slice(0, MAX_PENDING_FILES)
+      .map(
+        ({ dest, revision, reason }) =>
+          `${dest}${revision === 0 ? '' : `, rev ${revision}`}: ${reason.message}`,
+      ),
+    ...hooks.flatMap(({ name, state, reason }) =>
+      state === 'pending' ? `hook ${name}: ${reason.message}` : [],
     ),
-    ...hooks.map(({ name, reason }) => `hook ${name}: ${reason.message}`),
-    ...(omitted > 0 ? [`and ${omitted} more: see \`confetctl render status\` on ${host.name}`] : []),
-    ...warnings.map(({ dest, reason }) => `warning: ${dest}: ${reason.message}`),
-    ...(skippedKey === undefined ? [] : [`warning: keys are skipped, such as ${goQuote(skippedKey)}`]),
+    ...(omitted > 0 ? [`${omitted} more not shown: see \`confetctl render status\` on ${host.name}`] : []),
   ].flatMap((text) => wrap(text, INDENT));
 }
 

@@ -5,6 +5,7 @@ import { jsonLine } from '../../output/json-line.js';
 import { chooseIndicators } from '../../output/layout.js';
 import { textOrJson } from '../../output/printer.js';
 import { badArguments, command } from '../command.js';
+import { storeConnection } from '../suggestions.js';
 import { readHostsAndLag } from './lag.js';
 import { NO_HOSTS, printIgnored, reader, reportedReasonJson } from './reports.js';
 import { type FleetStatus, formatStatus } from './status-text.js';
@@ -14,7 +15,7 @@ const DETAILS_LIMIT = { records: 20, bytes: 200_000 };
 
 export const fleetStatus = command({
   description:
-    'Begins with totals. Hosts with a problem come first, and the versions of confetd and digests of the configuration last. Of more than 20 hosts, those in the same state share a line.\n' +
+    'Begins with totals. Hosts with a problem come first. The causes follow, and then the versions of confetd and digests of the configuration. Of more than 20 hosts, those in the same state share a line.\n' +
     'The exit code is 1 if something has failed or is blocked on a host that is running, or if the store is full.',
   flags: { all: flag.boolean('a line for each host, however many there are') },
   async run(invocation, { all }) {
@@ -23,7 +24,7 @@ export const fleetStatus = command({
     const indicators = chooseIndicators(deps);
     const format = textOrJson(
       globals['write-out'],
-      (status: FleetStatus) => formatStatus(status, indicators, all),
+      (status: FleetStatus) => formatStatus(status, indicators, all, storeConnection(invocation)),
       formatJson,
     );
     const client = await invocation.client();

@@ -1,5 +1,11 @@
 import { join, resolve } from 'node:path';
-import { confdirOptions, type DaemonFlags, renderOptions, sourceSpec } from '../../../config/index.js';
+import {
+  confdirOptions,
+  type DaemonFlags,
+  renderOptions,
+  sourceSpec,
+  storeFlags,
+} from '../../../config/index.js';
 import { fleetHostName, type Registrations } from '../../../fleet/index.js';
 import { type Backoff, backoffMs, ConfetdError, messageOf, systemCode } from '../../../lib/index.js';
 import { type LogLevel, type Timer, withTimeout } from '../../../lib/io/index.js';
@@ -147,6 +153,7 @@ export class RendererClient implements RenderControl {
       warnings: [...status.warnings, ...(warnings?.() ?? [])],
       registrations: registrations?.status() ?? [],
       reportedAs: reportedAs?.() ?? '',
+      servesKeys: this.#options.servesClients,
       host: reportedAs?.() || fleetHostName(flags.name),
     };
   }
@@ -259,7 +266,12 @@ export class RendererClient implements RenderControl {
       stateDirectory: flags['state-dir'] === '' ? defaultStateDirectory : resolve(flags['state-dir']),
       intervalMs: flags.interval,
       watchFiles: flags['watch-files'],
-      options: { ...renderOptions(flags), diffs, startsCommand: exec !== undefined },
+      options: {
+        ...renderOptions(flags),
+        storeFlags: storeFlags(flags),
+        diffs,
+        startsCommand: exec !== undefined,
+      },
       ...(exec && { exec, keysTimeoutMs: flags.timeout }),
       logLevel,
       source: sourceSpec(flags),

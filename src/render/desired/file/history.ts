@@ -4,6 +4,7 @@ import { type Reason, stateOf } from '../../model/index.js';
 import { countLines } from './count-lines.js';
 import type { Dirty, Trigger } from './dirty.js';
 import { type Excerpt, excerptOf } from './excerpt.js';
+import { UndoTracker } from './undo.js';
 
 /** How one reconcile has ended for a file. */
 export interface HistoryEntry {
@@ -43,6 +44,7 @@ export class FileHistory {
   isPrivate = false;
   /** `Excerpt.isForeign` for the next excerpt. Only the evaluation can tell, because a swap changes the record. */
   replacesForeign = false;
+  readonly undo = new UndoTracker();
   #entries: readonly HistoryEntry[] = [];
   #cause: RenderCause | undefined;
   #caused: HistoryEntry | undefined;
@@ -100,6 +102,7 @@ export class FileHistory {
   }
 
   forgetFailedCause(): void {
+    this.undo.clear();
     this.#failedCause = undefined;
   }
 

@@ -22,6 +22,7 @@ import {
   slotOutcome,
   slotRequest,
   swapWithinMs,
+  withUndos,
 } from './slot-request.js';
 
 export interface GroupRolloutDeps extends EarlierKeysDeps {
@@ -170,7 +171,7 @@ export class GroupRollout {
     void this.#deps.slots?.report({
       rollout,
       service: this.#key,
-      outcome: turn.is === 'Ended' ? turn.outcome : undefined,
+      outcome: turn.is === 'Ended' ? withUndos(turn.outcome, this.#members) : undefined,
       isWaiting: members.some(isWaiting),
       revision: revision ?? 0,
       behind: destsOf(members.filter(isBehind)),

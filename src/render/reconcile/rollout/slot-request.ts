@@ -2,7 +2,13 @@
 import { hash } from 'node:crypto';
 import type { Mirror } from '../../backends/index.js';
 import type { Resource, Rollout } from '../../confdir/index.js';
-import { attributesOf, type Expansion, type ManagedFile, scopeOf } from '../../desired/index.js';
+import {
+  attributesOf,
+  combineUndos,
+  type Expansion,
+  type ManagedFile,
+  scopeOf,
+} from '../../desired/index.js';
 import {
   activationWarning,
   describeReason,
@@ -105,6 +111,15 @@ export function slotOutcome(results: readonly Result[], reload: Reload | undefin
   if (warning !== undefined)
     return warning.code === 'Unverified' ? failed(first.dest, warning) : { type: 'untested' };
   return { type: written.length === results.length ? 'passed' : 'unchanged' };
+}
+
+/** Adds to a failure how its keys are undone for all of its files: the first change, and then all changes since. */
+export function withUndos(outcome: SlotOutcome, members: Members): SlotOutcome {
+  if (outcome.type !== 'failed') return outcome;
+  const lists = outcome.dests.map((dest) => members.get(dest)?.history.undo.undos ?? []);
+  const first = combineUndos(lists.flatMap((undos) => undos.slice(0, 1)));
+  const all = lists.some(({ length }) => length > 1) ? combineUndos(lists.flat()) : undefined;
+  return { ...outcome, undos: [first, all].filter((undo) => undo !== undefined) };
 }
 
 /** What the files are rendered from now, apart from keys. */

@@ -4,7 +4,7 @@ import type {
   RenderWaitResponse,
   ResourceStatus,
 } from '../../../../src/proto/generated/render.js';
-import { type ReasonName, reasonName, stateName } from '../../../../src/proto/render-status.js';
+import { stateName } from '../../../../src/proto/render-status.js';
 import type { OnceResult, RenderEvent } from '../../../../src/render/index.js';
 import { SHARED_KEY } from '../content.js';
 import type { Daemon } from '../host.js';
@@ -15,21 +15,21 @@ const WAIT_MS = 120_000;
 /** When a wait that is still open is compared with the status. */
 const OVERDUE_MS = [1_000, 10_000, 100_000];
 /** The warnings that say that a service may not have the file. */
-const NOT_LOADED: readonly ReasonName[] = ['Unverified', 'NotRunning'];
+const NOT_LOADED: readonly string[] = ['Unverified', 'NotRunning'];
 /**
  * See "Limits" in life-of-a-file.md: a file that hasn't been rendered for its last change may read all of its `keys`. The
  * items of a `for_each` share theirs.
  */
-const NOT_RENDERED: readonly ReasonName[] = ['Paused', 'TemplateFailed', 'ConfigInvalid'];
+const NOT_RENDERED: readonly string[] = ['Paused', 'TemplateFailed', 'ConfigInvalid'];
 
-export const codeOf = ({ status }: ResourceStatus): ReasonName => reasonName(status?.reason?.code ?? 0);
+export const codeOf = ({ status }: ResourceStatus): string => status?.reason?.code ?? '';
 
 export function describeStatus(file: ResourceStatus): string {
   const { reason, warnings = [], retryAt } = file.status ?? {};
   return [
     `${file.dest} is ${stateName(file.status)}`,
     ...(reason === undefined ? [] : [`${codeOf(file)}: ${reason.message}`]),
-    ...warnings.map(({ code }) => reasonName(code)),
+    ...warnings.map(({ code }) => code),
     ...(retryAt ? ['with a retry'] : []),
   ].join(', ');
 }
@@ -93,7 +93,7 @@ export class AnswerCheck {
         !this.#world.checks.files.isBroken(file),
       `${dest} is ${text} at revision ${revision}`,
     );
-    const hasWarning = status.status?.warnings.some(({ code }) => NOT_LOADED.includes(reasonName(code)));
+    const hasWarning = status.status?.warnings.some(({ code }) => NOT_LOADED.includes(code));
     if (program === undefined || hasWarning === true) return;
     const { name, state, stateSinceMs, loadedByHandAtMs } = program;
     if (Math.max(stateSinceMs, loadedByHandAtMs) >= askedAtMs) return;
@@ -144,14 +144,14 @@ export class AnswerCheck {
     const response = await process.call('wait', () => renderer.wait(revision, WAIT_MS));
     for (const timer of timers) timer.cancel();
     const { timedOut, problems, notices } = response;
-    const warnings = notices.filter(({ reason }) => NOT_LOADED.includes(reasonName(reason?.code ?? 0)));
+    const warnings = notices.filter(({ reason }) => NOT_LOADED.includes(reason?.code ?? ''));
     const named = [...problems, ...warnings].map(({ dest }) => dest);
     trace.add('wait', `revision ${revision}: ${timedOut ? 'timed out' : named.join(' ') || 'success'}`);
     if (isComparable()) {
       const unrelated = problems.filter(({ dest, reason }) => {
         if (!hadSettled.some((one) => one.dest === dest) || !isUnrelated(world.file(dest))) return false;
         const mayBeUnrendered =
-          world.diskFaults.mayStall(askedAtMs) || NOT_RENDERED.includes(reasonName(reason?.code ?? 0));
+          world.diskFaults.mayStall(askedAtMs) || NOT_RENDERED.includes(reason?.code ?? '');
         return !(world.file(dest).isItem && mayBeUnrendered);
       });
       const detail = `revision ${revision}: ${unrelated.map(({ dest, reason }) => `${dest}: ${reason?.message}`).join(' ')}`;

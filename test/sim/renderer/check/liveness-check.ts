@@ -1,7 +1,7 @@
 import { basename, dirname } from 'node:path';
 import { sleep } from '../../../../src/lib/io/clock.js';
 import type { ResourceStatus } from '../../../../src/proto/generated/render.js';
-import { type ReasonName, stateName } from '../../../../src/proto/render-status.js';
+import { stateName } from '../../../../src/proto/render-status.js';
 import { keyOf, parse, startupSettingOf } from '../content.js';
 import type { Dice } from '../dice.js';
 import { type Daemon, STATE_DIRECTORY } from '../host.js';
@@ -17,7 +17,7 @@ const CHANGE_MS = 55_000;
 /** Long enough for the renderer to look at its services and files once. */
 const POLL_MS = 7_000;
 /** The reasons that, by design, last until an operator acts or something changes. */
-const NEED_OPERATOR: readonly ReasonName[] = [
+const NEED_OPERATOR: readonly string[] = [
   'ServiceRejected',
   'ServiceCrashed',
   'RestartRequired',
@@ -26,7 +26,7 @@ const NEED_OPERATOR: readonly ReasonName[] = [
   'KeysMissing',
 ];
 /** The reasons that may last as long as that of another file. A reload fails until a blocked group gets its correction. */
-const OF_GROUP: readonly ReasonName[] = ['GroupBlocked', 'GroupRolledBack', 'ReloadFailed'];
+const OF_GROUP: readonly string[] = ['GroupBlocked', 'GroupRolledBack', 'ReloadFailed'];
 
 /** Ends a run, once all faults have ended: the renderer must recover, and then handle what is hard even without faults. */
 export class LivenessCheck {

@@ -1,6 +1,6 @@
 import { sleep, withDeadline } from '../../../../src/lib/io/clock.js';
 import { RenderStatusResponse, RenderWaitResponse } from '../../../../src/proto/generated/render.js';
-import { reasonName, stateName } from '../../../../src/proto/render-status.js';
+import { stateName } from '../../../../src/proto/render-status.js';
 import type { Source } from '../../../../src/render/backends/source.js';
 import type { Hook } from '../../../../src/render/confdir/types.js';
 import { HookSet, NO_COORDINATOR } from '../../../../src/render/hooks/index.js';
@@ -130,7 +130,7 @@ export class Hooks {
     const reports = this.#world.host.daemon?.hooks?.reports() ?? [];
     return withHooks(RenderStatusResponse.fromPartial({}), reports).hooks.map(({ subtrees, status }) => {
       const check = this.checkOf(subtrees);
-      if (stateName(status) !== 'up_to_date') return { check, reason: reasonName(status?.reason?.code ?? 0) };
+      if (stateName(status) !== 'up_to_date') return { check, reason: status?.reason?.code ?? '' };
       check.onUpToDate();
       return { check, reason: '' };
     });

@@ -4,11 +4,7 @@ import { groupProblems } from '../../../../src/fleet/hosts/problems.js';
 import { buildReport } from '../../../../src/fleet/hosts/report.js';
 import { mayReadElsewhere, sensitiveSubtrees } from '../../../../src/fleet/hosts/resources.js';
 import { IgnoredRecord, parseRecord } from '../../../../src/fleet/records/parse.js';
-import {
-  type DeepPartial,
-  Reason_Code,
-  RenderStatusResponse,
-} from '../../../../src/proto/generated/render.js';
+import { type DeepPartial, RenderStatusResponse } from '../../../../src/proto/generated/render.js';
 import {
   blocked,
   failed,
@@ -40,7 +36,7 @@ test.each<[string, DeepPartial<RenderStatusResponse>]>([
 
 test('no revision is reported that may be of another history', () => {
   expect(report({ sourceError: 'lost' }).summary).toMatchObject({ state: 'failed', revision: 0 });
-  const status = blocked({ code: Reason_Code.SOURCE_CHANGED }, { appliedRevision: 100 });
+  const status = blocked({ code: 'SourceChanged' }, { appliedRevision: 100 });
   expect(report({ resources: [{ status }] }).details.files).toMatchObject([{ revision: 0 }]);
 });
 
@@ -63,7 +59,7 @@ test('the details name only the files that aren’t up to date, and the change t
 });
 
 test('a failure and an unverified file are listed although many others are paused or have warnings', () => {
-  const warnings = [{ code: Reason_Code.NONDETERMINISTIC }];
+  const warnings = [{ code: 'Nondeterministic' }];
   const { details, summary } = report({
     resources: [
       ...many(100, () => ({ status: paused('', { warnings }) })),
@@ -113,7 +109,7 @@ describe('the details of another host', () => {
   test('may have fields and reasons that this version doesn’t know', () => {
     const files = [{ ...file, reason: { code: 'Novel', message: 'new' } }];
     expect(parse({ ...details, added: 1, files })).toMatchObject({
-      files: [{ reason: { code: 'Unspecified', message: 'new' } }],
+      files: [{ reason: { code: 'Novel', message: 'new' } }],
     });
   });
 

@@ -8,7 +8,6 @@ import { silentLog } from '../../../../src/lib/io/log.js';
 import { RangeRequest } from '../../../../src/proto/generated/etcd_rpc.js';
 import {
   type DeepPartial,
-  Reason_Code,
   RenderStatusResponse,
   type Status,
 } from '../../../../src/proto/generated/render.js';
@@ -298,7 +297,7 @@ describe('a restored store', () => {
   test.each<[string, DeepPartial<RenderStatusResponse>]>([
     ['has no keys yet', { filesKnown: false }],
     ['has a newer file', { sourceRevision: 1, resources: [{ status: pending('', { appliedRevision: 2 }) }] }],
-    ['has found that out', { resources: [{ status: blocked({ code: Reason_Code.SOURCE_CHANGED }) }] }],
+    ['has found that out', { resources: [{ status: blocked({ code: 'SourceChanged' }) }] }],
   ])('isn’t written to for 5 s by a host that %s', async (_what, status) => {
     start('web', { status });
     expect([await writesWithin(4_500), await writesWithin(1_500)]).toEqual([false, true]);

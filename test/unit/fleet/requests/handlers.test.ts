@@ -3,12 +3,12 @@ import { expect, test } from 'vitest';
 import { type RequestedRenderer, requestHandlers } from '../../../../src/fleet/requests/handlers.js';
 import { type FleetRequest, toKeyBitmap, unreadByAll } from '../../../../src/fleet/requests/records.js';
 import {
-  Reason_Code,
   RenderProblem,
   RenderStatusResponse,
   RenderWaitResponse,
   Status_State,
 } from '../../../../src/proto/generated/render.js';
+import { REASONS } from '../../../../src/render/model/index.js';
 
 const { signal } = new AbortController();
 const CHANGE = { revision: 5, change: { keys: ['/a', '/b'], since: 5 } };
@@ -24,8 +24,8 @@ function handlers(response: Partial<RenderWaitResponse>, more: Partial<Requested
 const answer = (request: Partial<FleetRequest<'wait'>>, ...args: Parameters<typeof handlers>) =>
   handlers(...args).wait({ hosts: '', ...request }, 9, signal);
 
-const problem = (dest: string, state: Status_State, code: Reason_Code, message = 'why') =>
-  RenderProblem.fromPartial({ dest, state, reason: { code, message } });
+const problem = (dest: string, state: Status_State, code: keyof typeof REASONS, message = 'why') =>
+  RenderProblem.fromPartial({ dest, state, reason: { code, message, caveat: REASONS[code].caveat ?? '' } });
 
 test('there is no answer while a file is pending', async () => {
   expect(await answer(CHANGE, { timedOut: true })).toBeUndefined();
@@ -37,17 +37,17 @@ test('the answer to an ordinary change has nothing but its state', async () => {
 });
 
 test('the size of an answer is bounded, and its state and findings are complete', async () => {
-  const many = (state: Status_State, code: Reason_Code) =>
+  const many = (state: Status_State, code: keyof typeof REASONS) =>
     Array.from({ length: 2_000 }, (_, at) => problem(`/${at}`.repeat(500), state, code, 'x'.repeat(9_000)));
   const result = await answer(CHANGE, {
     problems: [
-      ...many(Status_State.PAUSED, Reason_Code.PAUSED),
-      problem('/last', Status_State.FAILED, Reason_Code.CHECK_FAILED),
-      problem('/skips', Status_State.UNSPECIFIED, Reason_Code.KEYS_SKIPPED),
+      ...many(Status_State.PAUSED, 'Paused'),
+      problem('/last', Status_State.FAILED, 'CheckFailed'),
+      problem('/skips', Status_State.UNSPECIFIED, 'KeysSkipped'),
     ],
     notices: [
-      ...many(Status_State.FAILED, Reason_Code.CHECK_FAILED),
-      problem('/stopped', Status_State.UNSPECIFIED, Reason_Code.NOT_RUNNING),
+      ...many(Status_State.FAILED, 'CheckFailed'),
+      problem('/stopped', Status_State.UNSPECIFIED, 'NotRunning'),
     ],
   });
   expect(result).toMatchObject({

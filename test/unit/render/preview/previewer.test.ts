@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Resource } from '../../../../src/render/confdir/types.js';
 import type { Activity } from '../../../../src/render/model/events.js';
-import { describeReason } from '../../../../src/render/model/messages.js';
+import { describeReason } from '../../../../src/render/model/index.js';
 import { compareRevisions, compareWithDisk } from '../../../../src/render/preview/compare.js';
 import { Previewer, type PreviewFile } from '../../../../src/render/preview/previewer.js';
 import { readOnly } from '../../../../src/render/preview/read-only-files.js';

@@ -1,5 +1,4 @@
 import { expect, it } from 'vitest';
-import { Reason_Code as Code } from '../../../../src/proto/generated/render.js';
 import { encodeProblems, type Notice } from '../../../../src/render/status/problems.js';
 
 const failed = (dest: string, detail: string): Notice => ({
@@ -13,6 +12,7 @@ it('an error in a template is reported once', () => {
   const { problems, notices } = encodeProblems(
     [own, invalid('a.tmpl is broken')],
     [invalid('b.tmpl is broken'), own, failed('/b', 'b.tmpl is broken'), failed('/c', 'no such key')],
+    (dest) => ({ dest }),
   );
   expect(problems.map(({ dest }) => dest)).toEqual(['/a']);
   expect(notices.map(({ dest }) => dest)).toEqual(['', '/c']);
@@ -21,7 +21,7 @@ it('an error in a template is reported once', () => {
 it('the failures of many other files don’t displace the warning that a change is unverified', () => {
   const others = Array.from({ length: 150 }, (_, at) => failed(`/${at}`, 'no such key'));
   const unverified: Notice = { dest: '/web', warning: { code: 'Unverified', service: 'web', detail: '' } };
-  const { notices, moreNotices } = encodeProblems([], [...others, unverified]);
+  const { notices, moreNotices } = encodeProblems([], [...others, unverified], (dest) => ({ dest }));
   expect([notices.length, moreNotices]).toEqual([100, 51]);
-  expect(notices[0]).toMatchObject({ dest: '/web', reason: { code: Code.UNVERIFIED } });
+  expect(notices[0]).toMatchObject({ dest: '/web', reason: { code: 'Unverified' } });
 });

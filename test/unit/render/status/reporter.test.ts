@@ -59,7 +59,7 @@ test('a change that fails its check is logged with its keys, a retry only if it 
         revision: Number(value),
         because: 'put /a',
         retryInMs: expect.toSatisfy(Number.isInteger),
-        message: 'Config check failed: exit 1',
+        message: expect.stringMatching(/^Config check failed: exit 1\nCorrect .*\n.*render retry \/out\/x$/),
       },
     ]);
   }
@@ -87,7 +87,7 @@ test('a failed reload is logged once for each change, and its success once', asy
     command: 'reload',
     dests: ['/out/x'],
     ms: 0,
-    message: 'reload failed: exit 1: no such unit',
+    message: expect.stringMatching(/^reload failed: exit 1: no such unit\n.*render retry \/out\/x$/),
   };
   const updated = { level: 'info', message: 'Target config /out/x has been updated' };
   expect(rig.lines.splice(0)).toMatchObject([updated, failed, updated, failed]);

@@ -1,26 +1,27 @@
 import { describe, expect, test } from 'vitest';
 import {
-  Reason_Code as Code,
   RenderStatusResponse,
   RenderWaitResponse,
   Status,
   Status_State,
 } from '../../../../src/proto/generated/render.js';
+import type { Warning } from '../../../../src/render/model/index.js';
+import { encodeReason } from '../../../../src/render/status/encode.js';
 import { Redactor, redactStatus } from '../../../../src/server/methods/render-redaction.js';
 
 test('a public status keeps its state and codes, but no text of a reason or a warning', () => {
-  const cause = { code: Code.CHECK_FAILED, message: 'secret', output: 'secret', exit: { program: 'secret' } };
+  const cause = { code: 'CheckFailed', message: 'secret', output: 'secret', exit: { program: 'secret' } };
   const status = Status.fromPartial({
     state: Status_State.BLOCKED,
-    reason: { code: Code.GROUP_BLOCKED, message: 'secret', by: '/secret', cause },
-    warnings: [{ code: Code.RELOAD_LOOP, message: 'secret', keys: ['/secret'] }],
+    reason: { code: 'GroupBlocked', message: 'secret', by: '/secret', cause },
+    warnings: [{ code: 'ReloadLoop', message: 'secret', keys: ['/secret'] }],
   });
   const redacted = redactStatus(status, 'hidden');
   expect(JSON.stringify(redacted)).not.toContain('secret');
   expect(redacted).toMatchObject({
     state: Status_State.BLOCKED,
-    reason: { code: Code.GROUP_BLOCKED, message: 'hidden' },
-    warnings: [{ code: Code.RELOAD_LOOP }],
+    reason: { code: 'GroupBlocked', message: 'hidden' },
+    warnings: [{ code: 'ReloadLoop' }],
   });
 });
 
@@ -42,22 +43,22 @@ describe('for a user who may read only /web', () => {
     },
   );
 
-  const noticesFor = (dest: string, code: Code) =>
+  const noticesFor = (dest: string, warning: Warning) =>
     redactor.wait(
-      RenderWaitResponse.fromPartial({ notices: [{ dest, reason: { code, message: '/state/copy' } }] }),
+      RenderWaitResponse.fromPartial({ notices: [{ dest, reason: encodeReason(warning, { dest }) }] }),
       [],
     ).notices;
 
   test('whoever sees a file learns where its overwritten edit is kept, even if it shares a service with hidden files', () => {
-    expect(noticesFor('/etc/web', Code.EDIT_OVERWRITTEN)).toMatchObject([
-      { reason: { message: '/state/copy' } },
+    expect(noticesFor('/etc/web', { code: 'EditOverwritten', path: '/state/copy' })).toMatchObject([
+      { reason: { message: expect.stringContaining('/state/copy') } },
     ]);
-    expect(noticesFor('/etc/db', Code.EDIT_OVERWRITTEN)).toEqual([]);
+    expect(noticesFor('/etc/db', { code: 'EditOverwritten', path: '/state/copy' })).toEqual([]);
   });
 
   test('the writer of a key learns that the service of a hidden file is stopped, and no more', () => {
-    expect(noticesFor('/etc/db', Code.NOT_RUNNING)).toMatchObject([
-      { reason: { code: Code.NOT_RUNNING, message: "its service isn't running" } },
+    expect(noticesFor('/etc/db', { code: 'NotRunning', service: 'db', detail: 'secret' })).toMatchObject([
+      { reason: { code: 'NotRunning', message: "its service isn't running" } },
     ]);
   });
 

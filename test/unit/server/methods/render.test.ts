@@ -4,7 +4,6 @@ import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { DeleteRangeRequest, PutRequest } from '../../../../src/proto/generated/etcd_rpc.js';
 import {
   FileCheck_Result,
-  Reason_Code,
   RenderPreviewResponse,
   RenderStatusResponse,
   RenderWaitResponse,
@@ -37,12 +36,12 @@ const render: RenderControl = {
     });
   },
   async wait() {
-    const failed = { code: Reason_Code.CHECK_FAILED, message: 'exit 1', output: 'secret' };
+    const failed = { code: 'CheckFailed', message: 'exit 1', output: 'secret' };
     const problems = [
       { dest: '/etc/web', reason: failed },
       { dest: '/etc/db', reason: failed },
       // A line of conf.d that looks like a problem of a file isn't one.
-      { dest: '', reason: { code: Reason_Code.CONFIG_INVALID, message: '/etc/web: wrong' } },
+      { dest: '', reason: { code: 'ConfigInvalid', message: '/etc/web: wrong' } },
     ];
     const files = [{ dest: '/etc/db' }, { dest: '/etc/web' }];
     return RenderWaitResponse.fromPartial({ files, problems, notices: problems });
@@ -127,7 +126,7 @@ describe('in a cluster with users', () => {
         {
           dest: '/etc/db',
           reason: {
-            code: Reason_Code.UNSPECIFIED,
+            code: '',
             output: '',
             message: 'there is an error, which this user may not see',
           },
@@ -135,7 +134,7 @@ describe('in a cluster with users', () => {
         {
           dest: '',
           reason: {
-            code: Reason_Code.UNSPECIFIED,
+            code: '',
             message: 'conf.d or a template has an error, which this user may not see',
           },
         },
@@ -150,7 +149,7 @@ describe('in a cluster with users', () => {
 
   describe('no method shows output that may quote', () => {
     const reason = {
-      code: Reason_Code.SERVICE_REJECTED,
+      code: 'ServiceRejected',
       message: 'secret',
       output: 'secret',
       rolledBack: true,
@@ -161,7 +160,7 @@ describe('in a cluster with users', () => {
       subtrees: ['/web'],
       status: {
         reason: { ...reason, cause: reason },
-        warnings: [{ ...reason, code: Reason_Code.UNVERIFIED }],
+        warnings: [{ ...reason, code: 'Unverified' }],
       },
       reload: { outcome: 'secret' },
       service: { ...service, restored: service },

@@ -115,7 +115,7 @@ test('a host that waits for a rollout slot shows the reported files as waiting, 
 test('warnings qualify the heading, and are listed once for all hosts', () => {
   const withReport = (name: string, details: Partial<HostDetails>) => host(name, ['/x'], [], { details });
   const stopped = {
-    warnings: [{ dest: '/x', reason: { code: 'NotRunning', message: 'stopped' } }],
+    warnings: [{ dest: '/x', reason: { code: 'NotRunning', caveat: 'unconfirmed', message: 'stopped' } }],
   } as const;
   const views = [withReport('a', stopped), withReport('b', stopped)];
   expect(headingFor(...views)).toBe(

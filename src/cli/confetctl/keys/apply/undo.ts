@@ -1,20 +1,20 @@
 import { byteText, shellOperand, shellQuote } from '../../../../lib/text/index.js';
 import { asLines } from '../../../output/text.js';
-import { GLOBAL_FLAGS, type Globals } from '../../globals.js';
+import { type ConnectionSettings, connectionFlags } from '../../suggestions.js';
 
 const MAX_COMMANDS = 10;
-
-type Connection = Pick<
-  Globals,
-  'endpoints' | 'cacert' | 'cert' | 'key' | 'user' | 'insecure-skip-tls-verify'
->;
 
 /**
  * Explains how to restore keys to a revision. A rollback restores a whole prefix, so there is one for each top-level
  * directory, with the longest prefix of its keys: `/` would include the reports of the hosts.
  */
-export function undoAdvice(keys: readonly Buffer[], revision: number, connection: Connection): string {
-  const program = ['confetctl', ...connectionFlags(connection)].join(' ');
+export function undoAdvice(
+  keys: readonly Buffer[],
+  revision: number,
+  connection: ConnectionSettings,
+): string {
+  // The advice is often read in the log of a CI job, so it also repeats what that job's environment has set.
+  const program = ['confetctl', ...connectionFlags(connection).map(shellQuote)].join(' ');
   const prefixes = new Map<string, string>();
   for (const key of keys.map(byteText)) {
     const directory = /^\/?[^/]*\/?/.exec(key)?.[0] ?? '';
@@ -27,24 +27,6 @@ export function undoAdvice(keys: readonly Buffer[], revision: number, connection
     commands.length > MAX_COMMANDS ? [`and so on for ${commands.length - MAX_COMMANDS} more prefixes`] : [];
   const lines = [...commands.slice(0, MAX_COMMANDS), ...rest].map((line) => `    ${line}`);
   return asLines(['To undo the change, and any later one under the same prefix:', ...lines]).trimEnd();
-}
-
-/** Without these, the command would roll back whichever cluster runs on the host where it is typed. */
-function connectionFlags(connection: Connection): readonly string[] {
-  const { cacert, cert, key } = connection;
-  const endpoints = connection.endpoints.join();
-  const values = {
-    endpoints: endpoints === GLOBAL_FLAGS.endpoints.default.join() ? '' : endpoints,
-    cacert,
-    cert,
-    key,
-    // Without the password.
-    user: connection.user.replace(/:.*/s, ''),
-    'insecure-skip-tls-verify': connection['insecure-skip-tls-verify'] ? 'true' : '',
-  };
-  return Object.entries(values).flatMap(([name, value]) =>
-    value === '' ? [] : `--${name}=${shellQuote(value)}`,
-  );
 }
 
 /** Returns the key itself if both are the same. */

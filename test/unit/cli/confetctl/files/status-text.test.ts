@@ -24,7 +24,7 @@ function text(
       ...RenderStatusResponse.fromPartial({ resources: [{}] }).resources[0],
       ...resource,
     } as ResourceStatus);
-  return statusText(response, 1_000_000, indicators);
+  return statusText(response, 1_000_000, indicators, { flags: [], servesKeys: true });
 }
 
 const good = { dest: `${cwd}/out/haproxy.cfg`, status: upToDate({ appliedRevision: 4 }), wantedRevision: 4 };
@@ -40,10 +40,10 @@ test('prints one line per file, followed by its error', () => {
     text([good, failing('nginx.conf:17: invalid parameter "value"\n  17 | server 10.0.0.1 value;')]),
   ).toBe(
     [
-      '✓ up to date out/haproxy.cfg  rev 4',
       '✗ failed     out/nginx.conf   rev 3, wanted 4; retry in 1 s',
       '    nginx.conf:17: invalid parameter "value"',
       '      17 | server 10.0.0.1 value;',
+      '✓ up to date out/haproxy.cfg  rev 4',
       '',
     ].join('\n'),
   );
@@ -57,7 +57,7 @@ test('aligns the files by the columns that their names take', () => {
 
 test('uses ASCII marks unless the locale is UTF-8', () => {
   expect(text([good, failing('bad')], ASCII_INDICATORS)).toMatch(
-    /^up to date out\/haproxy\.cfg {2}rev 4\nFAILED {5}out\/nginx\.conf /,
+    /^FAILED {5}out\/nginx\.conf .*\nup to date out\/haproxy\.cfg {2}rev 4\n/s,
   );
   expect(isUtf8Locale({ LANG: 'en_US.UTF-8' })).toBe(true);
   expect(isUtf8Locale({ LANG: 'C.utf8' })).toBe(true);

@@ -192,11 +192,11 @@ describe('a daemon that renders', () => {
   test('render status as text, as a table, as JSON, as fields', async () => {
     expect((await run('render', 'status')).stdout).toBe(
       [
-        'up to date out/nginx.conf   rev 12',
+        'config error: conf.d/bad.toml:3: unknown key "dset"',
         'FAILED     out/haproxy.cfg  rev 9, wanted 12; retry in 4 s',
         '    line one',
         '    line two',
-        'config error: conf.d/bad.toml:3: unknown key "dset"',
+        'up to date out/nginx.conf   rev 12',
         '',
       ].join('\n'),
     );

@@ -1,7 +1,6 @@
 import { status as grpcStatus, type sendUnaryData } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
 import {
-  Reason_Code,
   RenderService,
   RenderStatusResponse,
   type RenderWaitRequest,
@@ -79,7 +78,7 @@ describe('render wait', () => {
 
   test('the error of a template is shown once, as the reason of its file', async () => {
     const configError = 'a.hbs:1:1: bad';
-    const status = failed({ code: Reason_Code.TEMPLATE_FAILED, message: 'in other words' });
+    const status = failed({ code: 'TemplateFailed', message: 'in other words' });
     const after = [{ ...good, configError, status }];
     const { stderr } = await wait({ before: after, after, configErrors: [configError] });
     expect(stderr).toMatch(/^\/etc\/a: in other words\nError: /);
@@ -147,7 +146,7 @@ describe('render wait', () => {
     const run = await wait({ before: after, after });
     expect(run).toMatchObject({ exitCode: 1, stdout: '' });
     expect(run.stderr).toContain(
-      '/etc/a: check failed: exit 1\n/etc/b: paused\n/etc/c: reload failed: exit 2\n',
+      '/etc/a: check failed: exit 1\n/etc/c: reload failed: exit 2\n/etc/b: paused\n',
     );
     expect(run.stderr).toContain('3 files could not be brought to revision 7: see confetctl render status\n');
   });

@@ -222,8 +222,8 @@ describe('render why', () => {
     expect(stdout).toContain('globs: 1\n  /b/*  2 keys\n');
   });
 
-  test('rejects a missing path, a second one, and unsupported formats', async () => {
-    expect((await why({})).stderr).toContain('render why needs the path of a file');
+  test('rejects an empty path, a second one, and unsupported formats', async () => {
+    expect((await why({}, '')).stderr).toContain('render why needs the path of a file');
     expect((await why({}, 'a', 'b')).stderr).toContain('render why takes one file');
     expect((await why({}, 'a', '-w', 'fields')).stderr).toContain('fields not supported as output format');
   });

@@ -90,11 +90,15 @@ describe('fleet status', () => {
       stdout: `4 hosts: 1 failed, 1 offline, 1 stopped, 1 up to date
 
 FAILED     m4  1 of 4 files not up to date, rev 5
-    /a, rev 3: bad
 OFFLINE    m3  not running, or cut off; last report: 4 files, rev 5
 stopped    m2
 up to date m1  4 files, rev 5
-    warning: /a: no proof
+
+/a failed on m4
+    bad
+
+/a has a warning on m1
+    no proof
 
 version of confetd: 1.0.0
 DIFFERENT: the hosts have 2 configurations
@@ -198,7 +202,8 @@ DIFFERENT: the hosts have 2 configurations
 
 describe('fleet why', () => {
   test('groups hosts, and shows a failure before the files that it blocks', async () => {
-    const halted = [reportedFile('/a', 'blocked', 'RolloutHalted', 'halted')];
+    const reason = { code: 'RolloutHalted', message: 'halted', rollout: 'web', host: 'm3' };
+    const halted = [reportedFile('/a', 'blocked', '', '', { reason })];
     const { ctl } = await fleet([
       { name: 'm1', problemFiles: halted },
       { name: 'm2', problemFiles: halted },
@@ -206,21 +211,24 @@ describe('fleet why', () => {
       { name: 'm4' },
       { name: 'm5', presence: 'stopped', problemFiles: broken() },
     ]);
-    expect((await ctl('fleet', 'why')).stdout).toMatch(
-      /^\/a failed on m3\n.*1 other host has no problem with it.*\/a is blocked on m1, m2\n/s,
+    expect((await ctl('fleet', 'why')).stdout).toBe(
+      '/a failed on m3\n    bad\n    As a result, /a is blocked on m1, m2: halted\n',
     );
   });
 
   test('prints the commands to run, with names quoted for a shell', async () => {
+    const dest = '/a b;$(touch marker)';
+    const steps = [{ text: 'Again', command: 'render retry', operands: [dest] }] as const;
+    const reason = { code: 'CheckFailed', message: 'bad', steps };
     const { ctl } = await fleet([
-      { name: 'm1', problemFiles: broken('/a b;$(touch marker)') },
+      { name: 'm1', problemFiles: [reportedFile(dest, 'failed', '', '', { reason })] },
       { name: '--m 2', presence: 'offline' },
     ]);
     const { stdout } = await ctl('fleet', 'why');
     expect(stdout).toContain(
-      "  run on m1:\n    confetctl render why '/a b;$(touch marker)'\n    confetctl render retry '/a b;$(touch marker)'\n",
+      "    Again:\n      confetctl render retry '/a b;$(touch marker)' --hosts m1 --endpoints=127.0.0.1:",
     );
-    expect(stdout).toContain("`confetctl fleet forget -- '--m 2'`");
+    expect(stdout).toContain(" fleet forget -- '--m 2'\n");
   });
 
   test('takes a path, a relative path or the name of a resource', async () => {

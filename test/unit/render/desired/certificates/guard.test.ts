@@ -1,5 +1,4 @@
 import { describe, expect, test, vi } from 'vitest';
-import { reasonName } from '../../../../../src/proto/index.js';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
 import { PemParser } from '../../../../../src/render/desired/certificates/pem.js';
 import { issue } from '../../../../support/certificates.js';
@@ -24,14 +23,15 @@ function started(more: Partial<Resource> = { service: SPEC }, crt = valid.crt): 
 
 function codes(rig: Rig, name = 'x'): readonly string[] {
   const { reason, warnings = [] } = rig.status(name).status ?? {};
-  return [...(reason === undefined ? [] : [reason]), ...warnings].map(({ code }) => reasonName(code));
+  return [...(reason === undefined ? [] : [reason]), ...warnings].map(({ code }) => code);
 }
 
 describe('an expired certificate', () => {
   test('doesn’t replace a valid one, whose expiry is still reported', async () => {
     const rig = await started();
     const { errors } = await rig.wait(await rig.put({ '/crt': expired.crt }), 1_000);
-    expect(errors).toEqual([expect.stringMatching(/^\/out\/x: blocked: .* expired at 2023-.*render accept/)]);
+    expect(errors).toEqual([expect.stringMatching(/^\/out\/x: blocked: .* expired at 2023-/)]);
+    expect(rig.status('x').commands).toEqual(['confetctl render accept /out/x']);
     expect(rig.out('x')).toBe(valid.crt);
     expect(rig.service.reloads).toBe(1);
     expect(rig.status('x').certificateExpiresAt).toBe(NOW + 24 * HOUR);

@@ -1,5 +1,4 @@
 import { describe, expect, test } from 'vitest';
-import { reasonName } from '../../../../../src/proto/index.js';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
 import type { KeyPair } from '../../../../../src/render/service/index.js';
 import { encryptedKey, issue, rsaKey } from '../../../../support/certificates.js';
@@ -35,9 +34,7 @@ async function started(
 
 function reasons(rig: Rig): Record<string, string> {
   return Object.fromEntries(
-    rig
-      .statuses()
-      .flatMap(({ name, status }) => (status?.reason ? [[name, reasonName(status.reason.code)]] : [])),
+    rig.statuses().flatMap(({ name, status }) => (status?.reason ? [[name, status.reason.code]] : [])),
   );
 }
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { RenderCause } from '../../../../../src/proto/generated/render.js';
 import { FileHistory } from '../../../../../src/render/desired/file/history.js';
-import type { Reason } from '../../../../../src/render/model/reasons.js';
+import type { Reason } from '../../../../../src/render/model/index.js';
 
 const change = (revision: number): RenderCause => ({ revision, at: 0, count: 1, keys: [] });
 

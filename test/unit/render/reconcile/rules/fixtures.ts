@@ -1,4 +1,4 @@
-import type { Reason } from '../../../../../src/render/model/reasons.js';
+import type { Reason } from '../../../../../src/render/model/index.js';
 import type { ChangeFacts, Moment, ReloadSettings } from '../../../../../src/render/model/types.js';
 
 export const NOW = 100_000;

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { Failure } from '../../../../../src/render/model/reasons.js';
+import type { Failure } from '../../../../../src/render/model/index.js';
 import {
   afterFailure,
   afterSuccess,

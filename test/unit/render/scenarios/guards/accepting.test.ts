@@ -69,9 +69,9 @@ describe('accepting the source', () => {
     expect(rig.status('y').lastError).toContain('the keys of another cluster, c2, and this one is c3');
   });
 
-  it('is explained in a way that works on a host without a port', async () => {
+  it('is suggested for each file', async () => {
     const rig = await blocked();
     for (const name of ['x', 'y'])
-      expect(rig.status(name).lastError).toMatch(/confetctl render accept --all --fleet.*--accept-source/);
+      expect(rig.status(name).commands).toEqual([`confetctl render accept /out/${name}`]);
   });
 });

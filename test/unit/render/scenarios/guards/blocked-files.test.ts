@@ -28,7 +28,8 @@ describe('guards', () => {
     await restored.start(resource('x'));
     restored.source.confirm();
     await restored.renderer.idle();
-    const reason = expect.stringMatching(/restored or has lost data since .*; .*accept \/out\/x/);
+    const reason = expect.stringMatching(/restored or has lost data since /);
+    expect(restored.status('x').commands).toEqual(['confetctl render accept /out/x']);
     expect(restored.status('x')).toMatchObject({ state: 'blocked', lastError: reason });
     // Services go on registering, and the revision passes that of the file.
     while (restored.source.revision < 15) await restored.put({ '/a': `old ${restored.source.revision}` });
@@ -246,7 +247,7 @@ describe('guards', () => {
     expect(rig.status('x')).toMatchObject({
       state: 'blocked',
       drifts: 1,
-      lastError: expect.stringContaining('confetctl render accept /out/x puts the file back'),
+      commands: ['confetctl render accept /out/x'],
     });
     await rig.renderer.accept('/out/x');
     await rig.renderer.idle();

@@ -17,7 +17,7 @@ describe('a paused destination', () => {
     await rig.put({ '/a': '2' });
     expect(both(rig)).toEqual(['1', '2']);
     expect(rig.status('x')).toMatchObject({ state: 'paused' });
-    expect(rig.status('x').lastError).toBe('paused: confetctl render resume /out/x ends it');
+    expect(rig.status('x').commands).toEqual(['confetctl render resume /out/x']);
     rig.files.put('/out/x', 'by hand');
     await rig.renderer.resync();
     expect(rig.out('x')).toBe('by hand');
@@ -51,7 +51,8 @@ describe('a paused destination', () => {
     await rig.renderer.pause('', 3_600_000);
     await rig.put({ '/a': '2' });
     expect(both(rig)).toEqual(['1', '1']);
-    expect(rig.status('y').lastError).toMatch(/^paused until \d{4}-.*Z: confetctl render resume ends it$/);
+    expect(rig.status('y').lastError).toMatch(/^paused until \d{4}-.*Z$/);
+    expect(rig.status('x').commands).toEqual(['confetctl render resume']);
     await rig.advance(3_599_000);
     expect(both(rig)).toEqual(['1', '1']);
     await rig.advance(1_000);

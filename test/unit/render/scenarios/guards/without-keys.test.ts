@@ -18,7 +18,7 @@ describe("the first takeover of a service's file", () => {
     expect(rig.out('x')).toBe('servers: 10.0.0.1');
     expect(rig.status('x').state).toBe('blocked');
     expect(rig.status('x').lastError).toContain(`no valid key in ${list},`);
-    expect(rig.status('x').lastError).toContain(RELEASE);
+    expect(rig.status('x').commands).toContain(RELEASE);
     await rig.put({ '/s/b/b': 'b' });
     expect(rig.out('x')).toBe('a b');
   });
@@ -52,7 +52,7 @@ describe('an existing file whose keys the store lacks', () => {
     expect(rig.out('x')).toBe('servers: 10.0.0.1');
     expect(rig.status('x')).toMatchObject({ state: 'blocked' });
     expect(rig.status('x').lastError).toMatch(/none of the keys .* exists.* no record/);
-    expect(rig.status('x').lastError).toContain(RELEASE);
+    expect(rig.status('x').commands).toContain(RELEASE);
     expect(rig.commands).toEqual([]);
     await rig.put({ '/s/a': '10.0.0.2' });
     expect(rig.out('x')).toBe('servers: 10.0.0.2');
@@ -97,7 +97,7 @@ describe('an existing file whose keys the store lacks', () => {
     await rig.start(resource('x', { groupName: 'web' }), resource('y', { groupName: 'web' }));
     expect(rig.out('y')).toBeUndefined();
     expect(rig.status('y').lastError).toContain(`its group waits for /out/x`);
-    expect(rig.status('y').lastError).toContain(RELEASE);
+    expect(rig.status('y').commands).toContain(RELEASE);
     expect(rig.events.filter(({ type }) => type === 'complete')).toEqual([]);
     await rig.put({ '/s/a': '1' });
     expect([rig.out('x'), rig.out('y')]).toEqual(['servers: 1', 'fixed']);

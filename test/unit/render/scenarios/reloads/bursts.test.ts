@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { Reason_Code } from '../../../../../src/proto/generated/render.js';
 import { defaultWait } from '../../../../../src/render/confdir/reloading.js';
 import { Prng } from '../../../../../src/store/raft/prng.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
@@ -206,9 +205,7 @@ describe('min_reload_interval', () => {
     const waiting = rig.wait(await rig.put({ '/a': '2' }), 30_000);
     await rig.renderer.pause('/out/a', 0);
     await rig.advance(1000);
-    expect((await waiting).problems).toMatchObject([
-      { dest: '/out/a', reason: { code: Reason_Code.PAUSED } },
-    ]);
+    expect((await waiting).problems).toMatchObject([{ dest: '/out/a', reason: { code: 'Paused' } }]);
     expect(rig.commands).toEqual(['reload']);
   });
 

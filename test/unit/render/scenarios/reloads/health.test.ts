@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Reason_Code as Code, Status_State as State } from '../../../../../src/proto/generated/render.js';
+import { Status_State as State } from '../../../../../src/proto/generated/render.js';
 import type { Health } from '../../../../../src/render/service/types.js';
 import type { Rig } from '../support/rig.js';
 import { started } from '../support/service-pair.js';
@@ -12,9 +12,9 @@ async function statusWhen(rig: Rig, status: Health['status']) {
 
 it.each([
   ['running', { state: State.UP_TO_DATE, warnings: [] }],
-  ['stopped', { state: State.UP_TO_DATE, warnings: [{ code: Code.NOT_RUNNING }] }],
-  ['unknown', { state: State.UP_TO_DATE, warnings: [{ code: Code.UNVERIFIED }] }],
-  ['crashed', { state: State.FAILED, reason: { code: Code.SERVICE_CRASHED, service: 'web' } }],
+  ['stopped', { state: State.UP_TO_DATE, warnings: [{ code: 'NotRunning' }] }],
+  ['unknown', { state: State.UP_TO_DATE, warnings: [{ code: 'Unverified' }] }],
+  ['crashed', { state: State.FAILED, reason: { code: 'ServiceCrashed', service: 'web' } }],
 ] as const)('the status shows that a service is %s, until it runs', async (status, expected) => {
   const rig = await started();
   expect(await statusWhen(rig, status)).toMatchObject(expected);
@@ -23,7 +23,7 @@ it.each([
 
 it.each([
   ['is stopped', []],
-  ['shows nothing', [{ code: Code.UNVERIFIED }]],
+  ['shows nothing', [{ code: 'Unverified' }]],
 ] as const)('a service that %s at a change, and runs now', async (atChange, warnings) => {
   const rig = await started();
   rig.service.status = atChange;
@@ -37,7 +37,7 @@ it('a wait fails if the service was stopped at the change, and has crashed since
   const revision = await rig.put({ '/a': '2' });
   await statusWhen(rig, 'crashed');
   const { problems, notices } = await rig.renderer.wait(revision, 1);
-  expect(problems).toMatchObject([{ dest: '/out/x', reason: { code: Code.SERVICE_CRASHED } }]);
+  expect(problems).toMatchObject([{ dest: '/out/x', reason: { code: 'ServiceCrashed' } }]);
   expect(notices).not.toContainEqual(expect.objectContaining({ dest: '/out/x' }));
 });
 

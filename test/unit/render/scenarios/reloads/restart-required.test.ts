@@ -1,12 +1,11 @@
 import { expect, it } from 'vitest';
-import { Reason_Code as Code } from '../../../../../src/proto/generated/render.js';
 import { renderOnce } from '../../../../../src/render/once.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 import { pair, started, WEB } from '../support/service-pair.js';
 
 const RESTART_REQUIRED = {
   state: 'failed',
-  status: { reason: { code: Code.RESTART_REQUIRED, service: 'web' } },
+  status: { reason: { code: 'RestartRequired', service: 'web' } },
 };
 
 async function withIgnoredChange(): Promise<Rig> {
@@ -14,7 +13,7 @@ async function withIgnoredChange(): Promise<Rig> {
   rig.service.status = 'needs a restart';
   const revision = await rig.put({ '/a': '2' });
   const { problems } = await rig.renderer.wait(revision, 1);
-  expect(problems).toMatchObject([{ dest: '/out/x', reason: { code: Code.RESTART_REQUIRED } }]);
+  expect(problems).toMatchObject([{ dest: '/out/x', reason: { code: 'RestartRequired' } }]);
   return rig;
 }
 

@@ -27,7 +27,7 @@ describe('a service', () => {
       [
         'web rejected the new file, and the previous one was restored: no new workers',
         'web: [emerg] bad line',
-        'It is tried again after a change, or with confetctl render retry /out/x',
+        'It is tried again after a change',
       ].join('\n'),
     );
     expect(rig.status('x')).toMatchObject({

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import {
-  Reason_Code as Code,
   Exit_Type,
   RenderReconcile_Trigger,
   ServiceStatus_Result,
@@ -24,30 +23,24 @@ const EXIT_3 = { exit: { type: Exit_Type.EXITED, code: 3 }, output: 'no' };
 
 describe('the status, the last reconcile and a caller who waits get the same reason', () => {
   it.each<[string, Partial<Resource>, string | null, State, object]>([
-    ['check_cmd', { checkCmd: 'check' }, '2', State.FAILED, { code: Code.CHECK_FAILED, ...EXIT_3 }],
+    ['check_cmd', { checkCmd: 'check' }, '2', State.FAILED, { code: 'CheckFailed', ...EXIT_3 }],
     [
       'verify_cmd',
       { verifyCmd: 'verify' },
       '2',
       State.FAILED,
-      { code: Code.VERIFY_FAILED, rolledBack: true, ...EXIT_3 },
+      { code: 'VerifyFailed', rolledBack: true, ...EXIT_3 },
     ],
     [
       'a rollback',
       { reloadCmd: 'reload', rollbackOnReloadFailure: true },
       '2',
       State.FAILED,
-      { code: Code.RELOAD_FAILED, rolledBack: true, ...EXIT_3 },
+      { code: 'ReloadFailed', rolledBack: true, ...EXIT_3 },
     ],
-    ['a template', {}, null, State.FAILED, { code: Code.TEMPLATE_FAILED }],
-    [
-      'min_entries',
-      { minEntries: 1 },
-      null,
-      State.BLOCKED,
-      { code: Code.TOO_FEW_KEYS, count: 0, minimum: 1 },
-    ],
-    ['refuse_empty', { refuseEmpty: true }, ' ', State.BLOCKED, { code: Code.EMPTY_OUTPUT }],
+    ['a template', {}, null, State.FAILED, { code: 'TemplateFailed' }],
+    ['min_entries', { minEntries: 1 }, null, State.BLOCKED, { code: 'TooFewKeys', count: 0, minimum: 1 }],
+    ['refuse_empty', { refuseEmpty: true }, ' ', State.BLOCKED, { code: 'EmptyOutput' }],
   ])('%s', async (_name, settings, value, state, reason) => {
     const rig = await withFailingCommands(settings);
     const revision = await rig.put({ '/a': value });
@@ -73,7 +66,7 @@ it('a file whose reload has failed is failed, not pending, until a retry succeed
   expect(reloadDue).toBe(true);
   expect(status).toMatchObject({
     state: State.FAILED,
-    reason: { code: Code.RELOAD_FAILED, rolledBack: false, ...EXIT_3 },
+    reason: { code: 'ReloadFailed', rolledBack: false, ...EXIT_3 },
   });
   const delayMs = (status?.retryAt ?? 0) - rig.clock.wallMs();
   expect(delayMs).toBeGreaterThan(0);
@@ -89,7 +82,7 @@ it('a paused file says until when, and which pause it is', async () => {
   await rig.put({ '/a': '2' });
   expect(rig.status('x').status).toMatchObject({
     state: State.PAUSED,
-    reason: { code: Code.PAUSED, until, all: true },
+    reason: { code: 'Paused', until, all: true },
   });
 });
 
@@ -101,7 +94,7 @@ it('a file that its group blocks names the other file and its reason', async () 
   await rig.put({ '/a': '2', '/b': null });
   expect(rig.status('x').status).toMatchObject({
     state: State.BLOCKED,
-    reason: { code: Code.GROUP_BLOCKED, by: '/out/y', cause: { code: Code.TEMPLATE_FAILED } },
+    reason: { code: 'GroupBlocked', by: '/out/y', cause: { code: 'TemplateFailed' } },
   });
 });
 
@@ -111,7 +104,7 @@ it('a file that its service rejects says that it was rolled back', async () => {
   expect(rig.status('x').status).toMatchObject({
     state: State.FAILED,
     reason: {
-      code: Code.SERVICE_REJECTED,
+      code: 'ServiceRejected',
       service: 'web',
       output: 'web: [emerg] bad line',
       rolledBack: true,
@@ -124,7 +117,7 @@ it('a change without proof is up to date with a warning, until one is proved', a
   const rig = await started();
   rig.service.status = 'shows nothing';
   const revision = await rig.put({ '/a': '2' });
-  const warning = { code: Code.UNVERIFIED, service: 'web' };
+  const warning = { code: 'Unverified', service: 'web' };
   expect(rig.status('x')).toMatchObject({
     status: { state: State.UP_TO_DATE, warnings: [warning] },
     service: { result: ServiceStatus_Result.UNVERIFIED },

@@ -6,6 +6,7 @@ import {
   type ResourceStatus,
   Status_State,
 } from '../../../../../src/proto/generated/render.js';
+import { commandLine } from '../../../../../src/proto/next-steps.js';
 import { isProblem, stateName } from '../../../../../src/proto/render-status.js';
 
 export function summarizeStatus(file: ResourceStatus, nowMs: number) {
@@ -18,6 +19,9 @@ export function summarizeStatus(file: ResourceStatus, nowMs: number) {
     lastError: isProblem(state) ? (reason?.message ?? '') : '',
     waiting: state === 'pending' ? (reason?.message ?? '') : '',
     warning: warnings.map(({ message }) => message).join('; '),
+    commands: [reason, ...warnings]
+      .flatMap((one) => one?.steps ?? [])
+      .flatMap((step) => commandLine(step) ?? []),
     pending: nextSteps(file, nowMs),
   };
 }

@@ -43,6 +43,6 @@ test('connects as the failed command did, but shows no password', () => {
     user: 'ci:hunter2',
   };
   expect(undoAdvice([Buffer.from('/a')], 7, connection)).toContain(
-    "confetctl --endpoints=https://a:1,https://b:1 --cacert='my ca' --user=ci rollback --revision 7 /a",
+    "confetctl --endpoints=https://a:1,https://b:1 '--cacert=my ca' --user=ci rollback --revision 7 /a",
   );
 });

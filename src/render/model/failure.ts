@@ -1,0 +1,45 @@
+import { codeOf, messageOf, positionOf, systemCode } from '../../lib/index.js';
+import type { Reason } from './reasons/table.js';
+
+/** Why changes have failed. `retries.ts` says how each cause is retried. */
+export interface Failure {
+  readonly reason: Reason;
+  /**
+   * - `content`: the verification fails with these files, and passes with the previous ones.
+   * - `rejection`: the service has rejected them, which may have been disruptive.
+   * - `command`: a check of a staged file has failed, or a `reload_cmd`. Either may have any reason.
+   * - `unknown`: the verification hasn't ended, or it fails with the previous files too.
+   * - `environment`: they weren't examined, so each is retried by itself.
+   * - `none`: they are tried again at once.
+   */
+  readonly cause: 'content' | 'rejection' | 'command' | 'unknown' | 'environment' | 'none';
+}
+
+/** Thrown by a step that knows why a file can't be updated. */
+export class ReasonError extends Error {
+  override readonly name = 'ReasonError';
+  readonly reason: Reason;
+
+  constructor(reason: Reason) {
+    super(reason.code);
+    this.reason = reason;
+  }
+}
+
+/** The reason for anything that was thrown while a file was rendered, compared or replaced. */
+export function reasonOf(error: unknown): Reason {
+  if (error instanceof ReasonError) return error.reason;
+  const detail = messageOf(error);
+  switch (codeOf(error)) {
+    case 'template':
+      return { code: 'TemplateFailed', detail, position: positionOf(error) };
+    case 'config':
+      return { code: 'ConfigInvalid', detail };
+    case 'data_dir':
+      return { code: 'StateFailed', detail };
+    default: {
+      const errno = systemCode(error) ?? (error instanceof Error ? systemCode(error.cause) : undefined);
+      return { code: 'WriteFailed', errno, detail };
+    }
+  }
+}

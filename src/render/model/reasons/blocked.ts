@@ -1,0 +1,255 @@
+import type { Step } from '../../../proto/index.js';
+import { type CertificateProblem, certificateText } from './certificates.js';
+import {
+  correctionSteps,
+  entry,
+  keyList,
+  run,
+  type Situation,
+  type Undo,
+  undoSteps,
+  type Variants,
+  withOutput,
+} from './entry.js';
+
+/** An operator has stopped updates. */
+export const PAUSED = {
+  /** `until` is in Unix milliseconds. `all`: the pause is that of all files. */
+  Paused: entry<{ until?: number | undefined; all: boolean }>({
+    summary: 'paused',
+    quotes: 'names',
+    message: ({ until }) => `paused${until === undefined ? '' : ` until ${new Date(until).toISOString()}`}`,
+    steps: ({ all }, { dest }) => [run('To end the pause', 'render resume', ...(all ? [] : [dest]))],
+  }),
+
+  /** `detail` says what else an operator has to know; '' if there is nothing. */
+  RolloutPaused: entry<{ rollout: string; detail: string }>({
+    summary: 'the rollout is paused',
+    quotes: 'names',
+    message: ({ detail }) => `the rollout is paused${detail && `: ${detail}`}`,
+    steps: ({ rollout }) => [run('To continue it', 'rollout resume', rollout)],
+  }),
+};
+
+/** A safety check keeps the old file, or keeps a hook from running. */
+export const BLOCKED = {
+  /** `host` is where the change has failed, and `undos` come from there. `host` is '' if an operator has aborted it. */
+  RolloutHalted: entry<{
+    rollout: string;
+    host: string;
+    detail: string;
+    undos?: readonly Undo[] | undefined;
+  }>({
+    summary: 'the rollout was halted',
+    message({ host, detail, undos: [undo] = [] }) {
+      const change = undo === undefined ? '' : `, where the change of ${keyList(undo)} has failed`;
+      return `the rollout was halted ${host === '' ? 'by an operator' : `at ${host}`}${change}${detail && `: ${detail}`}`;
+    },
+    steps({ rollout, host, undos = [] }, situation) {
+      if (host === '')
+        return [
+          ...undoSteps(situation),
+          run('To let the hosts take the keys as they are then', 'rollout resume', rollout),
+        ];
+      const rollbacks = undoSteps({ ...situation, undos });
+      const correction = { text: `Correct what has failed on ${host}. The rollout then continues by itself` };
+      return [
+        ...(rollbacks.length > 0 ? rollbacks : [correction]),
+        run(
+          `Only if ${host} alone is at fault, to give the change to the other hosts`,
+          'rollout resume',
+          rollout,
+        ),
+      ];
+    },
+  }),
+
+  /** `missing` is set for a hook: the number of deleted keys that have yet to return. */
+  TooFewKeys: entry<{ count: number; minimum: number; missing?: number; keys: readonly string[] }>({
+    summary: 'there are fewer keys than min_entries',
+    quotes: 'names',
+    message: ({ count, minimum, missing, keys }, dest) =>
+      `${count} of at least ${minimum} entries (min_entries) under ${keys.join(', ') || '/'}: ${missing === undefined ? `${dest} is left as it is` : heldText(missing)}`,
+    steps: ({ missing }, situation) =>
+      missing === undefined
+        ? [...undoSteps(situation), { text: 'Add the missing keys, or lower min_entries' }]
+        : [acceptLoss(situation)],
+  }),
+
+  EmptyOutput: entry({
+    summary: 'the text is empty',
+    quotes: 'names',
+    message: (_, dest) => `the text is empty (refuse_empty): ${dest} is left as it is`,
+    steps: (_, situation) => correctionSteps(situation),
+  }),
+
+  /** The file in place has a valid certificate. `digest` identifies the new content. */
+  CertificateInvalid: entry<CertificateProblem & { digest: string }>({
+    summary: 'the new certificate or revocation list is invalid',
+    message: (problem, dest) =>
+      `${certificateText(problem)}: ${dest} keeps its valid ${'isOfList' in problem ? 'list' : 'certificate'}${problem.kind === 'notYetValid' ? ' until then' : ''}`,
+    steps: (_, situation) => [
+      ...undoSteps(situation),
+      situation.isDaemon
+        ? run('To install the new one anyway', 'render accept', situation.dest)
+        : { text: 'To install the new one anyway, remove the file' },
+    ],
+  }),
+
+  /** With `awaitsRepair`, `on_drift` allows the next resync to overwrite the edit. */
+  Modified: entry<{ detail: string; awaitsRepair?: boolean }>({
+    summary: 'edited by hand',
+    quotes: 'ownFile',
+    message: ({ detail, awaitsRepair }) =>
+      awaitsRepair === true
+        ? `edited by hand: ${detail}; the next resync or change of its keys puts the file back and keeps a copy of the edit`
+        : `edited by hand, and left unchanged (on_drift = "report"): ${detail}`,
+    steps: ({ awaitsRepair }, { dest, isDaemon }) => [
+      { text: 'To keep the edit, move it into the template or the keys' },
+      isDaemon
+        ? run('To put the file back now', awaitsRepair === true ? 'render retry' : 'render accept', dest)
+        : { text: 'To discard the edit, run confetd once with on_drift = "repair"' },
+    ],
+  }),
+
+  /** The keys are older than the file. This ends when the source catches up. */
+  SourceBehind: entry<{ kind: 'older'; needed: number; revision: number } | { kind: 'changedWhileStopped' }>({
+    summary: 'the keys are older than the file',
+    quotes: 'names',
+    message: (source) =>
+      source.kind === 'older'
+        ? `source is behind: the file was rendered from revision ${source.needed}, this is ${source.revision}`
+        : 'the file has changed while confetd was stopped, or the data directory is an old copy: it is kept until this member has caught up with its cluster',
+    steps: (_, situation) => acceptSource('To replace the file without waiting for newer keys', situation),
+  }),
+
+  /** The keys belong to another history than the file. This lasts until an operator accepts them. */
+  SourceChanged: entry<
+    | { kind: 'restored'; revision: number }
+    | { kind: 'otherCluster'; before: string; now: string }
+    | { kind: 'lostRevision' }
+  >({
+    summary: 'the keys come from another cluster or a backup',
+    quotes: 'names',
+    message(source) {
+      switch (source.kind) {
+        case 'restored':
+          return `the store was restored from a snapshot since the file was rendered from its revision ${source.revision}`;
+        case 'otherCluster':
+          return `the file was rendered from the keys of another cluster, ${source.before}, and this one is ${source.now}`;
+        case 'lostRevision':
+          return 'the store or the state directory was restored or has lost data since the file was rendered';
+      }
+    },
+    steps: (_, situation) => acceptSource('Check the keys. To accept them', situation),
+  }),
+
+  /** The members of the cluster disagree about the keys. */
+  SourceCorrupt: entry({
+    summary: 'the keys may be wrong, because the CORRUPT alarm is raised',
+    quotes: 'names',
+    steps: () => [
+      run('To see which member has to be replaced', 'alarm list'),
+      run('After replacing it, to end the alarm', 'alarm disarm'),
+    ],
+  }),
+
+  /** `backend` is undefined for a store with a history. */
+  KeysMissing: entry<MissingKeys & { backend?: string | undefined }>({
+    summary: 'its keys are missing',
+    quotes: 'names',
+    message({ kind, keys, backend, missing }, dest) {
+      const unknown = (what: string, until: string): string =>
+        `${what}, and this daemon has no record of writing the file: it is kept until there is ${until}`;
+      const kept = (ofFile: string): string =>
+        missing === undefined ? `${dest} ${ofFile}` : heldText(missing);
+      switch (kind) {
+        case 'emptyStore':
+          return unknown('none of the keys that its template reads exists', 'a key');
+        case 'onlyOwnKeys':
+          return unknown('its template finds only keys that this host registers', 'another key');
+        case 'emptyEntry':
+          return unknown(`there is no key under ${keys[0]} yet`, 'one');
+        case 'emptyList':
+          return unknown(`its template finds no valid key in ${keys.join(', ')}`, 'one in each list');
+        case 'expired':
+          return `${outageText(keys)}: ${kept("isn't removed")}`;
+        case 'vanished':
+          return `its keys under ${keys.join(', ')} are gone, but weren't seen being deleted, so ${storeText(backend)} may have lost its data: ${kept('is kept until they are back')}`;
+      }
+    },
+    steps: ({ kind }, situation) =>
+      kind === 'expired'
+        ? [acceptLoss(situation)]
+        : acceptSource(
+            kind === 'vanished' ? 'If they were deleted on purpose' : 'To write it without keys',
+            situation,
+          ),
+  }),
+
+  /** The file's `for_each` item is gone, but the file isn't confetd's to remove. The file is reported once, then forgotten. */
+  NotPruned: entry<{ detail: string }>({
+    summary: 'it is no longer wanted, but stays',
+    quotes: 'ownFile',
+    message: ({ detail }, dest) =>
+      `${dest} is no longer wanted, but stays: ${detail}. Remove it yourself, and reload its service`,
+  }),
+
+  /** `after_files`: the file `by` hasn't taken the changes. '' stands for an error in conf.d or a template. */
+  HookHeld: entry<{ by: string }>({
+    summary: "a file hasn't taken the hook's changes",
+    message: ({ by }) =>
+      `hook held (after_files): ${by === '' ? 'conf.d or a template has an error' : `${by} hasn't taken its changes`}`,
+    steps: (_, { dest }) => [
+      run('The hook runs once that is corrected. To skip the rejected changes', 'render accept', dest),
+    ],
+  }),
+
+  /** The receiver of a hook's request has answered with a status that a repetition wouldn't change. */
+  HookRefused: entry<{ detail: string; output: string }>({
+    summary: "the receiver has refused the hook's request",
+    message: (response) => `hook refused: ${withOutput(response)}`,
+    steps: (_, { dest }) => [
+      run('Later changes wait. After correcting the receiver or the url', 'render retry', dest),
+      run('To skip what was refused', 'render accept', dest),
+    ],
+  }),
+};
+
+export type GuardReason = Variants<typeof PAUSED & typeof BLOCKED>;
+
+export interface MissingKeys {
+  /**
+   * `emptyStore`, `onlyOwnKeys`, `emptyEntry` and `emptyList`: there is no record of the file. `vanished`: nobody saw the
+   * keys being deleted. `expired`: the `for_each` item is gone because all of its leases have expired.
+   */
+  readonly kind: 'emptyStore' | 'onlyOwnKeys' | 'emptyEntry' | 'emptyList' | 'vanished' | 'expired';
+  /** Set for a hook: the number of keys that have yet to return; 0 if that is unknown. */
+  readonly missing?: number;
+  /** The names concerned. */
+  readonly keys: readonly string[];
+}
+
+function acceptSource(purpose: string, { dest, isDaemon }: Situation): readonly Step[] {
+  if (!isDaemon) return [{ text: `${purpose}, run confetd once with --accept-source` }];
+  return [
+    run(purpose, 'render accept', dest),
+    { ...run('To do the same for all files on all hosts', 'render accept'), hosts: '*' },
+  ];
+}
+
+export function acceptLoss({ dest }: Situation): Step {
+  return run('If they are gone for good', 'render accept', dest);
+}
+
+function heldText(missing: number): string {
+  return `all of the hook's changes are held back until the keys return${missing === 0 ? '' : ` (${missing} missing)`}`;
+}
+
+export function outageText(directories: readonly string[]): string {
+  return `all leased keys under ${directories.join(', ')} have vanished within one TTL, so their owners may only be cut off from the store`;
+}
+
+export function storeText(backend: string | undefined): string {
+  return backend === undefined ? 'the store' : `the ${backend} backend`;
+}

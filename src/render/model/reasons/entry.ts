@@ -1,0 +1,105 @@
+// What an entry in the table of reasons consists of, and the phrases and steps that several entries share.
+
+import { describeExit, type Exit } from '../../../lib/subprocess/index.js';
+import { truncatedList } from '../../../lib/text/index.js';
+import type { Caveat, Step, StepCommand } from '../../../proto/index.js';
+
+export type StateName = 'UpToDate' | 'Pending' | 'Blocked' | 'Paused' | 'Failed';
+
+/** A rollback of keys: restoring `keys` to `revision` undoes a change. A directory ends with a slash. */
+export interface Undo {
+  readonly keys: readonly string[];
+  readonly revision: number;
+}
+
+/** What the next steps depend on, apart from the reason. */
+export interface Situation {
+  /** The path of the file, or the name of the hook. */
+  readonly dest: string;
+  /** Unset for a one-shot run, a preview or a past attempt, where a command to the daemon would change nothing. */
+  readonly isDaemon?: boolean;
+  /** The flags with which confetctl reaches the store of the keys; undefined if the keys come from no such store. */
+  readonly storeFlags?: readonly string[] | undefined;
+  /** Ways to undo the changes of keys that have led to the problem, the smallest first. */
+  readonly undos?: readonly Undo[] | undefined;
+}
+
+/**
+ * All that confetd knows about one reason or warning. `Fields` is the data that comes with its code. Two fields have the
+ * same meaning everywhere, and are for people only:
+ *
+ * - `detail` is the message of another layer, such as a template engine, a service or the operating system.
+ * - `output` is the end of what a command or a service has written.
+ *
+ * Both are redacted before they get here (see `Sensitivity`), so a reason may be logged, saved and sent as it is.
+ */
+export interface Entry<Fields> {
+  /** A fixed phrase. A caller who may not see the message gets this instead. */
+  readonly summary: string;
+  /** What the message may quote, which decides who sees it: see `Reason.Quotes` in render.proto. By default, anything. */
+  readonly quotes?: 'nothing' | 'names' | 'ownFile';
+  /** How a warning counts for a command whose change concerns the file: see `proto/contract.ts`. */
+  readonly caveat?: Caveat;
+  /** What has happened; by default, the summary. No code may depend on the wording, and commands belong in `steps`. */
+  message?(fields: Fields, dest: string): string;
+  /** What to do, the safest step first. Commands that can't work in the situation are left out afterwards. */
+  steps?(fields: Fields, situation: Situation): readonly Step[];
+}
+
+/** Declares the fields of an entry. */
+export function entry<Fields = unknown>(definition: Entry<Fields>): Entry<Fields> {
+  return definition;
+}
+
+/** The union of a table's codes, each with its fields, such as `{ code: 'HookLoop'; keys: string[] }`. */
+export type Variants<Table> = {
+  [Code in keyof Table]: Table[Code] extends Entry<infer Fields>
+    ? { readonly code: Code } & Readonly<Fields>
+    : never;
+}[keyof Table];
+
+/** A step that consists of a command of confetctl. `purpose` introduces it, such as `To end the pause`. */
+export function run(purpose: string, command: StepCommand, ...operands: readonly string[]): Step {
+  return { text: purpose, command, operands };
+}
+
+const MAX_NAMED_KEYS = 3;
+
+export function keyList({ keys }: Pick<Undo, 'keys'>): string {
+  return truncatedList(keys, MAX_NAMED_KEYS);
+}
+
+export function undoSteps({ undos = [], storeFlags }: Situation): readonly Step[] {
+  if (storeFlags === undefined) return [];
+  return undos.map((undo, index) => {
+    const purpose =
+      index === 0
+        ? `To undo the change of ${keyList(undo)}`
+        : "If that isn't enough, to undo the later changes too";
+    return { ...run(purpose, 'rollback', ...undo.keys), revision: undo.revision };
+  });
+}
+
+/** The steps for a content that is wrong: the rollback if there is one, and otherwise a correction by hand. */
+export function correctionSteps(situation: Situation): readonly Step[] {
+  const steps = undoSteps(situation);
+  return steps.length > 0 || !situation.isDaemon
+    ? steps
+    : [{ text: 'Correct the keys or the template. confetd then tries again by itself' }];
+}
+
+export function commandText({ exit, output }: { readonly exit: Exit; readonly output: string }): string {
+  return withOutput({ detail: describeExit(exit), output });
+}
+
+export function withOutput({ detail, output }: { readonly detail: string; readonly output: string }): string {
+  return output === '' ? detail : `${detail}: ${output}`;
+}
+
+export function detailOf({ detail }: { readonly detail: string }): string {
+  return detail;
+}
+
+export function lines(...parts: readonly (string | undefined)[]): string {
+  return parts.filter((part) => part !== undefined && part !== '').join('\n');
+}

@@ -1,0 +1,267 @@
+import type { ErrorPosition } from '../../../lib/index.js';
+import type { Exit } from '../../../lib/subprocess/index.js';
+import type { Step } from '../../../proto/index.js';
+import { type PairProblem, pairText } from './certificates.js';
+import {
+  commandText,
+  correctionSteps,
+  detailOf,
+  entry,
+  lines,
+  run,
+  type Situation,
+  undoSteps,
+  type Variants,
+  withOutput,
+} from './entry.js';
+
+interface CommandResult {
+  readonly exit: Exit;
+  readonly output: string;
+}
+
+export interface OfService {
+  readonly service: string;
+  readonly detail: string;
+}
+
+interface ServiceResult extends OfService {
+  readonly output: string;
+}
+
+/** New files have failed at their destinations. */
+interface FailedInPlace {
+  readonly rolledBack: boolean;
+  /** The same files may pass later: they lack something on the host, such as a port, or nothing says why they fail. */
+  readonly mayHeal?: boolean;
+}
+
+interface AwaitsStart {
+  /** The reason is that of an earlier attempt. The service is stopped, so no new one is made: see `rejection.ts`. */
+  readonly awaitsStart?: boolean;
+}
+
+/** The service doesn't run with the files that are in place. */
+const NOT_LOADED = {
+  /** There are no other files to roll back to. */
+  ServiceFailed: entry<ServiceResult>({
+    summary: 'its service rejected its files',
+    message: (result) => `${result.service} rejected its files: ${serviceText(result)}`,
+    steps: ({ service }, { dest }) => [run(`After repairing ${service}`, 'render retry', dest)],
+  }),
+
+  RestartRequired: entry<OfService>({
+    summary: 'not in effect until its service is restarted',
+    message: notInEffectText,
+    steps: restartSteps,
+  }),
+
+  /** This ends by itself, when another process has left or the service has settled. `detail` says which. */
+  NotInEffect: entry<OfService>({
+    summary: 'not in effect in all processes of its service',
+    message: notInEffectText,
+  }),
+};
+
+/** The change was tried, and didn't work. */
+export const FAILED = {
+  /** conf.d has an error, or asks for something that this host can't do. */
+  ConfigInvalid: entry<{ detail: string }>({
+    summary: 'its configuration has an error',
+    quotes: 'ownFile',
+    message: detailOf,
+  }),
+
+  /** The template can't be loaded or rendered, or its text isn't valid in its `output_format`. */
+  TemplateFailed: entry<{ detail: string; position?: ErrorPosition | undefined }>({
+    summary: "it can't be rendered",
+    quotes: 'ownFile',
+    message: detailOf,
+    steps: (_, situation) => correctionSteps(situation),
+  }),
+
+  /** The destination can't be read or replaced. `errno` is a code such as ENOSPC, if the system has given one. */
+  WriteFailed: entry<{ errno?: string | undefined; detail: string }>({
+    summary: "it can't be written",
+    quotes: 'ownFile',
+    message: ({ detail, errno }) => detail + writeAdvice(errno),
+    steps: (_, situation) => [retryAfterCorrection(situation)],
+  }),
+
+  StateFailed: entry<{ detail: string }>({
+    summary: "its record in the state directory can't be read or saved",
+    quotes: 'ownFile',
+    message: detailOf,
+    steps: (_, situation) => [retryAfterCorrection(situation)],
+  }),
+
+  /** If `output` names lines of the file, it is reduced to those, and `isLocated` is set. */
+  CheckFailed: entry<CommandResult & { isLocated: boolean; hint?: string | undefined }>({
+    summary: 'check failed',
+    // confd's wording.
+    message: (check) =>
+      lines(`Config check failed: ${check.isLocated ? check.output : commandText(check)}`, check.hint),
+    steps: rejectionSteps,
+  }),
+
+  VerifyFailed: entry<CommandResult & FailedInPlace>({
+    summary: 'verify failed',
+    message: (verify) =>
+      verify.rolledBack
+        ? `verify failed, the previous file was restored: ${commandText(verify)}`
+        : lines(`verify failed: ${commandText(verify)}`, NOT_RESTORED),
+    steps: rejectionSteps,
+  }),
+
+  ReloadFailed: entry<CommandResult & { rolledBack: boolean }>({
+    summary: 'reload failed',
+    message: (reload) =>
+      `reload failed: ${commandText(reload)}${reload.rolledBack ? '; the previous file was restored' : ''}`,
+    steps: (_, situation) => [...undoSteps(situation), retryAfterRepair(situation)],
+  }),
+
+  /** If confetd has stopped repeatedly during the reload, the reload waits for the next change. */
+  ReloadInterrupted: entry<{ isRepeated: boolean }>({
+    summary: 'confetd has stopped during its reload',
+    quotes: 'names',
+    message: ({ isRepeated }) =>
+      isRepeated
+        ? 'confetd has stopped twice during this reload: does the command restart confetd? It runs again when the file or the command changes'
+        : 'the reload was interrupted because confetd is stopping: it is repeated at the next start',
+  }),
+
+  /** If both halves are in this file, `digest` identifies its content. */
+  KeyUnusable: entry<PairProblem & { digest?: string }>({
+    summary: "its certificate or private key can't be used",
+    message: pairText,
+    steps: (_, situation) => undoSteps(situation),
+  }),
+
+  /** The file would harm the service in a way that its check doesn't detect, such as with a port that is in use. */
+  ServiceConflict: entry<OfService & AwaitsStart>({
+    summary: "its service can't use the new file",
+    message: ({ service, detail, awaitsStart }) =>
+      lines(`${service} can't use the new file: ${detail}`, awaitsStart ? stoppedText(service) : undefined),
+    steps: rejectionSteps,
+  }),
+
+  /** The service couldn't be notified, so nothing is known about the new file. */
+  ServiceUnreachable: entry<ServiceResult & { rolledBack: boolean }>({
+    summary: "its service doesn't know of the new file yet",
+    message: (result) =>
+      result.rolledBack
+        ? `${result.service} doesn't know of the new file yet, and the previous one was restored: ${serviceText(result)}`
+        : lines(`${result.service} doesn't know of the new file yet: ${serviceText(result)}`, NOT_RESTORED),
+    steps: (_, situation) => [retryAfterCorrection(situation)],
+  }),
+
+  /** `cause` is set if the service doesn't run with the previous file either. */
+  ServiceRejected: entry<
+    ServiceResult & FailedInPlace & AwaitsStart & { cause?: Variants<typeof NOT_LOADED> | undefined }
+  >({
+    summary: 'its service rejected the new file',
+    message(result) {
+      const { service, rolledBack, awaitsStart, mayHeal, cause } = result;
+      const rejected = `${service} rejected the new file`;
+      if (!rolledBack) return lines(`${rejected}: ${serviceText(result)}`, NOT_RESTORED);
+      const outlook = awaitsStart
+        ? stoppedText(service)
+        : `It is tried again ${mayHeal ? 'later' : 'after a change'}`;
+      if (cause === undefined)
+        return lines(`${rejected}, and the previous one was restored: ${serviceText(result)}`, outlook);
+      const previous =
+        cause.code === 'ServiceFailed'
+          ? `It rejects the previous one as well, which was restored: ${serviceText(cause)}`
+          : `The previous file was restored, but is ${notInEffectText(cause)}`;
+      return lines(`${rejected}: ${serviceText(result)}`, previous, outlook);
+    },
+    steps(result, situation) {
+      const { cause } = result;
+      // A service that also rejects the previous file wouldn't be helped by the previous keys.
+      if (cause?.code === 'ServiceFailed')
+        return [run(`After repairing ${cause.service}`, 'render retry', situation.dest)];
+      return cause?.code === 'RestartRequired'
+        ? [...undoSteps(situation), ...restartSteps(cause, situation)]
+        : rejectionSteps(result, situation);
+    },
+  }),
+
+  ...NOT_LOADED,
+
+  /** The service has exited, or keeps exiting, since it loaded the files. */
+  ServiceCrashed: entry<OfService>({
+    summary: 'its service has crashed',
+    message: ({ service, detail }) =>
+      `${service} has crashed: ${detail}. If the last change caused that, correct or undo it`,
+    steps: ({ service }, situation) => [
+      run(`To start ${service} with the files as they are`, 'render retry', situation.dest),
+      ...undoSteps(situation),
+    ],
+  }),
+
+  /** A command or a request has failed. `isMissed`: the hook has started after the change that a caller waits for. */
+  HookFailed: entry<CommandResult | { detail: string; output: string } | { isMissed: true }>({
+    summary: 'hook failed',
+    message: (result) =>
+      'isMissed' in result
+        ? "the hook has started after this change, and doesn't run for it: change the key again, or run the hook's command by hand"
+        : `hook failed: ${'exit' in result ? commandText(result) : withOutput(result)}`,
+    steps: (result, situation) =>
+      'isMissed' in result
+        ? []
+        : [
+            retryAfterCorrection(situation),
+            run('To skip the changes that it has failed on', 'render accept', situation.dest),
+          ],
+  }),
+};
+
+const NOT_RESTORED = "The previous one can't be restored: the log says why. This is tried again";
+
+/** A check or a service has rejected a content. Either the content is wrong, or the host lacks something for it. */
+function rejectionSteps({ awaitsStart }: object & AwaitsStart, situation: Situation): readonly Step[] {
+  if (awaitsStart !== true) return [...correctionSteps(situation), retryAfterRepair(situation)];
+  const purpose = 'To have it written from the keys before that';
+  return [
+    ...undoSteps(situation),
+    situation.isDaemon
+      ? run(purpose, 'render retry', situation.dest)
+      : { text: `${purpose}, remove it and start confetd again` },
+  ];
+}
+
+function retryAfterRepair({ dest }: Situation): Step {
+  return run('If the host is at fault, repair it, and then try again', 'render retry', dest);
+}
+
+function retryAfterCorrection({ dest }: Situation): Step {
+  return run('Correct that first. To try again without waiting', 'render retry', dest);
+}
+
+function restartSteps({ service }: OfService, { dest }: Situation): readonly Step[] {
+  return [
+    { text: `Restart ${service}, or set allow_restart = true in the resource's service` },
+    run('After setting allow_restart', 'render retry', dest),
+  ];
+}
+
+function stoppedText(service: string): string {
+  return `The file stays as it is until ${service} runs and can judge a new one`;
+}
+
+function notInEffectText({ service, detail }: OfService): string {
+  return `not in effect: ${service}: ${detail}`;
+}
+
+function serviceText({ detail, output }: ServiceResult): string {
+  return lines(detail, output);
+}
+
+/** The system's message may name only a temporary file, and doesn't say what to change. */
+function writeAdvice(errno: string | undefined): string {
+  if (errno === 'EACCES')
+    return ': run confetd as a user who may write to dest or its directory, or change dest';
+  return errno === 'EROFS'
+    ? ": mount a writable volume at dest or its directory, add it to ReadWritePaths= if confetd's unit protects it (as it does /home), or change dest"
+    : '';
+}

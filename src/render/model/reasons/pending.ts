@@ -1,0 +1,56 @@
+import { detailOf, entry, type Variants } from './entry.js';
+
+/** The change will be applied without help. */
+export const PENDING = {
+  Applying: entry({ summary: 'is being rendered, checked or reloaded', quotes: 'nothing' }),
+
+  Debouncing: entry({ summary: 'waits until its keys are quiet (wait)', quotes: 'nothing' }),
+
+  /** Without a `limit`, the file waits for `min_reload_interval` or its default. */
+  RateLimited: entry<{ limit?: 'splay' | 'oldWorkers' | undefined }>({
+    summary: 'waits for the next reload',
+    quotes: 'nothing',
+    message: ({ limit }) =>
+      limit === 'oldWorkers'
+        ? 'waits, because earlier reloads have left many old workers behind'
+        : `waits for ${limit === 'splay' ? 'reload_splay' : 'min_reload_interval'}`,
+  }),
+
+  /** Each reload changes `keys`, which causes the next one. Without a `service`, it is `reload_cmd` that does. */
+  ReloadLoop: entry<{ service?: string | undefined; keys: readonly string[] }>({
+    summary: 'its reload seems to trigger itself',
+    message: ({ service, keys }) =>
+      `${service === undefined ? 'reload_cmd' : `the reload of ${service}`} seems to trigger itself, and is slowed down: each time it runs, ${keys.join(', ')} changes, which the file is rendered from`,
+  }),
+
+  RolloutWait: entry<{ rollout: string; detail: string }>({
+    summary: 'waits for its turn in a rollout',
+    quotes: 'names',
+    message: detailOf,
+  }),
+
+  /** `host` is set if another host runs the hook. */
+  HookRunning: entry<{ host?: string | undefined }>({
+    summary: 'is running',
+    message: ({ host }) => (host === undefined ? 'is running' : `is running on ${host || 'another host'}`),
+  }),
+
+  /** The hook can't get its keys, or can't coordinate with other hosts. `detail` is unset while it starts. */
+  HookWaiting: entry<{ detail?: string | undefined }>({
+    summary: 'waits for its keys',
+    message: ({ detail }) => (detail === undefined ? 'waits for its keys' : `waits for the store: ${detail}`),
+  }),
+
+  HookAwaitsFiles: entry({
+    summary: 'waits until the files that read its changes have been applied (after_files)',
+  }),
+
+  /** Each run of the hook changes `keys`, which causes the next one. */
+  HookLoop: entry<{ keys: readonly string[] }>({
+    summary: 'the hook seems to trigger itself',
+    message: ({ keys }) =>
+      `it seems to trigger itself, and is slowed down: each time it runs, ${keys.join(', ')} changes. Have it write outside of its keys, or narrow them`,
+  }),
+};
+
+export type PendingReason = Variants<typeof PENDING>;

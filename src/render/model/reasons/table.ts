@@ -1,0 +1,89 @@
+// Every reason why a file or a hook isn't up to date, and every warning. The log, confetctl and the web page show what
+// this table says, and add no advice of their own. To add a reason, add one entry to the file of its state.
+
+import { isForOwnHost, type Step, stepText } from '../../../proto/index.js';
+import { BLOCKED, type GuardReason, PAUSED } from './blocked.js';
+import { type Entry, lines, type Situation, type StateName, type Variants } from './entry.js';
+import { FAILED } from './failed.js';
+import { PENDING, type PendingReason } from './pending.js';
+import { WARNINGS } from './warnings.js';
+
+/** Nothing is wrong with the file itself. `by` is the file of its `[[group]]` that can't be changed, because of `cause`. */
+interface GroupReason {
+  readonly code: 'GroupBlocked' | 'GroupRolledBack';
+  readonly by: string;
+  readonly cause: Reason;
+}
+
+/** Why a file or a hook isn't up to date. Code decides by the `code` and the fields. */
+export type Reason = PendingReason | GuardReason | Variants<typeof FAILED> | GroupReason;
+export type Warning = Variants<typeof WARNINGS>;
+export type ReasonCode = (Reason | Warning)['code'];
+
+export type ReloadLoop = Extract<Reason, { code: 'ReloadLoop' }>;
+export type HookLoop = Extract<Reason, { code: 'HookLoop' }>;
+export type RolloutStop = Extract<Reason, { code: 'RolloutPaused' | 'RolloutHalted' }>;
+export type NotInEffectReason = Extract<Reason, { code: 'RestartRequired' | 'NotInEffect' }>;
+export type EntryWarning = Extract<Warning, { code: 'KeysUnused' | 'KeysAbsent' }>;
+
+/** The reason of a file that a reconcile is about to work on. */
+export const APPLYING: Reason = { code: 'Applying' };
+
+function groupEntry(summary: string, introduction: string): Entry<GroupReason> {
+  return {
+    summary,
+    message: ({ by, cause }) => `${introduction} ${by}: ${describeReason(cause, by)}`,
+    // The keys of this file aren't at fault. The status of the other file has the rollback.
+    steps: ({ by, cause }, situation) => nextSteps(cause, { ...situation, dest: by, undos: [] }),
+  };
+}
+
+type Row = Entry<never> & { readonly state: StateName };
+
+function inState<Code extends string>(
+  state: StateName,
+  entries: Record<Code, Entry<never>>,
+): Record<Code, Row> {
+  const rows = Object.entries<Entry<never>>(entries).map(([code, entry]) => [code, { ...entry, state }]);
+  return Object.fromEntries(rows);
+}
+
+export const REASONS: Readonly<Record<ReasonCode, Row>> = {
+  ...inState('UpToDate', WARNINGS),
+  ...inState('Pending', PENDING),
+  ...inState('Paused', PAUSED),
+  ...inState('Blocked', {
+    ...BLOCKED,
+    GroupBlocked: groupEntry('its group waits for another file', 'its group waits for'),
+  }),
+  ...inState('Failed', {
+    ...FAILED,
+    GroupRolledBack: groupEntry('its group was rolled back', 'its group was rolled back:'),
+  }),
+};
+
+export function stateOf(reason: Reason | undefined): StateName {
+  return reason === undefined ? 'UpToDate' : REASONS[reason.code].state;
+}
+
+/** Says what has happened. `dest` is the path of the file, or the name of the hook. */
+export function describeReason(reason: Reason | Warning, dest: string): string {
+  const entry: Entry<typeof reason> = REASONS[reason.code];
+  return entry.message?.(reason, dest) ?? entry.summary;
+}
+
+/** Says what to do, the safest step first. A command is only suggested if there is a daemon or a store to receive it. */
+export function nextSteps(reason: Reason | Warning, situation: Situation): readonly Step[] {
+  const { isDaemon, storeFlags } = situation;
+  const entry: Entry<typeof reason> = REASONS[reason.code];
+  return (entry.steps?.(reason, situation) ?? []).flatMap((step) => {
+    if (step.command === undefined) return step;
+    if (isForOwnHost(step)) return isDaemon ? step : [];
+    return storeFlags === undefined ? [] : { ...step, storeFlags };
+  });
+}
+
+/** The whole explanation, for the log: what has happened, and a line for each next step. */
+export function explain(reason: Reason | Warning, situation: Situation): string {
+  return lines(describeReason(reason, situation.dest), ...nextSteps(reason, situation).map(stepText));
+}

@@ -1,0 +1,205 @@
+import { acceptLoss, outageText, storeText } from './blocked.js';
+import { type CertificateProblem, certificateText, type KeyProblem } from './certificates.js';
+import { detailOf, entry, run, undoSteps } from './entry.js';
+import type { OfService } from './failed.js';
+import { PENDING } from './pending.js';
+
+const GAP_CAUSES = {
+  compacted: "the store's history was compacted",
+  no_history: 'the backend keeps no history',
+  replaced: "its saved revision doesn't belong to this store",
+  blocked: 'it was blocked while its keys seemed lost',
+};
+
+/** Something that an operator should know, whatever the state is. */
+export const WARNINGS = {
+  /** The file is in place, but there is no proof that the service has loaded it and is healthy. */
+  Unverified: entry<OfService>({
+    summary: 'unverified',
+    caveat: 'unconfirmed',
+    message: ({ service, detail }) => `unverified: ${service}: ${detail}`,
+  }),
+
+  /** The service was stopped on purpose. */
+  NotRunning: entry<OfService>({
+    summary: "its service isn't running",
+    caveat: 'unconfirmed',
+    message: ({ service, detail }) => `${service}: ${detail}. It reads the file when it starts`,
+  }),
+
+  NotIncluded: entry<{ service: string }>({
+    summary: "its service doesn't include it",
+    quotes: 'names',
+    caveat: 'unconfirmed',
+    message: ({ service }) =>
+      `${service} doesn't include this file, so it is neither checked nor loaded: add it to the configuration of ${service}, then reload that`,
+  }),
+
+  /** The service accepts its files, but the change of this file at the revision `since` has brought a warning. */
+  ServiceWarning: entry<{ service: string; output: string; since: number }>({
+    summary: 'its service has a warning',
+    caveat: 'warned',
+    message: ({ service, output }) => `${service} warns: ${output}`,
+  }),
+
+  CheckSkipped: entry<{ program?: string | undefined }>({
+    summary: 'check skipped',
+    quotes: 'names',
+    caveat: 'unchecked',
+    message: ({ program }) =>
+      `check skipped: ${program === undefined ? '--sync-only runs no commands' : `${program} is not installed`}`,
+  }),
+
+  /** The file has a `blindCheckCmd`. */
+  CheckBlind: entry<{ detail: string }>({
+    summary: "its check can't see the new file",
+    quotes: 'names',
+    caveat: 'warned',
+    message: detailOf,
+    steps: (_, { dest }) => [run('If a bad file keeps its correction out', 'render retry', dest)],
+  }),
+
+  /** conf.d asks for something that is ignored, such as an owner that this host doesn't have. */
+  ConfigIgnored: entry<{ detail: string }>({
+    summary: 'a setting is ignored',
+    quotes: 'names',
+    message: detailOf,
+  }),
+
+  /** A template or a `for_each` has left out keys that it can't use. `keys` are the ones that `detail` names. */
+  KeysSkipped: entry<{ keys: readonly string[]; detail: string }>({
+    summary: 'its template skips keys',
+    quotes: 'ownFile',
+    message: detailOf,
+  }),
+
+  /** Entries of `keys` in which the file finds no key since it was redefined. */
+  KeysUnused: entry<{ keys: readonly string[] }>({
+    summary: 'an entry of its keys is unused',
+    quotes: 'names',
+    message: ({ keys }, dest) =>
+      `since its template or resource was edited, ${dest} gets no key from ${keys.map((key) => key || '/').join(', ')}: check the names in the template, and keys and prefix. If that is what you meant, take it out of keys`,
+  }),
+
+  KeysAbsent: entry<{ keys: readonly string[] }>({
+    summary: 'an entry of its keys has no key yet',
+    quotes: 'names',
+    message: ({ keys }, dest) =>
+      `there is no key under ${keys.join(', ')} yet: ${dest} is written with the defaults of its template`,
+  }),
+
+  /** The last key of these entries of `keys` was deleted; without any, the last key that the template reads. */
+  KeysDeleted: entry<{ keys: readonly string[]; backend?: string | undefined }>({
+    summary: 'its last key was deleted',
+    quotes: 'names',
+    message({ keys, backend }, dest) {
+      const loss =
+        keys.length === 0
+          ? `none of the keys that the template of ${dest} reads is left: it`
+          : `no key under ${keys.join(', ')} is left: ${dest}`;
+      return `${loss} is written without them. If that is a mistake, put them into ${storeText(backend)}; min_entries = 1 keeps a file whose keys are gone`;
+    },
+    // The warning outlasts later changes of other keys, which there is no reason to undo.
+    steps: ({ keys }, situation) =>
+      undoSteps({
+        ...situation,
+        undos: situation.undos?.filter((undo) =>
+          undo.keys.every((key) => keys.length === 0 || keys.some((lost) => key.startsWith(lost))),
+        ),
+      }),
+  }),
+
+  /** All leased keys of these directories have expired within one TTL, and the file keeps `count` of them. */
+  KeysRetained: entry<{ keys: readonly string[]; count: number }>({
+    summary: 'it keeps keys whose leases have expired',
+    quotes: 'names',
+    message: ({ keys, count }, dest) =>
+      `${outageText(keys)}: ${dest} keeps ${count} of them until one returns`,
+    steps: (_, situation) => [acceptLoss(situation)],
+  }),
+
+  /** A Go template renders as in confd, but that can't be what was meant. `detail` names each position. */
+  TemplateMistake: entry<{ detail: string }>({
+    summary: 'its template has a mistake',
+    quotes: 'ownFile',
+    message: detailOf,
+  }),
+
+  /** The template has got a name's last answer, or else an empty list. */
+  LookupUnanswered: entry<{ detail: string }>({
+    summary: "DNS doesn't answer its template",
+    quotes: 'ownFile',
+    caveat: 'warned',
+    message: detailOf,
+  }),
+
+  /** The same keys give different texts, because the template calls `clock`, or because `lookups` keep changing. */
+  Nondeterministic: entry<{
+    src: string;
+    clock?: string | undefined;
+    lookups?: readonly string[] | undefined;
+  }>({
+    summary: 'it renders differently each time',
+    quotes: 'ownFile',
+    message({ src, clock, lookups }) {
+      const cause =
+        lookups === undefined
+          ? `it calls ${clock}: hosts get different files, and a put of the same value replaces them too. Take the time from a key instead`
+          : `what it looks up (${lookups.join(', ')}) keeps changing`;
+      return `${src} renders differently each time, because ${cause}`;
+    },
+  }),
+
+  EditOverwritten: entry<{ path: string }>({
+    summary: 'an edit by hand was overwritten',
+    quotes: 'names',
+    message: ({ path }, dest) =>
+      `${dest} had been edited by hand, and was overwritten: the edit is kept as ${path}`,
+  }),
+
+  OtherWriter: entry({
+    summary: 'something else keeps changing it',
+    quotes: 'names',
+    message: (_, dest) =>
+      `something else keeps changing ${dest}, and confetd keeps repairing it: is it written by another confetd or by a configuration management tool?`,
+  }),
+
+  /** The file is written all the same: it has no service, replaces no valid certificate, or was accepted. */
+  CertificateProblem: entry<CertificateProblem | KeyProblem>({
+    summary: 'its certificate or revocation list is invalid',
+    caveat: 'warned',
+    message: (problem) =>
+      `${certificateText(problem)}: ${'isOfList' in problem ? 'a server rejects all clients of its issuer' : 'clients may reject it'}`,
+  }),
+
+  /** `detail` lists some of the names. */
+  CertificateNamesLost: entry<{ count: number; detail: string }>({
+    summary: 'its certificate lacks names of the previous one',
+    message: ({ count, detail }) =>
+      `the new certificate isn't valid for ${count} of the previous one's names: ${detail}`,
+  }),
+
+  /** For the name `host`, the service presents the certificate in the file `other` instead of this one. */
+  CertificateShadowed: entry<{ service: string; host: string; other: string }>({
+    summary: 'its service presents another certificate for one of its names',
+    caveat: 'warned',
+    message: ({ service, host, other }) =>
+      `${service} doesn't present this certificate for ${host}, because ${other} has that name too and comes first: remove that file or change the order, then reload ${service}`,
+  }),
+
+  HookGap: entry<{ gap: keyof typeof GAP_CAUSES }>({
+    summary: 'the hook may have missed changes',
+    message: ({ gap }) =>
+      `it may have missed changes, because ${GAP_CAUSES[gap]}: it has run with CONFETD_GAP=${gap}`,
+  }),
+
+  HookValueOmitted: entry<{ keys: readonly string[] }>({
+    summary: "a key or a value didn't fit into the hook's environment",
+    message: ({ keys }) =>
+      `the change of ${keys.join(', ')} has a NUL, isn't UTF-8 or is longer than 64 KiB, so CONFETD_VALUE or CONFETD_KEY was not set: have the command read it from standard input`,
+  }),
+
+  // A loop remains a warning between its delays.
+  ReloadLoop: PENDING.ReloadLoop,
+  HookLoop: PENDING.HookLoop,
+};
