@@ -25,7 +25,8 @@ const HEALTH_METHOD = /^\/grpc\.health\.v1\.Health\/\w+$/;
 /**
  * Enforces `--admin-group` on a client port, in front of all protocols. While authentication is disabled, local Unix
  * accounts outside that group ("restricted" clients) get only health, metrics and the files of the web page, which
- * contain no data.
+ * contain no data. A denied request ends its connection, so the client's next attempt is checked anew, when its account
+ * may have joined the group.
  */
 export class AdminGroupGate {
   readonly #group: Pick<AdminGroup, 'denial'> | undefined;
@@ -66,7 +67,10 @@ export class AdminGroupGate {
     return (stream) => {
       const details = this.#denial(stream.socket);
       if (details === undefined || HEALTH_METHOD.test(stream.headers.path)) serve(stream);
-      else endWithError(stream, { code: Status.PERMISSION_DENIED, details });
+      else {
+        endWithError(stream, { code: Status.PERMISSION_DENIED, details });
+        stream.drainConnection();
+      }
     };
   }
 
@@ -79,7 +83,6 @@ export class AdminGroupGate {
         return;
       }
       const reply = json(403, { error: message, message, code: Status.PERMISSION_DENIED });
-      // The client's next connection is checked again, when its account may have joined the group.
       send(response, { ...reply, headers: { Connection: 'close' } });
     };
   }

@@ -67,14 +67,12 @@ export class AdminGroup {
     const account = await this.#deps.findAccount(uid);
     if (account === undefined) return this.#denialMessage(`no account has the user ID ${uid}`);
     const gid = await this.#deps.findGroup(this.#name);
-    if (gid === undefined) return this.#denialMessage("that group doesn't exist", account.name);
-    return account.groups.includes(gid)
-      ? undefined
-      : this.#denialMessage(`${account.name} isn't one`, account.name);
+    if (gid === undefined) return this.#denialMessage("that group doesn't exist");
+    return account.groups.includes(gid) ? undefined : this.#denialMessage(`${account.name} isn't one`);
   }
 
-  #denialMessage(reason: string, account = 'NAME'): string {
-    const group = this.#name;
-    return `confetd: on this host, only root and members of the group ${group} are served without authentication, and ${reason}: use sudo, or have root run \`adduser ${account} ${group}\``;
+  #denialMessage(reason: string): string {
+    // Behind a reverse proxy, the account is the proxy's, so the message offers no command that would add it.
+    return `confetd: on this host, only root and members of the group ${this.#name} are served without authentication, and ${reason}: use sudo, or enable authentication and log in. Members can change all keys, so add only administrators to that group, never the account of a web server or a proxy`;
   }
 }

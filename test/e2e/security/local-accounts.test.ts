@@ -16,7 +16,7 @@ const ACCOUNTS = {
   passwd: 'eve:x:61001:61001::/:\npat:x:61002:61000::/:\nsue:x:61003:61003::/:\nnew:x:61004:61004::/:\n',
   group: 'test-admin:x:61000:sue\n',
 };
-const DENIAL = 'adduser eve test-admin';
+const DENIAL = "eve isn't one";
 const SECRET = 'marker-value';
 const MEMBER = 'http://127.0.0.1:2379';
 
@@ -136,7 +136,7 @@ describe.skipIf(!CAN_ISOLATE || peer('etcdctl') === undefined)('with --admin-gro
       expect(await curl(uid, `${MEMBER}/v2/keys/secret`)).toContain(SECRET);
     }
     expect(await etcdctl(NAMELESS, 'get', '/secret')).toContain(`no account has the user ID ${NAMELESS}`);
-    expect(await etcdctl(NEWCOMER, 'get', '/secret')).toContain('adduser new test-admin');
+    expect(await etcdctl(NEWCOMER, 'get', '/secret')).toContain("new isn't one");
     await host.sh(`text=$(sed '/^test-admin:/s/$/,new/' /etc/group); echo "$text" > /etc/group`);
     expect(await etcdctl(NEWCOMER, 'get', '/secret')).toContain(SECRET);
   });

@@ -17,7 +17,7 @@ describe.skipIf(CHROMIUM === undefined || process.getuid?.() !== 0)('with --admi
     await new Child(process.execPath, ['-e', relay]).printed('ready');
     await using opened = await openPage(`http://127.0.0.1:${port}/ui${token}`);
     const { page } = opened;
-    await page.getByRole('alert').filter({ hasText: 'adduser nobody root' }).waitFor();
+    await page.getByRole('alert').filter({ hasText: "nobody isn't one" }).waitFor();
     expect(await page.getByLabel('Password').count()).toBe(0);
   });
 });

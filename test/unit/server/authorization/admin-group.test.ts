@@ -39,3 +39,9 @@ test('a name service that hangs is queried once, and the waiting clients are den
   for (const pending of denials) expect(await pending).toContain('did not respond');
   expect(findAccount).toHaveBeenCalledTimes(1);
 });
+
+test('the denial warns against adding the account, which may be that of a reverse proxy', async () => {
+  const message = await setUp({ findGroup: async () => 8 }).denial(1_000);
+  expect(message).toContain('never the account of a web server or a proxy');
+  expect(message).not.toContain('adduser');
+});

@@ -62,3 +62,24 @@ test('a member rejects the restricted clients of a proxy that has not noticed ye
   expect(await overHttp()).toContain('so the proxy serves only root');
   agent.destroy();
 });
+
+test('a running gRPC client is served as soon as its account has joined the group', async () => {
+  const groups: number[] = [];
+  const adminGroup = new AdminGroup('admins', {
+    clock: new NodeClock(),
+    ownUid: 0,
+    socketOwner: () => ({ kind: 'local', uid: 1_000 }),
+    findAccount: async () => ({ name: 'ann', gid: 1_000, home: '/', groups }),
+    findGroup: async () => 7,
+  });
+  const member = await Harness.start();
+  const proxy = await ProxyHarness.start([member.url], { adminGroup });
+  onTestFinished(async () => {
+    await proxy.stop();
+    await member.stop();
+  });
+  const read = () => proxy.client.range({ key: Buffer.from('a') });
+  await Promise.all([read(), read(), read()].map((call) => expect(call).rejects.toThrow("ann isn't one")));
+  groups.push(7);
+  await expect(read()).resolves.toBeDefined();
+});
