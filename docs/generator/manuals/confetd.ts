@@ -106,6 +106,10 @@ const ENVIRONMENT = section(
       'has no effect if --backend, --node or the file selects another store, as in confd 0.16.0, which reads only `CONFD_CLIENT_CAKEYS`, `CONFD_CLIENT_CERT` and `CONFD_CLIENT_KEY`. With the backend as the first argument, all count',
     ],
     [
+      'CONFETD_RUNTIME_DIR',
+      'an existing directory for the socket of `confetctl render`, instead of /run, /tmp or /dev/shm; confetctl needs the same value',
+    ],
+    [
       'CONFETD_DEFAULT_X',
       'replaces the default of a flag, for the authors of images: every other setting overrides it, without a warning',
     ],

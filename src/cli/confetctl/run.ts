@@ -105,5 +105,5 @@ async function run(argv: readonly string[], deps: CliDeps): Promise<void> {
 
 /** With --hosts, a `render` command goes through the store, which a daemon's socket doesn't serve. */
 function asksDaemonDirectly(name: string, { given }: GivenFlags): boolean {
-  return name.startsWith('render ') && !given.get('hosts') && !given.get('fleet');
+  return name.startsWith('render ') && !given.get('hosts');
 }

@@ -67,13 +67,17 @@ describe.skipIf(!canRunContainers())(
       });
     });
 
-    test('the daemon and the client write nothing outside of the data directory, not even for a moment', async () => {
+    test('the daemon and the client write nothing but the data and the socket, not even for a moment', async () => {
       const container = await Container.create();
       const daemon = container.start(['confetd', '--data-dir', '/data']);
       await container.sh(`${HEALTH}; confetd ctl put /a 1`);
       process.kill(initOf(daemon), 'SIGTERM');
       await daemon.exited;
-      expect((await container.changes()).filter((path) => !path.startsWith('data/'))).toEqual(['data']);
+      expect((await container.changes()).filter((path) => !path.startsWith('data/'))).toEqual([
+        'data',
+        'run',
+        'run/confetd-0',
+      ]);
     });
   },
 );

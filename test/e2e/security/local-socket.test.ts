@@ -1,0 +1,104 @@
+import { chmodSync, chownSync, mkdirSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { issue } from '../../support/certificates.js';
+import { directoryWith, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
+import { CAN_ISOLATE, IsolatedHost } from '../../support/isolated-host.js';
+import { CONFETCTL, CONFETD } from '../../support/programs.js';
+
+const [ROOT, STRANGER, ADMIN, SERVICE] = [0, 61_001, 61_002, 61_003];
+const ACCOUNTS = {
+  passwd: 'eve:x:61001:61001::/:\npat:x:61002:61002::/:\nsvc:x:61003:61003::/:\n',
+  group: 'test-admin:x:61002:\n',
+};
+const [LIKE_TMP, LIKE_RUN] = [0o1777, 0o755];
+
+let host: IsolatedHost;
+
+/** A place for sockets, with functions that run both programs there. */
+function runtimeRoot(mode: number) {
+  const root = scratch();
+  chmodSync(root, mode);
+  return {
+    root,
+    /** Starts a daemon with one file, and returns the path of that file. */
+    start: async (uid: number, flags: string, env = {}): Promise<string> => {
+      const directory = directoryWith({ 'templates/a.tmpl': '{{getv "/a" "none"}}' });
+      const dest = join(directory, 'a.out');
+      writeFiles(directory, {
+        'conf.d/a.toml': `[template]\nsrc = "a.tmpl"\ndest = "${dest}"\nkeys = ["/a"]\n`,
+      });
+      chownSync(directory, uid, uid);
+      const command = [...CONFETD, '--confdir', directory, ...flags.split(' ')];
+      const daemon = host.spawn(uid, command, { CONFETD_RUNTIME_DIR: root, ...env });
+      onTestFinished(async () => void (await daemon.end('SIGKILL')));
+      await waitForFile(dest, () => true, { what: () => daemon.output });
+      return dest;
+    },
+    ctl: (uid: number, line: string) =>
+      host.run(uid, 'env', `CONFETD_RUNTIME_DIR=${root}`, ...CONFETCTL, ...line.split(' ')),
+    createFor: (uid: number, name: string): string => {
+      mkdirSync(join(root, name), 0o755);
+      chownSync(join(root, name), uid, uid);
+      return join(root, name);
+    },
+  };
+}
+
+const shows = (text: string) => ({ code: 0, stdout: expect.stringContaining(text) });
+const failsWith = (text: string) => ({ code: 1, stderr: expect.stringContaining(text) });
+const QUICK_STATUS = 'render status --dial-timeout 100ms';
+
+describe.skipIf(!CAN_ISOLATE)('the socket of confetctl render', () => {
+  beforeAll(async () => {
+    host = await IsolatedHost.start(ACCOUNTS);
+  });
+
+  test.each([ROOT, SERVICE])('admits only root, the daemon’s account %i and its admin group', async (uid) => {
+    const { root, start, ctl, createFor } = runtimeRoot(LIKE_RUN);
+    const RUNTIME_DIRECTORY = createFor(uid, 'confetd');
+    const dest = await start(uid, '--backend env --admin-group test-admin', { RUNTIME_DIRECTORY });
+    for (const caller of new Set([ROOT, uid]))
+      expect(await ctl(caller, `render why --reveal ${dest}`)).toMatchObject(shows(dest));
+    expect(await ctl(ADMIN, 'render status')).toMatchObject(shows(dest));
+    expect(await ctl(ADMIN, `render why --reveal ${dest}`)).toMatchObject(failsWith('--reveal is for root'));
+    expect(await ctl(STRANGER, QUICK_STATUS)).toMatchObject(failsWith('sudo confetctl --endpoints unix://'));
+    await host.sh(`chmod 666 ${root}/*/*.sock`);
+    expect(await ctl(STRANGER, 'render status')).toMatchObject(failsWith("eve isn't one"));
+  });
+
+  test('of a stranger is never chosen, and doesn’t keep the real daemon from answering', async () => {
+    const { start, ctl, createFor } = runtimeRoot(LIKE_TMP);
+    const squatted = createFor(STRANGER, 'confetd-0');
+    const foreign = await start(STRANGER, '--backend env');
+    const refused = await ctl(ROOT, `${QUICK_STATUS} --user root:secret`);
+    expect(refused).toMatchObject(failsWith('run by user eve'));
+    expect(refused.stderr).not.toContain('secret');
+    expect(await ctl(ROOT, `render status ${/--endpoints \S+/.exec(refused.stderr)?.[0]}`)).toMatchObject(
+      shows(foreign),
+    );
+    const real = await start(ROOT, '--backend env');
+    expect(await ctl(ROOT, 'render status')).toMatchObject(shows(real));
+    expect(await ctl(STRANGER, 'render status')).toMatchObject(shows(foreign));
+    expect(readdirSync(squatted)).toEqual([]);
+  });
+
+  test('is no way around client certificates, which can still name a user', async () => {
+    const { start, ctl } = runtimeRoot(LIKE_RUN);
+    const ca = await issue('ca', { ca: true });
+    const { crt, key } = await issue('root', { by: ca, hosts: ['127.0.0.1'] });
+    const certs = directoryWith({ ca: ca.crt, crt, key });
+    const serverTls = `--trusted-ca-file ${certs}/ca --cert-file ${certs}/crt --key-file ${certs}/key`;
+    const clientTls = `--cacert ${certs}/ca --cert ${certs}/crt --key ${certs}/key`;
+    const url = 'https://127.0.0.1:2379';
+    const dest = await start(
+      ROOT,
+      `--data-dir ${scratch()} --admin-group test-admin --listen-client-urls ${url} --advertise-client-urls ${url} --client-cert-auth ${serverTls}`,
+    );
+    expect(await ctl(ROOT, 'render status')).toMatchObject(shows(dest));
+    expect(await ctl(ADMIN, QUICK_STATUS)).toMatchObject(failsWith('127.0.0.1:2379'));
+    for (const line of ['user add root:pw', 'user grant-role root root', 'auth enable'])
+      expect(await ctl(ROOT, `${line} ${clientTls}`)).toMatchObject({ code: 0 });
+    expect(await ctl(ROOT, `render status ${clientTls}`)).toMatchObject(shows(dest));
+  });
+});
