@@ -95,8 +95,9 @@ function deleteUser(txn: AuthWrites, { name }: rpc.AuthUserDeleteRequest): void 
 
 function changePassword(txn: AuthWrites, request: rpc.AuthUserChangePasswordRequest): void {
   const user = requireUser(txn, request.name);
-  const password = user.options?.noPassword === true ? Buffer.alloc(0) : decodeHash(request.hashedPassword);
-  putUser(txn, { ...user, password });
+  // etcd reports success here, and discards the password.
+  if (user.options?.noPassword === true) throw etcdError('noPassword');
+  putUser(txn, { ...user, password: decodeHash(request.hashedPassword) });
   increaseRevision(txn);
 }
 

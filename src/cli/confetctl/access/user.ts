@@ -1,9 +1,11 @@
 import { flag } from '../../../lib/flags/index.js';
+import { isRemoteEtcdError } from '../../../lib/index.js';
 import {
   AuthService,
   AuthUserAddRequest,
   AuthUserChangePasswordRequest,
 } from '../../../proto/generated/etcd_rpc.js';
+import { failure } from '../../exit-error.js';
 import { onlyArgument } from '../arguments.js';
 import { badArguments, command, type Invocation } from '../command.js';
 import { printMessage, writeAndPrint } from '../request.js';
@@ -50,9 +52,28 @@ export const userPasswd = command({
     const name = onlyArgument(invocation, 'user passwd command requires user name as its argument');
     const password = requireNonEmpty(await readNewPassword(invocation, name, flags.interactive));
     const request = AuthUserChangePasswordRequest.create({ name, password });
-    await writeAndPrint(invocation, AuthService.userChangePassword, request, 'Password updated\n');
+    const response = await invocation
+      .call(AuthService.userChangePassword, request, 'write')
+      .catch((error: unknown) => {
+        failIfPasswordless(name, error);
+        throw error;
+      });
+    // etcd discards the password of a --no-password user without an error, and only a login shows that. The user who runs
+    // this command has logged in already.
+    if (name !== splitUser(invocation.globals.user).name)
+      await invocation
+        .call(AuthService.authenticate, { name, password }, 'read')
+        .catch((error: unknown) => failIfPasswordless(name, error));
+    await printMessage(invocation, response, { text: 'Password updated\n', fields: '' });
   },
 });
+
+function failIfPasswordless(name: string, error: unknown): void {
+  if (isRemoteEtcdError(error, 'noPassword'))
+    throw failure(
+      `no password was set, because ${name} was added with --no-password: delete the user, add it with a password, and grant its roles again`,
+    );
+}
 
 async function readNewPassword(invocation: Invocation, user: string, interactive: boolean): Promise<string> {
   if (interactive) return await promptNewPassword(invocation, user);
