@@ -57,13 +57,19 @@ export {
   variantsOf,
 } from './hosts/totals.js';
 export { ALIVE_PREFIX, HOSTS_PREFIX, hostKeys } from './keys.js';
+export {
+  DEPLOY_PERMISSIONS,
+  DRAIN_PERMISSIONS,
+  type FleetPermissions,
+  hasPermissions,
+} from './permissions.js';
 export { clientApi, type Entry, type FleetApi, type KeyChange, toEntry, withPrefix } from './records/api.js';
 export { IgnoredRecord } from './records/parse.js';
 export type { HealthCheck } from './registration/health.js';
 export { probeCheckFactory } from './registration/probe-check.js';
 export { currentProcess, type ProcessIdentity, ProcessLeases } from './registration/process-leases.js';
 export { Registration } from './registration/registration.js';
-export { describeFailedRemoval, describeRegistration } from './registration/state.js';
+export { describeFailedRemoval, describeRegistration, roleAdvice } from './registration/state.js';
 export { registrationStore, remoteKeys } from './registration/store.js';
 export { type AskOptions, askHosts, checkMayAsk, type Replies } from './requests/ask.js';
 export { applyControl, type Control, type Controls } from './requests/control.js';

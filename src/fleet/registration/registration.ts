@@ -3,7 +3,7 @@ import { type Clock, type Random, withTimeout } from '../../lib/io/index.js';
 import { bytesOf, byteText, wellFormed } from '../../lib/text/index.js';
 import { type HealthCheck, watchHealth } from './health.js';
 import type { ProcessLeases } from './process-leases.js';
-import type { RegistrationState } from './state.js';
+import { type RegistrationState, roleAdvice } from './state.js';
 import type { RegistrationStore, StoredKey } from './store.js';
 
 /** A key that exists as long as its service is healthy. */
@@ -46,6 +46,8 @@ export class Registration {
   /** What to do with the key on closing; undefined until the registration is closed. */
   #closeMode: 'remove' | 'detach' | undefined;
   #lease: bigint | undefined;
+  /** Whether the permission for the key has yet to be tested, because no put is due before the service is healthy. */
+  #needsPermissionTest = true;
   /** Whether this registration has ever owned the key. */
   #hasOwnedKey = false;
   /** Whether the key may have been put, even if the response was lost. */
@@ -105,7 +107,7 @@ export class Registration {
     this.#healthError = error;
     this.#isWanted = error === '';
     if (this.#isWanted !== wasWanted) this.#wake();
-    else if (this.#lease === undefined) this.#setUnhealthy();
+    else if (this.#lease === undefined && !this.#needsPermissionTest) this.#setUnhealthy();
   }
 
   async #run(): Promise<void> {
@@ -118,11 +120,15 @@ export class Registration {
           if (this.#lease !== undefined) await store.renew(this.#lease);
           return;
         }
+        if (this.#needsPermissionTest && !isWanted && this.#closeMode === undefined)
+          await this.#testPermission();
+        this.#needsPermissionTest = false;
         delayMs = isWanted ? await this.#keepAlive() : await this.#remove();
         failures = 0;
       } catch (error) {
         if (this.#closeMode === 'detach') return;
-        const reason = messageOf(error);
+        const advice = codeOf(error) === 'permission_denied' ? `; ${roleAdvice(this.#options.key)}` : '';
+        const reason = messageOf(error) + advice;
         if (this.#healthError !== '' && this.#lease !== undefined && this.#closeMode === undefined)
           this.#setState({ status: 'removing', reason: `${this.#healthError}; ${reason}` });
         else this.#setState({ status: isUnreachable(error) ? 'unreachable' : 'rejected', reason });
@@ -131,6 +137,14 @@ export class Registration {
       if (this.#closeMode !== undefined && this.#lease === undefined) return;
       if (this.#isWanted === isWanted) await this.#sleep(delayMs);
     }
+  }
+
+  /** Fails if the store would reject the key. Writes nothing, because no key has the revision that the put requires. */
+  async #testPermission(): Promise<void> {
+    const { key, value } = this.#options;
+    await this.#deps.store.put(key, value, 0n, Number.MAX_SAFE_INTEGER).catch((error: unknown) => {
+      if (!isUnreachable(error)) throw error;
+    });
   }
 
   /** Renews the lease, and puts the key if it is missing. Returns the delay until the next renewal. */

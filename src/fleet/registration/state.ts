@@ -1,4 +1,4 @@
-import { printableLine } from '../../lib/text/index.js';
+import { printableLine, shellQuote } from '../../lib/text/index.js';
 
 type RegistrationStatus =
   /** The service hasn't passed its check yet. */
@@ -52,4 +52,9 @@ function statusText({ status, reason }: RegistrationState): string {
     case 'rejected':
       return `the store rejects the registration, retrying: ${reason}`;
   }
+}
+
+/** Says how a user gets the permissions to register this key. */
+export function roleAdvice(key: string): string {
+  return `as root, extend a role of this user with: confetctl role add ROLE --register ${shellQuote(key)}`;
 }

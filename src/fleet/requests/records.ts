@@ -7,7 +7,7 @@ import { isHostPattern } from './host-pattern.js';
 
 /** `requests/KIND/ID` asks every host for something. It has a lease, which its answers share. */
 export const REQUESTS_PREFIX = `${RESERVED_DIRECTORY}requests/`;
-const ANSWERS_PREFIX = `${RESERVED_DIRECTORY}answers/`;
+export const ANSWERS_PREFIX = `${RESERVED_DIRECTORY}answers/`;
 
 export function requestPrefix(kind: RequestKind): string {
   return `${REQUESTS_PREFIX}${kind}/`;

@@ -236,7 +236,7 @@ describe.skipIf(!peers('nginx', 'haproxy'))('zero connections', () => {
     const [balancer, a] = [await Balancer.create('haproxy'), await Backend.start()];
     const { begin } = await hostOf(balancer, a.address);
     await balancer.start();
-    const register = begin('register', '--drain=0s', '/web/b', server(a.address));
+    const register = begin('register', '--stop-delay=0s', '/web/b', server(a.address));
     await register.printedOnStderr('registered');
     await a.hold(balancer);
     register.signal('SIGTERM');

@@ -179,7 +179,7 @@ describe.skipIf(!peers('nginx', 'haproxy'))('--drain', () => {
 
   test('register warns at its timeout, and stops its server', async () => {
     const { balancer, a, b, daemon, begin } = await singleHost('nginx');
-    const flags = ['--drain-timeout=1s', '--drain=0s'];
+    const flags = ['--drain-timeout=1s', '--stop-delay=0s'];
     const register = begin('register', ...flags, '/web/b', server(b), '--', 'sleep', '3600');
     await register.printedOnStderr('registered');
     await daemon.confetctl('del', '--drain', '/web/a');
@@ -217,7 +217,7 @@ test("what can't be drained or observed is a failure, and a warning for register
   await daemon.confetctl('put', '/other', '127.0.0.1:1');
   await fails(1, 'no host has a file with service', 'del', '--drain', '/other');
 
-  const args = ['--endpoints', daemon.endpoint, 'register', '/web/c', '127.0.0.1:1', '--drain=0s'];
+  const args = ['--endpoints', daemon.endpoint, 'register', '/web/c', '127.0.0.1:1', '--stop-delay=0s'];
   const register = new RunningCommand(args);
   await register.printedOnStderr('registered');
   register.signal('SIGTERM');

@@ -2,9 +2,17 @@ import { expect, test } from 'vitest';
 import { RunningCommand } from '../../support/confetctl.js';
 import { Daemon } from '../../support/daemon.js';
 
-test('a second signal ends the wait of --drain, and cancels its timer', async () => {
+test('a second signal ends the wait of --stop-delay, and cancels its timer', async () => {
   const daemon = await Daemon.start({ args: ['--no-render'] });
-  const register = new RunningCommand(['--endpoints', daemon.url, 'register', '/a', 'b', '--drain', '1h']);
+  const register = new RunningCommand([
+    '--endpoints',
+    daemon.url,
+    'register',
+    '/a',
+    'b',
+    '--stop-delay',
+    '1h',
+  ]);
   await register.printedOnStderr('registered');
   register.signal('SIGINT');
   await register.printedOnStderr('removed');

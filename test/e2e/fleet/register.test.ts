@@ -69,7 +69,7 @@ describe('registered web servers', () => {
     return { child, port, pid };
   }
 
-  test('a stopping server is removed from all files before it is signaled, even if that takes longer than --drain', async () => {
+  test('a stopping server is removed from all files before it is signaled, even if that takes longer than --stop-delay', async () => {
     const [a, b] = [await start('a', 10), await start('b', 10)];
     await waitForFile(join(directory, 'out/slow.conf'), (text) =>
       text.includes(`${a.port}\n127.0.0.1:${b.port}`),
@@ -85,7 +85,7 @@ describe('registered web servers', () => {
     const port = await claimPort();
     const script = 'console.log("server", process.pid); setInterval(() => {}, 1e9)';
     const command = ['--', process.execPath, '-e', script];
-    const register = ['register', '/services/web/npx', `127.0.0.1:${port}`, '--drain', '0s'];
+    const register = ['register', '/services/web/npx', `127.0.0.1:${port}`, '--stop-delay', '0s'];
     const npx = new Child('npx', ['confetctl', '--endpoints', daemon.endpoint, ...register, ...command], {
       cwd: ROOT,
     });

@@ -1,3 +1,4 @@
+import { flag } from '../../../lib/flags/index.js';
 import { prefixEnd, toByteString, toBytes } from '../../../lib/index.js';
 import { type Permission, Permission_Type as Type } from '../../../proto/generated/etcd_auth.js';
 import { type AuthRoleGetResponse, AuthService } from '../../../proto/generated/etcd_rpc.js';
@@ -22,9 +23,19 @@ const PERMISSION_TYPES: Readonly<Record<string, Type>> = {
 };
 
 export const roleAdd = command({
-  synopsis: '<role name>',
-  async run(invocation) {
+  synopsis: '<role name> [--deploy PATH] [--register PATH]',
+  description:
+    'With a flag, the role may read and write PATH and the keys below it, and an existing role is extended. Both flags may be repeated.',
+  flags: {
+    deploy: flag.list('for a deployment, which changes these keys with checks, --wait and --drain'),
+    register: flag.list('for a server that registers itself there, and is drained when it stops'),
+  },
+  async run(invocation, flags) {
     const name = onlyArgument(invocation, 'role add command requires role name as its argument');
+    if (flags.deploy.length + flags.register.length > 0) {
+      const { addReadyMadeRole } = await import('./ready-made-role.js');
+      return await addReadyMadeRole(invocation, name, flags);
+    }
     await writeAndPrint(invocation, AuthService.roleAdd, { name }, `Role ${name} created\n`);
   },
 });

@@ -1,11 +1,13 @@
 // What `register` waits for between the removal of its key and the stop of its server.
 
+import { DRAIN_PERMISSIONS, hasPermissions, roleAdvice } from '../../../fleet/index.js';
 import { messageOf } from '../../../lib/index.js';
 import { sleep, unlessAborted } from '../../../lib/io/index.js';
 import { printableLine } from '../../../lib/text/index.js';
+import { ExitError, failure } from '../../exit-error.js';
 import type { Invocation } from '../command.js';
 import { NO_HOSTS } from '../hosts/reports.js';
-import { prepareRequest } from '../hosts/request.js';
+import { type KnownFleet, prepareRequest } from '../hosts/request.js';
 import { requestDrain } from './request.js';
 import { whyUnverified } from './unverified.js';
 import { whyUndrained } from './wait.js';
@@ -24,6 +26,37 @@ export interface Removal {
   /** The minimum time from the removal on, if the server has been drained, and if it hasn't. */
   readonly minMs: { readonly drained: number; readonly undrained: number };
   readonly requestTimeoutMs: number;
+}
+
+type Server = Pick<Removal, 'key' | 'addresses' | 'hosts'>;
+
+/**
+ * Returns a function that warns, once, if the drain is bound to fail, so that the operator learns of it long before the
+ * server stops. If the store doesn't answer, the next call asks again.
+ */
+export function earlyDrainWarning(invocation: Invocation, server: Server): () => Promise<void> {
+  let isKnown = false;
+  return async () => {
+    if (isKnown) return;
+    try {
+      await prepare(invocation, server);
+      isKnown = true;
+    } catch (error) {
+      if (isKnown || !(error instanceof ExitError)) return;
+      isKnown = true;
+      const line = `${server.key}: warning: the server won't be drained when it stops: ${error.message}`;
+      await invocation.deps.stderr(`${printableLine(line)}\n`);
+    }
+  };
+}
+
+/** @throws {ExitError} If the hosts can't be asked to drain the server. Any other error is the store's. */
+async function prepare(invocation: Invocation, { key, addresses, hosts }: Server): Promise<KnownFleet> {
+  if (addresses.length === 0)
+    throw failure("the value isn't a TCP address: name the server with --drain-address HOST:PORT");
+  if (!(await hasPermissions(await invocation.client(), DRAIN_PERMISSIONS)))
+    throw failure(`this user may not ask the hosts; ${roleAdvice(key)}`);
+  return await prepareRequest(invocation, 'drain', hosts);
 }
 
 /**
@@ -75,9 +108,7 @@ async function tryToDrain(
   signal: AbortSignal,
 ): Promise<string | undefined> {
   if (revision === undefined) return notDrained("the key couldn't be removed");
-  if (addresses.length === 0)
-    return notDrained("the value isn't a TCP address: name the server with --drain-address HOST:PORT");
-  const fleet = await prepareRequest(invocation, 'drain', hosts);
+  const fleet = await prepare(invocation, { key, addresses, hosts });
   if (fleet.hosts.length === 0) return notDrained(NO_HOSTS);
   const removal = revision > 0 && { revision, change: { keys: [key], since: revision } };
   const request = { hosts, ...removal, addresses: [...addresses], stopsAnyway: true };

@@ -20,7 +20,7 @@ import { ExitError } from '../../exit-error.js';
 import { badArguments, command } from '../command.js';
 import type { CliDeps, RegisterDeps } from '../deps.js';
 import { addressesInValue, parseAddressList } from '../drain/addresses.js';
-import { drainRemoved } from '../drain/registration.js';
+import { drainRemoved, earlyDrainWarning } from '../drain/registration.js';
 import { HOSTS_FLAG } from '../keys/wait-flags.js';
 
 const FLAGS = {
@@ -30,7 +30,7 @@ const FLAGS = {
   'probe-command': flag.string('command for /bin/sh that must exit with 0'),
   'probe-timeout': flag.seconds('time limit for one probe', 2),
   'probe-interval': flag.seconds('time between two probes', 2),
-  drain: flag.seconds(
+  'stop-delay': flag.seconds(
     'minimum time between removing the key and stopping the command; the default counts only if the drain fails',
     2,
   ),
@@ -51,9 +51,9 @@ const REQUESTS_PER_TTL = 5;
 export const register = command({
   synopsis: '[flags] <key> <value> [-- cmd args…]',
   description:
-    'Keeps the key in the store while the command runs and the probe succeeds; 3 failures remove it until the probe\n' +
+    'Keeps the key in the store while the command runs and the probe succeeds; 3 failures remove it until the probe ' +
     'succeeds again. If the store can’t be reached, it tries again until it can.\n' +
-    'SIGTERM and Ctrl-C remove the key, wait until no nginx or HAProxy uses the server, and only then reach the\n' +
+    'SIGTERM and Ctrl-C remove the key, wait until no nginx or HAProxy uses the server, and only then reach the ' +
     'command; a second one ends the wait. Other signals reach it at once. The exit code is that of the command.',
   flags: FLAGS,
   async run(invocation, flags, origins) {
@@ -81,6 +81,7 @@ export const register = command({
     const report = (text: string): void => void deps.stderr(`${key}: ${text}\n`);
     const { clock, random } = deps;
     const statuses = new Set<string>();
+    const warnEarly = earlyDrainWarning(invocation, { key, addresses, hosts: flags.hosts });
     const registration = new Registration(
       { key, value, ttl, check: probe && services.check(probe), checkIntervalMs: flags['probe-interval'] },
       {
@@ -91,6 +92,7 @@ export const register = command({
         onChange: (state) => {
           statuses.add(state.status);
           report(describeRegistration(state));
+          void warnEarly();
         },
       },
     );
@@ -102,8 +104,8 @@ export const register = command({
     else report(revision === 0 ? 'there is no key to remove' : 'removed');
     // Requests may outlast a key that the probe or the lease has removed.
     if (earlyExit === undefined && (revision !== 0 || statuses.has('registered'))) {
-      const { hosts, drain, 'drain-timeout': timeoutMs } = flags;
-      const minMs = { drained: origins.drain === 'default' ? 0 : drain, undrained: drain };
+      const { hosts, 'stop-delay': delayMs, 'drain-timeout': timeoutMs } = flags;
+      const minMs = { drained: origins['stop-delay'] === 'default' ? 0 : delayMs, undrained: delayMs };
       const removal = { key, revision, addresses, hosts, timeoutMs, minMs, requestTimeoutMs };
       const abort = new AbortController();
       void Promise.race([exited, requests.second]).then(() => abort.abort());
@@ -125,11 +127,11 @@ export const register = command({
 
 /** Validates the flags, and returns the TTL in seconds and the probe. */
 function parseSettings(flags: FlagValues<typeof FLAGS>): { ttl: number; probe: Probe | undefined } {
-  const { ttl, drain, 'probe-timeout': timeoutMs } = flags;
+  const { ttl, 'probe-timeout': timeoutMs } = flags;
   if (ttl < 1_000) throw badArguments('--ttl must be at least 1s');
   if (flags['probe-interval'] < 100) throw badArguments('--probe-interval must be at least 100ms');
   if (timeoutMs <= 0) throw badArguments('--probe-timeout must be positive');
-  if (drain < 0) throw badArguments('--drain must not be negative');
+  if (flags['stop-delay'] < 0) throw badArguments('--stop-delay must not be negative');
   if (flags['drain-timeout'] < 0) throw badArguments('--drain-timeout must not be negative');
   if (!isHostPattern(flags.hosts)) throw badArguments("--hosts: expected globs such as 'web-*,!web-3'");
   const targets = {

@@ -12,7 +12,7 @@ test.each([
   [['register', '/a', 'b', '--probe-tcp', 'localhost'], '--probe-tcp is "localhost": expected HOST:PORT'],
   [['register', '/a', 'b', '--probe-timeout', '0'], '--probe-timeout must be positive'],
   [['register', '/a', 'b', '--probe-interval', '0'], '--probe-interval must be at least 100ms'],
-  [['register', '/a', 'b', '--drain=-1s'], '--drain must not be negative'],
+  [['register', '/a', 'b', '--stop-delay=-1s'], '--stop-delay must not be negative'],
 ])('%j is rejected', async (argv, message) => {
   const { exitCode, stderr } = await confetctl(argv);
   expect([exitCode, stderr]).toEqual([128, expect.stringContaining(message)]);
