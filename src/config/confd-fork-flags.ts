@@ -11,10 +11,8 @@ export const CONFD_FORK_FLAGS = {
       default: 'best-effort',
       oneOf: ['best-effort', 'fail-fast'],
     }),
-    debounce: flag.seconds('default for resources without wait or debounce: wait = { min = … }'),
-    'batch-interval': flag.seconds(
-      'debounce time for resources without wait or debounce: changes within it are rendered together',
-    ),
+    debounce: flag.seconds('how long to wait for further changes, unless the resource sets wait'),
+    'batch-interval': flag.seconds('render the changes of this period together', 0, { hidden }),
     'check-cmd-timeout': flag.seconds(
       'time limit for check and verify commands, unless the resource sets one',
       30,

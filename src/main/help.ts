@@ -86,6 +86,16 @@ export function splitFlags(flags: FlagSet): { readonly main: FlagSet; readonly o
   };
 }
 
+/** Leaves out the names that exist for the users of confd and etcdctl. confd's --node is --endpoints in all short help. */
+function withOneName(flags: FlagSet): FlagSet {
+  return Object.fromEntries(
+    Object.entries(flags).map(([name, spec]) => [
+      name === 'node' ? 'endpoints' : name,
+      { ...spec, synonyms: [] },
+    ]),
+  );
+}
+
 /** The output of `confetd NAME --help` or `--help-all`, whichever `argv` has. */
 export function subcommandHelp(
   name: string,
@@ -93,7 +103,8 @@ export function subcommandHelp(
   argv: readonly string[],
 ): string {
   const { main, others } = splitFlags(flags);
-  const start = wrapLines(usage) + formatSections({ Flags: flagRows(main) });
+  const shown = asksForAllHelp(argv) ? main : withOneName(main);
+  const start = wrapLines(usage) + formatSections({ Flags: flagRows(shown) });
   if (asksForAllHelp(argv) || Object.keys(others).length === 0)
     return start + formatSections(flagSections(others));
   return `${start}\nconfetd ${name} --help-all also lists the flags for TLS, logins and limits.\n`;

@@ -5,6 +5,11 @@ const MAX_LINES = 40;
 
 export function expectWrapped(text: string): void {
   expect(text.split('\n').filter((line) => line.length > MAX_COLUMNS)).toEqual([]);
+  // A line of prose that ends early in the middle of a sentence was broken by hand, and then wrapped again.
+  const broken = [...text.matchAll(/^(\S.*[^.:\n])\n(?=(\S+))/gm)].filter(
+    ([, line, word]) => `${line} ${word}`.length <= MAX_COLUMNS,
+  );
+  expect(broken.map(([, line]) => line)).toEqual([]);
 }
 
 export function expectOneScreen(text: string): void {

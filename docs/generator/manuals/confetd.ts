@@ -170,7 +170,13 @@ function compatibilityFlags(): readonly Block[] {
     hidden === true || names.length === 0 ? [] : [[`--${name}`, flagList(names)] as const],
   );
   return [
-    section('Other names', terms(aliases)),
+    section(
+      'Other names',
+      terms(aliases),
+      paragraph(
+        '--batch-interval of confd’s fork is accepted too. It is like --debounce, but further changes don’t prolong the wait.',
+      ),
+    ),
     section(
       'Flags without effect',
       paragraph(

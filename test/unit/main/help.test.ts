@@ -41,7 +41,9 @@ test.each(Object.entries(SUBCOMMANDS))(
   '%s --help fits on a screen; --help-all has each flag',
   async (name, entry) => {
     const subcommand = await entry.load();
-    expectOneScreen(subcommandHelp(name, subcommand, ['--help']));
+    const short = subcommandHelp(name, subcommand, ['--help']);
+    expectOneScreen(short);
+    expect(short).not.toMatch(/--node|--write-out/);
     const all = subcommandHelp(name, subcommand, ['--help-all']);
     expectWrapped(all);
     for (const flag of Object.keys(subcommand.flags)) expect(flagsIn(all)).toContain(`--${flag}`);

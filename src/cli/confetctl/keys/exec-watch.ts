@@ -17,10 +17,11 @@ const MAX_TIMER_MS = 2 ** 31 - 1;
 export const execWatch = command({
   synopsis: '[flags] <key> -- cmd args…',
   description:
-    'Changes that arrive while the command runs are passed to its next run together. They are JSON lines on its\n' +
-    'standard input; its environment holds the last one, unquoted: ETCD_WATCH_ACTION, ETCD_WATCH_KEY, ETCD_WATCH_VALUE,\n' +
-    'ETCD_WATCH_MODIFIED_INDEX, ETCD_WATCH_REVISION. A key without a leading slash is also watched with one,\n' +
-    'which is how `set` stores it.',
+    'Changes that arrive while the command runs are passed to its next run together. They are JSON lines on its ' +
+    'standard input; its environment holds the last one, unquoted: ETCD_WATCH_ACTION, ETCD_WATCH_KEY, ETCD_WATCH_VALUE, ' +
+    'ETCD_WATCH_MODIFIED_INDEX, ETCD_WATCH_REVISION. A key without a leading slash is also watched with one, ' +
+    'which is how `set` stores it.\n' +
+    'This command exists for scripts that were written for etcdctl. A [[hook]] in conf.d also retries, and continues after a restart.',
   flags: {
     prefix: flag.boolean('all keys that begin with <key>'),
     recursive: flag.boolean('the key and all keys under <key>/'),

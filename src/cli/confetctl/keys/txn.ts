@@ -22,7 +22,7 @@ import { prepareWait, previousIn, validateWaitFlags, WAIT_FLAGS } from './wait-f
 export const txn = command({
   synopsis: '[-i]',
   description:
-    'Reads three parts from standard input, each ended by an empty line: comparisons, requests to run if all are true,\n' +
+    'Reads three parts from standard input, each ended by an empty line: comparisons, requests to run if all are true, ' +
     'and requests to run otherwise. For example:\n' +
     '  val("/web/active") = "blue"\n\n  put /web/active green\n\n  get /web/active\n\n' +
     'Comparisons: ver, create, mod, val, lease; with =, !=, <, >. Requests: get, put, del, with their flags.',

@@ -28,8 +28,9 @@ interface WatchSpec extends WatchOptions {
 export const watch = command({
   synopsis: '[flags] <key> [range_end] [-- cmd args…]',
   description:
-    'A command after -- runs for each event, with ETCD_WATCH_REVISION, ETCD_WATCH_EVENT_TYPE, ETCD_WATCH_KEY and\n' +
-    'ETCD_WATCH_VALUE (quoted) in its environment. With -i, lines of "watch …" or "progress" are read from standard input.',
+    'A command after -- runs for each event, with ETCD_WATCH_REVISION, ETCD_WATCH_EVENT_TYPE, ETCD_WATCH_KEY and ' +
+    'ETCD_WATCH_VALUE (quoted) in its environment. With -i, lines of "watch …" or "progress" are read from standard input.\n' +
+    'To run a command with retries, and across restarts, use a [[hook]] in conf.d.',
   flags: {
     ...WATCH_FLAGS,
     interactive: flag.boolean('read watches from standard input', { short: 'i' }),

@@ -37,7 +37,7 @@ const MAX_RUNNING = 100;
 export const execWatch = command({
   synopsis: '[flags] <key> -- cmd args…',
   description:
-    'Each change starts the command, even while earlier ones are still running. Its environment holds\n' +
+    'Each change starts the command, even while earlier ones are still running. Its environment holds ' +
     'ETCD_WATCH_ACTION, ETCD_WATCH_KEY, ETCD_WATCH_VALUE and ETCD_WATCH_MODIFIED_INDEX.',
   flags: WATCH_FLAGS,
   async run(invocation, { recursive, 'after-index': afterIndex }) {

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
-import { findCommand } from '../../../../src/cli/command-set.js';
+import { commandUsage, findCommand } from '../../../../src/cli/command-set.js';
 import { GLOBAL_FLAGS } from '../../../../src/cli/confetctl/globals.js';
 import { API_3, COMMANDS, isConfetctlCommand } from '../../../../src/cli/confetctl/registry.js';
+import { API_2 } from '../../../../src/cli/etcdctl-v2/registry.js';
 import { findFlag, parseFlags } from '../../../../src/lib/flags/parse.js';
 import { confetctl } from '../../../support/confetctl.js';
 import { expectOneScreen, expectWrapped, flagsIn, termsUnder } from '../../../support/help-text.js';
@@ -40,6 +41,11 @@ test('--help-all is wrapped, and has each command and global flag', async () => 
 test('the help of each command fits on a screen, and --help-all adds the global flags', async () => {
   for (const name of Object.keys(COMMANDS)) expectOneScreen(await output(...name.split(' '), '--help'));
   expect(await output('get', '--help-all')).toMatch(/--print-value-only.*\nGlobal flags:\n.*--cacert/s);
+});
+
+test('the help of each command of API 2 is wrapped', async () => {
+  for (const [name, entry] of Object.entries(API_2.commands))
+    expectWrapped(commandUsage(API_2, name, await entry.load(), []));
 });
 
 test('--version is the same as version', async () => {
