@@ -29,5 +29,5 @@ export async function confetctl(endpoint: string, ...args: readonly string[]): P
 }
 
 export function putAndWait(endpoint: string, key: string, value: string): Promise<number> {
-  return confetctl(endpoint, 'put', '--wait', '--wait-timeout=5m', key, value);
+  return confetctl(endpoint, 'put', '--wait', '--timeout=5m', key, value);
 }

@@ -50,7 +50,7 @@ export async function train([node, ...flags], directory) {
     `--confdir daemon ${renderer} --data-dir data --listen-client-urls ${url} --advertise-client-urls ${url} --listen-peer-urls unix://peer.sock`,
   );
   const useMember = async () => {
-    await confetd(`${ctl} put --wait --wait-timeout ${TIMEOUT} /web/a 2`);
+    await confetd(`${ctl} put --wait --timeout ${TIMEOUT} /web/a 2`);
     await confetd(`${ctl} put /web/b 3`);
     await confetd(`${ctl} get --prefix /web`);
     await confetd(`env ${onetime}`);

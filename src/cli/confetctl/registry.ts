@@ -155,7 +155,11 @@ export const COMMANDS_BY_HEADING: Readonly<Record<string, Commands>> = {
     'certs init': lazyCommand(certs, 'certsInit', 'creates a CA and the certificates of a cluster'),
     'certs renew': lazyCommand(certs, 'certsRenew', 'renews the certificates of all hosts and users'),
     'certs user': lazyCommand(certs, 'certsUser', 'creates the certificate of a user'),
-    'role add': lazyCommand(role, 'roleAdd', 'creates a role, without permissions at first'),
+    'role add': lazyCommand(
+      role,
+      'roleAdd',
+      'creates a role: an empty one, or one for a deployment or a server',
+    ),
     'role delete': lazyCommand(role, 'roleDelete', 'removes a role, also from its users'),
     'role get': lazyCommand(role, 'roleGet', 'shows which keys a role may read and write'),
     'role grant-permission': lazyCommand(

@@ -107,7 +107,7 @@ describe.skipIf(!canBootHosts())('on a booted host', () => {
   afterAll(() => host?.stop());
 
   const put = (name: string, text: string, flags = '') =>
-    host.run(`confetctl put --wait --wait-timeout=90s ${flags} /${name} ${text}`);
+    host.run(`confetctl put --wait --timeout=90s ${flags} /${name} ${text}`);
   const until = (condition: string): Promise<string> => host.sh(`until ${condition}; do sleep 0.05; done`);
   const loaded = (unit: string): Promise<string> => host.sh(`cat /run/${unit}.loaded`);
   const mainPid = (unit: string): Promise<string> => host.sh(`systemctl show -P MainPID ${unit}`);

@@ -47,7 +47,7 @@ describe.runIf(TESTS_PLATFORMS)('arm64', { timeout: BUILD_TIMEOUT_MS }, () => {
       `confetd --confdir . --render-timeout 5m --data-dir data --listen-peer-urls unix://peer \\
         --listen-client-urls unix://client --advertise-client-urls unix://client >&2 &
       trap 'kill $!; wait' EXIT
-      confetd ctl --endpoints unix://client --dial-timeout 5m --command-timeout 5m put --wait --wait-timeout 5m /a 1 >&2
+      confetd ctl --endpoints unix://client --dial-timeout 5m --command-timeout 5m put --wait --timeout 5m /a 1 >&2
       cat reloaded`,
     );
     expect(output).toBe('1');

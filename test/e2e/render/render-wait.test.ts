@@ -45,7 +45,7 @@ test('render wait covers the latest and earlier revisions, failures and timeouts
   // The check of /wait/a's file hangs while a newer revision changes the other file.
   rmSync(join(directory, 'go'));
   await daemon.confetctl('put', '/wait/a', '1');
-  await daemon.confetctl('put', '--wait', '/wait/b', '1', '--wait-timeout', '100ms');
+  await daemon.confetctl('put', '--wait', '/wait/b', '1', '--timeout', '100ms');
   const late = await daemon.confetctl('render', 'wait', '--timeout', '100ms');
   expect(late).toMatchObject({
     code: 1,
@@ -97,7 +97,7 @@ test('a proxy completes --wait and render wait for revisions that change none of
   const run = (line: string) => runConfetctl(['--endpoints', url, ...line.split(' ')]);
   const unchanged = { code: 0, stdout: expect.stringContaining('no file changed') };
   expect((await run('put --wait --hosts @endpoint /wait/a 1')).stdout).toContain('a.out');
-  expect(await run('put --wait --hosts @endpoint --wait-timeout 10s /other 1')).toMatchObject(unchanged);
+  expect(await run('put --wait --hosts @endpoint --timeout 10s /other 1')).toMatchObject(unchanged);
   await member.confetctl('del', '/other');
   expect(await run('render wait --timeout 10s')).toMatchObject({ code: 0 });
   await proxy.end('SIGTERM');

@@ -120,7 +120,7 @@ command = "cat; exit 3"
   });
 
   const put = (key: string, value: string) =>
-    daemon.confetctl('put', '--wait', '--hosts=@endpoint', '--wait-timeout', '30s', key, value);
+    daemon.confetctl('put', '--wait', '--hosts=@endpoint', '--timeout', '30s', key, value);
   const reserved = async () => combinedOutput(await daemon.confetctl('get', '--prefix', '/_confetd/'));
   const why = async (dest: string, ...flags: readonly string[]) =>
     combinedOutput(await daemon.confetctl('render', 'why', ...flags, dest));

@@ -100,7 +100,7 @@ export async function startAnsweringProxy(
     file: (): string => readFileSync(dest, 'utf8'),
     /** Puts the text `new`, and waits for the result. */
     change: (...flags: readonly string[]) =>
-      daemon.confetctl('put', '--wait', '--wait-timeout=90s', ...flags, '/main/text', 'new'),
+      daemon.confetctl('put', '--wait', '--timeout=90s', ...flags, '/main/text', 'new'),
     /** Resolves with the PID in nginx's PID file, once that isn't `other`. */
     nginxMaster: (other = 0): Promise<number> =>
       eventually(() => {

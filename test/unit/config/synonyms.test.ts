@@ -36,7 +36,7 @@ test('output formats and the time to wait', async () => {
   expectSame(printers, '--output=json', '--write-out=json', '-w=json');
   expectSame(printers, '--output=text', '--write-out=simple');
   for (const name of ['put', 'del', 'txn', 'rollback', 'render wait', 'fleet wait'])
-    expectSame([(await COMMANDS[name]?.load())?.flags ?? {}], '--timeout=5', '--wait-timeout=5s');
+    expect((await COMMANDS[name]?.load())?.flags).toHaveProperty('timeout');
 });
 
 test('no synonym is also the name of a flag', async () => {

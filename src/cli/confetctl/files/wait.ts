@@ -25,7 +25,7 @@ export const renderWait = command({
     'The default is the newest revision; a backend that is polled or has no revisions is read again first. Prints the files that REVISION changed, and those that earlier revisions changed during the wait.\n' +
     'The exit code is 1 if a file or a hook has failed or is blocked or paused, if conf.d or a template has an error, or on timeout.',
   flags: {
-    timeout: flag.seconds('maximum time to wait', 30, { synonyms: ['wait-timeout'] }),
+    timeout: flag.seconds('maximum time to wait', 30),
     strict: flag.boolean('also fail if a file has a warning, such as that its service is stopped'),
   },
   async run(invocation, { timeout, strict }) {

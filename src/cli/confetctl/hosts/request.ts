@@ -85,6 +85,9 @@ function namesOf(hosts: readonly { readonly name: string }[]): readonly string[]
   return [...new Set(hosts.map(({ name }) => name))];
 }
 
+const DEPLOY_ROLE_ADVICE =
+  'Or, for all that a deployment of the keys below PATH needs:\n  confetctl role add ROLE --deploy PATH';
+
 function denial({ globals }: Invocation, kind: RequestKind, isEndpointHost: boolean): Error {
   const [first = '', ...more] = globals.endpoints;
   const flags = `${more.length === 0 ? '' : `--endpoints ${shellQuote(first)} `}--hosts ${ENDPOINT}`;
@@ -96,6 +99,7 @@ function denial({ globals }: Invocation, kind: RequestKind, isEndpointHost: bool
       'this user may not ask the hosts. An administrator can allow that for a ROLE of the user:',
       `  confetctl role grant-permission ROLE read ${RESERVED_DIRECTORY} --prefix`,
       `  confetctl role grant-permission ROLE write ${requestPrefix(kind)} --prefix`,
+      ...(kind === 'wait' || kind === 'drain' ? [DEPLOY_ROLE_ADVICE] : []),
       ...(kind === 'wait' ? [alternative] : []),
     ].join('\n'),
   );

@@ -26,7 +26,7 @@ export const fleetWait = command({
       'also wait until no nginx or HAProxy uses these servers: HOST:PORT,…; the default timeout is then 5m',
     ),
     hosts: HOSTS_FLAG,
-    timeout: flag.seconds('maximum time to wait', 60, { synonyms: ['wait-timeout'] }),
+    timeout: flag.seconds('maximum time to wait', 60),
     strict: flag.boolean('also fail if a file has a warning, such as that its service is stopped'),
   },
   async run(invocation, { confdir, drain, hosts, timeout, strict }, origins) {

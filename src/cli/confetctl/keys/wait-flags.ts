@@ -28,18 +28,16 @@ export const WAIT_FLAGS = {
     { bare: PREVIOUS },
   ),
   hosts: HOSTS_FLAG,
-  'wait-timeout': flag.seconds('maximum time to wait with --wait; with --drain, the default is 5m', 30, {
-    synonyms: ['timeout'],
-  }),
+  timeout: flag.seconds('maximum time to wait with --wait; with --drain, the default is 5m', 30),
   strict: STRICT_FLAG,
 } satisfies FlagSet;
 
 type WaitFlags = FlagValues<typeof WAIT_FLAGS> & Strictness & { readonly mayDrainNothing?: boolean };
 
-type Origins = Readonly<Record<'drain' | 'wait-timeout', Origin>>;
+type Origins = Readonly<Record<'drain' | 'timeout', Origin>>;
 
 export function validateWaitFlags(flags: WaitFlags, origins: Origins): void {
-  const { hosts, drain, strict, check, 'wait-timeout': timeoutMs } = flags;
+  const { hosts, drain, strict, check, timeout: timeoutMs } = flags;
   // A variable of the shell that is unset must not turn the drain off.
   if (drain === '' && origins.drain !== 'default')
     throw badArguments('--drain= names no address: expected HOST:PORT');
@@ -47,8 +45,8 @@ export function validateWaitFlags(flags: WaitFlags, origins: Origins): void {
   if (strict && !wait && check !== true)
     throw badArguments(`--strict needs --wait${check === undefined ? '' : ' or --check'}`);
   if (hosts !== '' && !wait) throw badArguments('--hosts needs --wait or --drain');
-  if (timeoutMs !== WAIT_FLAGS['wait-timeout'].default && !wait)
-    throw badArguments('--timeout and --wait-timeout need --wait; to limit a request, use --command-timeout');
+  if (timeoutMs !== WAIT_FLAGS.timeout.default && !wait)
+    throw badArguments('--timeout needs --wait; to limit a request, use --command-timeout');
 }
 
 export function previousIn(invocation: Invocation, ranges: readonly RangeSelector[]): ReadPrevious {
@@ -87,11 +85,11 @@ function rethrowAfter(beginning: string): (error: unknown) => never {
 
 async function chooseWait(
   invocation: Invocation,
-  { drain, hosts, 'wait-timeout': givenMs, mayDrainNothing = false, ...strictness }: WaitFlags,
+  { drain, hosts, timeout: givenMs, mayDrainNothing = false, ...strictness }: WaitFlags,
   origins: Origins,
   readPrevious: ReadPrevious,
 ): Promise<WaitForChange> {
-  const timeoutMs = drain !== '' && origins['wait-timeout'] === 'default' ? DRAIN_TIMEOUT_MS : givenMs;
+  const timeoutMs = drain !== '' && origins.timeout === 'default' ? DRAIN_TIMEOUT_MS : givenMs;
   const plainWait = () => preparePlainWait(invocation, hosts, timeoutMs, strictness);
   if (drain === '') return await plainWait();
   const { prepareDrain } = await import('../drain/change.js');

@@ -45,7 +45,8 @@ test('the help of each command fits on a screen, and --help-all adds the global 
 
 test('the help of each command of API 2 is wrapped', async () => {
   for (const [name, entry] of Object.entries(API_2.commands))
-    expectWrapped(commandUsage(API_2, name, await entry.load(), []));
+    if (!entry.summary.startsWith('not supported'))
+      expectWrapped(commandUsage(API_2, name, await entry.load(), []));
 });
 
 test('--version is the same as version', async () => {

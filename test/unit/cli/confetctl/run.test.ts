@@ -8,7 +8,7 @@ describe('without a server', () => {
     expect(all.stdout).toMatch(/lease grant .*\n/);
     expect((await confetctl(['lease'])).stdout).toMatch(/Usage: confetctl \[flags\] lease <command>/);
     const put = await confetctl(['put', '--help']);
-    expect(put.stdout).toContain('--wait-timeout=30s');
+    expect(put.stdout).toContain('--timeout=30s');
     expect(await confetctl(['help', 'put'])).toEqual(put);
     expect((await confetctl(['help', 'lease', 'grant'])).stdout).toContain('confetctl lease grant');
   });

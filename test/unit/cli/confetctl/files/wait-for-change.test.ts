@@ -128,7 +128,7 @@ describe('a daemon that renders', () => {
       includesEarlier: false,
       reveal: true,
     });
-    const { stdout: json } = await run('put', '--wait', '--wait-timeout=2s', 'k', 'v', '-w', 'json');
+    const { stdout: json } = await run('put', '--wait', '--timeout=2s', 'k', 'v', '-w', 'json');
     const { header, wait } = JSON.parse(json);
     expect([header.revision, wait.files[0]]).toEqual([
       7,
