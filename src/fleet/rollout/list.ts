@@ -1,6 +1,13 @@
 import type { Entry } from '../records/api.js';
 import { IgnoredRecord } from '../records/parse.js';
-import { blankRecord, parseCandidate, parseRollout, ROLLOUTS_PREFIX, type RolloutRecord } from './record.js';
+import {
+  blankRecord,
+  type Failure,
+  parseCandidate,
+  parseRollout,
+  ROLLOUTS_PREFIX,
+  type RolloutRecord,
+} from './record.js';
 
 export interface Rollout {
   readonly name: string;
@@ -62,9 +69,7 @@ export function rolloutState({
 }
 
 /** Where and why a rollout is halted. Undefined if it isn't; `host` is '' if an operator has done that. */
-export function haltOf({
-  phase,
-}: RolloutRecord): { readonly host: string; readonly reason: string } | undefined {
+export function haltOf({ phase }: RolloutRecord): Pick<Failure, 'host' | 'reason' | 'undos'> | undefined {
   if (phase.state === 'aborted') return { host: '', reason: 'an operator has aborted it' };
   return phase.state === 'halted' ? phase.failure : undefined;
 }

@@ -46,6 +46,20 @@ describe.skipIf(!peers('etcd'))('rollback against a real etcd', () => {
     expect(again.stdout).toBe('nothing to do: the keys already match that revision\n');
   });
 
+  test('restores several keys together, and no key whose name only begins like theirs', async () => {
+    await put('a/b', '1');
+    const revision = await put('port', '1');
+    for (const key of ['a/b', 'port', 'port2']) await put(key, '2');
+    const run = await ctl(
+      'rollback',
+      ...['port', 'a', 'a/b', 'por'].map((key) => prefix + key),
+      `--revision=${revision}`,
+    );
+    expect(run.stdout).toMatch(/^revision \d+: 2 put, 0 deleted\n$/);
+    expect(run.stderr).toContain(`no key at or below ${prefix}por,`);
+    expect(await all()).toEqual(['a/b', '1', 'port', '1', 'port2', '2']);
+  });
+
   test('uses several transactions if --max-txn-ops requires it, and reports their revisions', async () => {
     let revision = 0;
     for (let at = 0; at < 25; at++) revision = await put(`k${String(at).padStart(2, '0')}`, 'old');
@@ -91,7 +105,7 @@ describe.skipIf(!peers('etcd'))('rollback against a real etcd', () => {
 
   test('reports missing arguments and the server’s errors', async () => {
     expect((await ctl('rollback', prefix)).stderr).toContain('rollback needs --revision N');
-    expect((await ctl('rollback', '--revision=3')).stderr).toContain('rollback needs one prefix');
+    expect((await ctl('rollback', '--revision=3')).stderr).toContain('rollback needs a key or a prefix');
     const future = await ctl('rollback', prefix, '--revision=999999');
     expect(future).toMatchObject({
       exitCode: 1,

@@ -61,7 +61,7 @@ test(
     const why = (await ctl('fleet', 'why')).stdout;
     expect(why).toMatch(/^\S+\/web\.conf failed on m3\n/);
     expect(why).toContain('    Config check failed: exit 1: odd is unknown\n');
-    expect(why).toContain('to do: 2 other hosts have no problem with it, so look at m3');
+    expect(why).toMatch(/confetctl rollback \/web --revision .*confetctl render retry \S+ --hosts m3 /s);
   },
   CLUSTER_TEST_TIMEOUT_MS,
 );

@@ -34,7 +34,10 @@ test('a host that lost its data directory blocks its files, reports that everywh
       state: 'blocked',
       reason: {
         code: 'KeysMissing',
-        message: expect.stringContaining(`confetctl render accept ${directory}/s.conf`),
+        steps: [
+          { command: `confetctl render accept ${directory}/s.conf` },
+          { command: "confetctl render accept --all --hosts '*'" },
+        ],
       },
     },
   ]);

@@ -89,7 +89,7 @@ sleep 0.1; echo "$input" >> log
         stdout: expect.stringContaining('rejected poison'),
       }),
     );
-    expect((await ctl('fleet', 'why')).stdout).toContain('a hook fails on ');
+    expect((await ctl('fleet', 'why')).stdout).toContain('hook notify#1 failed on ');
     expect(await ctl('fleet', 'wait')).toMatchObject({
       code: 1,
       stdout: expect.stringContaining('failed: notify#1'),

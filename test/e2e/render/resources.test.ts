@@ -223,7 +223,7 @@ for_each = "/sites/*"
     await daemon.stop();
     await daemon.restart();
     const blocked = await daemon.confetctl('put', '--wait', '/app/a', 'second');
-    expect(blocked.stderr).toContain(`paused: confetctl render resume ${out} ends it`);
+    expect(blocked.stderr).toContain(`confetctl render resume ${out} `);
     expect(readFileSync(out, 'utf8')).toBe('first\n');
     await daemon.confetctl('render', 'resume');
     await waitForFile(out, (text) => text === 'second\n');

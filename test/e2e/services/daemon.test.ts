@@ -95,7 +95,12 @@ probe = { http = "http://127.0.0.1:${port}/", timeout = "1s" }
     });
     expect(status).toMatchObject({
       swaps: 1,
-      reason: { code: 'ServiceRejected', message: expect.stringContaining('confetctl render retry') },
+      reason: {
+        code: 'ServiceRejected',
+        steps: expect.arrayContaining([
+          expect.objectContaining({ command: `confetctl render retry ${directory}/nginx.conf` }),
+        ]),
+      },
     });
     const retry = await daemon.confetctl('render', 'retry', join(directory, 'nginx.conf'));
     expect(retry).toMatchObject({ code: 0, stdout: expect.stringContaining('is tried again') });

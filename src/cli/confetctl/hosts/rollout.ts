@@ -14,13 +14,15 @@ import {
 import { codeOf } from '../../../lib/index.js';
 import { printableLine } from '../../../lib/text/index.js';
 import type { ResponseHeader } from '../../../proto/generated/etcd_rpc.js';
-import { modifiedAt, putOp } from '../../../proto/index.js';
+import { modifiedAt, putOp, type Step } from '../../../proto/index.js';
+import { nextSteps } from '../../../render/index.js';
 import { failure } from '../../exit-error.js';
 import { jsonLine } from '../../output/json-line.js';
 import { INDENT, labeled, wrap } from '../../output/layout.js';
 import { textOrJson } from '../../output/printer.js';
 import { onlyArgument } from '../arguments.js';
 import { badArguments, command, type Invocation } from '../command.js';
+import { type Connection, stepLines, storeConnection, suggest } from '../suggestions.js';
 
 const MAX_WARNINGS = 10;
 const MAX_CONFLICTS = 20;
@@ -30,7 +32,11 @@ export const rolloutStatus = command({
     'Says which revision is rolled out, which hosts are changing or waiting, and why a rollout was halted. `fleet status` shows which hosts have the change.',
   async run(invocation) {
     if (invocation.args.length > 0) throw badArguments('rollout status takes no arguments');
-    const format = textOrJson(invocation.globals['write-out'], formatText, formatJson);
+    const format = textOrJson(
+      invocation.globals['write-out'],
+      (rollouts: readonly Rollout[]) => formatText(rollouts, storeConnection(invocation)),
+      formatJson,
+    );
     const list = await readRollouts(await invocation.client(), '');
     await warnOfIgnored(invocation, list);
     await invocation.print(format(list.rollouts));
@@ -68,11 +74,12 @@ async function warnOfIgnored({ deps }: Pick<Invocation, 'deps'>, { ignored }: Ro
   for (const message of messages) await deps.stderr(`warning: ${message}\n`);
 }
 
-function formatText(rollouts: readonly Rollout[]): string {
+function formatText(rollouts: readonly Rollout[], connection: Connection): string {
   if (rollouts.length === 0) return 'there has been no rollout: see `rollout` in docs/reference/conf.d.md\n';
   const lines = rollouts.flatMap((rollout) => [
     ...labeled(`${rollout.name}  rev ${rollout.record.revision}`, describeActivity(rollout)),
-    ...wrap(describeHalt(rollout), INDENT),
+    ...wrap(describeHalt(rollout, connection), INDENT),
+    ...stepLines(stepsOfHalt(rollout), connection),
   ]);
   return lines.map((line) => `${printableLine(line)}\n`).join('');
 }
@@ -89,12 +96,22 @@ function describeActivity({ record, changing, waiting }: Rollout): string {
     : [STATES[state], ...parts].join('; ');
 }
 
-function describeHalt({ name, record }: Rollout): string {
+/** The steps that each blocked host suggests too. */
+function stepsOfHalt({ name, record }: Rollout): readonly Step[] {
+  const halt = haltOf(record);
+  if (halt === undefined) return [];
+  return nextSteps(
+    { ...halt, code: 'RolloutHalted', rollout: name, detail: '' },
+    { dest: '', storeFlags: [] },
+  );
+}
+
+function describeHalt({ name, record }: Rollout, connection: Connection): string {
   const halt = haltOf(record);
   if (halt !== undefined) return halt.host === '' ? halt.reason : `${halt.host}: ${halt.reason}`;
   return record.rejected.length === 0
     ? ''
-    : `hosts are blocked if they have a template or a definition that was replaced on ${record.rejected.map(({ host }) => host).join(', ')} after a failure; \`confetctl rollout resume ${name}\` ends that`;
+    : `hosts are blocked if they have a template or a definition that was replaced on ${record.rejected.map(({ host }) => host).join(', ')} after a failure; \`${suggest(connection, 'rollout', 'resume', name)}\` ends that`;
 }
 
 function formatJson(rollouts: readonly Rollout[]): string {
@@ -140,7 +157,10 @@ function controlCommand(action: RolloutAction, description: string) {
       for (let conflicts = 0; conflicts < MAX_CONFLICTS; conflicts++) {
         const list = await readRollouts(client, name);
         const rollout = list.rollouts.find((one) => one.name === name);
-        if (rollout === undefined) throw failure(`no rollout ${name}: see \`confetctl rollout status\``);
+        if (rollout === undefined)
+          throw failure(
+            `no rollout ${name}: see \`${suggest(storeConnection(invocation), 'rollout', 'status')}\``,
+          );
         const record = afterAction(rollout, action, list.header);
         const compare = [modifiedAt(key, rollout.modRevision)];
         const success = [putOp({ key, value: Buffer.from(JSON.stringify(record)) })];

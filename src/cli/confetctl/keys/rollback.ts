@@ -3,20 +3,29 @@ import { flag } from '../../../lib/flags/index.js';
 import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
 import { deleteOp, modifiedAt, putOp, type Strictness } from '../../../proto/index.js';
 import { failure } from '../../exit-error.js';
-import { onlyArgument, prefixRange, utf8 } from '../arguments.js';
 import { badArguments, command, type Invocation } from '../command.js';
 import { type Report, withReport } from '../report.js';
 import { review, tooLargeToCheck } from './apply/review.js';
 import { transactionLimits } from './apply/write.js';
-import { MAX_TXN_OPS_FLAG, readRanges, revisionsText, splitIntoTransactions } from './bulk.js';
+import {
+  explainPrefixDenial,
+  isUnder,
+  MAX_TXN_OPS_FLAG,
+  type RangeContents,
+  rangesUnder,
+  readRanges,
+  revisionsText,
+  splitIntoTransactions,
+} from './bulk.js';
 import { prepareWait, validateWaitFlags, WAIT_FLAGS } from './wait-flags.js';
 
 /** Limit for the keys and values of one transaction; etcd rejects requests of more than 1.5 MiB. */
 const MAX_TXN_BYTES = 1024 * 1024;
 
 export const rollback = command({
-  synopsis: 'PREFIX --revision N',
+  synopsis: 'PREFIX… --revision N',
   description:
+    'A PREFIX is a key, and all keys below it: /app has /app/port, but not /apple.\n' +
     'This is a new revision, which all hosts render. Stops if a key changes meanwhile. More keys than --max-txn-ops take several revisions. Leased keys are neither created nor deleted.',
   flags: {
     revision: flag.integer('the revision to restore'),
@@ -25,13 +34,19 @@ export const rollback = command({
     ...WAIT_FLAGS,
   },
   async run(invocation, flags, origins) {
-    const prefix = onlyArgument(invocation, 'rollback needs one prefix, and --revision');
+    const prefixes = invocation.args;
+    if (prefixes.length === 0) throw badArguments('rollback needs a key or a prefix, and --revision');
     if (flags.revision <= 0) throw badArguments('rollback needs --revision N, the revision to restore');
     validateWaitFlags({ ...flags, ...(flags['dry-run'] && { check: true }) }, origins);
     const client = await invocation.client();
-    const range = prefixRange(utf8(prefix));
-    const latest = await readRanges(client, [range]);
-    const earlier = await readRanges(client, [range], flags.revision);
+    const latest = await readPrefixes(client, prefixes);
+    const earlier = await readPrefixes(client, prefixes, flags.revision);
+    // A misspelt prefix must not pass for a rollback that was needless.
+    const names = [...latest.pairs, ...earlier.pairs].map(({ key }) => key.toString('utf8'));
+    for (const prefix of prefixes.filter((one) => !names.some((name) => isUnder(one, name))))
+      await invocation.deps.stderr(
+        `warning: there is no key at or below ${prefix}, now or at revision ${flags.revision}\n`,
+      );
     const { changes, leased, kept } = planRollback(earlier.pairs, latest.pairs);
     for (const key of leased)
       await invocation.deps.stderr(
@@ -57,6 +72,21 @@ export const rollback = command({
     });
   },
 });
+
+/** Reads the keys of all prefixes at one revision, in order. A key that is under several of them is listed once. */
+async function readPrefixes(
+  client: Client,
+  prefixes: readonly string[],
+  atRevision = 0,
+): Promise<RangeContents> {
+  const { pairs, revision } = await readRanges(client, prefixes.flatMap(rangesUnder), atRevision).catch(
+    (error: unknown) => {
+      throw explainPrefixDenial(prefixes[0] ?? '', error);
+    },
+  );
+  const sorted = pairs.toSorted((a, b) => a.key.compare(b.key));
+  return { pairs: sorted.filter(({ key }, index) => !sorted[index - 1]?.key.equals(key)), revision };
+}
 
 /** Shows and checks the changes as `apply --dry-run` does. */
 function preview(

@@ -23,8 +23,9 @@ export function undoOf(
   );
   if (stored.length === 0 || !hasHistory(mirror.origin)) return undefined;
   const prefixOf = (key: string): string => {
-    const subtree = subtrees.find((one) => inSubtrees([one], key)) || key.split('/', 2).join('/');
-    return subtree === key ? key : (textPrefix(subtree) ?? `${subtree}/`);
+    const subtree = subtrees.find((one) => inSubtrees([one], key)) ?? '';
+    const end = key.indexOf('/', Math.max(1, (textPrefix(subtree) ?? subtree).length));
+    return end < 0 ? key : key.slice(0, end + 1);
   };
   const isComplete = count <= changed.length;
   return combineUndos(

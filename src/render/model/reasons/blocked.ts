@@ -49,7 +49,7 @@ export const BLOCKED = {
       if (host === '')
         return [
           ...undoSteps(situation),
-          run('To let the hosts take the keys as they are then', 'rollout resume', rollout),
+          run('To let the hosts take the current keys', 'rollout resume', rollout),
         ];
       const rollbacks = undoSteps({ ...situation, undos });
       const correction = { text: `Correct what has failed on ${host}. The rollout then continues by itself` };

@@ -1,0 +1,50 @@
+import { expect, test } from 'vitest';
+import { groupByCause, headingOf, type Occurrence } from '../../../../src/fleet/hosts/causes.js';
+import { hostMatcher } from '../../../../src/fleet/requests/host-pattern.js';
+
+const problem = (
+  host: string,
+  dest: string,
+  state: Occurrence['state'],
+  reason: Partial<Occurrence['reason']>,
+): Occurrence => ({
+  host,
+  dest,
+  state,
+  reason: { code: '', message: '', ...reason },
+});
+
+const headings = (...all: Occurrence[]) =>
+  groupByCause(all).map((cause) => [cause, ...cause.consequences].map(headingOf));
+
+test('a cause comes before what it holds back, also on hosts with other paths', () => {
+  const steps = [{ text: '', command: 'rollback', operands: ['/key'] }];
+  const halted = { message: 'halted', rollout: 'web', host: 'a', steps };
+  expect(
+    headings(
+      problem('b', 'purge#1', 'blocked', { message: 'held', by: '/b/x' }),
+      problem('b', '/b/x', 'blocked', halted),
+      problem('a', '/unrelated', 'failed', { message: 'no space' }),
+      problem('a', '/a/x', 'failed', { message: 'rejected', steps }),
+    ),
+  ).toEqual([
+    ['/unrelated failed on a'],
+    ['/a/x failed on a', 'hook purge#1 is blocked on b', '/b/x is blocked on b'],
+  ]);
+});
+
+test('reports that claim a cycle lose no problem', () => {
+  expect(
+    headings(problem('a', '/x', 'blocked', { by: '/y' }), problem('a', '/y', 'blocked', { by: '/x' })),
+  ).toEqual([['/x, /y are blocked on a']]);
+});
+
+test('one command reaches exactly the hosts that have the same problem', () => {
+  const names = ['a*', '!b', 'c,d'];
+  const steps = [{ text: '', command: 'render retry', operands: ['/x'] }];
+  const causes = groupByCause(
+    names.map((name, pid) => problem(name, '/x', 'failed', { message: `${pid}#${pid}: bad`, steps })),
+  );
+  expect(causes).toMatchObject([{ steps }]);
+  expect([...names, 'ab', 'c'].filter(hostMatcher(causes[0]?.steps[0]?.hosts ?? ''))).toEqual(names);
+});

@@ -1,0 +1,29 @@
+import { expect, test } from 'vitest';
+import { explain, type Reason } from '../../../../../src/render/model/reasons/table.js';
+
+const restored: Reason = { code: 'SourceChanged', kind: 'restored', revision: 7 };
+
+test('a command is suggested only if there is a daemon or a store to receive it', () => {
+  const commands = (text: string) => text.match(/confet(ctl|d once) .*/g);
+  expect(commands(explain(restored, { dest: '/a b' }))).toEqual(['confetd once with --accept-source']);
+  expect(commands(explain(restored, { dest: '/a b', isDaemon: true }))).toEqual([
+    "confetctl render accept '/a b'",
+  ]);
+  expect(
+    commands(explain(restored, { dest: '/a', isDaemon: true, storeFlags: ['--endpoints=e:1'] })),
+  ).toEqual(['confetctl render accept /a', "confetctl render accept --all --hosts '*' --endpoints=e:1"]);
+});
+
+test('a blocked host offers the rollback of the host that has failed, not that of its own changes', () => {
+  const halted: Reason = { code: 'RolloutHalted', rollout: 'web', host: 'lb1', detail: '' };
+  const situation = {
+    dest: '/a',
+    isDaemon: true,
+    storeFlags: [],
+    undos: [{ keys: ['/harmless'], revision: 3 }],
+  };
+  expect(explain(halted, situation)).not.toContain('rollback');
+  expect(explain({ ...halted, undos: [{ keys: ['/bad'], revision: 5 }] }, situation)).toMatch(
+    /change of \/bad has failed\n.*rollback \/bad --revision 5\nOnly if lb1 .*rollout resume web$/,
+  );
+});
