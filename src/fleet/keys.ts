@@ -12,6 +12,8 @@ export const ALIVE_PREFIX = `${RESERVED_DIRECTORY}alive/`;
 export const HOOK_POSITIONS_PREFIX = `${RESERVED_DIRECTORY}hooks/positions/`;
 /** `hooks/locks/ID/` is the queue for running that hook. Its one slot names the host that is doing so. */
 export const HOOK_LOCKS_PREFIX = `${RESERVED_DIRECTORY}hooks/locks/`;
+/** `hooks/awaited/ID` names the hosts whose files such a hook waits for. It has the lease of the lock. */
+export const HOOK_AWAITED_PREFIX = `${RESERVED_DIRECTORY}hooks/awaited/`;
 
 /** The keys of all records of a host. */
 export function hostKeys(name: string): readonly string[] {

@@ -1,7 +1,7 @@
 import { ConfetdError, codeOf, messageOf } from '../../lib/index.js';
 import { type Clock, type Log, withTimeout } from '../../lib/io/index.js';
 import type { SourcePosition } from '../../render/backends/index.js';
-import type { HookCoordinator, HookLock, LockRequest, SharedPosition } from '../../render/hooks/index.js';
+import type { HookCoordinator, HookLock, HostsQuestion, HostsVerdict, LockRequest, SharedPosition } from '../../render/hooks/index.js';
 import { StoreHookCoordinator } from '../hooks/coordinator.js';
 import { PERMISSION_HINT } from '../keys.js';
 import type { FleetStore } from './store.js';
@@ -9,7 +9,7 @@ import type { FleetStore } from './store.js';
 export interface FleetHooksOptions {
   /** Returns the name under which this host reports. */
   readonly name: () => string;
-  readonly store: Pick<FleetStore, 'open' | 'unsupportedBackend'>;
+  readonly store: Pick<FleetStore, 'open' | 'members' | 'unsupportedBackend'>;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -39,6 +39,10 @@ export class FleetHooks implements HookCoordinator {
 
   lock(id: string, request: LockRequest): Promise<HookLock> {
     return this.#use((coordinator) => coordinator.lock(id, request));
+  }
+
+  pollHosts(id: string, question: HostsQuestion): Promise<HostsVerdict> {
+    return this.#use((coordinator) => coordinator.pollHosts(id, question));
   }
 
   async lockEnded(id: string): Promise<void> {
@@ -74,7 +78,7 @@ export class FleetHooks implements HookCoordinator {
     }
     const deps = await withTimeout(clock, OPEN_TIMEOUT_MS, store.open());
     if (deps === undefined) throw new ConfetdError('unavailable', "the store isn't open yet");
-    this.#coordinator ??= new StoreHookCoordinator(name, { ...deps, log });
+    this.#coordinator ??= new StoreHookCoordinator(name, { ...deps, log, members: () => store.members() });
     return this.#coordinator;
   }
 }

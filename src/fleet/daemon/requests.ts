@@ -1,3 +1,5 @@
+import { filesHandler } from '../requests/files.js';
+import type { HookFiles } from '../../render/hooks/index.js';
 import type { Log } from '../../lib/io/index.js';
 import { type Controls, controlHandler } from '../requests/control.js';
 import { type DrainedRenderer, drainHandler } from '../requests/drain.js';
@@ -7,7 +9,7 @@ import type { FleetStore } from './store.js';
 
 export interface FleetRequestsOptions extends Pick<ResponderDeps, 'name' | 'soleName'> {
   readonly store: Pick<FleetStore, 'open'>;
-  readonly render: DrainedRenderer & Controls;
+  readonly render: DrainedRenderer & Controls & Pick<HookFiles, 'verdict'>;
   readonly log: Log;
 }
 
@@ -29,7 +31,8 @@ export class FleetRequests {
     if (deps === undefined || this.#state !== 'opening') return;
     const handlers = {
       ...requestHandlers(render),
-      control: controlHandler(render),
+      files: filesHandler(render, deps.clock),
+control: controlHandler(render),
       drain: drainHandler(render, deps.clock),
     };
     this.#state = new Responder(handlers, { ...others, ...deps });

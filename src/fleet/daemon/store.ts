@@ -80,6 +80,11 @@ export class FleetStore {
     return await this.#client;
   }
 
+  async members(): Promise<MemberListResponse['members']> {
+    const { member } = this.#options;
+    return (await (member === undefined ? (await this.client()).memberList(false) : member.memberList())).members;
+  }
+
   async close(): Promise<void> {
     this.#abort.abort();
     await (await this.#opening)?.session.close();

@@ -1,3 +1,4 @@
+import { HostsWait, type HostsWaitDeps } from './hosts-wait.js';
 import { once } from 'node:events';
 import { ConfetdError, predecessorKey, storeOrigin } from '../../lib/index.js';
 import { type Log, withTimeout } from '../../lib/io/index.js';
@@ -5,7 +6,7 @@ import { printable } from '../../lib/text/index.js';
 import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
 import { modifiedAt, putOp } from '../../proto/index.js';
 import type { SourcePosition } from '../../render/backends/index.js';
-import type { HookCoordinator, HookLock, LockRequest, SharedPosition } from '../../render/hooks/index.js';
+import type { HookCoordinator, HookLock, HostsQuestion, HostsVerdict, LockRequest, SharedPosition } from '../../render/hooks/index.js';
 import { HOOK_LOCKS_PREFIX, HOOK_POSITIONS_PREFIX } from '../keys.js';
 import type { QueueDeps, Slot } from '../queue/queue.js';
 import { type Entry, singleKey, toEntry } from '../records/api.js';
@@ -14,7 +15,7 @@ import { IgnoredRecord } from '../records/parse.js';
 import { awaitLock, keepLock, LOCK_TTL_SECONDS } from './lock.js';
 import { isAfter, type PositionRecord, parsePosition } from './position.js';
 
-export interface HookCoordinatorDeps extends QueueDeps {
+export interface HookCoordinatorDeps extends QueueDeps, Pick<HostsWaitDeps, 'members'> {
   readonly log: Log;
 }
 
@@ -40,6 +41,7 @@ export class StoreHookCoordinator implements HookCoordinator {
   readonly #hostName: () => string;
   readonly #deps: HookCoordinatorDeps;
   readonly #claims = new Map<string, Claim>();
+  readonly #hostsWaits = new Map<string, HostsWait>();
   /** By hook, as of the last read: the host that ran it last, and the warning about its position. */
   readonly #lastRead = new Map<string, { readonly host: string; readonly warning: string | undefined }>();
 
@@ -122,8 +124,22 @@ export class StoreHookCoordinator implements HookCoordinator {
       await withTimeout(this.#deps.clock, RELEASE_TIMEOUT_MS, claim.slot.release());
   }
 
+  heldLock(id: string) {
+    const claim = this.#claims.get(id);
+    return claim?.slot && { lease: claim.slot.lease, signal: claim.end.signal };
+  }
+
+  async pollHosts(id: string, question: HostsQuestion): Promise<HostsVerdict> {
+    const onClose = (): void => void this.#hostsWaits.delete(id);
+    const wait = this.#hostsWaits.get(id) ?? new HostsWait(id, { ...this.#deps, coordinator: this, hostName: this.#hostName, onClose });
+    this.#hostsWaits.set(id, wait);
+    return wait.poll(question);
+  }
+
   async close(): Promise<void> {
-    await Promise.all([...this.#claims.keys()].map((id) => this.unlock(id)));
+    const unlocked = [...this.#claims.keys()].map((id) => this.unlock(id));
+    for (const wait of this.#hostsWaits.values()) wait.close();
+    await Promise.all(unlocked);
   }
 
   /** Begins a wait that ends when the position passes `after`, at `unlock`, or at the first error of the store. */

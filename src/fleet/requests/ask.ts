@@ -220,7 +220,8 @@ class Collector<Kind extends RequestKind> {
   }
 
   #awaitedUntilMs(silent: readonly Host[]): number {
-    if (this.#kind === 'drain' && silent.length > 0) return Number.POSITIVE_INFINITY;
+    const awaitsOffline = this.#kind === 'drain' || this.#kind === 'files';
+    if (awaitsOffline && silent.length > 0) return Number.POSITIVE_INFINITY;
     const untilMs = ({ name }: Host) => (this.#offlineSince.get(name) ?? Number.POSITIVE_INFINITY) + GRACE_MS;
     return silent.reduce((latest, host) => Math.max(latest, untilMs(host)), 0);
   }

@@ -63,6 +63,15 @@ const WaitAnswerSchema = v.object({
   unread: v.optional(v.union([v.literal(true), v.string()])),
 });
 
+/** What a hook asks before it runs once for the cluster. Without a `change`, it concerns all files. */
+const FilesRequestSchema = v.object({ hosts: HostsSchema, revision: RevisionSchema, change: WaitRequestSchema.entries.change });
+
+const FilesAnswerSchema = v.object({
+  state: v.picklist(['pending', 'applied']),
+  /** A file has failed, or is blocked or paused. */
+  isStuck: v.optional(v.boolean()),
+});
+
 const ControlRequestSchema = v.object({
   hosts: HostsSchema,
   action: v.picklist(['pause', 'resume', 'retry', 'accept']),
@@ -121,6 +130,7 @@ export function isPending(answer: { readonly state: string }): boolean {
 export const SCHEMAS = {
   drain: { request: DrainRequestSchema, answer: DrainAnswerSchema },
   wait: { request: WaitRequestSchema, answer: WaitAnswerSchema },
+  files: { request: FilesRequestSchema, answer: FilesAnswerSchema },
   control: { request: ControlRequestSchema, answer: ControlAnswerSchema },
 };
 

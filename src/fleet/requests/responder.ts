@@ -40,6 +40,7 @@ export type ProgressHandler<Kind extends RequestKind> = (
 export interface Handlers {
   readonly wait: Handler<'wait'>;
   readonly control: Handler<'control'>;
+  readonly files: ProgressHandler<'files'>;
   readonly drain: ProgressHandler<'drain'>;
 }
 

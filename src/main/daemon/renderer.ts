@@ -43,6 +43,7 @@ export async function createRenderer(server: DaemonServer, context: DaemonContex
       resume: (dest) => renderer.resume(dest),
       retry: (dest) => renderer.retry(dest),
       accept: (dest) => renderer.accept(dest),
+      verdict: (...args) => renderer.verdict(...args),
       drainState: (query) => renderer.drainState(query),
     },
     context,
@@ -121,7 +122,7 @@ function missingVariablesError(): ConfetdError {
 /** Creates the components that coordinate with other hosts: service registrations, rollouts, hooks, reports and requests. */
 function createFleetComponents(
   server: DaemonServer,
-  render: Pick<RendererClient, 'status' | 'wait' | keyof Controls | 'drainState'>,
+  render: Pick<RendererClient, 'status' | 'wait' | keyof Controls | 'verdict' | 'drainState'>,
   { config, flags, clock, log, lifecycle }: DaemonContext,
 ) {
   const member = server.keys;

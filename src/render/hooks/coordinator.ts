@@ -25,6 +25,31 @@ export type HookLock =
   /** The position has passed `after`, or the wait was ended. The caller checks whether it still needs the lock. */
   | { readonly status: 'ended' };
 
+/** Asks whether the files of all hosts have the changes of the revisions `from` to `to`. */
+export interface HostsQuestion {
+  readonly origin: string;
+  readonly from: number;
+  readonly to: number;
+  /** Undefined if they aren't all known, so that every file counts. */
+  readonly keys: readonly string[] | undefined;
+  /** Whether the files of this host have the changes. Only then does it ask the others. */
+  readonly isApplied: boolean;
+}
+
+/** The hosts whose files lack a change. `names` are the first of them. */
+export interface AwaitedHosts {
+  readonly names: readonly string[];
+  readonly count: number;
+  /** One of them is offline, or has a file that has failed, or is blocked or paused. */
+  readonly isStuck: boolean;
+}
+
+export interface HostsVerdict {
+  /** The position: all hosts have applied the changes up to here, or an operator has released them. */
+  readonly revision: number;
+  readonly awaited: AwaitedHosts | undefined;
+}
+
 /**
  * What the hosts of a cluster share for each hook with `once = "cluster"`: a position, and a lock for running it.
  * `position`, `advance`, `advanced` and `lock` reject if the store can't be used.
@@ -42,6 +67,11 @@ export interface HookCoordinator {
   lockEnded(id: string): Promise<void>;
   /** Releases the lock, or ends the wait of `lock` or `advanced`. */
   unlock(id: string): Promise<void>;
+  /**
+   * Returns what is known now, without a request to the store. While the caller repeats a question, the hosts are asked
+   * in the background, and the position of `id` advances once they all have the changes.
+   */
+  pollHosts(id: string, question: HostsQuestion): Promise<HostsVerdict>;
 }
 
 function unavailable(): Promise<never> {
@@ -53,6 +83,7 @@ export const NO_COORDINATOR: HookCoordinator = {
   advance: unavailable,
   advanced: unavailable,
   lock: unavailable,
+  pollHosts: unavailable,
   lockEnded: () => Promise.resolve(),
   unlock: () => Promise.resolve(),
 };

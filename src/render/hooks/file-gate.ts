@@ -1,3 +1,4 @@
+import type { HostGate } from './host-gate.js';
 import { type Backoff, backoffMs } from '../../lib/index.js';
 import { type Clock, type Log, sleep, unlessAborted } from '../../lib/io/index.js';
 import type { Hook } from '../confdir/index.js';
@@ -9,6 +10,7 @@ import type { Intake } from './intake.js';
 
 /** How soon the files are asked again if nothing else happens. */
 const POLL_BACKOFF: Backoff = { initialMs: 10, maxMs: 1_000 };
+const HOSTS_POLL_BACKOFF: Backoff = { initialMs: 5, maxMs: 200 };
 
 /** What has become of the files that read a change. */
 export type FilesVerdict =
@@ -22,10 +24,10 @@ export type FilesVerdict =
 export interface HookFiles {
   /**
    * Waits as `put --wait` does, but only for files, and for a few seconds. `revisions` are those in which the keys have
-   * changed. Without any, it waits for the newest keys that the files have. Never rejects.
+   * changed. Without any, it waits for the newest keys that the files have. Without `keys`, all files count.
    */
   verdict(
-    keys: readonly string[],
+    keys: readonly string[] | undefined,
     revisions: { readonly from: number; readonly to: number } | undefined,
   ): Promise<FilesVerdict>;
   /** Whether the keys of the files are as this event has left them, or no file can read its key. */
@@ -45,6 +47,8 @@ export type GateState =
 
 export interface FileGateDeps {
   readonly files: HookFiles;
+  /** Undefined unless the hook runs once in the cluster. */
+  readonly hosts: HostGate | undefined;
   readonly intake: Pick<Intake, 'checkpoint' | 'hasHistory' | 'catchUp'>;
   readonly clock: Clock;
   readonly log: Log;
@@ -82,6 +86,12 @@ export class FileGate {
     return this.#checkpoint;
   }
 
+  /** Set while changes are held until the files of all hosts have them. */
+  get hosts(): HostGate | undefined {
+    const { hosts, hook, intake } = this.#deps;
+    return this.#state.is !== 'Open' && hook().afterFiles && intake.hasHistory ? hosts : undefined;
+  }
+
   /** The number of changes that are held. */
   get count(): number {
     return (this.#examined?.count ?? 0) + this.#later.count;
@@ -107,13 +117,14 @@ export class FileGate {
   /** Asks the files for a new verdict now, instead of after the backoff. */
   recheck(): void {
     if (this.#state.is === 'Held') this.#state = { ...this.#state, through: -1 };
+    this.#deps.hosts?.recheck();
     this.#wakeUp.abort();
   }
 
-  /** Gives up the first changes that were rejected. Returns their number; undefined unless the state is `Held`. */
+  /** Gives up the first changes that were rejected. Returns their number; undefined unless this host alone holds them. */
   skip(): number | undefined {
     const [state, examined] = [this.#state, this.#examined];
-    if (state.is !== 'Held' || examined === undefined) return undefined;
+    if (state.is !== 'Held' || examined === undefined || this.hosts !== undefined) return undefined;
     const events = examined.events.filter((event) => !state.rejected.has(event));
     const count = examined.events.length - events.length;
     this.#examined = { ...examined, events, count: examined.count - count };
@@ -132,7 +143,7 @@ export class FileGate {
     this.#deps.onChange();
     for (let polls = 0; !this.#closing.signal.aborted; ) {
       this.#wakeUp = new AbortController();
-      const applied = await this.#examine();
+      const applied = await (this.hosts === undefined ? this.#examine() : this.#examineAllHosts(this.hosts));
       if (this.#closing.signal.aborted) return;
       if (applied === undefined) {
         await sleep(this.#deps.clock, backoffMs(polls++, POLL_BACKOFF), this.#wakeUp.signal);
@@ -144,6 +155,41 @@ export class FileGate {
       this.#release(isLast ? this.#deps.intake.checkpoint : applied);
       if (isLast) return;
     }
+  }
+
+  /** Like {@link #examine}, but the verdict on all hosts decides, which an operator's release overrides. */
+  async #examineAllHosts(hosts: HostGate): Promise<Checkpoint | undefined> {
+    const { intake, clock } = this.#deps;
+    const { signal } = this.#closing;
+    const received = intake.checkpoint;
+    const own = await this.#examine();
+    const [checkpoint, examined] = [own ?? received, this.#examined];
+    if (checkpoint === undefined || examined === undefined || signal.aborted) return undefined;
+    if (own !== undefined) this.#setWaiting();
+    let revision: number | undefined;
+    for (let polls = 0; ; polls++) {
+      revision = await hosts.poll(checkpoint.origin, examined, own !== undefined);
+      if (revision !== undefined) break;
+      // A later change may correct what a host has rejected. Otherwise it waits, so that steady changes can't starve the hook.
+      const isOutdated = this.#later.gap !== undefined || (hosts.awaited.isStuck && !this.#later.isEmpty);
+      if (own === undefined || isOutdated || signal.aborted || this.hosts === undefined) return undefined;
+      this.#wakeUp = new AbortController();
+      await sleep(clock, backoffMs(polls, HOSTS_POLL_BACKOFF), this.#wakeUp.signal);
+      if (signal.aborted) return undefined;
+    }
+    if (revision <= checkpoint.revision) return checkpoint;
+    if (!(await this.#catchUp(checkpoint.origin, revision))) return undefined;
+    this.#include(revision);
+    return { ...checkpoint, revision };
+  }
+
+  /** Waits for the changes up to a revision. Returns false unless they have all arrived. */
+  async #catchUp(origin: string, revision: number): Promise<boolean> {
+    const { intake } = this.#deps;
+    await intake.catchUp(revision, this.#closing.signal);
+    const seen = intake.checkpoint;
+    // A gap may stand for changes up to the revision, so it has to be examined with the others.
+    return seen?.origin === origin && seen.revision >= revision && this.#later.gap === undefined;
   }
 
   /** Asks the files about all that is held. Returns a checkpoint for the examined changes if they may be released. */
@@ -176,11 +222,7 @@ export class FileGate {
       if (events.some(isDeletedSince)) return this.#setWaiting();
       if (!hasRevisions || verdict.revision <= checkpoint.revision) break;
       // The files are at a later revision, and may have skipped a value. Include the changes up to that revision.
-      await intake.catchUp(verdict.revision, signal);
-      const seen = intake.checkpoint;
-      if (seen?.origin !== checkpoint.origin || seen.revision < verdict.revision) return this.#setWaiting();
-      // A gap may stand for changes up to the files' revision, so it has to be examined with the others.
-      if (this.#later.gap !== undefined) return this.#setWaiting();
+      if (!(await this.#catchUp(checkpoint.origin, verdict.revision))) return this.#setWaiting();
       checkpoint = { ...checkpoint, revision: verdict.revision };
       if (!this.#include(verdict.revision)) break;
     }

@@ -99,6 +99,11 @@ export class HookSet {
       .map(({ hook }) => hook.name);
   }
 
+  /** See {@link HookWorker.release}. */
+  async release(name: string): Promise<boolean> {
+    return (await this.#find(name)?.release()) ?? false;
+  }
+
   /** See {@link HookWorker.skip}. */
   async skip(name: string): Promise<boolean> {
     return (await this.#find(name)?.skip()) ?? false;

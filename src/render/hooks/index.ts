@@ -11,12 +11,15 @@
  *
  * Start with `worker.ts`, the loop that delivers the events of one hook. `intake.ts` and `feed.ts` get them from a source,
  * `guarded-feed.ts` blocks the hook while its keys seem lost, and `file-gate.ts` holds changes until files
- * are applied. `pacer.ts` says when to run, `split.ts` divides a batch into single changes, and `executor.ts` runs the
+ * are applied, with `host-gate.ts` on all hosts. `pacer.ts` says when to run, `split.ts` divides a batch into single changes, and `executor.ts` runs the
  * command or `webhook.ts`. `hook-set.ts` keeps one worker for each hook, and `input.ts` defines what a command gets.
  * `runner.ts` is the simpler loop of confetctl.
  */
 
 export {
+  type AwaitedHosts,
+  type HostsQuestion,
+  type HostsVerdict,
   type HookCoordinator,
   type HookLock,
   type LockRequest,

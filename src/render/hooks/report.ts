@@ -1,3 +1,4 @@
+import type { AwaitedHosts } from './coordinator.js';
 import type { Exit } from '../../lib/subprocess/index.js';
 import type { Hook } from '../confdir/index.js';
 import type { Reason } from '../model/index.js';
@@ -49,6 +50,8 @@ export type HookState =
   | { readonly is: 'Debouncing' | 'Looping' }
   /** `after_files`: the files that read the changes are being applied. */
   | { readonly is: 'AwaitingFiles' }
+  /** `after_files` with `once = "cluster"`: the files of some hosts lack the changes. */
+  | { readonly is: 'AwaitingHosts'; readonly awaited: AwaitedHosts }
   /** `after_files`: the file `by` hasn't taken the changes. '' stands for an error in conf.d or a template. */
   | { readonly is: 'Held'; readonly by: string }
   /** Lasts until a run succeeds. `retryAt` is in Unix milliseconds, and undefined during a retry. */

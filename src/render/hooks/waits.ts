@@ -91,6 +91,8 @@ export class HookWaits {
     // The awaited change may correct the failure, so retry now instead of after the backoff.
     if ((gate.checkpoint?.revision ?? 0) >= needed) {
       if (failedThrough !== undefined) retry();
+    } else if (gate.hosts?.isStuck === true) {
+      return failed;
     } else if (gate.state.is === 'Held') {
       if (gate.state.through >= wanted) return failed;
       if (gate.state.through >= 0) gate.recheck();

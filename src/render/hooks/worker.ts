@@ -1,3 +1,4 @@
+import { HostGate } from './host-gate.js';
 import { isDeepStrictEqual } from 'node:util';
 import { type Backoff, backoffMs, codeOf, messageOf } from '../../lib/index.js';
 import { sleep, type Timer, unlessAborted } from '../../lib/io/index.js';
@@ -102,7 +103,9 @@ export class HookWorker {
     const common = { ...deps, hook: () => this.#hook, onChange: () => this.#notify() };
     const intake = new Intake({ ...common, onBatch: (batch) => this.#onReceived(batch) });
     this.#intake = intake;
-    this.#gate = new FileGate({ ...common, intake, onRelease: (batch) => this.#onReleased(batch) });
+    const id = sharedId(hook);
+    const hosts = id === undefined ? undefined : new HostGate(id, common);
+    this.#gate = new FileGate({ ...common, intake, hosts, onRelease: (batch) => this.#onReleased(batch) });
     this.#pacer = new Pacer(deps.clock);
     this.#executor = new Executor(deps);
     this.#split = (delivery) => splitDelivery(delivery, intake.hasHistory, checkpoint?.partial);
@@ -119,7 +122,6 @@ export class HookWorker {
         isClosed: this.#closing.signal.aborted && this.#cancelRun === undefined,
       }),
     });
-    const id = sharedId(hook);
     this.#shared = id === undefined ? undefined : new SharedHook(id, deps.coordinator, deps.clock);
     this.refreshPause();
     this.#done = this.#main();
@@ -209,6 +211,20 @@ export class HookWorker {
     return true;
   }
 
+  /**
+   * Stops waiting for the files of all hosts, for the changes so far. Returns false if the hook doesn't wait for them.
+   * Rejects if the other hosts can't be informed.
+   */
+  async release(): Promise<boolean> {
+    const [{ hosts }, { checkpoint }] = [this.#gate, this.#intake];
+    if (hosts === undefined || checkpoint === undefined) return false;
+    const fields = { hook: this.#hook.name, revision: checkpoint.revision, hosts: hosts.awaited.names };
+    await hosts.release(checkpoint);
+    this.#deps.log.warn(fields, 'an operator has released a hook that was waiting for hosts');
+    this.#gate.recheck();
+    return true;
+  }
+
   /** Whether the hook may have received an event of one of these revisions. */
   hasEventsIn(from: number, to: number): boolean {
     return this.#intake.hasEventsIn(from, to);
@@ -262,6 +278,8 @@ export class HookWorker {
       return { is: 'Failed', run: failure.run, retryAt };
     }
     if (this.#intake.outage !== undefined) return { is: 'Disconnected', ...this.#intake.outage };
+    const awaited = this.#gate.hosts?.awaited;
+    if (awaited !== undefined && activity.is !== 'Uncoordinated') return { is: 'AwaitingHosts', awaited };
     if (gate.is === 'Held') return { is: 'Held', by: gate.by };
     if (activity.is !== 'Idle') return activity;
     if (this.#backlog.isEmpty) return gate.is === 'Open' ? activity : { is: 'AwaitingFiles' };

@@ -24,7 +24,7 @@ import {
   stateOf,
   type Warning,
 } from '../model/index.js';
-import { encodeExit, encodeStatus } from './encode.js';
+import { encodeExit, encodeState, encodeStatus } from './encode.js';
 import { encodeProblem, type Notice } from './problems.js';
 
 const MAX_KEY_LENGTH = 200;
@@ -94,7 +94,10 @@ export function withHookOutcomes(
     outcomes.flatMap(({ outcome, report }) => {
       const { hook } = report;
       const reason = outcome === wanted ? reasonOfHook(report) : undefined;
-      return reason === undefined ? [] : [encodeHookProblem({ dest: hook.name, reason })];
+      if (reason === undefined) return [];
+      const problem = encodeHookProblem({ dest: hook.name, reason });
+      // A wait gives up on a pending hook only if a host that the hook waits for is stuck.
+      return [stateOf(reason) === 'Pending' ? { ...problem, state: encodeState('Blocked') } : problem];
     });
   const omissions = outcomes.flatMap(({ outcome, report: { hook, lastRun } }) =>
     warningsOf(outcome === 'delivered' ? lastRun : undefined)
@@ -178,6 +181,8 @@ function reasonOf({ state, loopKey = '' }: HookReport): Reason | undefined {
       return loopOf(loopKey);
     case 'AwaitingFiles':
       return { code: 'HookAwaitsFiles' };
+    case 'AwaitingHosts':
+      return { code: 'HookAwaitsHosts', hosts: state.awaited.names, count: state.awaited.count };
     case 'Held':
       return { code: 'HookHeld', by: state.by };
     case 'Refused':

@@ -160,10 +160,16 @@ export class Progress {
   }
 
   /** See `HookFiles.verdict`. Without a revision of its own, a change may share one with others that were applied. */
-  async verdict(keys: readonly string[], revisions: Range | undefined): Promise<FilesVerdict> {
+  async verdict(keys: readonly string[] | undefined, revisions: Range | undefined): Promise<FilesVerdict> {
     if (!this.#areFilesKnown) return { is: 'pending' };
     const revision = revisions?.to ?? this.#deps.mirror.revision;
-    const request = { keys, revision, since: revisions?.from ?? revision, timeoutMs: VERDICT_TIMEOUT_MS };
+    const concern = keys === undefined ? { includesEarlier: true } : { keys };
+    const request = {
+      ...concern,
+      revision,
+      since: revisions?.from ?? revision,
+      timeoutMs: VERDICT_TIMEOUT_MS,
+    };
     const report = await this.#waits.wait(request).catch(() => undefined);
     if (report === undefined) return { is: 'pending' };
     const affected = [...report.affected];

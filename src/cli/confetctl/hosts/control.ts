@@ -24,6 +24,12 @@ const TIMEOUT_MS = 30_000;
 /** A control must also work while the store doesn't, so the list of the other hosts isn't awaited for long. */
 const LIST_TIMEOUT_MS = 1_000;
 
+const NOT_REACHED = {
+  offline: 'not reached: it is offline',
+  stopped: 'not reached: its confetd is stopped',
+  unreported: 'not reached: it is a member that doesn’t report',
+};
+
 type HostAnswer = FleetAnswer<'control'> & { readonly name: string };
 
 interface Outcome {
@@ -97,11 +103,11 @@ async function throughStore(invocation: Invocation, control: Control, hosts: str
   const answers = [
     ...answered.map(({ name, answer }) => ({ name, ...answer })),
     ...silent.map(({ name, presence }) =>
-      failed(name, presence === 'offline' ? 'not reached: it is offline' : NO_ANSWER_TEXT),
+      failed(name, presence === 'offline' ? NOT_REACHED.offline : NO_ANSWER_TEXT),
     ),
     // A stopped host catches up with the keys when it starts, but never learns of a control.
     ...uncounted.flatMap(({ name, why }) =>
-      why === 'stopped' ? failed(name, 'not reached: its confetd is stopped') : [],
+      why === 'stopped' || why === 'unreported' ? failed(name, NOT_REACHED[why]) : [],
     ),
   ];
   const unknown =

@@ -105,6 +105,8 @@ export class RendererClient implements RenderControl {
     await this.#requireConnection().call('retry', dest);
   readonly drainState: RendererMethods['drainState'] = async (query) =>
     await this.#requireConnection().call('drainState', query);
+  readonly verdict: RendererMethods['verdict'] = async (...args) =>
+    await this.#requireConnection().call('verdict', ...args);
   readonly summary = async (): Promise<RenderSummary> => await this.#requireConnection().call('summary');
   readonly endOfReloads = async (): Promise<void> => await this.#requireConnection().call('endOfReloads');
   /** Reads conf.d and the templates again. */

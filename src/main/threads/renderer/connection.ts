@@ -73,6 +73,7 @@ export class RendererConnection {
       hookAdvanced: (id, after) => hooks.advanced(id, after),
       lockHook: (id, request) => hooks.lock(id, request),
       hookLockEnded: (id) => hooks.lockEnded(id),
+      pollHookHosts: (id, question) => hooks.pollHosts(id, question),
       unlockHook: (id) => hooks.unlock(id),
       registrations: (specs) => onRegistrations?.(specs),
       unquarantined: (template) => onUnquarantined?.(template),

@@ -8,7 +8,7 @@ import type {
   WatchNotice,
 } from '../../../render/backends/index.js';
 import type { LoadOptions, Problem, RegistrationSpec } from '../../../render/confdir/index.js';
-import type { HookCoordinator } from '../../../render/hooks/index.js';
+import type { HookCoordinator, HookFiles } from '../../../render/hooks/index.js';
 import type {
   DrainQuery,
   HostDrainState,
@@ -54,6 +54,8 @@ export interface RendererMethods extends Omit<RenderControl, 'host' | 'preview' 
   endOfReloads(): Promise<void>;
   /** Whether this host's load balancers are done with some servers. */
   drainState(query: DrainQuery): Promise<HostDrainState>;
+  /** For a hook of any host that waits for this host's files. */
+  verdict: HookFiles['verdict'];
   /** Reads conf.d and the templates again, as on SIGHUP. */
   reload(): Promise<void>;
   /** Resolves when everything has stopped; a running reload command may take `reloadTimeoutMs`. */
@@ -82,6 +84,7 @@ export interface MainThreadMethods extends Pick<RolloutSlots, 'acquire'>, RelayM
   hookAdvanced: HookCoordinator['advanced'];
   lockHook: HookCoordinator['lock'];
   hookLockEnded: HookCoordinator['lockEnded'];
+  pollHookHosts: HookCoordinator['pollHosts'];
   unlockHook: HookCoordinator['unlock'];
   /** conf.d has been loaded and has these `[[register]]` tables: keys that exist while a local service is healthy. */
   registrations(specs: readonly RegistrationSpec[]): void;

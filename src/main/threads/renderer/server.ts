@@ -119,6 +119,7 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
         : await renderer.why(dest, resource, limit, reveal, texts);
     },
     drainState: async (query) => (await session()).renderer.drainState(query),
+    verdict: async (...args) => (await session()).renderer.forHooks.verdict(...args),
     origins: async () => (await session()).renderer.origins(),
     accept: async (dest) => {
       const { renderer, hooks } = await session();
@@ -127,6 +128,7 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
       const dests = [dest];
       if (await hooks.skip(dest)) return { dests, effect: 'skips the changes that it was stuck on' };
       if (hooks.accept(dest).length > 0) return { dests, effect: 'resumes with a gap' };
+      if (await hooks.release(dest)) return { dests, effect: 'no longer waits for the files of any host' };
       throw new ConfetdError(
         'not_found',
         `the hook ${dest} hasn't failed and isn't blocked, so there is nothing to skip`,
@@ -260,6 +262,7 @@ class RendererSession {
         advanced: (id, after) => main.call('hookAdvanced', id, after),
         lock: (id, request) => main.call('lockHook', id, request),
         lockEnded: (id) => main.call('hookLockEnded', id),
+        pollHosts: (id, question) => main.call('pollHookHosts', id, question),
         unlock: (id) => main.call('unlockHook', id),
       },
       onChange: (report, run) => main.notify('event', hookEvent(report, run)),

@@ -1,4 +1,5 @@
-import { detailOf, entry, type Variants } from './entry.js';
+import { truncatedList } from '../../../lib/text/index.js';
+import { detailOf, entry, run, type Variants } from './entry.js';
 
 /** The change will be applied without help. */
 export const PENDING = {
@@ -43,6 +44,17 @@ export const PENDING = {
 
   HookAwaitsFiles: entry({
     summary: 'waits until the files that read its changes have been applied (after_files)',
+  }),
+
+  /** `hosts` are the first of `count`. There are none until the hosts have been asked. */
+  HookAwaitsHosts: entry<{ hosts: readonly string[]; count: number }>({
+    summary: 'waits for the files of all hosts',
+    quotes: 'names',
+    message: ({ hosts, count }) =>
+      `waits for the files of ${truncatedList(hosts, hosts.length, count) || 'all hosts'} (after_files)`,
+    steps: (_, { dest }) => [
+      run('The hook runs once they have the change. To run it now', 'render accept', dest),
+    ],
   }),
 
   /** Each run of the hook changes `keys`, which causes the next one. */

@@ -214,7 +214,7 @@ export class Host {
       coordinator:
         api === undefined
           ? NO_COORDINATOR
-          : new StoreHookCoordinator(() => name, { ...queueDeps(api, clock, processes++), log }),
+          : new StoreHookCoordinator(() => name, { ...queueDeps(api, clock, processes++), log, members: async () => [] }),
       onChange: (_report, run) => run && this.runs.push(run),
     });
   }

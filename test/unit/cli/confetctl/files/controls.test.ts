@@ -2,7 +2,7 @@ import { status as grpcStatus, type sendUnaryData } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
 import { RenderService, RenderStatusResponse } from '../../../../../src/proto/generated/render.js';
 import { confetctl } from '../../../../support/confetctl.js';
-import { serve } from '../../../client/servers.js';
+import { serve, UNREACHABLE } from '../../../client/servers.js';
 
 const LOCAL = `${process.cwd()}/out/lb.cfg`;
 const RESOURCES = [
@@ -56,4 +56,26 @@ test('render resume fails only if none of the named files was paused', async () 
   const notPaused = '/etc/a';
   expect(await render(['resume', 'sites'], { notPaused })).toMatchObject({ exitCode: 0, dests: ['/etc/b'] });
   expect(await render(['resume', '/etc/a'], { notPaused })).toMatchObject({ exitCode: 1 });
+});
+
+test('a pause reaches every endpoint, names each host, and fails for one that doesn’t respond', async () => {
+  const paused: string[] = [];
+  const start = (host: string) => {
+    const status = (_call: unknown, done: sendUnaryData<unknown>) => done(null, RenderStatusResponse.fromPartial({ host, reportedAs: host }));
+    const pause = (_call: unknown, done: sendUnaryData<unknown>): void => {
+      paused.push(host);
+      done(null, {});
+    };
+    return serve([[RenderService, { status, pause }]]);
+  };
+  const servers = [await start('a'), await start('b')];
+  const endpoints = [UNREACHABLE, ...servers.map(({ endpoint }) => endpoint)].join();
+  const result = await confetctl(['render', 'pause', '--endpoints', endpoints]);
+  for (const server of servers) server.stop();
+  expect(paused.sort()).toEqual(['a', 'b']);
+  expect(result).toMatchObject({
+    exitCode: 1,
+    stdout: expect.stringMatching(/^a +paused: .*\nb +paused: .*\nnot asked: any other host/),
+    stderr: expect.stringContaining(`${UNREACHABLE}  can't connect`),
+  });
 });

@@ -1,0 +1,26 @@
+import { type Clock, sleep, withTimeout } from '../../lib/io/index.js';
+import type { HookFiles } from '../../render/hooks/index.js';
+import type { ProgressHandler } from './responder.js';
+
+/** How often a host asks its files again. A verdict that takes longer means that they are being applied. */
+const POLL_MS = 500;
+
+/**
+ * Answers once this host's files have a change, for a hook that waits for all hosts. Unlike a wait, it ignores hooks,
+ * which would wait for each other, and it goes on after a failure or a pause, so that nobody has to ask again.
+ */
+export function filesHandler(files: Pick<HookFiles, 'verdict'>, clock: Clock): ProgressHandler<'files'> {
+  return async ({ revision, change }, _revision, signal, progress) => {
+    let wasStuck = false;
+    while (!signal.aborted) {
+      const verdict = files.verdict(change?.keys, { from: change?.since ?? revision, to: revision });
+      const early = await withTimeout(clock, POLL_MS, verdict);
+      const isStuck = early?.is === 'rejected';
+      if (isStuck !== wasStuck && early?.is !== 'applied') await progress({ state: 'pending', isStuck });
+      wasStuck = isStuck;
+      if ((await verdict).is === 'applied') return { state: 'applied' };
+      await sleep(clock, POLL_MS, signal);
+    }
+    return undefined;
+  };
+}
