@@ -79,7 +79,8 @@ export class SimulatedHost {
       resume: (dest: string) => this.#renderer.resume(dest),
       retry: async (dest: string) => this.#renderer.retry(dest),
       accept: async (dest: string) => ({ dests: [...(await this.#renderer.accept(dest))], effect: '' }),
-      verdict: (...args: Parameters<Renderer['forHooks']['verdict']>) => this.#renderer.forHooks.verdict(...args),
+      verdict: (...args: Parameters<Renderer['forHooks']['verdict']>) =>
+        this.#renderer.forHooks.verdict(...args),
       drainState: (...args: Parameters<Renderer['drainState']>) => this.#renderer.drainState(...args),
     };
     this.#rig = new Rig({ deps: { clock, random, log } });

@@ -1,7 +1,14 @@
 import { ConfetdError, codeOf, messageOf } from '../../lib/index.js';
 import { type Clock, type Log, withTimeout } from '../../lib/io/index.js';
 import type { SourcePosition } from '../../render/backends/index.js';
-import type { HookCoordinator, HookLock, HostsQuestion, HostsVerdict, LockRequest, SharedPosition } from '../../render/hooks/index.js';
+import type {
+  HookCoordinator,
+  HookLock,
+  HostsQuestion,
+  HostsVerdict,
+  LockRequest,
+  SharedPosition,
+} from '../../render/hooks/index.js';
 import { StoreHookCoordinator } from '../hooks/coordinator.js';
 import { PERMISSION_HINT } from '../keys.js';
 import type { FleetStore } from './store.js';

@@ -1,8 +1,8 @@
-import { filesHandler } from '../requests/files.js';
-import type { HookFiles } from '../../render/hooks/index.js';
 import type { Log } from '../../lib/io/index.js';
+import type { HookFiles } from '../../render/hooks/index.js';
 import { type Controls, controlHandler } from '../requests/control.js';
 import { type DrainedRenderer, drainHandler } from '../requests/drain.js';
+import { filesHandler } from '../requests/files.js';
 import { requestHandlers } from '../requests/handlers.js';
 import { Responder, type ResponderDeps } from '../requests/responder.js';
 import type { FleetStore } from './store.js';
@@ -32,7 +32,7 @@ export class FleetRequests {
     const handlers = {
       ...requestHandlers(render),
       files: filesHandler(render, deps.clock),
-control: controlHandler(render),
+      control: controlHandler(render),
       drain: drainHandler(render, deps.clock),
     };
     this.#state = new Responder(handlers, { ...others, ...deps });

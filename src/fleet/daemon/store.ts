@@ -82,7 +82,8 @@ export class FleetStore {
 
   async members(): Promise<MemberListResponse['members']> {
     const { member } = this.#options;
-    return (await (member === undefined ? (await this.client()).memberList(false) : member.memberList())).members;
+    return (await (member === undefined ? (await this.client()).memberList(false) : member.memberList()))
+      .members;
   }
 
   async close(): Promise<void> {

@@ -1,4 +1,3 @@
-import { HostsWait, type HostsWaitDeps } from './hosts-wait.js';
 import { once } from 'node:events';
 import { ConfetdError, predecessorKey, storeOrigin } from '../../lib/index.js';
 import { type Log, withTimeout } from '../../lib/io/index.js';
@@ -6,12 +5,20 @@ import { printable } from '../../lib/text/index.js';
 import { RangeRequest } from '../../proto/generated/etcd_rpc.js';
 import { modifiedAt, putOp } from '../../proto/index.js';
 import type { SourcePosition } from '../../render/backends/index.js';
-import type { HookCoordinator, HookLock, HostsQuestion, HostsVerdict, LockRequest, SharedPosition } from '../../render/hooks/index.js';
+import type {
+  HookCoordinator,
+  HookLock,
+  HostsQuestion,
+  HostsVerdict,
+  LockRequest,
+  SharedPosition,
+} from '../../render/hooks/index.js';
 import { HOOK_LOCKS_PREFIX, HOOK_POSITIONS_PREFIX } from '../keys.js';
 import type { QueueDeps, Slot } from '../queue/queue.js';
 import { type Entry, singleKey, toEntry } from '../records/api.js';
 import { follow } from '../records/follow.js';
 import { IgnoredRecord } from '../records/parse.js';
+import { HostsWait, type HostsWaitDeps } from './hosts-wait.js';
 import { awaitLock, keepLock, LOCK_TTL_SECONDS } from './lock.js';
 import { isAfter, type PositionRecord, parsePosition } from './position.js';
 
@@ -131,7 +138,9 @@ export class StoreHookCoordinator implements HookCoordinator {
 
   async pollHosts(id: string, question: HostsQuestion): Promise<HostsVerdict> {
     const onClose = (): void => void this.#hostsWaits.delete(id);
-    const wait = this.#hostsWaits.get(id) ?? new HostsWait(id, { ...this.#deps, coordinator: this, hostName: this.#hostName, onClose });
+    const wait =
+      this.#hostsWaits.get(id) ??
+      new HostsWait(id, { ...this.#deps, coordinator: this, hostName: this.#hostName, onClose });
     this.#hostsWaits.set(id, wait);
     return wait.poll(question);
   }

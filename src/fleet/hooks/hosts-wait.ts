@@ -27,7 +27,10 @@ const BACKOFF: Backoff = { initialMs: 100, maxMs: 5_000 };
 const MAX_NAMES = 10;
 const MAX_NAME_LENGTH = 255;
 
-const NameSchema = v.pipe(v.string(), v.transform((name) => printableLine(truncated(name, MAX_NAME_LENGTH))));
+const NameSchema = v.pipe(
+  v.string(),
+  v.transform((name) => printableLine(truncated(name, MAX_NAME_LENGTH))),
+);
 /** The value of `hooks/awaited/ID`. */
 const AwaitedSchema = v.object({
   names: v.pipe(v.array(NameSchema), v.maxLength(MAX_NAMES)),
@@ -36,7 +39,9 @@ const AwaitedSchema = v.object({
 });
 
 function parseAwaited(entry: Entry): AwaitedHosts | IgnoredRecord {
-  return entry.lease === 0n ? new IgnoredRecord(entry.key, NO_LEASE_REASON) : parseRecord(AwaitedSchema, entry);
+  return entry.lease === 0n
+    ? new IgnoredRecord(entry.key, NO_LEASE_REASON)
+    : parseRecord(AwaitedSchema, entry);
 }
 
 export interface HostsWaitDeps extends AskDeps {
@@ -97,14 +102,23 @@ export class HostsWait {
     this.#deps.onClose();
   }
 
-  #follow<Value>(prefix: string, parse: (entry: Entry) => Value | IgnoredRecord, set: (value: Value | undefined) => void): void {
+  #follow<Value>(
+    prefix: string,
+    parse: (entry: Entry) => Value | IgnoredRecord,
+    set: (value: Value | undefined) => void,
+  ): void {
     const key = prefix + this.#id;
     const update = (entries: ReadonlyMap<string, Entry>): void => {
       const entry = entries.get(key);
       const value = entry && parse(entry);
       set(value instanceof IgnoredRecord ? undefined : value);
     };
-    void follow(singleKey(key), { update, interrupted: () => set(undefined) }, this.#deps, this.#closing.signal);
+    void follow(
+      singleKey(key),
+      { update, interrupted: () => set(undefined) },
+      this.#deps,
+      this.#closing.signal,
+    );
   }
 
   #setQuestion(question: HostsQuestion | undefined): void {
@@ -164,7 +178,12 @@ export class HostsWait {
     const change = keys && { keys: keys.length > MAX_WAIT_KEYS ? [] : [...keys], since: from };
     const options = { timeoutMs: ROUND_MS, signal, members: [], removed, onProgress };
     try {
-      const { silent, outage } = await askHosts('files', { hosts: '', revision: to, change }, options, this.#deps);
+      const { silent, outage } = await askHosts(
+        'files',
+        { hosts: '', revision: to, change },
+        options,
+        this.#deps,
+      );
       return silent.length === 0 && outage === undefined && !signal.aborted;
     } finally {
       ended.abort();
@@ -172,7 +191,11 @@ export class HostsWait {
   }
 
   /** Keeps the list of awaited hosts current. Ends early if one is removed from the members, which a request doesn't notice. */
-  async #publish(latest: () => Replies<'files'> | undefined, lease: bigint, signal: AbortSignal): Promise<void> {
+  async #publish(
+    latest: () => Replies<'files'> | undefined,
+    lease: bigint,
+    signal: AbortSignal,
+  ): Promise<void> {
     const { api, clock } = this.#deps;
     const key = bytesOf(HOOK_AWAITED_PREFIX + this.#id);
     let published = '';
@@ -187,7 +210,11 @@ export class HostsWait {
       try {
         if ((await this.#removed(offline)).length > 0) return;
         if (value !== published)
-          await api.txn({ compare: [], success: [putOp({ key, value: bytesOf(value), lease })], failure: [] });
+          await api.txn({
+            compare: [],
+            success: [putOp({ key, value: bytesOf(value), lease })],
+            failure: [],
+          });
         published = value;
       } catch {
         // The next iteration tries again. If the store stays unavailable, the lock ends.
@@ -196,6 +223,8 @@ export class HostsWait {
   }
 
   async #removed(hosts: readonly Host[]): Promise<readonly string[]> {
-    return hosts.some(({ member }) => member !== undefined) ? removedMembers(hosts, await this.#deps.members()) : [];
+    return hosts.some(({ member }) => member !== undefined)
+      ? removedMembers(hosts, await this.#deps.members())
+      : [];
   }
 }

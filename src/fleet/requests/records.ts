@@ -64,7 +64,11 @@ const WaitAnswerSchema = v.object({
 });
 
 /** What a hook asks before it runs once for the cluster. Without a `change`, it concerns all files. */
-const FilesRequestSchema = v.object({ hosts: HostsSchema, revision: RevisionSchema, change: WaitRequestSchema.entries.change });
+const FilesRequestSchema = v.object({
+  hosts: HostsSchema,
+  revision: RevisionSchema,
+  change: WaitRequestSchema.entries.change,
+});
 
 const FilesAnswerSchema = v.object({
   state: v.picklist(['pending', 'applied']),

@@ -1,3 +1,4 @@
+import type { PauseOrigin } from '../../lib/text/index.js';
 import { type Rollout, rolloutState } from './list.js';
 import { inCluster, type RolloutRecord } from './record.js';
 
@@ -10,6 +11,7 @@ export function afterAction(
   { record: stored, changing, waiting }: Rollout,
   action: RolloutAction,
   store: { readonly clusterId: bigint; readonly revision: number },
+  origin: PauseOrigin,
 ): RolloutRecord {
   const { revision } = store;
   const before = inCluster(stored, store.clusterId.toString(16));
@@ -20,14 +22,14 @@ export function afterAction(
   const record = isOver ? { ...before, edits: [], good: { revision, templates, definitions } } : before;
   switch (action) {
     case 'pause':
-      return { ...record, isPaused: true, ...(state === 'open' && { phase: UNTESTED }) };
+      return { ...record, pause: origin, ...(state === 'open' && { phase: UNTESTED }) };
     case 'abort':
-      return { ...record, isPaused: false, phase: { state: 'aborted' } };
+      return { ...record, pause: undefined, phase: { state: 'aborted' } };
     case 'resume': {
       const goesOn = phase.state === 'testing' || phase.state === 'running';
-      return { ...record, isPaused: false, rejected: [], phase: goesOn ? phase : UNTESTED };
+      return { ...record, pause: undefined, rejected: [], phase: goesOn ? phase : UNTESTED };
     }
     case 'now':
-      return { ...record, revision, isPaused: false, rejected: [], phase: { state: 'open' } };
+      return { ...record, revision, pause: undefined, rejected: [], phase: { state: 'open' } };
   }
 }

@@ -68,8 +68,7 @@ export type Step =
 export function decide(situation: Situation): Step {
   const { request, record } = situation;
   const { phase } = record;
-  if (record.isPaused) return stop(situation, undefined, '');
-  if (phase.state === 'aborted') return stop(situation, '', '');
+  if (record.pause !== undefined || phase.state === 'aborted') return stop(situation, '', '');
   const tester = phase.state === 'halted' ? phase.failure : rejecterOf(situation);
   if (tester !== undefined) return whileRejected(situation, tester);
   if (phase.state === 'open' && isHurried(situation)) return { is: 'Proceed' };
@@ -112,8 +111,8 @@ function whileRejected(situation: Situation, tester: Tester): Step {
   return { ...stop(situation, host, detail), ...(self === undefined && { recheckMs: VERDICT_POLL_MS }) };
 }
 
-/** `host` is where the rollout was halted: '' for an operator, and undefined for a pause. */
-function stop(situation: Situation, host: string | undefined, advice: string): Step & { is: 'Stop' } {
+/** `host` is where the rollout was halted, or '' for an operator. A pause takes precedence. */
+function stop(situation: Situation, host: string, advice: string): Step & { is: 'Stop' } {
   const { rollout, isNew } = situation.request;
   const goodRevision = goodRevisionOf(situation);
   const lack =
@@ -121,11 +120,11 @@ function stop(situation: Situation, host: string | undefined, advice: string): S
       ? 'no good revision is known: undo or correct the change'
       : "its templates or conf.d aren't the last good ones: deploy those, or correct the change";
   const detail = advice || (isNew && goodRevision === undefined ? `this host is new, and ${lack}` : '');
-  const { phase } = situation.record;
+  const { phase, pause } = situation.record;
   const undos = phase.state === 'halted' ? phase.failure.undos : undefined;
   const reason: RolloutStop =
-    host === undefined
-      ? { code: 'RolloutPaused', rollout, detail }
+    pause !== undefined
+      ? { code: 'RolloutPaused', rollout, detail, ...pause }
       : { code: 'RolloutHalted', rollout, host, detail, ...(undos && { undos }) };
   return { is: 'Stop', reason, goodRevision };
 }
@@ -135,7 +134,7 @@ function goodRevisionOf(situation: Situation): number | undefined {
   const { request, record } = situation;
   const { good, revision } = record;
   if (!request.isNew) return undefined;
-  if (!record.isPaused && hasPassed({ ...situation, revision })) return revision;
+  if (record.pause === undefined && hasPassed({ ...situation, revision })) return revision;
   return good && isCovered(request, good) ? good.revision : undefined;
 }
 

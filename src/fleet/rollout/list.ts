@@ -61,10 +61,10 @@ export function listRollouts(entries: Iterable<Omit<Entry, 'createRevision'>>): 
 /** The state of a rollout as operators see it. */
 export function rolloutState({
   phase: { state },
-  isPaused,
+  pause,
 }: RolloutRecord): 'running' | 'open' | 'paused' | 'halted' {
   if (state === 'halted' || state === 'aborted') return 'halted';
-  if (isPaused) return 'paused';
+  if (pause !== undefined) return 'paused';
   return state === 'open' ? 'open' : 'running';
 }
 

@@ -1,7 +1,13 @@
 import * as v from 'valibot';
 import { RESERVED_DIRECTORY } from '../../lib/index.js';
 import type { Entry } from '../records/api.js';
-import { IgnoredRecord, NO_LEASE_REASON, parseRecord, RevisionSchema } from '../records/parse.js';
+import {
+  AuthorSchema,
+  IgnoredRecord,
+  NO_LEASE_REASON,
+  parseRecord,
+  RevisionSchema,
+} from '../records/parse.js';
 
 /** `rollouts/NAME` is the record of a rollout, and `rollouts/NAME/` its queue. */
 export const ROLLOUTS_PREFIX = `${RESERVED_DIRECTORY}rollouts/`;
@@ -61,7 +67,9 @@ const RecordSchema = v.object({
   rejected: v.pipe(v.array(v.object({ ...TesterEntries, digests: TextsSchema })), v.readonly()),
   phase: PhaseSchema,
   /** No host may change until an operator resumes, whatever becomes of the phase. */
-  isPaused: v.boolean(),
+  pause: v.optional(
+    v.object({ author: AuthorSchema, at: v.pipe(v.number(), v.minValue(0), v.maxValue(Date.UTC(9999, 11))) }),
+  ),
 });
 
 /** The state of a rollout. Every waiting host watches it, so it is written a few times per change, and not per host. */
@@ -101,7 +109,6 @@ export function blankRecord(cluster: string): RolloutRecord {
     edits: [],
     rejected: [],
     phase: { state: 'testing' },
-    isPaused: false,
   };
 }
 

@@ -20,3 +20,15 @@ export function authorName({ user, certificate, isInternal, member }: NamedAutho
   if (isInternal) return `${member} itself`;
   return user !== '' ? user : certificate !== '' ? `certificate ${certificate}` : 'anonymous';
 }
+
+/** Who has paused something, and when. Times are in Unix milliseconds. `author` is '' if it is unknown. */
+export interface PauseOrigin {
+  readonly author: string;
+  readonly at: number;
+}
+
+/** Such as `paused by alice at 2026-01-02T03:04:05Z`. */
+export function pauseText({ author, at }: PauseOrigin, until?: number): string {
+  const time = (unixMs: number): string => new Date(unixMs).toISOString().replace(/\.\d+Z$/, 'Z');
+  return `paused${author && ` by ${author}`} at ${time(at)}${until === undefined ? '' : `, until ${time(until)}`}`;
+}

@@ -4,7 +4,7 @@
  * shell-quote.ts before it becomes a word of a command.
  */
 
-export { authorName, authorText, type NamedAuthor } from './author-text.js';
+export { authorName, authorText, type NamedAuthor, type PauseOrigin, pauseText } from './author-text.js';
 export {
   byteLength,
   bytesOf,

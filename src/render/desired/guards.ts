@@ -4,16 +4,15 @@
  */
 
 import { clusterOf } from '../../lib/index.js';
+import type { PauseOrigin } from '../../lib/text/index.js';
 import { inSubtree } from '../backends/index.js';
 import { backendOf, hasHistory } from '../guards/index.js';
 import type { EntryWarning, GuardReason, MissingKeys } from '../model/index.js';
 
 type Objection<Code extends GuardReason['code']> = Extract<GuardReason, { code: Code }> | undefined;
 
-/** Times are in Unix milliseconds. `until` is 0 if the pause has no end, and `by` is '' if its author is unknown. */
-export interface Pause {
-  readonly by: string;
-  readonly at: number;
+export interface Pause extends PauseOrigin {
+  /** In Unix milliseconds; 0 if the pause has no end. */
   readonly until: number;
 }
 
@@ -30,6 +29,8 @@ export function paused({ own, all, nowMs }: PauseInput): Objection<'Paused'> {
   return (
     pause && {
       code: 'Paused',
+      author: pause.author,
+      at: pause.at,
       until: pause.until || undefined,
       all: pause === all,
     }

@@ -17,7 +17,7 @@ const LATEST_END_MS = Date.UTC(9999, 11, 31);
 const ALL = '';
 
 const TimeSchema = v.pipe(v.number(), v.minValue(0), v.maxValue(LATEST_END_MS));
-const PauseSchema = v.object({ by: v.string(), at: TimeSchema, until: TimeSchema });
+const PauseSchema = v.object({ author: v.string(), at: TimeSchema, until: TimeSchema });
 /** A malformed entry is ignored. */
 const PausesSchema = v.fallback(v.record(v.string(), v.fallback(v.optional(PauseSchema), undefined)), {});
 
@@ -67,10 +67,10 @@ export class Pauses {
   }
 
   /** Pauses `dest`, or all destinations if it is ''. With `forMs` 0, the pause lasts until it is resumed. Fails with `data_dir`. */
-  pause(dest: string, forMs: number, by: string): Promise<void> {
+  pause(dest: string, forMs: number, author: string): Promise<void> {
     const at = this.#deps.clock.wallMs();
     const until = forMs === 0 ? 0 : Math.min(at + forMs, LATEST_END_MS);
-    return this.#change('paused', (pauses) => pauses.set(dest, { by, at, until }));
+    return this.#change('paused', (pauses) => pauses.set(dest, { author, at, until }));
   }
 
   /** Whether `dest` has a pause of its own, or for '', whether there is any. */

@@ -1,10 +1,10 @@
-import type { HostGate } from './host-gate.js';
 import { type Backoff, backoffMs } from '../../lib/index.js';
 import { type Clock, type Log, sleep, unlessAborted } from '../../lib/io/index.js';
 import type { Hook } from '../confdir/index.js';
 import type { Checkpoint } from './checkpoints.js';
 import { coalesceEvents, type HookEvent } from './event.js';
 import { EventQueue } from './event-queue.js';
+import type { HostGate } from './host-gate.js';
 import { type HookBatch, type HookInput, hasWork } from './input.js';
 import type { Intake } from './intake.js';
 

@@ -56,7 +56,9 @@ export class HostGate {
     const from = revisions.reduce((a, b) => Math.min(a, b), to);
     const keys = isComplete ? input.events.map(({ key }) => key) : undefined;
     // The worker reports it if the store can't be used.
-    const verdict = await coordinator.pollHosts(this.#id, { origin, from, to, keys, isApplied }).catch(() => undefined);
+    const verdict = await coordinator
+      .pollHosts(this.#id, { origin, from, to, keys, isApplied })
+      .catch(() => undefined);
     const applied = verdict !== undefined && verdict.revision >= to ? verdict.revision : undefined;
     const before = [this.#awaited, this.#isStuck];
     this.#awaited = (applied === undefined ? verdict?.awaited : undefined) ?? NO_HOSTS;

@@ -18,10 +18,10 @@
 
 export {
   type AwaitedHosts,
-  type HostsQuestion,
-  type HostsVerdict,
   type HookCoordinator,
   type HookLock,
+  type HostsQuestion,
+  type HostsVerdict,
   type LockRequest,
   NO_COORDINATOR,
   type SharedPosition,

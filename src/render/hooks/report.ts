@@ -1,7 +1,7 @@
-import type { AwaitedHosts } from './coordinator.js';
 import type { Exit } from '../../lib/subprocess/index.js';
 import type { Hook } from '../confdir/index.js';
 import type { Reason } from '../model/index.js';
+import type { AwaitedHosts } from './coordinator.js';
 import type { HookBlock } from './guarded-feed.js';
 import type { Gap } from './input.js';
 

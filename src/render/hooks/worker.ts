@@ -1,4 +1,3 @@
-import { HostGate } from './host-gate.js';
 import { isDeepStrictEqual } from 'node:util';
 import { type Backoff, backoffMs, codeOf, messageOf } from '../../lib/index.js';
 import { sleep, type Timer, unlessAborted } from '../../lib/io/index.js';
@@ -10,6 +9,7 @@ import { type Checkpoint, identityOf } from './checkpoints.js';
 import type { HookCoordinator } from './coordinator.js';
 import { Executor, type ExecutorDeps } from './executor.js';
 import { FileGate, type HookFiles } from './file-gate.js';
+import { HostGate } from './host-gate.js';
 import { type HookBatch, hasWork } from './input.js';
 import { Intake } from './intake.js';
 import { precedesStart, type RevisionsOfChange } from './missed.js';

@@ -1,8 +1,9 @@
 import { afterAction, ROLLOUTS_PREFIX, type Rollout, type RolloutAction } from '../../fleet/index.js';
 import type { RangeResponse } from '../../proto/generated/etcd_rpc.js';
 import { encodeUtf8, toBase64 } from '../model/bytes.js';
-import { call, toNumber } from './gateway.js';
+import { call, serverTime, toNumber } from './gateway.js';
 import { compareAndSwap } from './kv.js';
+import { pageAuthor } from './session.js';
 
 /** Pauses, resumes or aborts a rollout. Fails if its record is no longer the one that the page shows. */
 export async function sendRolloutAction(rollout: Rollout, action: RolloutAction): Promise<void> {
@@ -10,7 +11,8 @@ export async function sendRolloutAction(rollout: Rollout, action: RolloutAction)
   const key = encodeUtf8(ROLLOUTS_PREFIX + name);
   const { header } = await call<RangeResponse>('/kv/range', { key: toBase64(key), count_only: true });
   const store = { clusterId: BigInt(header?.cluster_id ?? 0), revision: toNumber(header?.revision) };
-  const value = encodeUtf8(JSON.stringify(afterAction(rollout, action, store)));
+  const origin = { author: pageAuthor(), at: serverTime() };
+  const value = encodeUtf8(JSON.stringify(afterAction(rollout, action, store, origin)));
   const base = modRevision === 0 ? undefined : { modRevision };
   if ((await compareAndSwap([{ key, value, base }])) !== undefined)
     throw new Error('the rollout has just changed: try again');

@@ -44,6 +44,11 @@ function readStoredToken(): StoredToken | undefined {
   return text === null ? undefined : (JSON.parse(text) as StoredToken);
 }
 
+/** The author of what the page writes into the fleet's records. */
+export function pageAuthor(): string {
+  return readStoredToken()?.user ?? 'a user of the web page';
+}
+
 export function signOut(): void {
   sessionStorage.removeItem(STORAGE_KEY);
   setUser(undefined);

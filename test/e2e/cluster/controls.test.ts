@@ -54,7 +54,9 @@ describe.each(eachStore())('controls through $name', { timeout: TIMEOUT_MS }, ({
   test('a hook that runs once waits for a paused host, until that is resumed or the hook is accepted', async () => {
     expect(await ctl('put --wait /web 1')).toMatchObject({ exitCode: 0 });
     expect(lastPurge()).toBe('1 1');
-    expect((await ctl('render pause web --hosts b')).stdout).toMatch(/^b {2}paused: \S+web.conf\nnot asked: a, c /);
+    expect((await ctl('render pause web --hosts b')).stdout).toMatch(
+      /^b {2}paused: \S+web.conf\nnot asked: a, c /,
+    );
     await ctl('put /web 2');
     await untilReported(/waits for the files of b /);
     expect(lastPurge()).toBe('1 1');

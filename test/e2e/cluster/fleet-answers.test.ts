@@ -40,7 +40,12 @@ async function startHosts(answers: Readonly<Record<string, Answer | undefined>>)
     await client.put({ key: Buffer.from(`/_confetd/alive/${name}`), lease });
     const deps = { api: clientApi(client), leases, name: () => name, clock, random, log: silentLog };
     const responder = new Responder(
-      { wait: async () => answer, files: async () => undefined, control: async () => undefined, drain: async () => undefined },
+      {
+        wait: async () => answer,
+        files: async () => undefined,
+        control: async () => undefined,
+        drain: async () => undefined,
+      },
       deps,
     );
     stops.push(() => {

@@ -224,6 +224,7 @@ for_each = "/sites/*"
     await daemon.restart();
     const blocked = await daemon.confetctl('put', '--wait', '/app/a', 'second');
     expect(blocked.stderr).toContain(`confetctl render resume ${out} `);
+    expect(blocked.stderr).toMatch(/paused by account \S+ at/);
     expect(readFileSync(out, 'utf8')).toBe('first\n');
     await daemon.confetctl('render', 'resume');
     await waitForFile(out, (text) => text === 'second\n');

@@ -185,7 +185,8 @@ rollout = { parallel = 1, healthy_for = "${HEALTHY_FOR_MS}ms" }
       expect(await ctl('rollout', 'pause', 'nginx')).toMatchObject({ exitCode: 0 });
       await ctl('put', '/web/text', 'three');
       await eventually(
-        async () => expect((await ctl('render', 'status')).stdout).toContain('the rollout is paused'),
+        async () =>
+          expect((await ctl('render', 'status')).stdout).toContain('the rollout was paused by account '),
         { timeoutMs: 30_000 },
       );
       expect(await texts()).toEqual(all('one'));

@@ -208,7 +208,7 @@ describe(`well-formed requests with extreme values don't harm a member (TEST_SEE
 
   test('the maximum pause duration', async () => {
     await callAsRoot('render/pause', { for_ms: String(2n ** 63n - 1n) });
-    await daemon.process.printed('paused until 9999-12-31');
+    await daemon.process.printed(', until 9999-12-31');
     await callAsRoot('render/resume');
   });
 

@@ -192,7 +192,13 @@ export class RenderingHost {
       return answer;
     };
     const responder = new Responder(
-      { ...handlers, wait, files: async () => undefined, control: async () => undefined, drain: async () => undefined },
+      {
+        ...handlers,
+        wait,
+        files: async () => undefined,
+        control: async () => undefined,
+        drain: async () => undefined,
+      },
       { ...ports, name: () => reporter.reportedAs },
     );
     return { reporter, responder };

@@ -40,7 +40,11 @@ export class SimulatedSlots implements RolloutSlots {
 
   #decide(rollout: string): SlotDecision {
     if (this.#world.areRolloutsPaused)
-      return { status: 'blocked', reason: { code: 'RolloutPaused', rollout, detail: '' }, retryMs: 30_000 };
+      return {
+        status: 'blocked',
+        reason: { code: 'RolloutPaused', author: '', at: 0, rollout, detail: '' },
+        retryMs: 30_000,
+      };
     if (!this.held.has(rollout) && this.#dice.chance(0.3)) {
       this.#process.clock.schedule(this.#dice.duration(10, 3_000), () => this.#onAvailable(rollout));
       return { status: 'pending', reason: 'another host is changing', retryMs: 30_000 };

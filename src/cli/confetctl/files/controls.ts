@@ -17,7 +17,7 @@ export const renderAccept = command({
     `Also drops the keys that a file keeps because all of their leases have expired together.\n${FILE_HELP}\n` +
     'For a HOOK such as notify#1, skips the changes of its first failed or refused run, or those that a file has rejected; later ones are delivered.\n' +
     'For a HOOK that is blocked because keys are missing, resumes it with a gap.\n' +
-'For a HOOK that waits for the files of all hosts, lets it run without them.',
+    'For a HOOK that waits for the files of all hosts, lets it run without them.',
   flags: { all: flag.boolean('every file and hook that is blocked because of its source'), hosts: HOSTS },
   async run(invocation, { all, hosts }) {
     if (all === invocation.args.length > 0)

@@ -12,7 +12,7 @@ import {
   withPrefix,
 } from '../../../fleet/index.js';
 import { codeOf } from '../../../lib/index.js';
-import { printableLine } from '../../../lib/text/index.js';
+import { pauseText, printableLine } from '../../../lib/text/index.js';
 import type { ResponseHeader } from '../../../proto/generated/etcd_rpc.js';
 import { modifiedAt, putOp, type Step } from '../../../proto/index.js';
 import { nextSteps } from '../../../render/index.js';
@@ -20,7 +20,9 @@ import { failure } from '../../exit-error.js';
 import { jsonLine } from '../../output/json-line.js';
 import { INDENT, labeled, wrap } from '../../output/layout.js';
 import { textOrJson } from '../../output/printer.js';
+import { formatTimestamp } from '../../output/time.js';
 import { onlyArgument } from '../arguments.js';
+import { commandAuthor } from '../author.js';
 import { badArguments, command, type Invocation } from '../command.js';
 import { type Connection, stepLines, storeConnection, suggest } from '../suggestions.js';
 
@@ -87,13 +89,13 @@ function formatText(rollouts: readonly Rollout[], connection: Connection): strin
 function describeActivity({ record, changing, waiting }: Rollout): string {
   const state = rolloutState(record);
   const parts = [
-    ...(state === 'halted' && record.isPaused ? ['paused'] : []),
+    ...(record.pause === undefined ? [] : [pauseText(record.pause)]),
     ...(changing.length === 0 ? [] : [`changing now: ${changing.join(', ')}`]),
     ...(waiting.length === 0 ? [] : [`${waiting.length} waiting, next: ${waiting[0]}`]),
   ];
   return state === 'running' && parts.length === 0
     ? 'no host is changing'
-    : [STATES[state], ...parts].join('; ');
+    : [...(state === 'paused' ? [] : [STATES[state]]), ...parts].join('; ');
 }
 
 /** The steps that each blocked host suggests too. */
@@ -122,6 +124,7 @@ function formatJson(rollouts: readonly Rollout[]): string {
       state: rolloutState(record),
       reason: haltOf(record)?.reason ?? '',
       failed: haltOf(record)?.host ?? '',
+      pause: record.pause && { author: record.pause.author, at: formatTimestamp(record.pause.at) },
       good_revision: record.good?.revision ?? 0,
       changing,
       waiting,
@@ -154,6 +157,7 @@ function controlCommand(action: RolloutAction, description: string) {
       const name = onlyArgument(invocation, `rollout ${action} takes the name of a rollout`);
       const client = await invocation.client();
       const key = Buffer.from(ROLLOUTS_PREFIX + name);
+      const origin = { author: await commandAuthor(invocation), at: invocation.deps.clock.wallMs() };
       for (let conflicts = 0; conflicts < MAX_CONFLICTS; conflicts++) {
         const list = await readRollouts(client, name);
         const rollout = list.rollouts.find((one) => one.name === name);
@@ -161,7 +165,7 @@ function controlCommand(action: RolloutAction, description: string) {
           throw failure(
             `no rollout ${name}: see \`${suggest(storeConnection(invocation), 'rollout', 'status')}\``,
           );
-        const record = afterAction(rollout, action, list.header);
+        const record = afterAction(rollout, action, list.header, origin);
         const compare = [modifiedAt(key, rollout.modRevision)];
         const success = [putOp({ key, value: Buffer.from(JSON.stringify(record)) })];
         if (!(await client.txn({ compare, success }).catch(explainDenial('write'))).succeeded) continue;

@@ -1,3 +1,4 @@
+import { type PauseOrigin, pauseText } from '../../../lib/text/index.js';
 import type { Step } from '../../../proto/index.js';
 import { type CertificateProblem, certificateText } from './certificates.js';
 import {
@@ -15,18 +16,18 @@ import {
 /** An operator has stopped updates. */
 export const PAUSED = {
   /** `until` is in Unix milliseconds. `all`: the pause is that of all files. */
-  Paused: entry<{ until?: number | undefined; all: boolean }>({
+  Paused: entry<PauseOrigin & { until?: number | undefined; all: boolean }>({
     summary: 'paused',
     quotes: 'names',
-    message: ({ until }) => `paused${until === undefined ? '' : ` until ${new Date(until).toISOString()}`}`,
+    message: (pause) => pauseText(pause, pause.until),
     steps: ({ all }, { dest }) => [run('To end the pause', 'render resume', ...(all ? [] : [dest]))],
   }),
 
   /** `detail` says what else an operator has to know; '' if there is nothing. */
-  RolloutPaused: entry<{ rollout: string; detail: string }>({
+  RolloutPaused: entry<PauseOrigin & { rollout: string; detail: string }>({
     summary: 'the rollout is paused',
     quotes: 'names',
-    message: ({ detail }) => `the rollout is paused${detail && `: ${detail}`}`,
+    message: ({ detail, ...pause }) => `the rollout was ${pauseText(pause)}${detail && `: ${detail}`}`,
     steps: ({ rollout }) => [run('To continue it', 'rollout resume', rollout)],
   }),
 };

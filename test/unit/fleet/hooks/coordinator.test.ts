@@ -13,8 +13,16 @@ async function setup() {
   const store = await fleetStore();
   const { clock } = store;
   const connection = store.connect();
-  const a = new StoreHookCoordinator(() => 'a', { ...queueDeps(connection.api, clock, 0), log: silentLog, members: async () => [] });
-  const b = new StoreHookCoordinator(() => 'b', { ...queueDeps(store.api, clock, 1), log: silentLog, members: async () => [] });
+  const a = new StoreHookCoordinator(() => 'a', {
+    ...queueDeps(connection.api, clock, 0),
+    log: silentLog,
+    members: async () => [],
+  });
+  const b = new StoreHookCoordinator(() => 'b', {
+    ...queueDeps(store.api, clock, 1),
+    log: silentLog,
+    members: async () => [],
+  });
   for (let revision = 0; revision < 10; revision++) await clock.until(store.member.put(put('/x', '')));
   return { ...store, connection, a, b };
 }

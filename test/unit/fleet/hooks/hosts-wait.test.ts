@@ -90,16 +90,19 @@ test('a value that one host has rejected isn’t delivered after its correction'
   expect(await runsAfter(5_000)).toEqual(['purge: /a/1']);
 });
 
-test.each(['a', 'b', 'c'] as const)('an operator on %s releases the changes so far, and no later ones', async (name) => {
-  const rig = await fleet();
-  rig.b.verdict = REJECTED;
-  await rig.source.put('/a/1');
-  await rig.runsAfter(3_000);
-  expect(await rig[name].hooks.skip('purge')).toBe(false);
-  expect(await rig.clock.until(rig[name].hooks.release('purge'))).toBe(true);
-  await rig.source.put('/a/2');
-  expect(await rig.runsAfter(10_000)).toEqual(['purge: /a/1']);
-});
+test.each(['a', 'b', 'c'] as const)(
+  'an operator on %s releases the changes so far, and no later ones',
+  async (name) => {
+    const rig = await fleet();
+    rig.b.verdict = REJECTED;
+    await rig.source.put('/a/1');
+    await rig.runsAfter(3_000);
+    expect(await rig[name].hooks.skip('purge')).toBe(false);
+    expect(await rig.clock.until(rig[name].hooks.release('purge'))).toBe(true);
+    await rig.source.put('/a/2');
+    expect(await rig.runsAfter(10_000)).toEqual(['purge: /a/1']);
+  },
+);
 
 test('another host takes over from one that dies, and waits for it until it is forgotten', async () => {
   const { source, a, b, c, runsAfter } = await fleet();

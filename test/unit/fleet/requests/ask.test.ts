@@ -37,7 +37,10 @@ async function fleet() {
     await report(false);
     const connection = connect();
     const deps = { api: connection.api, leases, name: () => renamed.get(name) ?? name, clock, random, log };
-    const responder = new Responder({ wait, files: async () => undefined, control: async () => undefined, drain }, deps);
+    const responder = new Responder(
+      { wait, files: async () => undefined, control: async () => undefined, drain },
+      deps,
+    );
     const crash = async (): Promise<void> => {
       responder.close();
       await clock.until(member.leaseRevoke({ ID: alive }));

@@ -50,7 +50,7 @@ export async function control(api: FleetApi, action: RolloutAction): Promise<boo
   const { header, rollout } = await readRollout(api);
   if (rollout === undefined) return false;
   const key = Buffer.from(ROLLOUTS_PREFIX + rollout.name);
-  const value = Buffer.from(JSON.stringify(afterAction(rollout, action, header)));
+  const value = Buffer.from(JSON.stringify(afterAction(rollout, action, header, { author: 'alice', at: 0 })));
   const compare = [modifiedAt(key, rollout.modRevision)];
   return (await api.txn({ compare, success: [putOp({ key, value })], failure: [] })).succeeded;
 }

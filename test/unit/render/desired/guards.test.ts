@@ -26,8 +26,10 @@ describe('paused', () => {
     [undefined, 0, { code: 'Paused', all: true }],
   ])('at 100, with its own pause until %s and that of all until %s', (own, all, expected) => {
     const pause = (until: number | undefined) =>
-      until === undefined ? undefined : { by: 'alice', at: 50, until };
-    expect(paused({ own: pause(own), all: pause(all), nowMs: 100 })).toEqual(expected);
+      until === undefined ? undefined : { author: 'alice', at: 50, until };
+    expect(paused({ own: pause(own), all: pause(all), nowMs: 100 })).toEqual(
+      expected && { ...expected, author: 'alice', at: 50 },
+    );
   });
 });
 

@@ -214,7 +214,11 @@ export class Host {
       coordinator:
         api === undefined
           ? NO_COORDINATOR
-          : new StoreHookCoordinator(() => name, { ...queueDeps(api, clock, processes++), log, members: async () => [] }),
+          : new StoreHookCoordinator(() => name, {
+              ...queueDeps(api, clock, processes++),
+              log,
+              members: async () => [],
+            }),
       onChange: (_report, run) => run && this.runs.push(run),
     });
   }

@@ -9,7 +9,7 @@ test.each<[Partial<RolloutRecord>, boolean]>([
   [{}, false],
   [{ phase: { state: 'open' } }, false],
   [{ phase: { state: 'aborted' } }, true],
-  [{ isPaused: true }, true],
+  [{ pause: { author: 'alice', at: 0 } }, true],
 ])('with an empty queue, a rollout with %j is displayed: %s', (fields, expected) => {
   expect(isActiveRollout({ ...IDLE, record: { ...IDLE.record, ...fields } })).toBe(expected);
 });

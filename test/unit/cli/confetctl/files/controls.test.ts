@@ -61,7 +61,8 @@ test('render resume fails only if none of the named files was paused', async () 
 test('a pause reaches every endpoint, names each host, and fails for one that doesn’t respond', async () => {
   const paused: string[] = [];
   const start = (host: string) => {
-    const status = (_call: unknown, done: sendUnaryData<unknown>) => done(null, RenderStatusResponse.fromPartial({ host, reportedAs: host }));
+    const status = (_call: unknown, done: sendUnaryData<unknown>) =>
+      done(null, RenderStatusResponse.fromPartial({ host, reportedAs: host }));
     const pause = (_call: unknown, done: sendUnaryData<unknown>): void => {
       paused.push(host);
       done(null, {});

@@ -51,7 +51,7 @@ describe('a paused destination', () => {
     await rig.renderer.pause('', 3_600_000);
     await rig.put({ '/a': '2' });
     expect(both(rig)).toEqual(['1', '1']);
-    expect(rig.status('y').lastError).toMatch(/^paused until \d{4}-.*Z$/);
+    expect(rig.status('y').lastError).toMatch(/^paused at \S+, until \d{4}-.*Z$/);
     expect(rig.status('x').commands).toEqual(['confetctl render resume']);
     await rig.advance(3_599_000);
     expect(both(rig)).toEqual(['1', '1']);
