@@ -24,6 +24,7 @@ const PUBLISH_MS = 500;
 /** A wait ends when it hasn't been polled for this long, because the hook has no changes, or is gone. */
 const IDLE_MS = 30_000;
 const BACKOFF: Backoff = { initialMs: 100, maxMs: 5_000 };
+const MAX_KEY_BYTES = 128 * 1_024;
 const MAX_NAMES = 10;
 const MAX_NAME_LENGTH = 255;
 
@@ -175,7 +176,7 @@ export class HostsWait {
       latest = replies;
     };
     void this.#publish(() => latest, lock.lease, signal).then(() => ended.abort());
-    const change = keys && { keys: keys.length > MAX_WAIT_KEYS ? [] : [...keys], since: from };
+    const change = keys && { keys: fitsInRequest(keys) ? [...keys] : [], since: from };
     const options = { timeoutMs: ROUND_MS, signal, members: [], removed, onProgress };
     try {
       const { silent, outage } = await askHosts(
@@ -227,4 +228,9 @@ export class HostsWait {
       ? removedMembers(hosts, await this.#deps.members())
       : [];
   }
+}
+
+/** A request without keys stands for all keys that its revisions have changed. */
+function fitsInRequest(keys: readonly string[]): boolean {
+  return keys.length <= MAX_WAIT_KEYS && Buffer.byteLength(JSON.stringify(keys)) <= MAX_KEY_BYTES;
 }

@@ -92,7 +92,8 @@ function toAnswer({ findings, problems, warnings }: WaitOutcome, moreWarnings: n
   // A warning that a finding rests on must not be displaced by the problems of unrelated files.
   const ownFirst = warnings.toSorted((a, b) => Number(isWarning(b)) - Number(isWarning(a)));
   return {
-    state: state === 'pending' ? 'failed' : state,
+    // A wait gives up on a pending hook if a host that the hook waits for is stuck.
+    state: state === 'pending' ? 'blocked' : state,
     ...(findings.length > 0 && { findings: [...findings] }),
     ...(problems.length > 0 && { problems: sorted.slice(0, MAX_MESSAGES).map(toMessage) }),
     ...(warnings.length > 0 && { warnings: ownFirst.slice(0, MAX_MESSAGES).map(toMessage) }),

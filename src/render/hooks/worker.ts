@@ -3,7 +3,7 @@ import { type Backoff, backoffMs, codeOf, messageOf } from '../../lib/index.js';
 import { sleep, type Timer, unlessAborted } from '../../lib/io/index.js';
 import type { Source, SourcePosition } from '../backends/index.js';
 import type { Hook } from '../confdir/index.js';
-import { describeReason, type Reason } from '../model/index.js';
+import { explain, type Reason } from '../model/index.js';
 import { Backlog, type Delivery } from './backlog.js';
 import { type Checkpoint, identityOf } from './checkpoints.js';
 import type { HookCoordinator } from './coordinator.js';
@@ -177,7 +177,7 @@ export class HookWorker {
     const pause = pauses.reason(name);
     if (isDeepStrictEqual(pause, this.#pause)) return;
     this.#pause = pause;
-    if (pause !== undefined) log.warn({ hook: name }, describeReason(pause, name));
+    if (pause !== undefined) log.warn({ hook: name }, explain(pause, { dest: name, isDaemon: true }));
     this.#wakeUp.abort();
     this.#notify();
   }

@@ -24,7 +24,7 @@ import {
   stateOf,
   type Warning,
 } from '../model/index.js';
-import { encodeExit, encodeState, encodeStatus } from './encode.js';
+import { encodeExit, encodeStatus } from './encode.js';
 import { encodeProblem, type Notice } from './problems.js';
 
 const MAX_KEY_LENGTH = 200;
@@ -94,10 +94,7 @@ export function withHookOutcomes(
     outcomes.flatMap(({ outcome, report }) => {
       const { hook } = report;
       const reason = outcome === wanted ? reasonOfHook(report) : undefined;
-      if (reason === undefined) return [];
-      const problem = encodeHookProblem({ dest: hook.name, reason });
-      // A wait gives up on a pending hook only if a host that the hook waits for is stuck.
-      return [stateOf(reason) === 'Pending' ? { ...problem, state: encodeState('Blocked') } : problem];
+      return reason === undefined ? [] : [encodeHookProblem({ dest: hook.name, reason })];
     });
   const omissions = outcomes.flatMap(({ outcome, report: { hook, lastRun } }) =>
     warningsOf(outcome === 'delivered' ? lastRun : undefined)

@@ -135,6 +135,16 @@ describe('a paused destination', () => {
     expect(both(rig)).toEqual(['2', '2']);
   });
 
+  it('isn’t resumed alone while everything is paused', async () => {
+    const rig = await rigOf();
+    await rig.renderer.pause('/out/x', 0, 'alice');
+    await rig.renderer.pause('', 0, 'bob');
+    await expect(rig.renderer.resume('/out/x')).rejects.toThrow('/out/x stays paused');
+    await rig.renderer.idle();
+    expect(rig.status('x').lastError).toMatch(/^paused by bob at /);
+    expect(rig.status('x').commands).toEqual(['confetctl render resume']);
+  });
+
   it('must exist, and must be paused to be resumed', async () => {
     const rig = await rigOf();
     await expect(rig.renderer.pause('/out/z', 0)).rejects.toThrow(
