@@ -48,6 +48,7 @@ export {
   type State,
   stateName,
   stateText,
+  warningLabel,
 } from './render-status.js';
 export { varintBytes, writeVarint } from './varint.js';
 export { isWarning, outcomeOfChange, outcomeOfRevision, type WaitOutcome } from './wait-outcome.js';

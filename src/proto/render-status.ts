@@ -33,3 +33,8 @@ export function describeTrigger(trigger: RenderReconcile_Trigger): string {
   const texts: Readonly<Record<string, string>> = TRIGGER_TEXT;
   return texts[RenderReconcile_Trigger[trigger]?.toLowerCase() ?? ''] ?? 'unknown cause';
 }
+
+/** The word that introduces a warning. See `Reason.is_expected`. */
+export function warningLabel(warning: { readonly isExpected?: boolean | undefined } | undefined): string {
+  return warning?.isExpected ? 'note' : 'warning';
+}

@@ -38,8 +38,6 @@ export function outcomeOfRevision(
     (file) =>
       lacksRevision(file, revision) || (awaited.has(file.dest) && stateName(file.status) !== 'up_to_date'),
   );
-  // An error in a template is also the reason of each file that is rendered from it.
-  const reported = new Set(failed.filter(isMisconfigured).map(({ configError }) => configError));
   const problems = [
     ...failed.map(
       ({ dest, status }) =>
@@ -52,14 +50,15 @@ export function outcomeOfRevision(
     ...[...response.problems, ...response.notices].filter(
       (one) => !isWarning(one) && hooks.some(({ name }) => name === one.dest),
     ),
-    ...configErrors
-      .filter((message) => !reported.has(message))
-      .map((message) =>
-        RenderProblem.fromPartial({
-          state: Status_State.FAILED,
-          reason: { code: 'ConfigInvalid', message },
-        }),
-      ),
+    ...hooks.flatMap(({ name: dest, status }) =>
+      status?.reason?.usesLastValid ? { dest, state: status.state, reason: status.reason } : [],
+    ),
+    ...configErrors.map((message) =>
+      RenderProblem.fromPartial({
+        state: Status_State.FAILED,
+        reason: { code: 'ConfigInvalid', message },
+      }),
+    ),
   ];
   const warnings = response.notices.filter(isWarning);
   const findings: Finding[] = [
@@ -93,9 +92,4 @@ function lacksRevision({ status, reloadDue, cause }: ResourceStatus, revision: n
   if (!isProblem(state)) return false;
   if (reloadDue || (status?.appliedRevision ?? 0) < revision) return true;
   return state !== 'paused' && (cause?.revision ?? 0) <= revision;
-}
-
-function isMisconfigured({ status }: ResourceStatus): boolean {
-  const code = status?.reason?.code;
-  return code === 'ConfigInvalid' || code === 'TemplateFailed';
 }

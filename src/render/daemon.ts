@@ -291,6 +291,10 @@ export class Renderer {
     return { ...this.#progress.status(), sensitiveSubtrees };
   }
 
+  get configErrors(): Loader['errors'] {
+    return this.#loader.errors;
+  }
+
   origins(): ReturnType<typeof originsOf> {
     return originsOf(
       [...this.#controller.files],

@@ -170,7 +170,10 @@ async function run(
   const { strict, startsCommand } = parts.options;
   // `--sync-only` is the user's own choice here, so it doesn't count as a check that couldn't run.
   const fatal = managed.flatMap((file) =>
-    [...file.warnings, ...changeWarnings(file, controller.scheduleOf(file).health, false)]
+    [
+      ...file.warnings,
+      ...changeWarnings(file, controller.scheduleOf(file).health, { ...parts.options, syncOnly: false }),
+    ]
       .filter(({ code }) => !(startsCommand && code === 'NotRunning'))
       .filter(({ code }) => isFailure(REASONS[code].caveat ?? 'warning', { strict }))
       .map((warning) => ({ dest: file.dest, warning })),

@@ -11,10 +11,10 @@ const SAMPLES = ['conf.d/changes.toml', 'conf.d/haproxy.toml', 'conf.d/nginx.tom
 /** nginx and HAProxy aren't running, which `put --wait` says. Where one is missing, it says that too. */
 function withoutNotes(stderr: string): string {
   return stderr
-    .replace(/^warning: .*\/(nginx|haproxy)\.\w+: check skipped: .* is not installed\n/gm, (line, name) =>
+    .replace(/^note: .*\/(nginx|haproxy)\.\w+: check skipped: .* is not installed\n/gm, (line, name) =>
       peer(name) === undefined ? '' : line,
     )
-    .replace(/^warning: .*\/(nginx|haproxy)\.\w+: .* It reads the file when it starts\n/gm, '');
+    .replace(/^note: .*\/(nginx|haproxy)\.\w+: .* It reads the file when it starts\n/gm, '');
 }
 
 /** A new user's first steps: running the samples against an empty store. */
@@ -98,7 +98,7 @@ describe('the samples', () => {
     const bad = await daemon.confetctl('put', '--wait', '/services/web/d', '1.2.3.4:1;\nevil on;');
     expect(bad.code).toBe(1);
     expect(bad.stderr).toContain(`nginx.conf: ${warning}`);
-    expect(bad.stderr).toContain(`haproxy.cfg: ${warning}`);
+    expect(bad.stderr).toContain('haproxy.cfg, ');
     expect((await daemon.confetctl('put', '--wait', '/services/web/c', '127.0.0.1:8004')).code).toBe(0);
     const files = [nginx, haproxy].map((path) => readFileSync(path, 'utf8'));
     for (const text of files) expect(text).toContain('127.0.0.1:8004');

@@ -54,12 +54,15 @@ export function labeled(label: string, text: string): string[] {
   return line.length <= COLUMNS && !text.includes('\n') ? [line] : [label.trimEnd(), ...wrap(text, INDENT)];
 }
 
+/** A space after a word, unless it is within a command that a remark in brackets ends with: that has to be copied whole. */
+const BREAK = /(?<=\S) (?!(?<=confetctl [^[\]]{0,200})[^[\]]{0,200}\])/;
+
 /** Wraps text at spaces. A word that is longer than a line, such as a path, isn't split. */
 export function wrap(text: string, indent: string): string[] {
   const lines: string[] = [];
   for (const paragraph of text.split('\n').map(printableLine)) {
     let line = '';
-    for (const word of paragraph.trimEnd().split(/(?<=\S) /)) {
+    for (const word of paragraph.trimEnd().split(BREAK)) {
       if (line !== '' && indent.length + line.length + 1 + word.length > COLUMNS) {
         lines.push(indent + line);
         line = `  ${word}`;

@@ -120,10 +120,10 @@ function undoneKeys({ reason }: Occurrence): readonly string[] {
   return reason.steps?.find(({ command }) => command === 'rollback')?.operands ?? [];
 }
 
-/** Leaves out what differs between hosts and files that have the same problem: the path, times and process IDs. */
-function fingerprint({ dest, state, reason: { code, message } }: Occurrence): string {
+/** Leaves out what differs between hosts and files that have the same problem: the path, the item, times and process IDs. */
+function fingerprint({ dest, state, reason: { code, message, item = '' } }: Occurrence): string {
   const directory = dest.slice(0, dest.lastIndexOf('/') + 1);
-  const text = withoutVolatile(message.replaceAll(dest, '').replaceAll(directory, ''));
+  const text = withoutVolatile(message.replaceAll(dest, '').replaceAll(item, '').replaceAll(directory, ''));
   return JSON.stringify([state, dest === '', code, text]);
 }
 

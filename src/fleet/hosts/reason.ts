@@ -23,6 +23,8 @@ export const ReportedReasonSchema = v.object({
   caveat: v.optional(v.string()),
   rolledBack: v.optional(v.boolean()),
   service: v.optional(v.string()),
+  item: v.optional(v.string()),
+  isExpected: v.optional(v.boolean()),
   by: v.optional(v.string()),
   rollout: v.optional(v.string()),
   host: v.optional(v.string()),
@@ -36,12 +38,13 @@ const MAX_STEPS_LENGTH = 1_200;
 
 export function reportedReason(reason: ReasonFields | undefined): ReportedReason {
   if (reason === undefined) return { code: '', message: '' };
-  const { code, message, summary, caveat, rolledBack, service, by, rollout, host, all } = reason;
+  const { code, message, summary, caveat, rolledBack, service, item, isExpected, by, rollout, host, all } =
+    reason;
   const steps = reason.steps.map(({ text, command, operands, revision, hosts }) => ({
     text,
     ...withoutEmpty({ command, operands, revision, hosts }),
   }));
-  const fields = { summary, caveat, rolledBack, service, by, rollout, host, all };
+  const fields = { summary, caveat, rolledBack, service, item, isExpected, by, rollout, host, all };
   return {
     code,
     message: truncateMiddle(message),

@@ -40,6 +40,8 @@ export type ReasonFields = Pick<
   | 'steps'
   | 'caveat'
   | 'rolledBack'
+  | 'item'
+  | 'isExpected'
   | 'service'
   | 'by'
   | 'rollout'

@@ -59,7 +59,7 @@ export interface Reason {
   /** How a command ended, and the end of what it or a service has written; redacted if it may quote a sensitive file. */
   exit: Exit | undefined;
   output: string;
-  /** The new file was in place, and the previous one was restored. */
+  /** The new file was in place, and was rolled back: the previous one was restored, or there is no file, as before. */
   rolledBack: boolean;
   /** The name of the service. */
   service: string;
@@ -84,6 +84,12 @@ export interface Reason {
   minimum: number;
   /** WriteFailed: the system's code, such as ENOSPC. */
   errno: string;
+  /** ConfigInvalid and TemplateFailed: the last valid version of what has the error stays in use. */
+  usesLastValid: boolean;
+  /** TemplateFailed: the key of the file's `for_each` item. */
+  item: string;
+  /** A warning that is normal with --demo, whose samples need no services. It is shown as a note, but --strict counts it. */
+  isExpected: boolean;
   /** ServiceWarning: the revision with which the service has begun to print it. */
   since: number;
 }
@@ -491,8 +497,10 @@ export interface RenderStatusResponse {
   sourceError: string;
   /** If the store denies access: its own message, which names no user and no key. */
   sourceAuthError: string;
-  /** What is wrong with conf.d or templates now; the last valid version of what has an error stays in use. */
+  /** The errors in conf.d, recipes, templates and helpers that aren't the reason of any file or hook. */
   configErrors: string[];
+  /** The number of all such errors, including those that are. */
+  configErrorCount: number;
   /** idle (no key is wanted), connecting, connected or lost; since when, in Unix milliseconds; and the endpoint or place that is, or was, followed. */
   sourceState: string;
   sourceSince: number;
@@ -625,8 +633,6 @@ export interface ResourceStatus {
   succeededAt: number;
   /** All the time that its template has run, lookups included. */
   renderMs: number;
-  /** What is wrong with its file in conf.d or its template; the file is made from their last valid version, if there is one. */
-  configError: string;
   /** What its template may see; '' is every key. */
   subtrees: string[];
   /** What the service that reads the file did with its last change; absent: no service reads it, or nothing has changed. */
@@ -926,6 +932,9 @@ function createBaseReason(): Reason {
     count: 0,
     minimum: 0,
     errno: "",
+    usesLastValid: false,
+    item: "",
+    isExpected: false,
     since: 0,
   };
 }
@@ -991,6 +1000,15 @@ export const Reason: MessageFns<Reason> = {
     }
     if (message.errno !== "") {
       writer.uint32(130).string(message.errno);
+    }
+    if (message.usesLastValid !== false) {
+      writer.uint32(560).bool(message.usesLastValid);
+    }
+    if (message.item !== "") {
+      writer.uint32(570).string(message.item);
+    }
+    if (message.isExpected !== false) {
+      writer.uint32(576).bool(message.isExpected);
     }
     if (message.since !== 0) {
       writer.uint32(136).int64(message.since);
@@ -1131,6 +1149,24 @@ export const Reason: MessageFns<Reason> = {
             message.errno = reader.string();
             continue;
           }
+          case 70: {
+            if (tag !== 560) throw wrongWireType(tag);
+
+            message.usesLastValid = reader.bool();
+            continue;
+          }
+          case 71: {
+            if (tag !== 570) throw wrongWireType(tag);
+
+            message.item = reader.string();
+            continue;
+          }
+          case 72: {
+            if (tag !== 576) throw wrongWireType(tag);
+
+            message.isExpected = reader.bool();
+            continue;
+          }
           case 17: {
             if (tag !== 136) throw wrongWireType(tag);
 
@@ -1174,6 +1210,9 @@ export const Reason: MessageFns<Reason> = {
     message.count = object.count ?? 0;
     message.minimum = object.minimum ?? 0;
     message.errno = object.errno ?? "";
+    message.usesLastValid = object.usesLastValid ?? false;
+    message.item = object.item ?? "";
+    message.isExpected = object.isExpected ?? false;
     message.since = object.since ?? 0;
     return message;
   },
@@ -3714,6 +3753,7 @@ function createBaseRenderStatusResponse(): RenderStatusResponse {
     sourceError: "",
     sourceAuthError: "",
     configErrors: [],
+    configErrorCount: 0,
     sourceState: "",
     sourceSince: 0,
     sourceWhere: "",
@@ -3755,6 +3795,9 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
     }
     for (const v of message.configErrors) {
       writer.uint32(42).string(v!);
+    }
+    if (message.configErrorCount !== 0) {
+      writer.uint32(560).uint32(message.configErrorCount);
     }
     if (message.sourceState !== "") {
       writer.uint32(50).string(message.sourceState);
@@ -3863,6 +3906,12 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
             if (tag !== 42) throw wrongWireType(tag);
 
             message.configErrors.push(reader.string());
+            continue;
+          }
+          case 70: {
+            if (tag !== 560) throw wrongWireType(tag);
+
+            message.configErrorCount = reader.uint32();
             continue;
           }
           case 6: {
@@ -4000,6 +4049,7 @@ export const RenderStatusResponse: MessageFns<RenderStatusResponse> = {
     message.sourceError = object.sourceError ?? "";
     message.sourceAuthError = object.sourceAuthError ?? "";
     message.configErrors = object.configErrors?.map((e) => e) || [];
+    message.configErrorCount = object.configErrorCount ?? 0;
     message.sourceState = object.sourceState ?? "";
     message.sourceSince = object.sourceSince ?? 0;
     message.sourceWhere = object.sourceWhere ?? "";
@@ -4662,7 +4712,6 @@ function createBaseResourceStatus(): ResourceStatus {
     failures: 0,
     succeededAt: 0,
     renderMs: 0,
-    configError: "",
     subtrees: [],
     service: undefined,
     lines: undefined,
@@ -4721,9 +4770,6 @@ export const ResourceStatus: MessageFns<ResourceStatus> = {
     }
     if (message.renderMs !== 0) {
       writer.uint32(161).double(message.renderMs);
-    }
-    if (message.configError !== "") {
-      writer.uint32(170).string(message.configError);
     }
     for (const v of message.subtrees) {
       writer.uint32(178).string(v!);
@@ -4858,12 +4904,6 @@ export const ResourceStatus: MessageFns<ResourceStatus> = {
             message.renderMs = reader.double();
             continue;
           }
-          case 21: {
-            if (tag !== 170) throw wrongWireType(tag);
-
-            message.configError = reader.string();
-            continue;
-          }
           case 22: {
             if (tag !== 178) throw wrongWireType(tag);
 
@@ -4952,7 +4992,6 @@ export const ResourceStatus: MessageFns<ResourceStatus> = {
     message.failures = object.failures ?? 0;
     message.succeededAt = object.succeededAt ?? 0;
     message.renderMs = object.renderMs ?? 0;
-    message.configError = object.configError ?? "";
     message.subtrees = object.subtrees?.map((e) => e) || [];
     message.service = (object.service !== undefined && object.service !== null)
       ? ServiceStatus.fromPartial(object.service)

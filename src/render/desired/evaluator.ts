@@ -26,7 +26,7 @@ import {
 } from '../model/index.js';
 import { validityOf } from './certificates/problems.js';
 import { isDrift } from './drift.js';
-import { attributesOf, isRedefined, scopeOf } from './file/definition.js';
+import { attributesOf, isRedefined, itemKeyOf, scopeOf } from './file/definition.js';
 import type { ManagedFile, WarningTopic } from './file/managed-file.js';
 import type { Stamp } from './file-renderer.js';
 import { emptyOutput, modified, tooFewKeys } from './guards.js';
@@ -133,7 +133,7 @@ export class Evaluator {
       await this.#compare(file, record, lookups(), desired, observed, found);
       if (isPem(desired.content)) await checkCertificate(file, record, desired.content, found);
     } catch (error) {
-      const reason = reasonOf(error);
+      const reason = withItem(reasonOf(error), itemKeyOf(resource));
       const isKept = stateOf(reason) !== 'Failed' || file.guard.mayBeWrongStore(file.record.value, lookups());
       found.reason = reason;
       found.isUsable ||= isKept && (await readDestination(dest, files)) !== undefined;
@@ -170,7 +170,11 @@ export class Evaluator {
       return found.desired;
     }
     if (template === undefined)
-      throw new ConfetdError('template', templateError ?? `Missing template: ${resource.srcPath}`);
+      throw new ReasonError({
+        code: 'TemplateFailed',
+        detail: templateError ?? `Missing template: ${resource.srcPath}`,
+        isLoadError: true,
+      });
     enforce(
       guard.checkSource(record, keys) ??
         tooFewKeys({ count: countKeys(keys, subtrees, minEntries), minEntries, subtrees }),
@@ -300,6 +304,13 @@ export class Evaluator {
       unused ? undefined : guard.deletionWarning(record, lookups, file !== undefined),
     );
   }
+}
+
+/** All items share one template, so the position of an error in a render doesn't say which keys to correct. */
+function withItem(reason: Reason, item: string | undefined): Reason {
+  return item !== undefined && reason.code === 'TemplateFailed' && !reason.isLoadError
+    ? { ...reason, item }
+    : reason;
 }
 
 /** Ends an evaluation if a guard has returned a reason. */

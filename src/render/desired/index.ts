@@ -9,7 +9,7 @@
 export { refusedContent, retryDelayOf } from './certificates/guard.js';
 export { checkPairs, mayHavePairs } from './certificates/pairs.js';
 export { PemParser } from './certificates/pem.js';
-export { type ConfigError, concerns } from './definitions/config-errors.js';
+export type { ConfigError } from './definitions/config-errors.js';
 export { Definitions, type DefinitionUpdate } from './definitions/definitions.js';
 export { type Expanded, Expansion, type KnownItem } from './definitions/expansion.js';
 export { HelperDirectory } from './definitions/helper-directory.js';

@@ -5,7 +5,7 @@ import { APPLYING, type NotInEffectReason, type Reason, type Warning } from './r
 export interface Status {
   /** Undefined if the file or hook is up to date. */
   readonly reason: Reason | undefined;
-  readonly warnings: readonly Warning[];
+  readonly warnings: readonly (Warning | Reason)[];
   /** The newest revision that the file is known to match, or that the hook has received. */
   readonly appliedRevision: number;
   /** Unix milliseconds of the next attempt; undefined if none is scheduled. */

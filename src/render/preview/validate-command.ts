@@ -231,7 +231,10 @@ function severityOf(finding: Finding): Problem['severity'] {
 function renderedFileProblems({ resource, blocked, failure, warnings }: PreviewFile): readonly Problem[] {
   const { dest, position } = resource;
   const problems: Problem[] = [];
-  if (failure !== undefined) problems.push(locateReason(failure, describeReason(failure, dest), resource));
+  // The caller names the item, for all kinds of problems.
+  if (failure?.code === 'TemplateFailed') problems.push(locateReason(failure, failure.detail, resource));
+  else if (failure !== undefined)
+    problems.push(locateReason(failure, describeReason(failure, dest), resource));
   else if (blocked !== undefined)
     problems.push({ severity: severityOf('failed'), ...position, message: describeReason(blocked, dest) });
   for (const { code, message } of warnings) {

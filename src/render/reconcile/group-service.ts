@@ -121,11 +121,14 @@ export class GroupService {
     if (reloader?.spec === undefined) return false;
     const health = await reloader.service.health();
     if (this.#loads !== loads) return false;
-    // A service that was stopped at its last change, as during a boot, may have started before the first check.
-    const hasStarted =
-      this.#health === undefined &&
-      [...this.#members].some(({ record }) => record.value.service?.status === 'stopped');
-    const isChanged = hasStarted || health.status !== (this.#health?.status ?? 'running');
+    // The first check after a change is compared with what the service did at the last change of each file.
+    const known =
+      this.#health === undefined
+        ? [...this.#members].map(({ record }) =>
+            record.value.service?.status === 'stopped' ? 'stopped' : 'running',
+          )
+        : [this.#health.status];
+    const isChanged = known.some((status) => status !== health.status);
     this.#health = health;
     this.#processes = health;
     return isChanged;

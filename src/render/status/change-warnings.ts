@@ -1,8 +1,19 @@
 import { BLIND_CHECK } from '../confdir/index.js';
 import type { ManagedFile } from '../desired/index.js';
-import { serviceWarning, type Warning } from '../model/index.js';
+import { type RenderOptions, serviceWarning, type Warning } from '../model/index.js';
 import { skippedProgram } from '../reconcile/index.js';
 import type { Health } from '../service/index.js';
+
+export type WarningOptions = Pick<RenderOptions, 'syncOnly' | 'skipsUnavailable'>;
+
+/** The samples of `--demo` are meant to be tried without their services, so the absence of one is no cause for alarm. */
+export function markExpected(
+  warning: Warning,
+  { skipsUnavailable }: Pick<RenderOptions, 'skipsUnavailable'>,
+): Warning {
+  const isAbsence = warning.code === 'NotRunning' || warning.code === 'CheckSkipped';
+  return skipsUnavailable && isAbsence ? { ...warning, isExpected: true } : warning;
+}
 
 /** The warnings that the last change of a file has brought, unless conf.d has since given the file another service. */
 function shownWarnings({ resource: { service }, serviceWarnings }: ManagedFile): readonly Warning[] {
@@ -15,7 +26,7 @@ function shownWarnings({ resource: { service }, serviceWarnings }: ManagedFile):
 export function changeWarnings(
   file: ManagedFile,
   health: Health | undefined,
-  syncOnly: boolean,
+  options: WarningOptions,
 ): readonly Warning[] {
   const { resource, record, isUnused } = file;
   const { checkCmd, verifyCmd, service } = resource;
@@ -27,7 +38,7 @@ export function changeWarnings(
     ...shownWarnings(file),
     resource.blindCheckCmd === undefined ? undefined : { code: 'CheckBlind', detail: BLIND_CHECK },
   ];
-  if (syncOnly && (checkCmd ?? verifyCmd) !== undefined) warnings.unshift({ code: 'CheckSkipped' });
+  if (options.syncOnly && (checkCmd ?? verifyCmd) !== undefined) warnings.unshift({ code: 'CheckSkipped' });
   else if (skipped) warnings.unshift({ code: 'CheckSkipped', program: skipped });
-  return warnings.filter((warning) => warning !== undefined);
+  return warnings.flatMap((warning) => (warning === undefined ? [] : markExpected(warning, options)));
 }

@@ -7,7 +7,8 @@ import {
 import type { ManagedFile } from '../desired/index.js';
 import { reasonOfFile, type Situation, stateOf } from '../model/index.js';
 import { factsOf, type Schedule } from '../reconcile/index.js';
-import { changeWarnings } from './change-warnings.js';
+import { changeWarnings, type WarningOptions } from './change-warnings.js';
+import { type ConfigFailure, withConfigFailure } from './config-failure.js';
 import { encodeStatus } from './encode.js';
 import { encodeCommand, encodeService } from './encode-records.js';
 
@@ -15,23 +16,22 @@ import { encodeCommand, encodeService } from './encode-records.js';
 export interface StatusInput extends Schedule {
   /** The revision of the newest keys. */
   readonly revision: number;
-  /** The error that keeps the current version of its resource from being used; '' if there is none. */
-  readonly configError: string;
+  readonly configFailure: ConfigFailure | undefined;
   readonly sensitive: boolean;
-  readonly syncOnly: boolean;
+  readonly options: WarningOptions;
   readonly situation: Situation;
 }
 
 /** The status of a file, as shown by `render status`. */
 export function statusOf(file: ManagedFile, input: StatusInput, clock: Clock): ResourceStatus {
   const { resource, history, dest } = file;
-  const { revision, configError, sensitive, syncOnly, health, loop, retryAtMs, dueReload } = input;
+  const { revision, configFailure, sensitive, options, health, loop, retryAtMs, dueReload } = input;
   const { applied, check, reload, service } = file.record.value;
   const reason = reasonOfFile(factsOf(file, input));
   const warnings = [
     ...file.warnings,
     dueReload !== undefined || stateOf(reason) === 'Pending' ? loop : undefined,
-    ...changeWarnings(file, health, syncOnly),
+    ...changeWarnings(file, health, options),
   ];
   // No key that the file reads has changed since its render, so the file matches the newest revision.
   const isCurrent =
@@ -48,9 +48,8 @@ export function statusOf(file: ManagedFile, input: StatusInput, clock: Clock): R
     src: resource.src,
     dest,
     subtrees: [...resource.subtrees],
-    status: encodeStatus(status, input.situation),
+    status: encodeStatus(withConfigFailure(status, configFailure), input.situation),
     wantedRevision: revision,
-    configError,
     sensitive,
     ...history.totals,
     drifts: file.drift.count,
@@ -61,7 +60,10 @@ export function statusOf(file: ManagedFile, input: StatusInput, clock: Clock): R
     reloadDue: dueReload !== undefined,
     certificateExpiresAt: applied?.expiresAtMs,
     lines: history.lines,
-    cause: file.reason === undefined || file.isSuperseded ? undefined : history.failedCause,
+    cause:
+      configFailure !== undefined || file.reason === undefined || file.isSuperseded
+        ? undefined
+        : history.failedCause,
   };
 }
 

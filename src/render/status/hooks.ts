@@ -6,6 +6,7 @@ import type {
   RenderStatusResponse,
   RenderWaitResponse,
 } from '../../proto/generated/render.js';
+import type { ConfigError } from '../desired/index.js';
 import { backendOf } from '../guards/index.js';
 import {
   type HookBlock,
@@ -24,20 +25,31 @@ import {
   stateOf,
   type Warning,
 } from '../model/index.js';
+import { type ConfigFailure, configFailureOfHook, toldBy, withConfigFailure } from './config-failure.js';
 import { encodeExit, encodeStatus } from './encode.js';
 import { encodeProblem, type Notice } from './problems.js';
 
 const MAX_KEY_LENGTH = 200;
 
 /** Adds the hooks to the status of the files. Hooks have subscriptions of their own, so they alone may lose the source. */
-export function withHooks(files: RenderStatusResponse, reports: readonly HookReport[]): RenderStatusResponse {
-  const status = { ...files, hooks: reports.map(encodeHook) };
+export function withHooks(
+  files: RenderStatusResponse,
+  reports: readonly HookReport[],
+  errors: readonly ConfigError[] = [],
+): RenderStatusResponse {
+  const failures = reports.map(({ hook }) => configFailureOfHook(hook, errors));
+  const told = toldBy(failures);
+  const status = {
+    ...files,
+    hooks: reports.map((report, index) => encodeHook(report, failures[index])),
+    configErrors: files.configErrors.filter((message) => !told.has(message)),
+  };
   const outage = reports.map(({ state }) => state).find((state) => state.is === 'Disconnected');
   if (outage === undefined || files.sourceState === 'lost') return status;
   return { ...status, sourceState: 'lost', sourceError: outage.error, sourceSince: outage.since };
 }
 
-function encodeHook(report: HookReport): HookStatus {
+function encodeHook(report: HookReport, configFailure: ConfigFailure | undefined): HookStatus {
   const { hook, state, deliveredRevision, wantedRevision, backlog, lastRun, loopKey, totals } = report;
   const status = {
     reason: reasonOfHook(report),
@@ -51,7 +63,7 @@ function encodeHook(report: HookReport): HookStatus {
   const { name, subtrees } = hook;
   return {
     name,
-    status: encodeStatus(status, situationOf(name)),
+    status: encodeStatus(withConfigFailure(status, configFailure), situationOf(name)),
     subtrees: [...subtrees],
     patterns: [...(hook.patterns ?? [])],
     wantedRevision,

@@ -9,33 +9,21 @@ export type Notice =
 
 const MAX_NOTICES = 100;
 
-/**
- * Encodes the `problems` that make a change fail, and the `notices` that don't. Each is reported once: an error in a
- * template, for example, is both one of the configuration and the reason of each file that is rendered from it.
- */
+/** Encodes the `problems` that make a change fail, and the `notices` that don't. Each is reported once. */
 export function encodeProblems(
   problems: readonly Notice[],
   notices: readonly Notice[],
   situationOf: (dest: string) => Situation,
 ): Omit<RenderWaitResponse, 'files' | 'hooks' | 'latencyMs' | 'timedOut' | 'unread' | 'unreadKeys'> {
-  const fileErrors = new Set(problems.filter(({ dest }) => dest !== '').map(errorOf));
-  const failures = problems.filter((problem) => problem.dest !== '' || !fileErrors.has(errorOf(problem)));
-  const reported = new Set(failures.map((problem) => JSON.stringify(problem)));
-  const configErrors = new Set(
-    [...failures, ...notices].filter(({ dest }) => dest === '').flatMap((one) => errorOf(one) ?? []),
-  );
-  const others = notices.filter(
-    (notice) =>
-      !reported.has(JSON.stringify(notice)) &&
-      (notice.dest === '' || !configErrors.has(errorOf(notice) ?? '')),
-  );
+  const reported = new Set(problems.map((problem) => JSON.stringify(problem)));
+  const others = notices.filter((notice) => !reported.has(JSON.stringify(notice)));
   // The warnings of the change itself must not be displaced by the failures of many other files.
   const listed =
     others.length <= MAX_NOTICES
       ? others
       : others.toSorted((a, b) => rank(a) - rank(b)).slice(0, MAX_NOTICES);
   return {
-    problems: failures.map((one) => encodeProblem(one, situationOf(one.dest))),
+    problems: problems.map((one) => encodeProblem(one, situationOf(one.dest))),
     notices: listed.map((one) => encodeProblem(one, situationOf(one.dest))),
     moreNotices: others.length - listed.length,
   };
@@ -44,13 +32,6 @@ export function encodeProblems(
 function rank(problem: Notice): number {
   if ('reason' in problem) return 2;
   return REASONS[problem.warning.code].caveat === undefined ? 1 : 0;
-}
-
-/** The error of the configuration that a problem may go back to. */
-function errorOf(problem: Notice): string | undefined {
-  if (!('reason' in problem)) return undefined;
-  const reason = problem.reason.code === 'GroupBlocked' ? problem.reason.cause : problem.reason;
-  return 'detail' in reason ? reason.detail : undefined;
 }
 
 export function encodeProblem(problem: Notice, situation: Situation): RenderProblem {

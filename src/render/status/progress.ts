@@ -7,7 +7,6 @@ import type {
 import type { Mirror } from '../backends/index.js';
 import {
   type ConfigError,
-  concerns,
   isKeyWarning,
   type KeyFeed,
   type KeysChanged,
@@ -23,6 +22,7 @@ import type { FilesVerdict } from '../hooks/index.js';
 import { type RenderOptions, reasonOfFile, type Situation, stateOf, type Warning } from '../model/index.js';
 import { type FileReport, factsOf, type ReloadGroup } from '../reconcile/index.js';
 import { changeWarnings } from './change-warnings.js';
+import { type ConfigFailure, configFailureOfFile, isLoadError, toldBy } from './config-failure.js';
 import { statusOf } from './file-status.js';
 import { Milestones } from './milestones.js';
 import { encodeProblems, type Notice } from './problems.js';
@@ -42,7 +42,7 @@ export interface ProgressDeps {
   };
   readonly sensitivity: Pick<Sensitivity, 'isSensitive'>;
   readonly reporter: Pick<Reporter, 'emit' | 'meters'>;
-  readonly options: Pick<RenderOptions, 'syncOnly' | 'storeFlags'>;
+  readonly options: Pick<RenderOptions, 'syncOnly' | 'skipsUnavailable' | 'storeFlags'>;
 }
 
 /** Bounds the skipped keys in the status, and the warnings about skipped items in the response to a wait. */
@@ -115,10 +115,13 @@ export class Progress {
   status(): Omit<RenderStatusResponse, 'sensitiveSubtrees'> {
     const { controller, feed, loader, reporter } = this.#deps;
     const { errors, warnings } = loader;
+    const held = this.#heldBack(controller.files, errors);
+    const told = toldBy([...held.values()]);
     return {
-      resources: [...controller.files].map((file) => this.statusOf(file, errors)),
+      resources: [...controller.files].map((file) => this.#statusOf(file, held.get(file.dest))),
       ...feed.state.fields,
-      configErrors: errors.map(({ message }) => message),
+      configErrors: errors.map(({ message }) => message).filter((message) => !told.has(message)),
+      configErrorCount: errors.length,
       declared: (loader.configuration?.resources ?? []).map(({ dest, subtrees, forEach }) => ({
         dest,
         subtrees: [...subtrees],
@@ -141,14 +144,18 @@ export class Progress {
     };
   }
 
-  statusOf(file: ManagedFile, errors = this.#deps.loader.errors): ResourceStatus {
+  statusOf(file: ManagedFile): ResourceStatus {
+    return this.#statusOf(file, configFailureOfFile(file.definition, this.#deps.loader.errors));
+  }
+
+  #statusOf(file: ManagedFile, configFailure: ConfigFailure | undefined): ResourceStatus {
     const { clock, controller, mirror, sensitivity, options } = this.#deps;
     const input = {
       ...controller.scheduleOf(file),
       revision: mirror.revision,
-      configError: errors.find((error) => concerns(error, file.resource))?.message ?? '',
+      configFailure,
       sensitive: sensitivity.isSensitive(file.resource),
-      syncOnly: options.syncOnly,
+      options,
       situation: this.#situationOf(file.dest),
     };
     return statusOf(file, input, clock);
@@ -213,9 +220,17 @@ export class Progress {
       request.includesEarlier === true ? [...this.#deps.controller.files] : this.#noteworthy(affected);
     const skipped = request.includesEarlier === true ? [] : this.#skippedOf(report, request.revision);
     const skipping = new Set(skipped.map(({ dest }) => dest));
-    const failures = [...problems, ...skipped, ...loader.errors.filter(mayRead).map(invalid)];
+    const held = this.#heldBack(affected, loader.errors.filter(mayRead));
+    const told = toldBy([...held.values()]);
+    const errors = loader.errors.filter(({ message }) => !told.has(message));
+    const failures = [
+      ...[...held].map(([dest, { reason }]) => ({ dest, reason })),
+      ...problems.filter(({ dest, reason }) => !(held.has(dest) && isLoadError(reason))),
+      ...skipped,
+      ...errors.filter(mayRead).map(invalid),
+    ];
     const notices = [
-      ...loader.errors.filter((error) => !mayRead(error)).map(invalid),
+      ...errors.filter((error) => !mayRead(error)).map(invalid),
       ...loader.warnings.filter(mayRead).map(ignored),
       ...files.flatMap((file) =>
         this.#noticesOf(file, mayRead(file.resource), request.includesEarlier === true || affected.has(file)),
@@ -237,6 +252,19 @@ export class Progress {
     const { controller, options } = this.#deps;
     const undos = controller.files.get(dest)?.history.undo.undos;
     return { dest, isDaemon: true, storeFlags: options.storeFlags, undos };
+  }
+
+  /** By destination, those of the files that one of the errors holds back. */
+  #heldBack(
+    files: Iterable<ManagedFile>,
+    errors: readonly ConfigError[],
+  ): ReadonlyMap<string, ConfigFailure> {
+    const held = new Map<string, ConfigFailure>();
+    for (const { dest, definition } of files) {
+      const failure = configFailureOfFile(definition, errors);
+      if (failure !== undefined) held.set(dest, failure);
+    }
+    return held;
   }
 
   /** The files that a change concerns, and those of the others that are already known to have a problem. */
@@ -317,10 +345,12 @@ export class Progress {
       ...file.warnings.filter((warning) =>
         OF_CHANGE.has(warning.code) ? isAffected : isRead && isKeyWarning(warning),
       ),
-      ...(isAffected ? changeWarnings(file, schedule.health, options.syncOnly) : []),
+      ...(isAffected ? changeWarnings(file, schedule.health, options) : []),
     ];
     return [
-      ...(reason === undefined || stateOf(reason) === 'Pending' ? [] : [{ dest, reason }]),
+      ...(reason === undefined || stateOf(reason) === 'Pending' || isLoadError(reason)
+        ? []
+        : [{ dest, reason }]),
       ...warnings.map((warning) => ({ dest, warning })),
     ];
   }

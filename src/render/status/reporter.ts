@@ -6,6 +6,7 @@ import {
   type Evaluation,
   endingOf,
   isForeign,
+  isRedefined,
   type ManagedFile,
   numberOfLines,
   type Sensitivity,
@@ -30,6 +31,7 @@ import {
   type Warning,
 } from '../model/index.js';
 import type { Change, FileReport, GroupReport, Listener, ReportedGroup } from '../reconcile/index.js';
+import { markExpected } from './change-warnings.js';
 import { unifiedDiff } from './diff.js';
 import { Meters } from './meters.js';
 import { missedChange } from './missed-change.js';
@@ -39,7 +41,10 @@ export interface ReporterDeps {
   readonly log: Log;
   readonly sensitivity: Pick<Sensitivity, 'isSensitive'>;
   readonly policy: Pick<Policy, 'logsLikeConfd' | 'retries'>;
-  readonly options: Pick<RenderOptions, 'diffs' | 'diffContext' | 'startsCommand' | 'storeFlags'>;
+  readonly options: Pick<
+    RenderOptions,
+    'diffs' | 'diffContext' | 'startsCommand' | 'skipsUnavailable' | 'storeFlags'
+  >;
   /** Neither may throw. */
   readonly onEvent?: ((event: RenderEvent) => void) | undefined;
   readonly onActivity?: ((activity: Activity) => void) | undefined;
@@ -275,8 +280,12 @@ export class Reporter implements Listener {
     const { trigger = 'retry', cause } = dirty ?? {};
     const hasFailed = stateOf(reason) === 'Failed';
     if (hasFailed) history.totals.failures++;
+    // After an edit of the template, a key that has also changed meanwhile is no likely cause.
     const missed =
-      history.isEmpty && hasFailed && cause === undefined
+      history.isEmpty &&
+      hasFailed &&
+      cause === undefined &&
+      !isRedefined(file.definition, record.value.applied)
         ? missedChange(resource, record.value, renderer.dependencies, keys())
         : undefined;
     const at = this.#deps.clock.wallMs();
@@ -350,7 +359,9 @@ export class Reporter implements Listener {
     const success = policy.logsLikeConfd ? 'debug' : 'info';
     const isKnown = isRetry && isDeepStrictEqual(this.#reloadFailures.get(group), failure);
     this.#reloadFailures.set(group, failure);
-    const warning = activationWarning(command, result);
+    const found = activationWarning(command, result);
+    const warning = found && markExpected(found, this.#deps.options);
+    const isExpected = warning !== undefined && 'isExpected' in warning;
     for (const other of result.notInEffect?.keys() ?? []) {
       const member = group.members.get(other);
       if (member !== undefined) this.#reportNotInEffect(member);
@@ -370,7 +381,11 @@ export class Reporter implements Listener {
     } else if (!isService) log[success]({ command, dests, ms }, 'reloaded');
     else if (warning === undefined)
       log[success]({ service: command, dests: used, ms }, `${command} uses the files: ${outcome}`);
-    else log.warn({ service: command, dests, status: result.status }, describeReason(warning, dest));
+    else
+      log[isExpected ? 'info' : 'warn'](
+        { service: command, dests, status: result.status },
+        describeReason(warning, dest),
+      );
   }
 }
 

@@ -17,7 +17,7 @@ export interface RenderSummary {
 }
 
 export function summaryText(status: RenderStatusResponse): string {
-  const { resources, hooks, configErrors, filesKnown, source, sourceState } = status;
+  const { resources, hooks, configErrorCount, filesKnown, source, sourceState } = status;
   const states = resources.map(({ status }) => stateName(status));
   const files =
     STATES.flatMap((state) => {
@@ -34,7 +34,7 @@ export function summaryText(status: RenderStatusResponse): string {
     withWarnings > 0 && `files with warnings: ${withWarnings}`,
     failedHooks > 0 && `failed hooks: ${failedHooks}`,
     blockedHooks > 0 && `blocked hooks: ${blockedHooks}`,
-    configErrors.length > 0 && `errors in conf.d: ${configErrors.length}`,
+    configErrorCount > 0 && `errors in conf.d: ${configErrorCount}`,
   ];
   return parts.filter((part) => part !== false).join('; ');
 }

@@ -86,7 +86,7 @@ export function terminal({ write, color, cwd }: TerminalOptions): (event: Render
         }
         return;
       case 'skipped':
-        line(shorts(event.dests), c.yellow('check skipped'), event.reason);
+        line(shorts(event.dests), c.dim('check skipped'), event.reason);
         return;
       case 'original kept':
         line(short(event.dest), c.dim(`the original is kept as ${short(event.path)}`));

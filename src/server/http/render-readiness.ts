@@ -40,10 +40,7 @@ function evaluate(
   const hooks = dest === null ? status.hooks.map((hook) => ({ ...hook, dest: `hook ${hook.name}` })) : [];
   const failedHooks = hooks.filter((hook) => isProblem(stateName(hook.status)));
   const shown = (verbose ? [...selected, ...hooks] : [...notReady, ...failedHooks]).map(formatResource);
-  const relevantErrors = dest === null ? configErrors : selected.map(({ configError }) => configError);
-  const errors = relevantErrors
-    .filter((error) => error !== '')
-    .map((error) => `config error\t${tsvField(error)}`);
+  const errors = (dest === null ? configErrors : []).map((error) => `config error\t${tsvField(error)}`);
   if (selected.length === 0 && dest !== null && filesKnown)
     return { status: 404, lines: [`no resource has dest ${tsvField(dest)}`] };
   // The files of a resource with `for_each` (one per matching key) are known only after the keys have been loaded.

@@ -175,7 +175,6 @@ function redactErrors(status: RenderStatusResponse): RenderStatusResponse {
     resources: status.resources.map((resource) => ({
       ...resource,
       status: resource.status && redactStatus(resource.status, REDACTED),
-      configError: redact(resource.configError),
     })),
     hooks: status.hooks.map((hook) => ({
       ...hook,

@@ -161,7 +161,7 @@ export class Redactor {
         ? this.#quoteNote(dest)
         : (this.#outputNote(dest) ?? (by === '' ? undefined : this.#outputNote(by)));
     if (note === undefined) return reason;
-    const message = `${summary}${rolledBack ? ', and the previous file was restored' : ''}: ${note}`;
+    const message = `${summary}${rolledBack ? ', and the file was rolled back' : ''}: ${note}`;
     // Steps name no values, but those that come from another file or host may name keys and files that are hidden.
     const ownSteps = by === '' && host === '' ? steps : [];
     return Reason.fromPartial({
@@ -171,6 +171,7 @@ export class Redactor {
       steps: ownSteps,
       caveat,
       rolledBack,
+      usesLastValid: reason.usesLastValid,
       service,
       rollout,
       host,

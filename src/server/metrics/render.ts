@@ -40,7 +40,7 @@ export function registerRenderMetrics(registry: Registry, render: RenderControl,
     (status) => secondsSince(status.sourceRevisionAt),
   );
   gauge('confetd_render_config_errors', 'Errors in conf.d and templates.', (status) => {
-    return status.configErrors.length;
+    return status.configErrorCount;
   });
   registerResourceMetrics(registry, poller);
   registerStates(registry, poller);

@@ -83,6 +83,8 @@ function toReason(reason: GatewayJson<Reason>): ReasonFields {
     caveat = '',
     rolled_back: rolledBack = false,
     service = '',
+    item = '',
+    is_expected: isExpected = false,
     by = '',
     rollout = '',
     host = '',
@@ -98,7 +100,21 @@ function toReason(reason: GatewayJson<Reason>): ReasonFields {
       storeFlags: [],
     }),
   );
-  return { code, message, summary, steps, caveat, rolledBack, service, by, rollout, host, all };
+  return {
+    code,
+    message,
+    summary,
+    steps,
+    caveat,
+    rolledBack,
+    service,
+    item,
+    isExpected,
+    by,
+    rollout,
+    host,
+    all,
+  };
 }
 
 export function toChangedKey({

@@ -73,7 +73,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('a reboot of %s', (suite) => {
     async (_what, name, dest, key, bad, corrected) => {
       const good = await answers();
       const put = await host.run(`confetctl put --wait /${name}/${key} '${bad}' 2>&1`);
-      expect([put.code, put.stdout]).toEqual([1, expect.stringContaining('the previous one was restored')]);
+      expect([put.code, put.stdout]).toEqual([1, expect.stringContaining('it was rolled back')]);
       await rebootAndExpect(good, dest);
 
       await host.sh('systemctl stop nginx haproxy');

@@ -59,6 +59,7 @@ describe.skipIf(!hasTerminals)('npm start on an 80 × 24 terminal', () => {
     const result = await run(process.execPath, [join(ROOT, 'bin/confetctl.cjs'), ...hint.trim().split(' ')]);
     // Neither service runs, which the command says for each file.
     expect([result.code, result.stderr.match(/It reads the file when it starts\n/g)?.length]).toEqual([0, 2]);
+    expect(shown + result.stderr).not.toMatch(/warning|PID file/);
     await screen.printed(/\+.*server a 127\.0\.0\.1:8001 check/);
     const after = remaining(screen.stdout).slice(remaining(screen.stdout).indexOf(hint) + hint.length);
     expect(after).toMatch(/^out\/nginx\.conf {2}written {2}rev 2 .*\n {2}\/services\/web\/a\n {2}@@/m);

@@ -94,7 +94,7 @@ describe('a supervised command', () => {
     await daemon.confetctl('put', '/app/value', '1');
     await waitForFile(signalLog, (text) => text === 'start  1\n');
     const { code, stderr } = await daemon.confetctl('put', '--wait', '/app/value', '2');
-    expect([code, stderr]).toEqual([1, expect.stringMatching(/previous one was restored.*exit 3/)]);
+    expect([code, stderr]).toEqual([1, expect.stringMatching(/it was rolled back.*exit 3/)]);
     await waitForFile(signalLog, (text) => text === 'start  1\nend 2\nstart  1\n');
     expect((await daemon.stop()).code).toBe(0);
   });

@@ -99,7 +99,10 @@ describe('errors in conf.d and in a template', () => {
     const files = ['a', 'b', 'c'].map((name) => readFileSync(join(directory, `${name}.out`), 'utf8'));
     expect(files).toEqual(['a 2', 'b 2', 'c 2']);
     const response = await fetch(`${daemon.url}/readyz/render`);
-    expect([response.status, (await response.text()).match(/^config error\t/gm)?.length]).toEqual([503, 3]);
+    expect([
+      response.status,
+      (await response.text()).match(/^config error\t|\tfailed\t(ConfigInvalid|TemplateFailed)$/gm)?.length,
+    ]).toEqual([503, 3]);
     // None of the invalid resources can read this key, so the errors are only warnings. A fourth says that nothing reads it.
     const elsewhere = await daemon.confetctl('put', '--wait', '/elsewhere', '1');
     expect([elsewhere.code, elsewhere.stderr.match(/^warning: /gm)?.length]).toEqual([0, 4]);

@@ -257,7 +257,7 @@ command = "cat; exit 3"
     const failed = await put('/public/line', '# quote');
     expect(combinedOutput(failed)).toContain(`${MARKER}-of-host`);
     const { status } = await expectNoLeak();
-    expect(status).toContain('verify failed, the previous file was restored: exit 1: [redacted');
+    expect(status).toContain('verify failed, the file was rolled back: exit 1: [redacted');
     await put('/public/line', '');
   });
 

@@ -10,7 +10,7 @@ const CONFETCTL = 'confetctl --dial-timeout 60s --command-timeout 60s';
 const Cause = v.looseObject({ code: v.string(), message: v.string() });
 const Reason = v.looseObject({ ...Cause.entries, cause: v.optional(Cause) });
 const Status = v.object({
-  config_errors: v.array(v.unknown()),
+  config_error_count: v.number(),
   resources: v.array(
     v.looseObject({
       dest: v.string(),
@@ -117,7 +117,7 @@ export class TrialHost {
       const { stdout, stderr } = await this.#host.run(`${CONFETCTL} render status -w json`);
       if (stdout === '') throw new Error(stderr);
       const status = v.parse(Status, JSON.parse(stdout));
-      if (status.config_errors.length > 0) throw new Error(JSON.stringify(status.config_errors));
+      if (status.config_error_count > 0) throw new Error(JSON.stringify(status));
       return status.resources;
     };
     return poll(read, (files) => files.every(({ state }) => state !== 'pending'), 60_000);

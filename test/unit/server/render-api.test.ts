@@ -25,6 +25,7 @@ test('a daemon without a member serves its renderer, and nothing else', async ()
           sourceError,
           sourceAuthError: '',
           configErrors: [],
+          configErrorCount: 0,
           filesKnown: true,
           histograms: [],
           warnings: [],

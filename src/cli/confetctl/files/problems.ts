@@ -3,7 +3,7 @@
 import { type Cause, groupByCause, type Occurrence } from '../../../fleet/index.js';
 import { type GoJson, truncatedList } from '../../../lib/text/index.js';
 import { type RenderProblem, type Status, Status_State } from '../../../proto/generated/render.js';
-import { isWarning, stateName } from '../../../proto/index.js';
+import { isWarning, stateName, warningLabel } from '../../../proto/index.js';
 import type { Invocation } from '../command.js';
 import { stepLines, storeConnection } from '../suggestions.js';
 import { reasonJson } from './json.js';
@@ -30,7 +30,7 @@ export async function printProblems(
       ...cause.consequences.flatMap(linesOf),
     ]),
     ...warnings.flatMap((warning) => [
-      `warning: ${describeProblem(warning)}`,
+      `${warningLabel(warning.reason)}: ${describeProblem(warning)}`,
       // The problems of files that the change doesn't concern are only mentioned.
       ...stepLines(isWarning(warning) ? (warning.reason?.steps ?? []) : [], connection),
     ]),

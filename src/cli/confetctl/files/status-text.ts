@@ -12,7 +12,7 @@ import {
   ServiceStatus_Result,
   type Status,
 } from '../../../proto/generated/render.js';
-import { caveatOf, isProblem, type State, type Step, stateName } from '../../../proto/index.js';
+import { caveatOf, isProblem, type State, type Step, stateName, warningLabel } from '../../../proto/index.js';
 import { INDENT, type Indicators, labeled, wrap } from '../../output/layout.js';
 import { formatAge, formatTimestamp } from '../../output/time.js';
 import { maxDisplayWidth, padToWidth } from '../../width.js';
@@ -89,7 +89,7 @@ function rowLines(
 ): string[] {
   const warningLines = ({ status }: Row): string[] =>
     (status?.warnings ?? []).flatMap((warning) => [
-      ...wrap(`warning: ${warning.message}`, INDENT),
+      ...wrap(`${warningLabel(warning)}: ${warning.message}`, INDENT),
       ...stepLines(warning.steps, connection),
     ]);
   return [

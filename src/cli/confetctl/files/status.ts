@@ -50,7 +50,7 @@ function needsAttention(response: RenderStatusResponse, { args }: Invocation): b
   const { resources, sourceState, configErrors, registrations } = response;
   const states = [...resources, ...response.hooks].map(({ status }) => stateName(status));
   if (states.includes('failed') || states.includes('blocked') || sourceState === 'lost') return true;
-  if (args.length > 0) return resources.some(({ configError }) => configError !== '');
+  if (args.length > 0) return false;
   return configErrors.length > 0 || registrations.map(registrationState).includes('failed');
 }
 
@@ -118,7 +118,7 @@ export function responseJson(response: RenderStatusResponse): GoJsonObject {
     source_seen: timeJson(response.sourceRevisionAt),
     source_state: response.sourceState,
     source_since: timeJson(response.sourceSince),
-    ...snakeCase(response, 'sourceWhere', 'sourceError', 'configErrors', 'warnings'),
+    ...snakeCase(response, 'sourceWhere', 'sourceError', 'configErrors', 'configErrorCount', 'warnings'),
     registrations: response.registrations.map((registration) =>
       snakeCase(registration, 'key', 'state', 'text'),
     ),

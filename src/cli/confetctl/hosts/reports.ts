@@ -54,8 +54,13 @@ export async function printIgnored({ deps }: Invocation, ignored: readonly Ignor
   for (const line of lines) await deps.stderr(`warning: ${printableLine(line)}\n`);
 }
 
-export function reportedReasonJson({ rolledBack, steps, ...reason }: Occurrence['reason']): GoJson {
-  return { ...reason, rolled_back: rolledBack, ...stepsJson(steps) };
+export function reportedReasonJson({
+  rolledBack,
+  isExpected,
+  steps,
+  ...reason
+}: Occurrence['reason']): GoJson {
+  return { ...reason, rolled_back: rolledBack, is_expected: isExpected, ...stepsJson(steps) };
 }
 
 export const NO_HOSTS =

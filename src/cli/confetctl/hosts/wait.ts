@@ -135,7 +135,7 @@ export function describeAnswer({
 }: FleetAnswer<'wait'>): HostResult {
   if (state !== 'up_to_date')
     return { state, message: `${state}: ${first?.subject || (first?.text.split('\n')[0] ?? '')}` };
-  if (findings.includes('skipped')) return { state, message: 'skips a value' };
+  if (findings.includes('skipped')) return { state, message: 'written, but skips a value' };
   const isUnconfirmed = findings.includes('unconfirmed');
   return { state, message: isUnconfirmed ? 'written, but a service is stopped or unverified' : 'up to date' };
 }

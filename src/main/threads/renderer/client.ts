@@ -190,7 +190,7 @@ export class RendererClient implements RenderControl {
     log.info({ ...requester, keys: names, count: keys.length }, 'checking proposed keys');
     // Keys must remain writable while the renderer is down: they may be the reason.
     const resources = this.#downReason === undefined ? (await this.status()).resources : [];
-    const outdated = resources.filter(({ configError }) => configError !== '');
+    const outdated = resources.filter(({ status }) => status?.reason?.usesLastValid);
     const response = await this.#checks.check(proposed, outdated, mayRead);
     return { ...response, host: reportedAs?.() || fleetHostName(flags.name) };
   }

@@ -82,11 +82,14 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
     },
     status: async () => {
       const { renderer, hooks, digest } = await refreshedSession();
-      return { ...withHooks(renderer.status(), hooks.reports()), configDigest: digest };
+      return {
+        ...withHooks(renderer.status(), hooks.reports(), renderer.configErrors),
+        configDigest: digest,
+      };
     },
     summary: async () => {
       const { renderer, hooks } = await session();
-      return renderer.summary(withHooks(renderer.status(), hooks.reports()));
+      return renderer.summary(withHooks(renderer.status(), hooks.reports(), renderer.configErrors));
     },
     wait: async (revision, timeoutMs, options, reveal) => {
       const { clock } = deps;

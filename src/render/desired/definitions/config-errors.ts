@@ -1,32 +1,36 @@
-import { type ErrorPosition, isWithin } from '../../../lib/index.js';
+import type { ErrorPosition } from '../../../lib/index.js';
 import { outermostSubtrees, type Subtree } from '../../backends/index.js';
-import { type Configuration, formatProblem, type Resource } from '../../confdir/index.js';
+import { type Configuration, formatProblem, type Resource, templateId } from '../../confdir/index.js';
 
 /** An error in conf.d, a template or a `for_each` item. */
 export interface ConfigError {
   readonly message: string;
-  /** The file or directory with the error; undefined if no resource is affected as a whole. */
+  /** For an error in conf.d or a recipe: the file or directory that has it, and the recipe's service. */
   readonly file?: string | undefined;
+  readonly service?: string | undefined;
+  /** The IDs of the templates that can't be loaded. Several templates may share a partial or a helper. */
+  readonly templates?: ReadonlySet<string>;
   /** For an error of a `for_each`: where its resource is declared. */
   readonly position?: ErrorPosition;
   /** The keys that the affected files may depend on. */
   readonly subtrees: readonly Subtree[];
 }
 
-/** Collects errors by message: an error that several resources share is listed once. */
+/** Collects the errors of templates by message: an error that several resources share is listed once. */
 export class ConfigErrorList {
-  readonly #found = new Map<string, { file: string | undefined; subtrees: Subtree[] }>();
+  readonly #found = new Map<string, { templates: Set<string>; subtrees: Subtree[] }>();
 
-  add(message: string, { subtrees }: Pick<Resource, 'subtrees'>, file?: string): void {
-    const known = this.#found.get(message);
-    if (known === undefined) this.#found.set(message, { file, subtrees: [...subtrees] });
-    else known.subtrees.push(...subtrees);
+  add(message: string, resource: Resource): void {
+    const error = this.#found.get(message) ?? { templates: new Set(), subtrees: [] };
+    this.#found.set(message, error);
+    error.templates.add(templateId(resource));
+    error.subtrees.push(...resource.subtrees);
   }
 
   all(): readonly ConfigError[] {
-    return [...this.#found].map(([message, { file, subtrees }]) => ({
+    return [...this.#found].map(([message, { templates, subtrees }]) => ({
       message,
-      file,
+      templates,
       subtrees: outermostSubtrees(subtrees),
     }));
   }
@@ -48,13 +52,9 @@ export function errorsOf({ problems, resources, rejected = [] }: Configuration):
     .map((problem) => ({
       message: formatProblem(problem),
       file: problem.file,
+      service: problem.service,
       subtrees: outermostSubtrees(
         problem.service === undefined ? (subtrees.get(problem.file) ?? ['']) : ofService(problem.service),
       ),
     }));
-}
-
-/** Whether the error prevents the current version of a resource from being used. */
-export function concerns({ file }: ConfigError, { position, srcPath }: Resource): boolean {
-  return file !== undefined && (isWithin(file, position.file) || file === srcPath);
 }

@@ -80,7 +80,7 @@ export class Definitions {
     const errors = new ConfigErrorList();
     for (const parent of parents) {
       const { error } = await this.template(parent);
-      if (error !== undefined) errors.add(error, parent, parent.srcPath);
+      if (error !== undefined) errors.add(error, parent);
     }
     const definitions: Definition[] = [];
     for (let start = 0; start < resources.length; start += SLICE) {
@@ -116,7 +116,7 @@ export class Definitions {
     const { records, sensitivity } = this.#deps;
     await sensitivity.assess(resource);
     const { template, error, digest = '' } = await this.template(resource);
-    if (error !== undefined) errors.add(error, resource, resource.srcPath);
+    if (error !== undefined) errors.add(error, resource);
     // Evaluating the file tries again, and reports the failure.
     await records
       .of(resource.dest)

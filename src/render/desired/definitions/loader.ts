@@ -252,7 +252,7 @@ export class Loader {
     const listed = new Set(update.errors.map(({ message }) => message));
     const ofHelpers = ((await templates.helpers())?.errors ?? [])
       .filter(({ message }) => !listed.has(message))
-      .map(({ message, position }) => ({ message, file: position?.file, subtrees: [] }));
+      .map(({ message }) => ({ message, subtrees: [] }));
     this.#templateErrors = [...update.errors, ...ofHelpers];
     this.#recordProblems(expanded, known);
     return update;

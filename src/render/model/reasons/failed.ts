@@ -1,5 +1,6 @@
 import type { ErrorPosition } from '../../../lib/index.js';
 import type { Exit } from '../../../lib/subprocess/index.js';
+import { goQuote } from '../../../lib/text/index.js';
 import type { Step } from '../../../proto/index.js';
 import { type PairProblem, pairText } from './certificates.js';
 import {
@@ -27,6 +28,13 @@ export interface OfService {
 
 interface ServiceResult extends OfService {
   readonly output: string;
+}
+
+interface DefinitionError {
+  readonly detail: string;
+  /** The definition can't be loaded, whatever the keys are. */
+  readonly isLoadError?: true;
+  readonly usesLastValid?: boolean;
 }
 
 /** New files have failed at their destinations. */
@@ -66,18 +74,21 @@ const NOT_LOADED = {
 /** The change was tried, and didn't work. */
 export const FAILED = {
   /** conf.d has an error, or asks for something that this host can't do. */
-  ConfigInvalid: entry<{ detail: string }>({
+  ConfigInvalid: entry<DefinitionError>({
     summary: 'its configuration has an error',
     quotes: 'ownFile',
-    message: detailOf,
+    message: definitionText,
+    steps: ({ isLoadError }, situation) => (isLoadError ? loadErrorSteps(situation) : []),
   }),
 
   /** The template can't be loaded or rendered, or its text isn't valid in its `output_format`. */
-  TemplateFailed: entry<{ detail: string; position?: ErrorPosition | undefined }>({
+  TemplateFailed: entry<DefinitionError & { item?: string; position?: ErrorPosition | undefined }>({
     summary: "it can't be rendered",
     quotes: 'ownFile',
-    message: detailOf,
-    steps: (_, situation) => correctionSteps(situation),
+    message: (error) =>
+      definitionText(error) + (error.item === undefined ? '' : ` (item ${goQuote(error.item)})`),
+    steps: ({ isLoadError }, situation) =>
+      isLoadError ? loadErrorSteps(situation) : correctionSteps(situation),
   }),
 
   /** The destination can't be read or replaced. `errno` is a code such as ENOSPC, if the system has given one. */
@@ -108,15 +119,15 @@ export const FAILED = {
     summary: 'verify failed',
     message: (verify) =>
       verify.rolledBack
-        ? `verify failed, the previous file was restored: ${commandText(verify)}`
-        : lines(`verify failed: ${commandText(verify)}`, NOT_RESTORED),
+        ? `verify failed, the file was rolled back: ${commandText(verify)}`
+        : lines(`verify failed: ${commandText(verify)}`, NOT_ROLLED_BACK),
     steps: rejectionSteps,
   }),
 
   ReloadFailed: entry<CommandResult & { rolledBack: boolean }>({
     summary: 'reload failed',
     message: (reload) =>
-      `reload failed: ${commandText(reload)}${reload.rolledBack ? '; the previous file was restored' : ''}`,
+      `reload failed: ${commandText(reload)}${reload.rolledBack ? '; the file was rolled back' : ''}`,
     steps: (_, situation) => [...undoSteps(situation), retryAfterRepair(situation)],
   }),
 
@@ -150,8 +161,11 @@ export const FAILED = {
     summary: "its service doesn't know of the new file yet",
     message: (result) =>
       result.rolledBack
-        ? `${result.service} doesn't know of the new file yet, and the previous one was restored: ${serviceText(result)}`
-        : lines(`${result.service} doesn't know of the new file yet: ${serviceText(result)}`, NOT_RESTORED),
+        ? `${result.service} doesn't know of the new file yet, so it was rolled back: ${serviceText(result)}`
+        : lines(
+            `${result.service} doesn't know of the new file yet: ${serviceText(result)}`,
+            NOT_ROLLED_BACK,
+          ),
     steps: (_, situation) => [retryAfterCorrection(situation)],
   }),
 
@@ -163,16 +177,16 @@ export const FAILED = {
     message(result) {
       const { service, rolledBack, awaitsStart, mayHeal, cause } = result;
       const rejected = `${service} rejected the new file`;
-      if (!rolledBack) return lines(`${rejected}: ${serviceText(result)}`, NOT_RESTORED);
+      if (!rolledBack) return lines(`${rejected}: ${serviceText(result)}`, NOT_ROLLED_BACK);
       const outlook = awaitsStart
         ? stoppedText(service)
         : `It is tried again ${mayHeal ? 'later' : 'after a change'}`;
       if (cause === undefined)
-        return lines(`${rejected}, and the previous one was restored: ${serviceText(result)}`, outlook);
+        return lines(`${rejected}, so it was rolled back: ${serviceText(result)}`, outlook);
       const previous =
         cause.code === 'ServiceFailed'
-          ? `It rejects the previous one as well, which was restored: ${serviceText(cause)}`
-          : `The previous file was restored, but is ${notInEffectText(cause)}`;
+          ? `The file was rolled back, but ${service} rejects the previous configuration as well: ${serviceText(cause)}`
+          : `The file was rolled back, but that is ${notInEffectText(cause)}`;
       return lines(`${rejected}: ${serviceText(result)}`, previous, outlook);
     },
     steps(result, situation) {
@@ -216,7 +230,7 @@ export const FAILED = {
   }),
 };
 
-const NOT_RESTORED = "The previous one can't be restored: the log says why. This is tried again";
+const NOT_ROLLED_BACK = "The file can't be rolled back: the log says why. This is tried again";
 
 /** A check or a service has rejected a content. Either the content is wrong, or the host lacks something for it. */
 function rejectionSteps({ awaitsStart }: object & AwaitsStart, situation: Situation): readonly Step[] {
@@ -228,6 +242,17 @@ function rejectionSteps({ awaitsStart }: object & AwaitsStart, situation: Situat
       ? run(purpose, 'render retry', situation.dest)
       : { text: `${purpose}, remove it and start confetd again` },
   ];
+}
+
+function definitionText({ detail, usesLastValid }: DefinitionError): string {
+  return lines(
+    detail,
+    usesLastValid ? 'The last valid version stays in use, also for changes of keys' : undefined,
+  );
+}
+
+function loadErrorSteps({ isDaemon }: Situation): readonly Step[] {
+  return isDaemon ? [{ text: 'Correct the file that the error names. confetd then loads it by itself' }] : [];
 }
 
 function retryAfterRepair({ dest }: Situation): Step {

@@ -21,10 +21,11 @@ export const WARNINGS = {
   }),
 
   /** The service was stopped on purpose. */
-  NotRunning: entry<OfService>({
+  NotRunning: entry<OfService & { isExpected?: true }>({
     summary: "its service isn't running",
     caveat: 'unconfirmed',
-    message: ({ service, detail }) => `${service}: ${detail}. It reads the file when it starts`,
+    message: ({ service, detail, isExpected }) =>
+      `${service}${isExpected ? " isn't running" : `: ${detail}`}. It reads the file when it starts`,
   }),
 
   NotIncluded: entry<{ service: string }>({
@@ -42,7 +43,7 @@ export const WARNINGS = {
     message: ({ service, output }) => `${service} warns: ${output}`,
   }),
 
-  CheckSkipped: entry<{ program?: string | undefined }>({
+  CheckSkipped: entry<{ program?: string | undefined; isExpected?: true }>({
     summary: 'check skipped',
     quotes: 'names',
     caveat: 'unchecked',

@@ -1,21 +1,25 @@
 import { expect, it } from 'vitest';
 import { encodeProblems, type Notice } from '../../../../src/render/status/problems.js';
+import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
 
 const failed = (dest: string, detail: string): Notice => ({
   dest,
   reason: { code: 'TemplateFailed', detail },
 });
-const invalid = (detail: string): Notice => ({ dest: '', reason: { code: 'ConfigInvalid', detail } });
 
-it('an error in a template is reported once', () => {
-  const own = failed('/a', 'a.tmpl is broken');
-  const { problems, notices } = encodeProblems(
-    [own, invalid('a.tmpl is broken')],
-    [invalid('b.tmpl is broken'), own, failed('/b', 'b.tmpl is broken'), failed('/c', 'no such key')],
-    (dest) => ({ dest }),
-  );
-  expect(problems.map(({ dest }) => dest)).toEqual(['/a']);
-  expect(notices.map(({ dest }) => dest)).toEqual(['', '/c']);
+it('an error in a template that was never valid is reported once, and keys are not blamed', async () => {
+  const rig = new Rig({ source: sourceOf({}) }).template('a', 'BROKEN').template('b', 'BROKEN');
+  await rig.start(resource('a', { subtrees: ['/a'] }), resource('b', { subtrees: ['/b'] }));
+  const { problems, notices } = await rig.renderer.wait(await rig.put({ '/a': '1' }), 1_000);
+  expect(problems).toMatchObject([
+    { dest: '/out/a', reason: { usesLastValid: false, steps: [{ command: '' }] } },
+  ]);
+  expect(notices.map(({ reason }) => reason?.message)).toEqual(['/c/templates/b.hbs:1:1: broken']);
+  expect(rig.renderer.status()).toMatchObject({
+    configErrors: [],
+    configErrorCount: 2,
+    resources: [{ cause: undefined, status: { warnings: [] } }, {}],
+  });
 });
 
 it('the failures of many other files don’t displace the warning that a change is unverified', () => {

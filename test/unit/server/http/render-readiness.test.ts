@@ -42,19 +42,12 @@ test('503 while the source of the keys is lost, because the files may be stale',
 
 test('503 while conf.d or a template has errors, a line each; with ?dest only for the file that is affected', async () => {
   const configErrors = ['conf.d/x.toml:1:\nbad', 'a.hbs:2: bad'];
-  const { get } = withFiles(
-    [
-      file('/a', upToDate(), { configError: 'a.hbs:2: bad' }),
-      file('/b', upToDate()),
-      file('/c', failed('c.hbs: missing'), { configError: 'c.hbs: missing' }),
-    ],
-    { configErrors: [...configErrors, 'c.hbs: missing'] },
-  );
+  const { get } = withFiles([file('/b', upToDate()), file('/c', failed('c.hbs: missing'))], { configErrors });
   expect(await get('/readyz/render')).toEqual([
     503,
-    '/c\tfailed\tCheckFailed\nconfig error\tsee confetctl render status\nconfig error\tsee confetctl render status\nconfig error\tsee confetctl render status\n',
+    '/c\tfailed\tCheckFailed\nconfig error\tsee confetctl render status\nconfig error\tsee confetctl render status\n',
   ]);
-  expect(await get('/readyz/render?dest=/a')).toEqual([503, 'config error\tsee confetctl render status\n']);
+  expect(await get('/readyz/render?dest=/c')).toEqual([503, '/c\tfailed\tCheckFailed\n']);
   expect(await get('/readyz/render?dest=/b')).toEqual([200, 'ok\n']);
 });
 

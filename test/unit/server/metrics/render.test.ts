@@ -62,7 +62,7 @@ test('one status request per scrape yields the metrics of the source and the res
         sourceRevisionAt: clock.wallMs() - 90_000,
         sourceSince: clock.wallMs() - 30_000,
         resources: [resource(upToDate()), resource(upToDate()), resource(blocked())],
-        configErrors: ['bad'],
+        configErrorCount: 1,
         ...more,
       }),
     );

@@ -127,7 +127,7 @@ test('shows every host in --endpoints, and fails if one doesn’t respond', asyn
 
 const withStatus = (status: Status, configError = '') => ({
   resources: [
-    ResourceStatus.fromPartial({ dest: '/a', status, configError }),
+    ResourceStatus.fromPartial({ dest: '/a', status }),
     ResourceStatus.fromPartial({ dest: '/b', status: upToDate() }),
   ],
   configErrors: configError === '' ? [] : [configError],
@@ -139,7 +139,7 @@ test.each([
   ['is paused', withStatus(paused()), [0, 0, 0]],
   ['is blocked', withStatus(blocked()), [1, 1, 0]],
   ['has failed', withStatus(failed()), [1, 1, 0]],
-  ['has an error in its template', withStatus(upToDate(), 'bad'), [1, 1, 0]],
+  ['is up to date beside an error in conf.d', withStatus(upToDate(), 'bad'), [1, 0, 0]],
   ['has lost its source', { ...withStatus(upToDate()), ...cutOff }, [1, 1, 1]],
 ])('the exit code for all files, for /a and for /b, if /a %s', async (_name, response, exitCodes) => {
   const server = await daemon(response);

@@ -77,10 +77,9 @@ describe('render wait', () => {
   });
 
   test('the error of a template is shown once, as the reason of its file', async () => {
-    const configError = 'a.hbs:1:1: bad';
     const status = failed({ code: 'TemplateFailed', message: 'in other words' });
-    const after = [{ ...good, configError, status }];
-    const { stderr } = await wait({ before: after, after, configErrors: [configError] });
+    const after = [{ ...good, status }];
+    const { stderr } = await wait({ before: after, after });
     expect(stderr).toMatch(/^\/etc\/a: in other words\nError: /);
   });
 

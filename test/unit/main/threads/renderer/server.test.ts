@@ -173,9 +173,9 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     store.put({ '/app/v': '2' });
     summarizeWait(await connection.call('wait', 2, 10_000, {}));
     expect([await out('a'), await out('b')]).toEqual(['2', 'b 2']);
-    const { configErrors } = await connection.call('status');
-    expect(configErrors).toHaveLength(1);
-    expect(configErrors[0]).toContain('a.toml:1:');
+    const { configErrors, resources } = await connection.call('status');
+    expect(configErrors).toEqual([]);
+    expect(resources[0]?.status?.reason?.message).toContain('a.toml:1:');
     expect(setHooks.mock.calls.map(([hooks]) => hooks.length)).toEqual([0, 1]);
     await connection.shutdown(1000);
   });
@@ -208,8 +208,8 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
       );
       expect([await out('a'), await out('b')]).toEqual([`part ${value}`, `b2 ${value}`]);
       expect(errors).toEqual([
-        expect.stringContaining('conf.d/b.toml:1:'),
         expect.stringContaining('templates/a.hbs:1:'),
+        expect.stringContaining('conf.d/b.toml:1:'),
       ]);
     }
     // The saved version of a.hbs is older than a partial of the same name.
@@ -238,7 +238,10 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
     connection = await restarted(connection);
     store.put({ '/app/v': '2', '/app/w': '1' });
     const { errors } = summarizeWait(await connection.call('wait', 2, 10_000, {}));
-    expect(errors).toEqual([expect.stringContaining('a.hbs:1:')]);
+    expect(errors).toEqual([
+      expect.stringMatching(/v\.out: .*a\.hbs:1:/),
+      expect.stringMatching(/w\.out: .*a\.hbs:1:/),
+    ]);
     expect([await out('v'), await out('w')]).toEqual(['v 2', 'w 1']);
     await connection.shutdown(1000);
   });
@@ -264,7 +267,7 @@ reload_cmd = "cp {{.dest}} ${join(directory, 'reloaded')}"
       warnings: [],
     });
     const { resources } = await connection.call('status');
-    expect(resources).toMatchObject([{ status: { state: Status_State.UP_TO_DATE }, configError: error }]);
+    expect(resources).toMatchObject([{ status: { state: Status_State.FAILED, reason: { message: error } } }]);
     // The keys of a file that was never valid are unknown.
     await writeFile(join(directory, 'conf.d/new.toml'), 'broken');
     await connection.call('reload');

@@ -12,14 +12,12 @@ describe('configurations', () => {
     rig.template('x', '');
     await rig.configure(resource('x'), resource('y'));
     await rig.put({ '/a': '2' });
-    expect(rig.renderer.status().configErrors).toEqual([
-      expect.stringMatching(/^\/c\/templates\/x.hbs: .*empty/),
-    ]);
+    expect(rig.status('x').lastError).toMatch(/^\/c\/templates\/x.hbs: .*empty/);
     expect(rig.out('x')).toBe('2');
     rig.template('x', 'new $/a');
     await rig.configure(resource('x'), resource('y'));
     await rig.renderer.idle();
-    expect(rig.renderer.status().configErrors).toEqual([]);
+    expect(rig.renderer.status().configErrorCount).toBe(0);
     expect(rig.out('x')).toBe('new 2');
   });
 
@@ -27,14 +25,14 @@ describe('configurations', () => {
     const rig = await new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').start(resource('x'));
     rig.template('x', 'BROKEN');
     await rig.configure(resource('x'));
-    expect(rig.renderer.status().configErrors).toEqual(['/c/templates/x.hbs:1:1: broken']);
+    expect(rig.status('x').lastError).toContain('/c/templates/x.hbs:1:1: broken');
     await rig.put({ '/a': '2' });
     expect(rig.out('x')).toBe('2');
     rig.template('x', 'new $/a');
     await rig.configure(resource('x'));
     await rig.renderer.idle();
     expect(rig.out('x')).toBe('new 2');
-    expect(rig.renderer.status().configErrors).toEqual([]);
+    expect(rig.renderer.status().configErrorCount).toBe(0);
   });
 
   it('compiles and renders only what changed', async () => {

@@ -38,6 +38,7 @@ describe('for_each', () => {
     const rig = await rigOf({ '/sites/old/x': '1' });
     const revision = await rig.put({ '/sites/a/x': '1', '/sites/ab': '1' });
     const causes = new Map(rig.renderer.status().resources.map(({ dest, cause }) => [dest, cause]));
+    expect(rig.statuses().at(-1)?.lastError).toMatch(/ \(item "\/sites\/\w+"\)$/);
     expect(causes.get('/out/old.conf')).toBeUndefined();
     expect(causes.get('/out/a.conf')).toMatchObject({ revision, keys: [{ key: '/sites/a/x', revision }] });
     expect(causes.get('/out/ab.conf')).toMatchObject({ revision, keys: [{ key: '/sites/ab' }] });

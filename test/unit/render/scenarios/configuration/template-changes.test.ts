@@ -34,14 +34,14 @@ describe('a change of a template that no watcher has reported', () => {
     await edit(rig, 'BROKEN');
     await rig.put({ '/a': '2' });
     expect(rig.out('x')).toBe('old 2');
-    expect(rig.renderer.status().configErrors).toEqual([expect.stringContaining('broken')]);
+    expect(rig.renderer.status().resources[0]?.status?.reason?.message).toContain('broken');
     const { compiled } = rig.engine;
     await rig.put({ '/a': '3' });
     expect(rig.engine.compiled).toBe(compiled);
     await edit(rig, 'fixed $/a');
     await rig.put({ '/a': '4' });
     expect(rig.out('x')).toBe('fixed 4');
-    expect(rig.renderer.status().configErrors).toEqual([]);
+    expect(rig.renderer.status().configErrorCount).toBe(0);
   });
 
   it('is not used while it is being written, but once it has been quiet', async () => {

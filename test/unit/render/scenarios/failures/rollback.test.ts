@@ -19,7 +19,7 @@ describe('rollback_on_reload_failure', () => {
     expect(rig.out('x')).toBe('1');
     expect(reloaded).toEqual(['1', '2', '1']);
     expect(rig.status('x')).toMatchObject({ state: 'failed' });
-    expect(rig.status('x').lastError).toBe('reload failed: exit 1; the previous file was restored');
+    expect(rig.status('x').lastError).toBe('reload failed: exit 1; the file was rolled back');
     expect(rig.status('x').pending).toMatch(/^retry in/);
     expect(rig.events.filter(({ type }) => type === 'restored')).toHaveLength(1);
     works = true;

@@ -225,7 +225,7 @@ describe('a rejected file that can’t be replaced because the disk is full', ()
     expect(rig.service.applied.slice(1)).toEqual(['change x=bad y=1']);
     expect(rig.status('x').state).toBe('failed');
     expect(rig.status('x').lastError).toMatch(
-      /^web rejected the new file: no new workers\nweb: \[emerg\] bad line\nThe previous one can't be restored/,
+      /^web rejected the new file: no new workers\nweb: \[emerg\] bad line\nThe file can't be rolled back/,
     );
     rig.service.during = () => {};
     isFull = false;
@@ -233,7 +233,7 @@ describe('a rejected file that can’t be replaced because the disk is full', ()
     expect(rig.service.running).toEqual({ x: '1', y: '1' });
     expect(rig.service.applied.slice(2)).toEqual(['rollback x=1 y=1']);
     expect(rig.status('x')).toMatchObject({ state: 'failed', pending: '' });
-    expect(rig.status('x').lastError).toContain('the previous one was restored');
+    expect(rig.status('x').lastError).toContain('it was rolled back');
   });
 });
 
@@ -244,7 +244,7 @@ describe('a service that rejects the previous files as well', () => {
     await rig.put({ '/a': '2' });
     expect(rig.out('x')).toBe('1');
     expect(rig.status('x').state).toBe('failed');
-    expect(rig.status('x').lastError).toContain('It rejects the previous one as well');
+    expect(rig.status('x').lastError).toContain('rejects the previous configuration as well');
     expect(rig.status('x').pending).toMatch(/reload/);
     const before = rig.service.applied.length;
     for (let minute = 0; minute < 60; minute++) {

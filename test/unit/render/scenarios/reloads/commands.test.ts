@@ -233,7 +233,7 @@ describe('check, verify and reload', () => {
     ]);
     expect([rig.out('x'), rig.out('y')]).toEqual(['x good', 'y good']);
     expect(rig.commands).toEqual(['verify', 'reload', 'verify', 'verify']);
-    expect(rig.status('x').lastError).toBe('verify failed, the previous file was restored: exit 1');
+    expect(rig.status('x').lastError).toBe('verify failed, the file was rolled back: exit 1');
     await rig.put({ '/a': 'better' });
     expect(rig.out('y')).toBe('y better');
     expect(rig.commands).toEqual(['verify', 'reload', 'verify', 'verify', 'verify', 'reload']);

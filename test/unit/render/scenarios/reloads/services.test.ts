@@ -25,7 +25,7 @@ describe('a service', () => {
     expect(rig.status('x')).toMatchObject({ state: 'failed', pending: 'retry in 1s' });
     expect(rig.status('x').lastError).toBe(
       [
-        'web rejected the new file, and the previous one was restored: no new workers',
+        'web rejected the new file, so it was rolled back: no new workers',
         'web: [emerg] bad line',
         'It is tried again after a change',
       ].join('\n'),
@@ -85,7 +85,7 @@ describe('a service', () => {
     expect(rig.out('x')).toBe('1');
     expect(service.applied.slice(1)).toEqual(['asked']);
     expect(rig.status('x').lastError).toBe(
-      "web doesn't know of the new file yet, and the previous one was restored: no permission",
+      "web doesn't know of the new file yet, so it was rolled back: no permission",
     );
     // The file may be good, so it isn't given up.
     await rig.advance(1_000);
@@ -156,7 +156,7 @@ describe('a run that only renders once', () => {
   it('restores what the service rejects, and fails; it tries the same contents each time', async () => {
     const rig = new Rig({ source: sourceOf({ '/a': 'bad', '/b': '1' }) });
     rig.template('x', '$/a').template('y', '$/b').files.put('/out/x', 'old');
-    const why = 'web rejected the new file, and the previous one was restored: no new workers';
+    const why = 'web rejected the new file, so it was rolled back: no new workers';
     expect(await once(rig)).toEqual([false, `failed ${why}`, `failed ${why}`]);
     expect(both(rig)).toEqual(['old', undefined]);
     await once(rig);

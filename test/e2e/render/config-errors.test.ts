@@ -1,0 +1,71 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { Daemon, scratch, writeFiles } from '../../support/daemon.js';
+
+const resource = (name: string, more = ''): string =>
+  `[template]\nsrc = "${name}.hbs"\ndest = "${name}.out"\nkeys = ["/${name}"]\n${more}\n`;
+
+const FILES: Readonly<Record<string, string>> = {
+  'conf.d/a.toml': resource('a'),
+  'conf.d/b.toml': resource('b'),
+  'conf.d/c.toml': resource('c', 'service = "own"'),
+  'conf.d/hook.toml': '[[hook]]\nkeys = ["/hook"]\ncommand = "true"\n',
+  'services/own.toml':
+    'programs = ["no-such-program"]\nproof = { exit = true }\n[settings]\nconfig = "c.out"\n',
+  'helpers/twice.js': 'exports.twice = (text) => text + text;\n',
+  'templates/shared.hbs': 'shared',
+  'templates/a.hbs': '{{> shared}} {{getv "/a" ""}}',
+  'templates/b.hbs': '{{> shared}} {{twice "b"}}',
+  'templates/c.hbs': 'c',
+};
+
+let directory: string;
+let daemon: Daemon;
+
+/** Deploys the files with an error in one of them, and waits until the daemon has seen that. */
+function breakFile(name: string) {
+  writeFiles(directory, { ...FILES, [name]: '{{#if' });
+  return daemon.confetctl('render', 'wait');
+}
+
+beforeAll(async () => {
+  directory = scratch();
+  writeFiles(directory, FILES);
+  daemon = await Daemon.start({ cwd: directory, args: ['--confdir', '.'] });
+  expect(await daemon.confetctl('render', 'wait')).toMatchObject({ code: 0 });
+});
+afterAll(() => daemon.stop());
+
+test.each([
+  ['templates/shared.hbs', ['a.out', 'b.out']],
+  ['helpers/twice.js', ['b.out']],
+  ['services/own.toml', ['c.out']],
+  ['conf.d/a.toml', ['a.out']],
+  ['conf.d/hook.toml', ['hook#1']],
+])('an error in %s is told once, with what it holds back', async (name, held) => {
+  const wait = await breakFile(name);
+  const status = await daemon.confetctl('render', 'status');
+  expect([wait.code, status.code]).toEqual([1, 1]);
+  for (const text of [wait.stderr, status.stdout]) {
+    expect(text.split(name), text).toHaveLength(2);
+    expect(text).toContain('The last valid version stays in use');
+  }
+  const readiness = await (await fetch(`${daemon.url}/readyz/render`)).text();
+  expect(readiness.match(/[\w.#]+(?=\tfailed)/g)).toEqual(held);
+});
+
+test('a file that is held back follows its keys, and no rollback is suggested', async () => {
+  await breakFile('templates/a.hbs');
+  const put = await daemon.confetctl('put', '--wait', '/a', '1');
+  expect(put.code).toBe(1);
+  expect(readFileSync(join(directory, 'a.out'), 'utf8')).toBe('shared 1');
+  const why = await daemon.confetctl('render', 'why', 'a');
+  for (const text of [put.stderr, why.stdout]) {
+    expect(text).toContain('a.hbs:1');
+    expect(text).not.toContain('rollback');
+  }
+  expect(await daemon.confetctl('put', '--wait', '/b', '1')).toMatchObject({ code: 0 });
+  writeFiles(directory, FILES);
+  expect(await daemon.confetctl('render', 'wait')).toMatchObject({ code: 0 });
+});
