@@ -74,10 +74,9 @@ test.each([
   const forStore = { ETCDCTL_USER: 'a:b', ETCDCTL_CACERT: '/missing', ETCDCTL_INSECURE_TRANSPORT: 'false' };
   expect(await host.ctl('render status', forStore)).toMatchObject(upToDate);
   writeFiles(host.cwd, { 'keys.json': '{"a":' });
-  expect(await host.ctl('render wait --timeout 1s --command-timeout 2s')).toMatchObject({
-    exitCode: 1,
-    stdout: '',
-  });
+  expect(await host.ctl('render wait --timeout 1s --command-timeout 2s')).toMatchObject(
+    failsWith('may be outdated'),
+  );
   await daemon.end('SIGTERM');
   expect(host.sockets()).toEqual([]);
 });
