@@ -33,7 +33,6 @@ export {
   isUnconfirmed,
 } from './hosts/details.js';
 export { type Host, type HostList, listHosts, type Presence } from './hosts/list.js';
-export { type FleetProblem, groupProblems } from './hosts/problems.js';
 export { type Fleet, fleetOfOne, readDetails, readFleet, readResources } from './hosts/read.js';
 export { type ReportedReason, reportedReason } from './hosts/reason.js';
 export { buildReport } from './hosts/report.js';
@@ -64,7 +63,7 @@ export {
   hasPermissions,
 } from './permissions.js';
 export { clientApi, type Entry, type FleetApi, type KeyChange, toEntry, withPrefix } from './records/api.js';
-export { IgnoredRecord } from './records/parse.js';
+export { IgnoredRecord, parseRecord } from './records/parse.js';
 export type { HealthCheck } from './registration/health.js';
 export { probeCheckFactory } from './registration/probe-check.js';
 export { currentProcess, type ProcessIdentity, ProcessLeases } from './registration/process-leases.js';
@@ -73,16 +72,22 @@ export { describeFailedRemoval, describeRegistration, roleAdvice } from './regis
 export { registrationStore, remoteKeys } from './registration/store.js';
 export { type AskOptions, askHosts, checkMayAsk, type Replies } from './requests/ask.js';
 export { applyControl, type Control, type Controls } from './requests/control.js';
+export { ControlAnswerSchema } from './requests/control-answer.js';
 export { isHostOf, removedMembers } from './requests/counted.js';
 export { awaitAllFiles } from './requests/handlers.js';
-export { hostMatcher, isHostPattern, unmatchedGlobs } from './requests/host-pattern.js';
+export {
+  hostMatcher,
+  isHostPattern,
+  patternFor,
+  unmatchedGlobs,
+} from './requests/host-pattern.js';
+export { answerPrefix, requestPrefix } from './requests/keys.js';
 export {
   type AnswerMessage,
   type FleetAnswer,
   type FleetRequest,
   MAX_DRAIN_ADDRESSES,
   type RequestKind,
-  requestPrefix,
   unreadByAll,
 } from './requests/records.js';
 export { afterAction, type RolloutAction } from './rollout/actions.js';

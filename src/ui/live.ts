@@ -31,6 +31,13 @@ export function reconnect(): void {
   abortAttempt();
 }
 
+let wakeUpPoll = () => {};
+
+/** Fetches the serving host's status before the next poll, after a command that changes no key. */
+export function refreshSoon(): void {
+  wakeUpPoll();
+}
+
 let recent: RecentChanges | undefined;
 
 /** Adds older changes to the list. Returns false if there are none. */
@@ -105,6 +112,7 @@ class LiveConnection {
 
   constructor(signal: AbortSignal) {
     this.#signal = AbortSignal.any([signal, this.#closed.signal]);
+    wakeUpPoll = () => this.#wakeUp.abort();
   }
 
   /**

@@ -3,7 +3,9 @@ import { render } from 'preact';
 import { route } from './route.js';
 import { cluster, connection, heading, hosts, session } from './state.js';
 import { ClusterPage } from './views/cluster/cluster.js';
+import { ErrorBoundary } from './views/error-boundary.js';
 import { Header, StatusLine } from './views/header.js';
+import { Answers } from './views/hosts/answers.js';
 import { FilePage } from './views/hosts/file.js';
 import { HostPage } from './views/hosts/host.js';
 import { OverviewPage } from './views/hosts/overview.js';
@@ -16,12 +18,19 @@ function Page() {
   return (
     <>
       <Header />
-      <StatusLine />
+      <ErrorBoundary name="The status of the cluster">
+        <StatusLine />
+      </ErrorBoundary>
       <main>
         <PendingTransaction />
-        <View />
+        <ErrorBoundary key={route.value.view} name="This view">
+          <View />
+        </ErrorBoundary>
+        <Answers />
       </main>
-      <UndoDialog />
+      <ErrorBoundary name="The dialog">
+        <UndoDialog />
+      </ErrorBoundary>
     </>
   );
 }

@@ -1,6 +1,5 @@
 import { type KeyRange, withoutReserved } from '../lib/index.js';
 import { type Change, fetchHistory } from './api/history.js';
-import type { ChangesSince } from './model/impact.js';
 import { groupByRevision, MAX_TXN_KEYS } from './model/transactions.js';
 
 /** Number of recent revisions to keep, and of older ones to load at once. */
@@ -50,7 +49,7 @@ export class RecentChanges {
 export async function fetchChangesSince(
   readable: readonly KeyRange[],
   since: number,
-): Promise<ChangesSince | undefined> {
+): Promise<{ readonly since: number; readonly changes: readonly Change[] } | undefined> {
   const query = { since, upTo: 0, count: 10 * PAGE_SIZE, expected: PAGE_SIZE };
   const { changes, isComplete } = await fetchRevisions(readable.flatMap(withoutReserved), query);
   return isComplete ? { since, changes: newestRevisions(changes, Number.POSITIVE_INFINITY) } : undefined;

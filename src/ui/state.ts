@@ -6,8 +6,9 @@ import type { LocalStatus } from './api/render.js';
 import type { Session } from './api/session.js';
 import { type Fleet, NO_FLEET } from './fleet-records.js';
 import { decodeUtf8 } from './model/bytes.js';
+import { headline } from './model/headline.js';
 import { type HostView, localHostView, toHostViews } from './model/host.js';
-import { findProblems, summarizeFleet } from './model/problems.js';
+import { findProblems } from './model/problems.js';
 
 export interface Member {
   /** In hexadecimal, as confetctl prints it. */
@@ -74,4 +75,4 @@ export const problems = computed(() => findProblems(hosts.value));
 const isRollingOut = computed(() =>
   rolloutList.value.rollouts.some(({ changing, waiting }) => changing.length + waiting.length > 0),
 );
-export const heading = computed(() => summarizeFleet(hosts.value, problems.value, isRollingOut.value));
+export const heading = computed(() => headline(hosts.value, problems.value, isRollingOut.value));

@@ -120,10 +120,16 @@ function undoneKeys({ reason }: Occurrence): readonly string[] {
   return reason.steps?.find(({ command }) => command === 'rollback')?.operands ?? [];
 }
 
-/** Leaves out what differs between hosts and files that have the same problem: the path, the item, times and process IDs. */
-function fingerprint({ dest, state, reason: { code, message, item = '' } }: Occurrence): string {
-  const directory = dest.slice(0, dest.lastIndexOf('/') + 1);
-  const text = withoutVolatile(message.replaceAll(dest, '').replaceAll(item, '').replaceAll(directory, ''));
+/** The confdir at the start of an error's position, such as `/etc/confetd` in `/etc/confetd/templates/a.hbs:1:2`. */
+const CONFDIR = /^\/\S*(?=\/(?:conf\.d|templates)\/)/;
+
+/** Leaves out what differs between hosts and files that have the same problem: paths, the item, times and process IDs. */
+function fingerprint({ dest, state, reason: { code, message, by, item = '' } }: Occurrence): string {
+  const path = by || dest;
+  const directory = path.slice(0, path.lastIndexOf('/') + 1);
+  const text = withoutVolatile(
+    message.replaceAll(dest, '').replace(CONFDIR, '').replaceAll(item, '').replaceAll(directory, ''),
+  );
   return JSON.stringify([state, dest === '', code, text]);
 }
 

@@ -1,7 +1,7 @@
 import * as v from 'valibot';
 import { withoutVolatile } from '../../lib/text/index.js';
 import { caveatOf, STATES, type State, stateName } from '../../proto/index.js';
-import { RevisionSchema } from '../records/parse.js';
+import { RevisionSchema, TimeSchema } from '../records/parse.js';
 import { limitJsonLength, listOf, StringsSchema, truncateMiddle, widenSubtrees } from './bounds.js';
 import { type ReportedReason, ReportedReasonSchema, reportedReason } from './reason.js';
 import type { FileStatus, ReportedStatus } from './status.js';
@@ -16,7 +16,7 @@ const ChangeSummarySchema = v.object({
     v.object({ user: v.string(), certificate: v.string(), member: v.string(), isInternal: v.boolean() }),
   ),
   /** Unix time in milliseconds by the clock of the member that proposed the change; 0 if it isn't known. */
-  at: v.number(),
+  at: TimeSchema,
 });
 export type ChangeSummary = Readonly<v.InferOutput<typeof ChangeSummarySchema>>;
 

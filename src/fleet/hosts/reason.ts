@@ -22,13 +22,11 @@ export const ReportedReasonSchema = v.object({
   steps: v.optional(listOf(StepSchema)),
   caveat: v.optional(v.string()),
   rolledBack: v.optional(v.boolean()),
-  service: v.optional(v.string()),
   item: v.optional(v.string()),
   isExpected: v.optional(v.boolean()),
   by: v.optional(v.string()),
   rollout: v.optional(v.string()),
   host: v.optional(v.string()),
-  all: v.optional(v.boolean()),
 });
 /** A reason or a warning, as a host writes it into the store. */
 export type ReportedReason = Readonly<v.InferOutput<typeof ReportedReasonSchema>>;
@@ -38,13 +36,12 @@ const MAX_STEPS_LENGTH = 1_200;
 
 export function reportedReason(reason: ReasonFields | undefined): ReportedReason {
   if (reason === undefined) return { code: '', message: '' };
-  const { code, message, summary, caveat, rolledBack, service, item, isExpected, by, rollout, host, all } =
-    reason;
+  const { code, message, summary, caveat, rolledBack, item, isExpected, by, rollout, host } = reason;
   const steps = reason.steps.map(({ text, command, operands, revision, hosts }) => ({
     text,
     ...withoutEmpty({ command, operands, revision, hosts }),
   }));
-  const fields = { summary, caveat, rolledBack, service, item, isExpected, by, rollout, host, all };
+  const fields = { summary, caveat, rolledBack, item, isExpected, by, rollout, host };
   return {
     code,
     message: truncateMiddle(message),

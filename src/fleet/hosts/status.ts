@@ -42,9 +42,7 @@ export type ReasonFields = Pick<
   | 'rolledBack'
   | 'item'
   | 'isExpected'
-  | 'service'
   | 'by'
   | 'rollout'
   | 'host'
-  | 'all'
 >;

@@ -22,6 +22,15 @@ export const NO_LEASE_REASON = 'it has no lease, so it was copied from another s
 
 export const RevisionSchema = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 
+/** The start of the year 10000. */
+const MAX_TIME_MS = 253_402_300_800_000;
+
+/** Unix time in milliseconds; 0 if it isn't known. A time that no date can show counts as unknown. */
+export const TimeSchema = v.fallback(
+  v.pipe(v.number(), v.integer(), v.minValue(0), v.ltValue(MAX_TIME_MS)),
+  0,
+);
+
 const MAX_AUTHOR_LENGTH = 100;
 
 /** Who has written a record, by the writer's own word: etcd doesn't record the author of a key. */

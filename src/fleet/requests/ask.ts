@@ -9,14 +9,13 @@ import { follow } from '../records/follow.js';
 import { IgnoredRecord, parseRecord } from '../records/parse.js';
 import { type Uncounted, whyUncounted } from './counted.js';
 import { hostMatcher } from './host-pattern.js';
+import { answerPrefix, requestPrefix } from './keys.js';
 import {
-  answerPrefix,
   type FleetAnswer,
   type FleetRequest,
   isCurrentAnswer,
   isPending,
   type RequestKind,
-  requestPrefix,
   SCHEMAS,
 } from './records.js';
 

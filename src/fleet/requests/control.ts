@@ -2,6 +2,7 @@ import { codeOf, formatDuration, messageOf } from '../../lib/index.js';
 import { filesNamed, truncatedList } from '../../lib/text/index.js';
 import type { RenderAcceptResponse, RenderStatusResponse } from '../../proto/generated/render.js';
 import { truncateMiddle } from '../hosts/bounds.js';
+import type { ReportedStatus } from '../hosts/status.js';
 import type { RequestedRenderer } from './handlers.js';
 import type { FleetAnswer, FleetRequest } from './records.js';
 import type { Handler } from './responder.js';
@@ -16,6 +17,9 @@ export interface Controls {
   retry(dest: string): Promise<readonly string[]>;
   accept(dest: string): Promise<RenderAcceptResponse>;
 }
+
+/** The part of a host's status that says which files and hooks it has. */
+type ControlledStatus = ReportedStatus & Pick<RenderStatusResponse, 'hidden'>;
 
 const MAX_NAMED = 5;
 const EVERYTHING = "this host's files and hooks";
@@ -44,7 +48,7 @@ export function controlHandler(renderer: RequestedRenderer & Controls): Handler<
 /** Carries out a control on the host that has `status`, and says what has happened there. Never rejects. */
 export async function applyControl(
   control: Control,
-  status: RenderStatusResponse,
+  status: ControlledStatus,
   host: Controls,
 ): Promise<FleetAnswer<'control'>> {
   if (control.target !== undefined && !status.filesKnown && destsOf(control, status).length === 0)
@@ -69,11 +73,11 @@ export async function applyControl(
   return { state: 'absent', text: absence ?? `has no file or hook ${control.target?.argument}${hint}` };
 }
 
-function namesHook({ target }: Control, { hooks }: RenderStatusResponse): boolean {
+function namesHook({ target }: Control, { hooks }: ControlledStatus): boolean {
   return hooks.some(({ name }) => name === target?.argument);
 }
 
-function destsOf(control: Control, status: RenderStatusResponse): readonly string[] {
+function destsOf(control: Control, status: ControlledStatus): readonly string[] {
   if (control.target === undefined) return [''];
   const { argument, path } = control.target;
   if (namesHook(control, status)) return [argument];

@@ -1,22 +1,10 @@
 import * as v from 'valibot';
-import { parseServerAddress, RESERVED_DIRECTORY } from '../../lib/index.js';
+import { parseServerAddress } from '../../lib/index.js';
 import { FINDINGS, MAX_WAIT_KEYS } from '../../proto/index.js';
 import type { Entry } from '../records/api.js';
 import { AuthorSchema, RevisionSchema } from '../records/parse.js';
+import { ControlAnswerSchema } from './control-answer.js';
 import { isHostPattern } from './host-pattern.js';
-
-/** `requests/KIND/ID` asks every host for something. It has a lease, which its answers share. */
-export const REQUESTS_PREFIX = `${RESERVED_DIRECTORY}requests/`;
-export const ANSWERS_PREFIX = `${RESERVED_DIRECTORY}answers/`;
-
-export function requestPrefix(kind: RequestKind): string {
-  return `${REQUESTS_PREFIX}${kind}/`;
-}
-
-/** `answers/REVISION/HOST` is a host's answer to the request that was written at that revision. */
-export function answerPrefix(revision: number): string {
-  return `${ANSWERS_PREFIX}${revision}/`;
-}
 
 /**
  * Whether an answer is that of the process which has the host's name now. One from before the `alive` key was written
@@ -84,12 +72,6 @@ const ControlRequestSchema = v.object({
   /** As in `RenderPauseRequest`. */
   forMs: v.optional(v.pipe(v.number(), v.finite(), v.minValue(0))),
   by: v.optional(AuthorSchema),
-});
-
-const ControlAnswerSchema = v.object({
-  /** `absent`: the host has nothing that the action applies to, such as no file of that name, or no pause to end. */
-  state: v.picklist(['done', 'absent', 'failed']),
-  text: v.string(),
 });
 
 export const MAX_DRAIN_ADDRESSES = 256;

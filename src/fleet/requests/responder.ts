@@ -10,15 +10,13 @@ import { IgnoredRecord, NO_LEASE_REASON, parseRecord } from '../records/parse.js
 import type { ProcessLeases } from '../registration/process-leases.js';
 import { isUnreachable } from '../registration/registration.js';
 import { hostMatcher } from './host-pattern.js';
+import { answerPrefix, REQUESTS_PREFIX, requestPrefix } from './keys.js';
 import {
-  answerPrefix,
   type FleetAnswer,
   type FleetRequest,
   isCurrentAnswer,
   isPending,
-  REQUESTS_PREFIX,
   type RequestKind,
-  requestPrefix,
   SCHEMAS,
 } from './records.js';
 

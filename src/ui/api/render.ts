@@ -82,13 +82,11 @@ function toReason(reason: GatewayJson<Reason>): ReasonFields {
     summary = '',
     caveat = '',
     rolled_back: rolledBack = false,
-    service = '',
     item = '',
     is_expected: isExpected = false,
     by = '',
     rollout = '',
     host = '',
-    all = false,
   } = reason;
   const steps = (reason.steps ?? []).map(
     ({ text = '', command = '', operands = [], revision, hosts = '' }) => ({
@@ -107,13 +105,11 @@ function toReason(reason: GatewayJson<Reason>): ReasonFields {
     steps,
     caveat,
     rolledBack,
-    service,
     item,
     isExpected,
     by,
     rollout,
     host,
-    all,
   };
 }
 
@@ -155,33 +151,6 @@ export function fetchFileDetails(dest: string, limit = MAX_LISTED): Promise<File
 /** Like {@link fetchFileDetails}, and includes the text of the file and of its templates. */
 export function fetchFileWithTexts(dest: string): Promise<FileDetails> {
   return call<RenderWhyResponse>('/render/why', { dest, limit: MAX_LISTED, texts: true });
-}
-
-/** The renderer's methods that can fix a file that isn't up to date. */
-export type FileAction = 'retry' | 'accept' | 'resume';
-
-const POLL_INTERVAL_MS = 700;
-const MAX_POLLS = 20;
-
-/**
- * Runs an action on the serving host, and polls for its outcome. Resolves with the file's new history entry; undefined
- * if there is none after about 14 seconds.
- */
-export async function runFileAction(
-  dest: string,
-  action: FileAction,
-  allFiles = false,
-): Promise<FileHistoryEntry | undefined> {
-  const [previous] = (await fetchFileDetails(dest, 0)).reconciles ?? [];
-  await call(`/render/${action}`, { dest: allFiles ? '' : dest });
-  for (let poll = 1; poll <= MAX_POLLS; poll++) {
-    const { reconciles = [], status } = await fetchFileDetails(dest, 0);
-    const [latest] = reconciles;
-    if (latest !== undefined && latest.at !== previous?.at && status?.status?.reason?.code !== 'APPLYING')
-      return latest;
-    await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
-  }
-  return undefined;
 }
 
 /** A file that would change, or that couldn't be rendered. */

@@ -1,7 +1,7 @@
 import { afterAction, ROLLOUTS_PREFIX, type Rollout, type RolloutAction } from '../../fleet/index.js';
 import type { RangeResponse } from '../../proto/generated/etcd_rpc.js';
 import { encodeUtf8, toBase64 } from '../model/bytes.js';
-import { call, serverTime, toNumber } from './gateway.js';
+import { call, GRPC_CODE, RpcError, serverTime, toNumber } from './gateway.js';
 import { compareAndSwap } from './kv.js';
 import { pageAuthor } from './session.js';
 
@@ -15,5 +15,5 @@ export async function sendRolloutAction(rollout: Rollout, action: RolloutAction)
   const value = encodeUtf8(JSON.stringify(afterAction(rollout, action, store, origin)));
   const base = modRevision === 0 ? undefined : { modRevision };
   if ((await compareAndSwap([{ key, value, base }])) !== undefined)
-    throw new Error('the rollout has just changed: try again');
+    throw new RpcError(GRPC_CODE.cancelled, 'the rollout has just changed: try again');
 }

@@ -150,7 +150,7 @@ function groupColumns(places: ReadonlyMap<string, Place>, nameOf: (place: Place)
 }
 
 /** Splits a path for the two header rows: `/etc/nginx/sites/a.conf` becomes `/etc/nginx` and `sites/a.conf`. */
-export function splitPath(path: string): { readonly group: string; readonly name: string } {
+function splitPath(path: string): { readonly group: string; readonly name: string } {
   const [, group = '', name = path] = /^(\/[^/]+(?:\/[^/]+(?=\/))?)\/(.+)$/.exec(path) ?? [];
   return { group, name };
 }

@@ -1,32 +1,43 @@
 import type { ByteString } from '../../lib/index.js';
+import { plural } from '../../lib/text/index.js';
 import { inKeyRanges } from '../../render/backends/index.js';
 import type { LocalStatus } from '../api/render.js';
 import { decodeUtf8 } from './bytes.js';
 import { copiesOf } from './grid.js';
 import { type HostView, readsKey } from './host.js';
 import { findFile } from './paths.js';
+import { baseName } from './text.js';
 
 /** How far a change has propagated to the hosts. */
 export interface Propagation {
-  /** The files that may use the key, on the host that serves this page. */
-  readonly files: readonly string[];
-  /** Number of live hosts that have these files or, if there are none, that may use the key. */
+  /** Number of live hosts that have the files or, if there are none, that may use the key. */
   readonly hosts: number;
   /** How many of those hosts have applied the change. */
   readonly done: number;
-  /** Hosts on which a file failed to apply the change. */
+  /** Hosts on which a file began to fail with the change. */
   readonly failed: readonly string[];
 }
 
+/** The serving host's files whose templates may read one of the keys. */
+export function candidateFiles(
+  keys: readonly ByteString[],
+  status: Pick<LocalStatus, 'resources'> | undefined,
+): readonly string[] {
+  const names = keys.flatMap((key) => decodeUtf8(key) ?? []);
+  return (status?.resources ?? []).filter((file) => mayRead(file, names)).map(({ dest }) => dest);
+}
+
+function mayRead({ subtrees }: { readonly subtrees: readonly string[] }, names: readonly string[]): boolean {
+  return names.some((name) => inKeyRanges(subtrees, name));
+}
+
+/** `files` are those of the serving host that the change concerns. */
 export function changePropagation(
   { keys, revision }: { readonly keys: readonly ByteString[]; readonly revision: number },
-  { resources }: Pick<LocalStatus, 'resources'>,
+  files: readonly string[],
   views: readonly HostView[],
 ): Propagation {
   const names = keys.flatMap((key) => decodeUtf8(key) ?? []);
-  const mayUseKey = ({ subtrees }: { readonly subtrees: readonly string[] }) =>
-    names.some((name) => inKeyRanges(subtrees, name));
-  const files = resources.filter(mayUseKey).map(({ dest }) => dest);
   const paths = copiesOf(files, views);
   // Many hosts share the same resources, so each are searched only once.
   const isAffectedByFiles = new Map<readonly string[], boolean>();
@@ -41,20 +52,36 @@ export function changePropagation(
     return cached;
   };
   const affectedHosts = views.filter((view) => view.isRunning && isAffected(view));
-  // A file whose applied revision is at least the change's has applied it, even if the file is failing now.
-  const outdatedFiles = ({ details }: HostView) =>
-    (details?.files ?? []).filter((file) => file.revision < revision && mayUseKey(file));
-  // A file that began to fail after the change also has an older revision if its template doesn't read the key. So a
-  // failure counts only if its cause isn't newer than the change.
-  const failed = affectedHosts.filter((view) =>
-    outdatedFiles(view).some(({ state, cause }) => state === 'failed' && revision >= (cause?.revision ?? 0)),
-  );
+  // A file has applied the changes up to its revision, unless its problem began with one of them, as a failed reload does.
+  const isOutdated = ({ details }: HostView) =>
+    details?.files.some(
+      (file) =>
+        (files.length === 0 ? mayRead(file, names) : paths.has(file.dest)) &&
+        (file.revision < revision || (file.cause !== undefined && file.cause.revision <= revision)),
+    );
   const isDone = (view: HostView) =>
-    view.isComplete && (view.host.summary?.revision ?? 0) >= revision && outdatedFiles(view).length === 0;
+    view.isComplete && (view.host.summary?.revision ?? 0) >= revision && !isOutdated(view);
+  const failed = views.filter(
+    ({ isRunning, details }) =>
+      isRunning &&
+      details?.files.some(({ state, cause }) => state === 'failed' && cause?.revision === revision),
+  );
   return {
-    files,
     hosts: affectedHosts.length,
     done: affectedHosts.filter(isDone).length,
     failed: failed.map(({ host }) => host.name),
   };
+}
+
+/** `isCertain`: the change is known to alter `files`. Otherwise, their templates merely may read its keys. */
+export function describePropagation(
+  { hosts, done }: Propagation,
+  files: readonly string[],
+  isCertain: boolean,
+): string {
+  if (files.length === 0) return hosts === 0 ? '' : `may affect ${plural(hosts, 'host')}`;
+  const name = files.length === 1 ? baseName(files[0] ?? '') : `${files.length} files`;
+  if (!isCertain || hosts === 0) return `may affect ${name}`;
+  if (done === 0) return `not yet in ${name}`;
+  return hosts === 1 ? name : `${name} on ${done < hosts ? `${done} of ` : ''}${hosts} hosts`;
 }

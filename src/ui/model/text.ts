@@ -19,3 +19,7 @@ export function shortPath(path: string): string {
   const start = slash === -1 ? path.lastIndexOf('/') : slash;
   return start <= 0 ? path : `…${path.slice(start)}`;
 }
+
+export function baseName(path: string): string {
+  return path.slice(path.lastIndexOf('/') + 1);
+}

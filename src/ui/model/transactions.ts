@@ -26,3 +26,11 @@ export function commonDirectory(keys: readonly ByteString[]): ByteString {
   while (length < first.length && first[length] === last[length]) length++;
   return first.slice(0, first.slice(0, length).lastIndexOf('/') + 1);
 }
+
+/** Combines the changes of each key, given newest first, into one. Omits a key that has its first value again. */
+export function netChanges(changes: readonly Change[]): readonly Change[] {
+  const byKey = new Map<ByteString, Change>();
+  for (const change of changes)
+    byKey.set(change.key, { ...(byKey.get(change.key) ?? change), previous: change.previous });
+  return [...byKey.values()].filter(({ value, previous }) => value !== previous);
+}

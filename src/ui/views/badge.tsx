@@ -24,11 +24,18 @@ const ICON_PATHS = {
   offline: QUESTION_MARK,
   unknown: QUESTION_MARK,
   stopped: { ...STROKED, d: 'M4 4h8v8H4z' },
+  warning: { ...FILLED, d: 'M8 1l7.5 13.5H.5zM7.2 6v4h1.6V6zM7.2 11.2v1.6h1.6v-1.6z' },
   paused: { ...FILLED, d: 'M4 3h2.8v10H4zM9.2 3H12v10H9.2z' },
 } as const;
 
 /** The icon of a badge, without a label. */
-export function BadgeIcon({ badge, colored = false }: { readonly badge: Badge; readonly colored?: boolean }) {
+export function BadgeIcon({
+  badge,
+  colored = false,
+}: {
+  readonly badge: Badge | 'warning';
+  readonly colored?: boolean;
+}) {
   return (
     <svg class={colored ? badge : undefined} viewBox="0 0 16 16" aria-hidden="true">
       <path {...ICON_PATHS[badge]} />

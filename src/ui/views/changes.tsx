@@ -3,11 +3,10 @@ import type { ComponentChildren } from 'preact';
 import type { Change } from '../api/history.js';
 import { loadOlderChanges } from '../live.js';
 import { displayLine } from '../model/bytes.js';
-import { splitPath } from '../model/grid.js';
-import { changePropagation, type Propagation } from '../model/propagation.js';
-import { formatList } from '../model/text.js';
+import { candidateFiles } from '../model/propagation.js';
 import { commonDirectory, groupByRevision, MAX_TXN_KEYS, type Transaction } from '../model/transactions.js';
-import { hosts, localStatus } from '../state.js';
+import { localStatus } from '../state.js';
+import { ChangeEffect } from './change-effect.js';
 import { Toggle } from './controls.js';
 import { useAction } from './hooks.js';
 import { Author } from './hosts/cause.js';
@@ -42,7 +41,7 @@ export function Changes({ list }: { readonly list: readonly Change[] }) {
         // An expired registration can't be reverted: its service either registers again or is gone.
         action={(changes) =>
           changes.some((change) => newest.get(change.key) === change) &&
-          changes[0].kind !== 'lease ended' && <UndoButton change={changes[0]} isPlain />
+          changes[0].kind !== 'lease ended' && <UndoButton change={changes[0]} />
         }
       />
       <LoadOlderButton load={showMore} />
@@ -116,7 +115,7 @@ export function ChangeTable({ list, showsKeys = false, action }: ChangeTableProp
 interface ChangeRowProps {
   readonly changes: Transaction;
   readonly showsKeys: boolean;
-  /** Whether all its keys have changed again. */
+  /** Whether all its keys have changed again. Reports don't say whether such a change ever reached a file. */
   readonly isReplaced: boolean;
   readonly children: ComponentChildren;
 }
@@ -129,8 +128,7 @@ function ChangeRow({ changes, showsKeys, isReplaced, children }: ChangeRowProps)
   const isTruncated = keys.length > MAX_TXN_KEYS;
   // The keys that are missing may be in another directory.
   const directory = isTruncated ? '' : commonDirectory(keys);
-  const propagation =
-    localStatus.value && changePropagation({ keys, revision }, localStatus.value, hosts.value);
+  const candidates = candidateFiles(keys, localStatus.value);
   return (
     <>
       <tr>
@@ -154,14 +152,20 @@ function ChangeRow({ changes, showsKeys, isReplaced, children }: ChangeRowProps)
             <ValueChange change={changes[0]} />
           )}
         </td>
-        <td class="meta">{kind === 'lease ended' ? kind : author && <Author author={author} />}</td>
+        <td class="meta author">{kind === 'lease ended' ? kind : author && <Author author={author} />}</td>
         {showsKeys ? (
-          <td>{propagation && <PropagationSummary {...propagation} isReplaced={isReplaced} />}</td>
+          <td>
+            {isReplaced ? (
+              <span class="muted">superseded</span>
+            ) : (
+              <ChangeEffect changes={changes} candidates={candidates} />
+            )}
+          </td>
         ) : (
           <td class="meta">{revision.toLocaleString('en')}</td>
         )}
         <td>
-          {propagation !== undefined && propagation.files.length > 0 && <Toggle isOpen={isOpen}>Diff</Toggle>}
+          {candidates.length > 0 && <Toggle isOpen={isOpen}>Diff</Toggle>}
           {children}
         </td>
       </tr>
@@ -189,35 +193,6 @@ function ChangeRow({ changes, showsKeys, isReplaced, children }: ChangeRowProps)
         </tr>
       )}
     </>
-  );
-}
-
-/**
- * Shows which files may use the key, and how many hosts have applied the change. Reports don't tell that for a value
- * that has since been replaced.
- */
-function PropagationSummary({
-  files,
-  hosts: count,
-  done,
-  failed,
-  isReplaced,
-}: Propagation & { readonly isReplaced: boolean }) {
-  const [file] = files;
-  if (count === 0) return null;
-  const name = file === undefined ? '' : files.length === 1 ? splitPath(file).name : `${files.length} files`;
-  const hostCount = `${done < count ? `${done} of ` : ''}${count} ${count === 1 ? 'host' : 'hosts'}`;
-  const progress = `${name && ' on '}${hostCount}${done < count && failed.length === 0 ? ' so far' : ''}`;
-  return (
-    <span title={files.slice(0, 20).join('\n')}>
-      {name}
-      {hosts.value.length > 1 && (isReplaced ? `${name && ', '}superseded` : progress)}
-      {failed.length > 0 && (
-        <>
-          , <span class="failed">failed{hosts.value.length > 1 && ` on ${formatList(failed)}`}</span>
-        </>
-      )}
-    </span>
   );
 }
 

@@ -15,9 +15,7 @@ import { ReadOnlyButton } from './read-only.js';
 /** The navigation, the current user and the help button. */
 export function Header() {
   const { view } = route.value;
-  const { size: failed } = new Set(
-    problems.value.flatMap(({ badge, dests }) => (badge === 'failed' ? dests : [])),
-  );
+  const { length: failed } = problems.value.filter(({ occurrences }) => occurrences[0].state === 'failed');
   return (
     <header>
       <b>confetd</b>

@@ -238,10 +238,13 @@ check_cmd = "if grep bad {{.src}}; then exit 1; fi"
     await page.locator('pre.value').filter({ hasText: 'banana' }).waitFor();
 
     await page.goto(`${daemon.url}/ui#hosts`);
-    await page.getByRole('article').getByRole('button', { name: 'Undo…' }).click();
+    await page
+      .getByRole('article')
+      .getByRole('button', { name: /^Roll back/ })
+      .click();
     await page.getByText('default still has this version of the file').waitFor();
     await page.getByRole('heading', { name: 'No file changes' }).waitFor();
-    await button(page, 'Undo').click();
+    await button(page, 'Roll back').click();
     await page.getByRole('dialog').waitFor({ state: 'detached' });
     expect(await get('/nginx/keepalive')).toBe('30');
     expect(readFileSync(nginxConf, 'utf8')).toContain('keepalive_timeout 30;');

@@ -60,6 +60,11 @@ describe.skipIf(CHROMIUM === undefined)('with two hosts', () => {
       ['role', 'grant-permission', 'host', 'read', '/', '--prefix'],
       ['user', 'add', 'host:pass'],
       ['user', 'grant-role', 'host', 'host'],
+      ['role', 'add', 'viewer'],
+      ['role', 'grant-permission', 'viewer', 'read', '/', '--prefix'],
+      ['role', 'grant-permission', 'viewer', 'read', '/_confetd/', '--prefix'],
+      ['user', 'add', 'viewer:pass'],
+      ['user', 'grant-role', 'viewer', 'viewer'],
       ['auth', 'enable'],
     ])
       expect(await daemon.confetctl(...LONG_TIMEOUT_FLAGS, ...args)).toMatchObject({ code: 0 });
@@ -84,11 +89,11 @@ describe.skipIf(CHROMIUM === undefined)('with two hosts', () => {
     expect(await asRoot('put', '/web', '<i>odd</i>')).toMatchObject({ code: 0 });
     await page.getByRole('heading', { name: '2 files failed on 2 hosts' }).waitFor();
 
-    // The problem names a file of each host, and the button is only for that of the serving host.
-    await page.getByRole('button', { name: `Try again on ${serving}` }).click();
-    const result = page.getByRole('status').filter({ hasText: 'It failed again' });
-    expect(await result.textContent()).toBe(`It failed again on ${serving}.`);
-    await page.getByRole('figure', { name: 'Try again on web2:' }).waitFor();
+    // Each host is asked for its own file.
+    await page.getByRole('button', { name: /^Retry on .* and / }).click();
+    await page.getByText(`${serving}: retrying: ${directory}/web.conf`).waitFor();
+    await page.getByText(`web2: retrying: ${otherDirectory}/${UNSAFE}web.conf`).waitFor();
+    await page.getByRole('button', { name: 'Dismiss' }).click();
 
     const file = join(directory, 'web.conf');
     await page.getByRole('link', { name: serving, exact: true }).first().click();
@@ -110,13 +115,9 @@ describe.skipIf(CHROMIUM === undefined)('with two hosts', () => {
       .first()
       .waitFor();
 
-    await page.getByRole('button', { name: 'Try again' }).click();
-    await page
-      .getByRole('status')
-      .filter({ hasText: `It failed again on ${serving}.` })
-      .waitFor();
     writeFileSync(join(directory, 'solved'), '');
-    await page.getByRole('button', { name: 'Try again' }).click();
+    await page.getByRole('button', { name: `Retry on ${serving}` }).click();
+    await page.getByText(`${serving}: retrying: ${file}`).waitFor();
     await page.getByRole('heading', { name: 'Up to date' }).waitFor();
     expect(readFileSync(file, 'utf8')).toBe('# Web\nvalue <i>odd</i>\n');
 
@@ -129,8 +130,10 @@ describe.skipIf(CHROMIUM === undefined)('with two hosts', () => {
     const edit = page.getByLabel('Manual edit');
     await edit.waitFor();
     expect(await edit.locator('del, ins').allTextContents()).toEqual(['note 1', 'mine']);
+    await page.getByRole('article').getByText('edited by hand, and left unchanged').waitFor();
     await page.goBack();
-    await page.getByRole('button', { name: 'Restore the file' }).click();
+    await page.getByRole('button', { name: `Accept on ${serving}…` }).click();
+    await page.getByRole('dialog').getByRole('button', { name: 'Accept' }).click();
     await page.getByRole('heading', { name: 'Up to date' }).waitFor();
     expect(readFileSync(note, 'utf8')).toBe('note 1\n');
 
@@ -139,14 +142,14 @@ describe.skipIf(CHROMIUM === undefined)('with two hosts', () => {
     await page.getByRole('heading', { name: 'Up to date' }).waitFor();
   }, 120_000);
 
-  test('a file of another host has its reported state, and commands that work when pasted there', async () => {
-    await using opened = await openSignedIn(daemon, 'root', 'secret');
+  test('a file of another host has its reported state, and commands that work when pasted', async () => {
+    await using opened = await openSignedIn(daemon, 'viewer', 'pass');
     const { page } = opened;
     const calls: string[] = [];
     page.on('request', (request) => calls.push(request.url()));
-    const commandIn = (name: string) => page.getByRole('figure', { name }).locator('pre').innerText();
-    const paste = async (text: string) => {
-      const confetctl = `confetctl() { ${inShell(CONFETCTL)} --endpoints ${otherUrl} "$@"; }`;
+    const command = (name: string) => page.getByText(`confetctl ${name}`).innerText();
+    const paste = async (text: string, flags: string) => {
+      const confetctl = `confetctl() { ${inShell(CONFETCTL)} ${flags} "$@"; }`;
       return await run('sh', ['-c', `${confetctl}\n${text}`], { cwd: otherDirectory });
     };
     expect(await asRoot('put', '/web', 'odd again')).toMatchObject({ code: 0 });
@@ -155,13 +158,18 @@ describe.skipIf(CHROMIUM === undefined)('with two hosts', () => {
     await page.getByRole('heading', { name: `web.conf on web2` }).waitFor();
     await page.getByRole('heading', { name: 'Failed' }).waitFor();
     await page.getByText('<b>odd</b> is unknown').waitFor();
-    expect(await page.getByRole('button', { name: 'Try again' }).count()).toBe(0);
-    const why = await commandIn('Run on web2:');
-    const retry = await commandIn('Try again on web2:');
-    expect(await paste(why)).toMatchObject({ code: 0, stdout: expect.stringContaining(file) });
+    expect(await page.getByRole('button', { name: 'Retry' }).count()).toBe(0);
+    const why = await command('render why');
+    const retry = await command('render retry');
+    expect(await paste(why, `--endpoints ${otherUrl}`)).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining(file),
+    });
 
     writeFileSync(join(otherDirectory, 'solved'), '');
-    expect(await paste(retry)).toMatchObject({ code: 0 });
+    expect(await paste(retry, `--password secret ${LONG_TIMEOUT_FLAGS.join(' ')}`)).toMatchObject({
+      code: 0,
+    });
     await page.getByRole('heading', { name: 'Up to date' }).waitFor();
     expect(readFileSync(file, 'utf8')).toBe('# Web\nvalue odd again\n');
     expect(existsSync(join(otherDirectory, 'marker'))).toBe(false);
@@ -179,7 +187,7 @@ describe.skipIf(CHROMIUM === undefined)('without authentication', () => {
   });
   afterAll(() => daemon.stop());
 
-  test('a file is explained on a phone too, but no action is offered', async () => {
+  test('a file is explained on a phone too, with commands instead of buttons', async () => {
     await using opened = await openPage(`${daemon.url}/ui`, { viewport: { width: 380, height: 800 } });
     const { page } = opened;
     await put(daemon, '/web', 'odd');
@@ -188,7 +196,19 @@ describe.skipIf(CHROMIUM === undefined)('without authentication', () => {
     // The diff has lines of the file.
     await page.getByText('Not shown: the file may contain secrets').first().waitFor();
     expect(await page.getByLabel('Unapplied change').count()).toBe(0);
-    await expect.poll(() => page.getByRole('button', { name: 'Try again' }).count(), POLL_OPTIONS).toBe(0);
+    await expect.poll(() => page.getByRole('button', { name: 'Retry' }).count(), POLL_OPTIONS).toBe(0);
     expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(380);
+    const retry = await page.getByText('confetctl render retry').innerText();
+    writeFileSync(join(directory, 'solved'), '');
+    expect(await run('sh', ['-c', retry.replace('confetctl', inShell(CONFETCTL))])).toMatchObject({
+      code: 0,
+    });
+    await page.getByRole('heading', { name: 'Up to date' }).waitFor();
+  });
+
+  test('an edit by hand is explained in the words of the daemon, which is going to overwrite it', async () => {
+    await using opened = await openPage(`${daemon.url}/ui`);
+    writeFileSync(join(directory, 'web.conf'), 'mine\n');
+    await opened.page.getByRole('article').getByText('puts the file back and keeps a copy').waitFor();
   });
 });

@@ -172,15 +172,12 @@ describe.skipIf(CHROMIUM === undefined)('many hosts', () => {
     await page.getByRole('heading', { name: 'No files yet' }).waitFor();
     await expectAccessible(page, 'no-files');
     await writeReports(daemon, HOSTS);
-    await page.getByRole('heading', { name: '2 files failed on 2 hosts, host web5 is offline' }).waitFor();
+    await page.getByRole('heading', { name: '2 problems on 3 hosts' }).waitFor();
     // The reports arrive one after another.
-    await page.getByText('47 other hosts have applied this change').waitFor();
+    await page.getByText('50 hosts: 2 failed, 1 offline, 47 up to date').waitFor();
     const [problem, offline] = await page.getByRole('article').allTextContents();
     expect(problem).toMatch(/^2 files failed on web3 and web4 \d+ min ago, after alice changed \/web\/cert/);
     expect(problem).toContain(CERTIFICATE);
-    expect(problem).toContain(
-      '47 other hosts have applied this change, so check what is different on web3 and web4.',
-    );
     expect(offline).toContain('web5 is offline');
     await page.getByText(/^web5 is offline (just now|\d+ (s|min) ago)$/).waitFor();
 
@@ -237,10 +234,10 @@ describe.skipIf(CHROMIUM === undefined)('many hosts', () => {
   test('fit on a phone, where a host lists only the files that aren’t up to date', async () => {
     await using opened = await openPage(`${daemon.url}/ui`, { viewport: { width: 380, height: 800 } });
     const { page } = opened;
-    await page.getByRole('heading', { name: '2 files failed on 2 hosts' }).waitFor();
+    await page.getByRole('heading', { name: '2 problems on 3 hosts' }).waitFor();
     expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(380);
     const row = page.locator('.grid tbody tr').filter({ hasText: 'web3' });
-    expect(await row.locator('a.badge:visible').allTextContents()).toEqual(['sites/ 2 failed']);
+    expect(await row.locator('a.badge:visible').allTextContents()).toEqual(['…/sites/ 2 failed']);
     await row.getByRole('button', { name: '198 up to date' }).click();
     expect(await row.locator('a.badge:visible').count()).toBe(3);
   });
@@ -250,7 +247,7 @@ describe.skipIf(CHROMIUM === undefined)('many hosts', () => {
     await put(daemon, '/web/cert', 'undone');
     await using opened = await openPage(`${daemon.url}/ui`);
     const rows = opened.page.locator('.changes tr');
-    await rows.filter({ hasText: /refused → undone.*0 of 49 hosts/ }).waitFor();
+    await rows.filter({ hasText: /refused → undone.*may affect 49 hosts/ }).waitFor();
     await rows.filter({ hasText: /new → refused.*superseded/ }).waitFor();
   });
 
@@ -291,7 +288,7 @@ describe.skipIf(CHROMIUM === undefined)('many hosts', () => {
     await page
       .getByText('50 hosts: 2 failed, 1 offline, 1 stopped, 46 up to date. Stopped: web10.')
       .waitFor();
-    await page.getByText('The hosts have 2 different configurations').waitFor();
+    await page.getByText('The hosts have 2 different configurations').click();
     await page.getByRole('listitem').filter({ hasText: '000000000000 web11' }).waitFor();
     await page.getByText('Warning: /_confetd/hosts/copy is ignored: it has no lease').waitFor();
     await expectAccessible(page, 'drift');
@@ -302,10 +299,30 @@ describe.skipIf(CHROMIUM === undefined)('many hosts', () => {
     ]);
   });
 
+  test('are still shown if a report has an impossible time, or if a part of the page fails', async () => {
+    const problemFiles = failedFiles.map((file) => ({ ...file, cause: { ...cause, at: 1e20 } }));
+    await writeReports(daemon, [{ name: 'web3', files, problemFiles }]);
+    await using opened = await openPage('about:blank');
+    const { page } = opened;
+    // The page logs the errors that it catches.
+    await page.addInitScript('console.error = () => {}');
+    await page.route('**/history/changes', async (route) => {
+      const text = await (await route.fetch()).text();
+      await route.fulfill({ body: text.replaceAll(/"time_ms":"\d+"/g, '"time_ms":"1e20"') });
+    });
+    await page.goto(`${daemon.url}/ui`);
+    await page.getByText('The recent changes can’t be shown').waitFor();
+    await page.getByText('The offline hosts can’t be shown').waitFor();
+    await page
+      .getByRole('heading', { name: '2 files failed on web3 and web4 after alice changed' })
+      .waitFor();
+    await page.getByRole('heading', { name: 'Files on each host' }).waitFor();
+  });
+
   test('10,000 changes a minute don’t freeze the page', async () => {
     await using opened = await openPage(`${daemon.url}/ui`);
     const { page } = opened;
-    await page.getByRole('heading', { name: '2 files failed on 2 hosts' }).waitFor();
+    await page.getByRole('heading', { name: '2 problems on 3 hosts' }).waitFor();
     // The longest time in which the page can't respond.
     await page.evaluate(`
       window.longest = 0;

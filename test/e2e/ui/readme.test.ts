@@ -1,7 +1,10 @@
 /** Takes the screenshot of the page in README.md: `npm run demo`. */
+
 import { writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { expect, test } from 'vitest';
+import { reportedReason } from '../../../src/fleet/index.js';
+import { encodeReason } from '../../../src/render/status/index.js';
 import { Daemon, scratch } from '../../support/daemon.js';
 import { reportedFile } from '../../support/file-status.js';
 import { CHROMIUM, openPage, useBrowser } from './browser.js';
@@ -10,7 +13,7 @@ import { callGateway, put, writeReports } from './fleet.js';
 const IMAGES = resolve(import.meta.dirname, '../../../docs/images');
 const FILES = ['/etc/nginx/nginx.conf', '/etc/haproxy/haproxy.cfg', '/etc/prometheus/targets.json'] as const;
 /** What nginx 1.22 prints. */
-const REASON = `Config check failed: exit 1: nginx: [emerg] cannot load certificate "/etc/ssl/2027.pem": BIO_new_file() failed (SSL: error:80000002:system library::No such file or directory:calling fopen(/etc/ssl/2027.pem, r) error:10000080:BIO routines::no such file)
+const OUTPUT = `nginx: [emerg] cannot load certificate "/etc/ssl/2027.pem": BIO_new_file() failed (SSL: error:80000002:system library::No such file or directory:calling fopen(/etc/ssl/2027.pem, r) error:10000080:BIO routines::no such file)
 nginx: configuration file /etc/nginx/nginx.conf test failed`;
 const HOSTS = ['web1', 'web2', 'web3', 'web4', 'web5'];
 
@@ -37,7 +40,17 @@ test.skipIf(CHROMIUM === undefined)(
     const revision = 5;
     const author = { user: 'alice', certificate: '', member: 'web1', isInternal: false };
     const cause = { key: '/web/certificate', revision, deleted: false, author, at: Date.now() };
-    const failedFile = reportedFile(FILES[0], 'failed', 'CheckFailed', REASON, {
+    const reason = encodeReason(
+      { code: 'CheckFailed', exit: { type: 'exited', code: 1 }, output: OUTPUT, isLocated: false },
+      {
+        dest: FILES[0],
+        isDaemon: true,
+        storeFlags: [],
+        undos: [{ keys: [cause.key], revision: revision - 1 }],
+      },
+    );
+    const failedFile = reportedFile(FILES[0], 'failed', reason.code, reason.message, {
+      reason: reportedReason(reason),
       revision: revision - 1,
       subtrees: ['/web'],
       cause,
@@ -62,7 +75,7 @@ test.skipIf(CHROMIUM === undefined)(
     await page.getByLabel('Password').fill('secret');
     await page.getByRole('button', { name: 'Sign in' }).click();
     await page.getByRole('heading', { name: '1 file failed on web3' }).waitFor();
-    await page.getByText('4 other hosts have applied this change').waitFor();
+    await page.getByRole('button', { name: 'Retry on web3' }).waitFor();
     const browser = await page.context().newCDPSession(page);
     for (const colorScheme of ['light', 'dark'] as const) {
       await page.emulateMedia({ colorScheme });

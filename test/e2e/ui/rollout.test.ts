@@ -70,7 +70,7 @@ describe.skipIf(CHROMIUM === undefined || peer('nginx') === undefined)('during a
       // A host that has a pending file reports only every 10 s.
       await expect.poll(() => change('/flags/a'), { timeout: 60_000 }).toContain('flags.json on 3 hosts');
       expect(await page.getByRole('link', { name: 'flags.json up to date' }).count()).toBe(3);
-      expect(await change('/web/connections')).toContain('nginx.conf on 0 of 3 hosts');
+      await expect.poll(() => change('/web/connections'), POLL_OPTIONS).toContain('not yet in nginx.conf');
       await expectAccessible(page, 'rollout');
     },
     CLUSTER_TEST_TIMEOUT_MS,

@@ -1,12 +1,14 @@
-import type { ChangeSummary } from '../../../fleet/index.js';
+import type { ChangeSummary, Occurrence } from '../../../fleet/index.js';
 import { authorName, authorText, type NamedAuthor } from '../../../lib/text/index.js';
 import { encodeUtf8 } from '../../model/bytes.js';
 import { changes } from '../../state.js';
 import { KeyLink } from '../key-link.js';
 import { Time } from '../time.js';
 
-/** Shows which change caused a problem, and when. */
-export function Cause({ cause }: { readonly cause: ChangeSummary }) {
+/** Shows which change caused a problem, and when. A change that merely waits, as during a pause, isn't shown. */
+export function CausingChange({ occurrence: { state, reason, cause } }: { readonly occurrence: Occurrence }) {
+  const isAtFault = state === 'failed' || reason.steps?.some(({ command }) => command === 'rollback');
+  if (cause === undefined || !isAtFault) return null;
   const at = cause.at || findRecentChange(cause)?.at;
   return (
     <small>

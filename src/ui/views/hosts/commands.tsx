@@ -1,21 +1,23 @@
 import { displayOutput } from '../../model/bytes.js';
-import { formatList } from '../../model/text.js';
+import { session } from '../../state.js';
 
-interface CommandsProps {
-  /** The purpose of the commands in the imperative, such as "Try again". */
-  readonly purpose: string;
-  readonly hosts: readonly string[];
-  /** Shell text, with its arguments already quoted. */
-  readonly commands: readonly string[];
+/** More commands would hide the rest of the page. */
+const MAX_COMMANDS = 5;
+
+/** Commands to paste into a shell. Their arguments must already be quoted. */
+export function Commands({ lines }: { readonly lines: readonly string[] }) {
+  return (
+    <>
+      <pre class="output commands">{displayOutput(lines.slice(0, MAX_COMMANDS).join('\n'))}</pre>
+      {lines.length > MAX_COMMANDS && <small>and {lines.length - MAX_COMMANDS} more of the same kind</small>}
+    </>
+  );
 }
 
-/** Commands to paste into a shell on other hosts, because the page can call only the host that serves it. */
-export function Commands({ purpose, hosts, commands }: CommandsProps) {
-  const caption = `${purpose} on ${formatList(hosts)}:`;
-  return (
-    <figure class="commands">
-      <figcaption class="muted">{caption}</figcaption>
-      <pre class="output">{displayOutput(commands.join('\n'))}</pre>
-    </figure>
-  );
+/**
+ * The flags that lead confetctl to the server of this page. The user is root, because the page shows a command where
+ * the signed-in user may lack the permission for it.
+ */
+export function connectionFlags(): readonly string[] {
+  return [`--endpoints=${location.origin}`, ...(session.value?.user ? ['--user=root'] : [])];
 }

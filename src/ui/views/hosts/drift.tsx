@@ -23,10 +23,10 @@ export function Drift({ views }: { readonly views: readonly HostView[] }) {
       {fields
         .filter(({ variants }) => variants.length > 1)
         .map(({ field, several, variants }) => (
-          <div key={field}>
-            <p class="warning">
-              The hosts have {variants.length} different {several}:
-            </p>
+          <details key={field}>
+            <summary>
+              The hosts have {variants.length} different {several}
+            </summary>
             <ul class="list">
               {/* The rarest ones are those to look at. */}
               {[...variants.slice(0, 1), ...variants.slice(1).slice(1 - MAX_VARIANTS)].map(
@@ -37,7 +37,7 @@ export function Drift({ views }: { readonly views: readonly HostView[] }) {
                 ),
               )}
             </ul>
-          </div>
+          </details>
         ))}
     </>
   );

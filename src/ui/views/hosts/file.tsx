@@ -9,21 +9,21 @@ import { parseUnifiedDiff } from '../../model/diff.js';
 import { copiesOf } from '../../model/grid.js';
 import { fileBadge, type HostView } from '../../model/host.js';
 import { declaredPath } from '../../model/paths.js';
-import { capitalize } from '../../model/text.js';
+import { problemOfFile } from '../../model/problems.js';
+import { baseName, capitalize } from '../../model/text.js';
 import { linkTo } from '../../route.js';
-import { changes, hosts, isServingHost, localStatus, problems } from '../../state.js';
+import { changes, hosts, isServingHost, localStatus } from '../../state.js';
 import { BadgeIcon, StatusBadge } from '../badge.js';
 import { Diff } from '../diff.js';
 import { useAsync } from '../hooks.js';
 import { PRIVATE_DIFF_NOTICE, SENSITIVE_DIFF_NOTICE } from '../keys/preview.js';
 import { MaskedDiff } from '../masked.js';
-import { Time } from '../time.js';
-import { Cause } from './cause.js';
+import { CausingChange } from './cause.js';
 import { Commands } from './commands.js';
 import { FileDependencies } from './dependencies.js';
 import { FileHistory } from './history.js';
-import { FileWarning } from './problems.js';
-import { RemediationPanel } from './remediation.js';
+import { Warning } from './problems.js';
+import { NextSteps } from './steps.js';
 import { FileTexts } from './texts.js';
 
 interface FileProps {
@@ -44,7 +44,7 @@ export function FilePage({ name, dest }: FileProps) {
           <code>{dest}</code>
         </p>
         <h1>
-          {dest.slice(dest.lastIndexOf('/') + 1)} on {name}
+          {baseName(dest)} on {name}
         </h1>
         <OtherHosts name={name} dest={dest} />
       </section>
@@ -133,9 +133,9 @@ function RemoteFile({ view, dest }: HostFileProps) {
           <h2>Details</h2>
           <p>
             The file, its template and its history are available only on {name}. If that host is a member, its
-            own page shows them.
+            own page shows them. Or run there:
           </p>
-          <Commands purpose="Run" hosts={[name]} commands={[`confetctl render why ${shellOperand(dest)}`]} />
+          <Commands lines={[`confetctl render why ${shellOperand(dest)}`]} />
         </section>
       </aside>
     </div>
@@ -162,7 +162,7 @@ function LocalFile({ view, dest }: HostFileProps) {
   return (
     <div class="columns">
       <div>
-        <FileState view={view} dest={dest} details={details} refresh={refresh} />
+        <FileState view={view} dest={dest} details={details} />
         {error !== '' && (
           <p class="alert" role="alert">
             The details couldn’t be loaded: {error}{' '}
@@ -187,19 +187,15 @@ function LocalFile({ view, dest }: HostFileProps) {
 
 interface FileStateProps extends HostFileProps {
   readonly details?: FileDetails | undefined;
-  readonly refresh?: () => void;
 }
 
-function FileState({ view, dest, details, refresh }: FileStateProps) {
-  const { name } = view.host;
-  const problem = problems.value.find(
-    (candidate) => candidate.hosts.includes(name) && candidate.dests.includes(dest),
-  );
+function FileState({ view, dest, details }: FileStateProps) {
+  const problem = problemOfFile(view, dest, isServingHost(view.host.name) ? localStatus.value : undefined);
   const { status, service } = details?.status ?? {};
   if (problem === undefined) {
     // The details may be newer than the host's report.
     const badge = status === undefined ? fileBadge(view, dest) : toState(status);
-    const reason = (status ?? view.details?.files.find((file) => file.dest === dest))?.reason?.message;
+    const reason = status?.reason?.message;
     const reported = view.details?.warnings ?? [];
     const warnings =
       status === undefined
@@ -212,27 +208,20 @@ function FileState({ view, dest, details, refresh }: FileStateProps) {
         </h2>
         {reason !== undefined && <p>{capitalize(displayOutput(reason))}</p>}
         {warnings.map(({ message = '' }) => (
-          <FileWarning key={message} message={message} />
+          <Warning key={message} message={message} />
         ))}
       </section>
     );
   }
-  const { badge, reason, cause } = problem;
-  const serviceOutput = service?.output ?? '';
-  const [last] = details?.reconciles ?? [];
+  const [occurrence] = problem.occurrences;
+  const { reason, state } = occurrence;
+  const badge = state === 'warning' ? 'up_to_date' : state;
+  const serviceOutput = badge === 'failed' ? (service?.output ?? '') : '';
   return (
     <section>
       <h2>
         <StatusBadge badge={badge}>{capitalize(stateText(badge))}</StatusBadge>{' '}
-        {cause !== undefined ? (
-          <Cause cause={cause} />
-        ) : (
-          last !== undefined && (
-            <small>
-              <Time at={toNumber(last.at)} relative />
-            </small>
-          )
-        )}
+        <CausingChange occurrence={occurrence} />
       </h2>
       <pre class="output">{displayOutput(reason.message)}</pre>
       {serviceOutput !== '' && !reason.message.includes(serviceOutput) && (
@@ -241,7 +230,7 @@ function FileState({ view, dest, details, refresh }: FileStateProps) {
           <pre class="output">{displayOutput(serviceOutput)}</pre>
         </>
       )}
-      <RemediationPanel problem={problem} scope={{ dests: [dest], hosts: [name] }} onDone={refresh} />
+      <NextSteps cause={problem} />
     </section>
   );
 }

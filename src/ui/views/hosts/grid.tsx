@@ -9,6 +9,9 @@ import { cluster } from '../../state.js';
 import { BadgeIcon, StatusBadge } from '../badge.js';
 import { hasModifier, Search, Toggle } from '../controls.js';
 
+/** A phone shows this many hosts at a glance, and so saves the space of the search field. */
+const FEW_HOSTS = 5;
+
 /** All files on all hosts. */
 export function Grid({ hosts }: { readonly hosts: readonly HostView[] }) {
   const search = useSignal('');
@@ -25,7 +28,10 @@ export function Grid({ hosts }: { readonly hosts: readonly HostView[] }) {
   );
   const hasMergedRows = gridRows(hosts, columns, false).length < hosts.length;
   return (
-    <section aria-labelledby="files">
+    <section
+      aria-labelledby="files"
+      class={hosts.length <= FEW_HOSTS && query === '' ? 'few-hosts' : undefined}
+    >
       <div class="section-header">
         <h2 id="files">Files on each host</h2>
         <Legend hosts={hosts} />
@@ -93,7 +99,7 @@ function GridHeader({ columns }: { readonly columns: readonly Column[] }) {
         <th scope="col">Host</th>
         {columns.map(({ group, name, count }) => (
           <th key={group + name} scope="col">
-            {name} {count > 1 && <small>{count} files</small>}
+            {withEllipsis(name)} {count > 1 && <small>{count} files</small>}
           </th>
         ))}
       </tr>
@@ -163,12 +169,17 @@ function GridCell({ cell: { badge, count, files }, host, name }: GridCellProps) 
     // Tab stops only at files that aren't up to date; the arrow keys reach all files.
     <a {...linkTo(target)} class={`badge ${badge}`} tabIndex={badge === 'up_to_date' ? -1 : 0}>
       <BadgeIcon badge={badge} />
-      <b>{name}</b>{' '}
+      <b>{withEllipsis(name)}</b>{' '}
       <span>
         {files.length > 1 && badge !== 'up_to_date' && badge !== 'unknown' ? `${count} ${label}` : label}
       </span>
     </a>
   );
+}
+
+/** Shows that a column's name, such as `sites/a.conf`, is the end of a longer path. */
+function withEllipsis(name: string): string {
+  return name.indexOf('/') > 0 ? `…/${name}` : name;
 }
 
 const ARROW_STEPS: Readonly<Record<string, readonly [number, number]>> = {

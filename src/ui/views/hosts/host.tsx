@@ -2,11 +2,12 @@ import { stateText } from '../../../proto/index.js';
 import { displayOutput } from '../../model/bytes.js';
 import { fileBadge } from '../../model/host.js';
 import { isPattern } from '../../model/paths.js';
+import { allOccurrences, findWarnings } from '../../model/problems.js';
 import { linkTo } from '../../route.js';
 import { hosts, isServingHost, localStatus, problems } from '../../state.js';
 import { StatusBadge } from '../badge.js';
 import { Hooks } from './hook-list.js';
-import { Problems, Warnings } from './problems.js';
+import { Problems } from './problems.js';
 
 /** More files would make the page slow. */
 const MAX_FILES = 2_000;
@@ -16,7 +17,9 @@ export function HostPage({ name }: { readonly name: string }) {
   const view = hosts.value.find(({ host }) => host.name === name);
   if (view === undefined) return <h1>There is no host named {name}</h1>;
   const { host, badges, details, resources } = view;
-  const hostProblems = problems.value.filter((problem) => problem.hosts.includes(name));
+  const hostProblems = problems.value.filter((problem) =>
+    allOccurrences(problem).some((one) => one.host === name),
+  );
   const { summary, presence } = host;
   // Only the serving host names the items of a for_each.
   const own = isServingHost(name) ? localStatus.value?.resources.map(({ dest }) => dest).sort() : undefined;
@@ -43,9 +46,12 @@ export function HostPage({ name }: { readonly name: string }) {
             facts?.filter((fact) => fact).join(', ') ?? 'The host has no report that this page can read.',
           )}
         </p>
-        <Problems problems={hostProblems} offline={presence === 'offline' ? [view] : []} />
-        <Warnings views={[view]} />
       </section>
+      <Problems
+        problems={hostProblems}
+        offline={presence === 'offline' ? [view] : []}
+        warnings={findWarnings([view])}
+      />
       <section>
         <h2>Files</h2>
         <ul class="list">

@@ -1,18 +1,19 @@
 import { describeTotals } from '../../../fleet/index.js';
 import { ALL_KEYS, isInRange, type KeyRange, RESERVED } from '../../../lib/index.js';
 import { viewState } from '../../model/host.js';
-import { withoutHaltedRollouts } from '../../model/problems.js';
+import { findWarnings } from '../../model/problems.js';
 import { formatList } from '../../model/text.js';
 import { changes, cluster, fleet, heading, hosts, localStatus, problems, session } from '../../state.js';
 import { Changes } from '../changes.js';
+import { ErrorBoundary } from '../error-boundary.js';
 import { Drift } from './drift.js';
 import { Grid } from './grid.js';
 import { Hooks } from './hook-list.js';
-import { FileWarning, Problems, Warnings } from './problems.js';
+import { Problems, Warning } from './problems.js';
 
 const MAX_IGNORED = 5;
 
-/** The default view: problems, all files on all hosts, and recent changes. */
+/** The default view: all files on all hosts, their problems, and recent changes. */
 export function OverviewPage() {
   const { value: views } = hosts;
   const hasFiles = views.some(({ host }) => (host.summary?.files ?? 0) > 0);
@@ -42,22 +43,28 @@ export function OverviewPage() {
             <code>read {RESERVED.key} --prefix</code>.
           </p>
         )}
-        <Problems
-          problems={withoutHaltedRollouts(problems.value)}
-          offline={views.filter(({ host }) => host.presence === 'offline')}
-        />
-        <Warnings views={views} />
+      </section>
+      <ErrorBoundary name="The files">{hasFiles && <Grid hosts={views} />}</ErrorBoundary>
+      <Problems
+        problems={problems.value}
+        offline={views.filter(({ host }) => host.presence === 'offline')}
+        warnings={findWarnings(views)}
+      />
+      <section class="notes">
         {ignored.slice(0, MAX_IGNORED).map(({ key, message }) => (
-          <FileWarning key={key} message={message} />
+          <Warning key={key} message={message} />
         ))}
         {ignored.length > MAX_IGNORED && (
           <p class="muted">and {ignored.length - MAX_IGNORED} more ignored records</p>
         )}
         <Drift views={views} />
       </section>
-      {hasFiles && <Grid hosts={views} />}
-      <Hooks views={views} />
-      {changes.value !== undefined && changes.value.length > 0 && <Changes list={changes.value} />}
+      <ErrorBoundary name="The hooks">
+        <Hooks views={views} />
+      </ErrorBoundary>
+      <ErrorBoundary name="The recent changes">
+        {changes.value !== undefined && changes.value.length > 0 && <Changes list={changes.value} />}
+      </ErrorBoundary>
     </>
   );
 }

@@ -1,102 +1,144 @@
-import { ALIVE_PREFIX } from '../../../fleet/index.js';
-import { shellOperand } from '../../../lib/text/index.js';
+import { ALIVE_PREFIX, type Cause } from '../../../fleet/index.js';
+import { plural, shellOperand, shellQuote } from '../../../lib/text/index.js';
 import { fetchHistory } from '../../api/history.js';
 import { fetchFileDetails } from '../../api/render.js';
 import { displayOutput, encodeUtf8 } from '../../model/bytes.js';
 import { invertDiff, parseUnifiedDiff } from '../../model/diff.js';
 import type { HostView } from '../../model/host.js';
-import { findWarnings, type Problem, statePredicate } from '../../model/problems.js';
-import { formatList, shortPath } from '../../model/text.js';
+import { countDests, destsOf, hostsOf, isFile, namingTitle } from '../../model/problems.js';
+import { formatList } from '../../model/text.js';
 import { linkTo } from '../../route.js';
 import { isServingHost } from '../../state.js';
 import { BadgeIcon } from '../badge.js';
 import { Diff } from '../diff.js';
+import { ErrorBoundary } from '../error-boundary.js';
 import { useAsync } from '../hooks.js';
 import { MaskedDiff } from '../masked.js';
 import { Time } from '../time.js';
-import { Cause } from './cause.js';
-import { RemediationPanel } from './remediation.js';
+import { CausingChange } from './cause.js';
+import { Commands, connectionFlags } from './commands.js';
+import { NextSteps } from './steps.js';
 
-/** More problems would push the rest of the page out of view. */
-const MAX_PROBLEMS = 10;
+/** More problems, or more warnings, would push the rest of the page out of view. */
+const MAX_CARDS = 10;
 
 interface ProblemsProps {
-  readonly problems: readonly Problem[];
+  readonly problems: readonly Cause[];
   readonly offline: readonly HostView[];
+  readonly warnings: readonly Cause[];
 }
 
-export function Problems({ problems, offline }: ProblemsProps) {
-  const omitted = problems.length - MAX_PROBLEMS;
-  if (problems.length + offline.length === 0) return null;
+/** One card for each cause, the most severe first. */
+export function Problems({ problems, offline, warnings }: ProblemsProps) {
+  if (problems.length + offline.length + warnings.length === 0) return null;
   return (
-    <div class="problems">
-      {problems.slice(0, MAX_PROBLEMS).map((problem) => (
-        <ProblemCard
-          key={JSON.stringify([problem.dests, problem.hosts, problem.reason.message])}
-          problem={problem}
-        />
-      ))}
-      {omitted > 0 && <p class="value muted">and {omitted} more: see each host below</p>}
-      {offline.length > 0 && <OfflineHostsCard views={offline} />}
-    </div>
+    <section class="problems" aria-label="Problems and warnings">
+      <Cards causes={problems} />
+      {offline.length > 0 && (
+        <ErrorBoundary name="The offline hosts">
+          <OfflineHostsCard views={offline} />
+        </ErrorBoundary>
+      )}
+      <Cards causes={warnings} />
+    </section>
   );
 }
 
-function ProblemCard({ problem }: { readonly problem: Problem }) {
-  const { badge, dests, hosts: names, reason, cause } = problem;
-  const [dest] = dests;
-  const [host] = names;
-  const hostError = reason.code === 'HookFailed' ? 'A hook fails' : 'The configuration has an error';
-  const file =
-    dest !== undefined && host !== undefined && dests.length * names.length === 1
-      ? { host, dest }
-      : undefined;
+function Cards({ causes }: { readonly causes: readonly Cause[] }) {
   return (
-    <article class="problem">
+    <>
+      {causes.slice(0, MAX_CARDS).map((cause) => (
+        <ErrorBoundary key={keyOf(cause)} name={`A problem on ${formatList(hostsOf(cause))}`}>
+          <Card cause={cause} />
+        </ErrorBoundary>
+      ))}
+      {causes.length > MAX_CARDS && <p class="muted">and {causes.length - MAX_CARDS} more: see each host</p>}
+    </>
+  );
+}
+
+function keyOf({ occurrences: [{ host, dest, reason }] }: Cause): string {
+  return JSON.stringify([host, dest, reason.message]);
+}
+
+function Card({ cause }: { readonly cause: Cause }) {
+  const { occurrences, consequences } = cause;
+  const [first] = occurrences;
+  const { host, dest, state, reason } = first;
+  const { subject, predicate } = namingTitle(cause);
+  const names = hostsOf(cause);
+  const dests = destsOf(cause);
+  const isCounted = dests.length > 1 && subject === countDests(dests);
+  // Only the serving host has the details of a file.
+  const linked = occurrences.find((one) => isServingHost(one.host)) ?? first;
+  return (
+    <article class="problem" data-state={state}>
       <h2>
-        <BadgeIcon badge={badge} colored />
+        <BadgeIcon badge={state} colored />
         <span>
-          {file === undefined ? (
-            dests.length > 1 ? (
-              `${dests.length} files`
-            ) : (
-              <span title={dest}>{dest === undefined ? hostError : shortPath(dest)}</span>
-            )
-          ) : (
-            <a {...linkTo({ view: 'file', ...file })} title={dest}>
-              {shortPath(file.dest)}
+          {isFile(dest) && !isCounted ? (
+            <a {...linkTo({ view: 'file', host: linked.host, dest: linked.dest })} title={linked.dest}>
+              {displayOutput(subject)}
             </a>
-          )}
-          {dest !== undefined && ` ${statePredicate(badge, dests.length)}`} on <HostNames names={names} />{' '}
-          {cause !== undefined && <Cause cause={cause} />}
+          ) : (
+            displayOutput(subject)
+          )}{' '}
+          {predicate} on <HostNames names={names} /> <CausingChange occurrence={first} />
         </span>
       </h2>
-      <div>
-        {reason.code === 'Modified' && file !== undefined && isServingHost(file.host) ? (
-          <ManualEditDiff dest={file.dest} reason={reason.message} />
-        ) : (
-          <pre class="output">{displayOutput(reason.message)}</pre>
+      <div class="explanation">
+        <Message cause={cause} />
+        {reason.code === 'Modified' && occurrences.length === 1 && isServingHost(host) && (
+          <ManualEditDiff dest={dest} message={reason.message} />
         )}
-        {dests.length > 1 && (
-          <details class="value">
-            <summary>The {dests.length} files</summary>
-            <p class="output">{dests.join('\n')}</p>
+        {isCounted && (
+          <details>
+            <summary>The {subject}</summary>
+            <p class="output">{displayOutput(dests.join('\n'))}</p>
           </details>
         )}
       </div>
-      <div class="remediation">
-        <RemediationPanel problem={problem} />
-      </div>
+      <NextSteps cause={cause} />
+      {consequences.length > 0 && (
+        <div class="consequences">
+          <h3 class="muted">As a result</h3>
+          {consequences.slice(0, MAX_CARDS).map((held) => (
+            <Consequence key={keyOf(held)} cause={held} />
+          ))}
+          {consequences.length > MAX_CARDS && <p class="muted">and {consequences.length - MAX_CARDS} more</p>}
+        </div>
+      )}
     </article>
   );
 }
 
-/** Shows the manual edit of one of the serving host's files; the reported reason if there is no diff. */
-function ManualEditDiff({ dest, reason }: { readonly dest: string; readonly reason: string }) {
-  const { value: details, error } = useAsync(() => fetchFileDetails(dest, 0), [reason]);
-  if (details === undefined && error === '') return <p class="muted">Loading …</p>;
-  if (details?.status?.status?.reason?.code !== 'MODIFIED' || !details.diff)
-    return <pre class="output">{displayOutput(reason)}</pre>;
+/** The daemon's message. That of a failure usually quotes a program's output. */
+function Message({ cause }: { readonly cause: Cause }) {
+  const [{ state, reason }] = cause.occurrences;
+  const text = displayOutput(reason.message);
+  return state === 'failed' ? <pre class="output">{text}</pre> : <p class="message">{text}</p>;
+}
+
+/** A consequence ends with its cause, so its own message and steps are folded away. */
+function Consequence({ cause }: { readonly cause: Cause }) {
+  const [{ reason }] = cause.occurrences;
+  const { subject, predicate } = namingTitle(cause);
+  return (
+    <details>
+      <summary>
+        {displayOutput(`${subject} ${predicate} on ${formatList(hostsOf(cause))}`)}
+        {reason.summary && <span class="muted">: {displayOutput(reason.summary)}</span>}
+      </summary>
+      <Message cause={cause} />
+      <NextSteps cause={cause} />
+    </details>
+  );
+}
+
+/** Shows the manual edit of one of the serving host's files, if the user may see it. */
+function ManualEditDiff({ dest, message }: { readonly dest: string; readonly message: string }) {
+  const { value: details } = useAsync(() => fetchFileDetails(dest, 0), [message]);
+  if (details?.status?.status?.reason?.code !== 'Modified' || !details.diff) return null;
   return (
     <MaskedDiff subtrees={details.subtrees}>
       <Diff label="Manual edit" lines={invertDiff(parseUnifiedDiff(details.diff))} />
@@ -104,36 +146,24 @@ function ManualEditDiff({ dest, reason }: { readonly dest: string; readonly reas
   );
 }
 
-/** A warning of a file, such as that its service hasn't proved that it uses the file. */
-export function FileWarning({ message }: { readonly message: string }) {
-  return <p class="warning">Warning: {displayOutput(message)}</p>;
-}
-
-/** The warnings of these hosts. */
-export function Warnings({ views }: { readonly views: readonly HostView[] }) {
-  const warnings = findWarnings(views);
-  const omitted = warnings.length - MAX_PROBLEMS;
+/** A warning that needs no card, because its subject is clear. */
+export function Warning({ message }: { readonly message: string }) {
   return (
-    <>
-      {warnings.slice(0, MAX_PROBLEMS).map(({ dest, message, hosts }) => (
-        <FileWarning
-          key={JSON.stringify([dest, message])}
-          message={[views.length > 1 ? formatList(hosts) : undefined, dest, message]
-            .filter((part) => part !== undefined)
-            .join(': ')}
-        />
-      ))}
-      {omitted > 0 && <p class="muted">and {omitted} more warnings: see each host below</p>}
-    </>
+    <p class="note">
+      <BadgeIcon badge="warning" colored />
+      <span>Warning: {displayOutput(message)}</span>
+    </p>
   );
 }
 
 function HostNames({ names }: { readonly names: readonly string[] }) {
   const [host] = names;
-  if (names.length !== 1 || host === undefined) return formatList(names);
+  if (names.length !== 1 || host === undefined)
+    return <span title={names.join(', ')}>{formatList(names)}</span>;
   return <a {...linkTo({ view: 'host', host })}>{host}</a>;
 }
 
+/** An offline host can't explain itself, so this is the only card whose text is the page's own. */
 function OfflineHostsCard({ views }: { readonly views: readonly HostView[] }) {
   const names = views.map(({ host }) => host.name);
   const [first] = views;
@@ -144,8 +174,10 @@ function OfflineHostsCard({ views }: { readonly views: readonly HostView[] }) {
     [names[0]],
   );
   const since = value?.changes[0]?.at;
+  const forget = (name: string) =>
+    `confetctl fleet forget ${connectionFlags().map(shellQuote).join(' ')} ${shellOperand(name)}`;
   return (
-    <article class="problem">
+    <article class="problem" data-state="offline">
       <h2>
         <BadgeIcon badge="offline" colored />
         <span>
@@ -157,18 +189,18 @@ function OfflineHostsCard({ views }: { readonly views: readonly HostView[] }) {
           )}
         </span>
       </h2>
-      <p>
+      <p class="explanation">
         {summary === undefined
           ? 'The current state of the files is unknown.'
-          : `At its last report, it had ${summary.files - summary.problems} of ${summary.files} ${summary.files === 1 ? 'file' : 'files'} up to date.`}
+          : `At its last report, it had ${summary.files - summary.problems} of ${plural(summary.files, 'file')} up to date.`}
       </p>
-      <div class="remediation">
-        <p>
-          Check that the {names.length === 1 ? 'host is' : 'hosts are'} up and that confetd is running. To
-          remove a host that no longer exists, run confetctl fleet forget{' '}
-          {names.length === 1 ? shellOperand(names[0] ?? '') : 'HOST...'}.
-        </p>
-      </div>
+      <ol class="next-steps" aria-label="What to do">
+        <li>Check that confetd runs there, and that it reaches the store.</li>
+        <li>
+          <p>To forget a host that no longer exists:</p>
+          <Commands lines={names.map(forget)} />
+        </li>
+      </ol>
     </article>
   );
 }

@@ -44,6 +44,8 @@ function RolloutStatus({ rollout }: { readonly rollout: Rollout }) {
   const halt = haltOf(record);
   const { isBusy, error, run } = useAction((action: RolloutAction) => sendRolloutAction(rollout, action));
   const canWrite = session.value?.access.allows('write', encodeUtf8(ROLLOUTS_PREFIX + name)) === true;
+  // Resuming after a failure spreads the change. The failure's card offers that, but only after the rollback.
+  const actions = halt?.host ? [] : ACTIONS_BY_STATE[state];
   return (
     <section class="rollout" aria-label={`Rollout of ${name}`}>
       {halt !== undefined ? (
@@ -63,7 +65,7 @@ function RolloutStatus({ rollout }: { readonly rollout: Rollout }) {
         </>
       )}
       {canWrite &&
-        ACTIONS_BY_STATE[state].map((action) => (
+        actions.map((action) => (
           <button key={action} type="button" disabled={isBusy} onClick={() => run(action)}>
             {capitalize(action)}
           </button>

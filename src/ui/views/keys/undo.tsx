@@ -1,74 +1,93 @@
 import { signal, useSignal } from '@preact/signals';
 import type { ByteString } from '../../../lib/index.js';
-import { GRPC_CODE, RpcError } from '../../api/gateway.js';
 import type { Change } from '../../api/history.js';
-import { findLeasedKeys, type KeyValue, readRanges } from '../../api/kv.js';
 import { displayLine } from '../../model/bytes.js';
-import { MAX_TXN_KEYS } from '../../model/transactions.js';
-import { fetchTransaction } from '../../recent-changes.js';
-import { connection, hosts, session } from '../../state.js';
+import { formatList } from '../../model/text.js';
+import { connection, session } from '../../state.js';
+import { loadRollback, loadUndo, type Undoable } from '../../undoable.js';
 import { useAsync } from '../hooks.js';
 import { ShortValue } from '../masked.js';
 import { Time } from '../time.js';
 import { Modal } from './modal.js';
 import { SaveForm } from './save.js';
 
-/** The revision whose changes the user wants to undo. */
-const undoRevision = signal<number | undefined>(undefined);
-
-interface UndoButtonProps {
-  readonly change: { readonly key: ByteString; readonly revision: number };
-  /** Styles the button as a link, for use in a table. */
-  readonly isPlain?: boolean;
+/** Without `keys`, the changes of `revision` are undone. With `keys`, those are restored to `revision`. */
+interface UndoTarget {
+  readonly revision: number;
+  readonly keys?: readonly ByteString[];
 }
 
-/** Opens the undo dialog. Renders nothing if the user may not write the key. */
-export function UndoButton({ change: { key, revision }, isPlain = false }: UndoButtonProps) {
+const target = signal<UndoTarget | undefined>(undefined);
+
+/** Opens the dialog that undoes a transaction. Renders nothing if the user may not write the key. */
+export function UndoButton({
+  change: { key, revision },
+}: {
+  readonly change: Pick<Change, 'key' | 'revision'>;
+}) {
   if (session.value?.access.allows('write', key) !== true) return null;
   return (
     <button
       type="button"
-      class={isPlain ? 'text' : undefined}
+      class="text"
       disabled={connection.value.state !== 'live'}
       onClick={() => {
-        undoRevision.value = revision;
+        target.value = { revision };
       }}
     >
-      {isPlain || hosts.value.length < 2 ? 'Undo…' : 'Undo on all hosts…'}
+      Undo…
+    </button>
+  );
+}
+
+/** Opens the same dialog for `confetctl rollback KEYS --revision REVISION`. */
+export function RollbackButton({ keys, revision }: Required<UndoTarget>) {
+  return (
+    <button
+      type="button"
+      disabled={connection.value.state !== 'live'}
+      onClick={() => {
+        target.value = { keys, revision };
+      }}
+    >
+      Roll back {formatList(keys.map((key) => displayLine(key)))}…
     </button>
   );
 }
 
 export function UndoDialog() {
-  const { value: revision } = undoRevision;
-  return revision === undefined ? null : <RevisionDialog key={revision} revision={revision} />;
+  const { value } = target;
+  return value === undefined ? null : <TargetDialog key={JSON.stringify(value)} {...value} />;
 }
 
-function RevisionDialog({ revision }: { readonly revision: number }) {
-  const { value: undoable, error } = useAsync(() => loadUndoable(revision), []);
+function TargetDialog({ revision, keys }: UndoTarget) {
+  const { value: undoable, error } = useAsync(
+    () => (keys === undefined ? loadUndo(revision) : loadRollback(keys, revision)),
+    [],
+  );
   const at = undoable?.changes[0]?.at;
   const close = () => {
-    undoRevision.value = undefined;
+    target.value = undefined;
   };
   return (
     <Modal
       close={close}
       title={
-        <>
-          Undo the change{' '}
-          {at === undefined ? (
-            `in revision ${revision.toLocaleString('en')}`
-          ) : (
-            <>
-              of <Time at={at} />
-            </>
-          )}
-          ?
-        </>
+        keys !== undefined ? (
+          `Roll back to revision ${revision.toLocaleString('en')}?`
+        ) : at === undefined ? (
+          `Undo the change in revision ${revision.toLocaleString('en')}?`
+        ) : (
+          <>
+            Undo the change of <Time at={at} />?
+          </>
+        )
       }
     >
       {error !== '' && <p class="failed">{error}</p>}
-      {undoable !== undefined && <UndoForm {...undoable} revision={revision} close={close} />}
+      {undoable !== undefined && (
+        <UndoForm {...undoable} label={keys === undefined ? 'Undo' : 'Roll back'} close={close} />
+      )}
       {undoable === undefined && (
         <p class="row">
           {error === '' && <span class="muted">Loading …</span>}
@@ -81,43 +100,12 @@ function RevisionDialog({ revision }: { readonly revision: number }) {
   );
 }
 
-interface Undoable {
-  /** The revision's changes that the user may read. */
-  readonly changes: readonly Change[];
-  /** The current versions of the changed keys, in the same order. */
-  readonly current: readonly (KeyValue | undefined)[];
-  /** The keys that had a lease before the revision. */
-  readonly leased: readonly ByteString[];
-}
-
-/** @throws {RpcError} If the revision was compacted, or changed too many keys or one that the user may not write. */
-async function loadUndoable(revision: number): Promise<Undoable> {
-  const access = session.value?.access;
-  const changes = (await fetchTransaction(access?.readable ?? [], revision)).toSorted((a, b) =>
-    a.key < b.key ? -1 : 1,
-  );
-  const unwritable = changes.find(({ key }) => access?.allows('write', key) !== true);
-  const problem =
-    changes.length === 0
-      ? 'the history of this revision was compacted'
-      : changes.length > MAX_TXN_KEYS
-        ? `it has changed more than ${MAX_TXN_KEYS} keys: use confetctl rollback`
-        : unwritable && `it has also changed ${displayLine(unwritable.key)}, which you may not write`;
-  if (problem !== undefined) throw new RpcError(GRPC_CODE.cancelled, problem);
-  const results = await readRanges(changes.map(({ key }) => ({ key, end: '' })));
-  const leased = await findLeasedKeys(
-    changes.map(({ key }) => key),
-    revision - 1,
-  );
-  return { changes, current: results.map(({ pairs }) => pairs[0]), leased };
-}
-
 interface UndoFormProps extends Undoable {
-  readonly revision: number;
+  readonly label: string;
   readonly close: () => void;
 }
 
-function UndoForm({ changes, current, leased, revision, close }: UndoFormProps) {
+function UndoForm({ changes, current, leased, skipped, label, close }: UndoFormProps) {
   const bases = useSignal(current);
   const expired = changes.find(({ key }, index) => bases.value[index] === undefined && leased.includes(key));
   if (expired !== undefined)
@@ -134,7 +122,7 @@ function UndoForm({ changes, current, leased, revision, close }: UndoFormProps) 
         </p>
       </>
     );
-  const isModified = changes.map(({ value }, index) => {
+  const isModified = changes.map(({ value, revision }, index) => {
     const latest = bases.value[index];
     return value === undefined ? latest !== undefined : latest?.modRevision !== revision;
   });
@@ -143,7 +131,7 @@ function UndoForm({ changes, current, leased, revision, close }: UndoFormProps) 
     <>
       {changes.length > 1 && (
         <p>
-          The transaction has changed {changes.length} keys.{' '}
+          This restores {changes.length} keys.{' '}
           {modifiedCount > 0 && <b class="failed">{modifiedCount} of them changed again later.</b>}
         </p>
       )}
@@ -158,13 +146,19 @@ function UndoForm({ changes, current, leased, revision, close }: UndoFormProps) 
           </li>
         ))}
       </ul>
+      {skipped.length > 0 && (
+        <p class="muted">
+          Keys with a lease are neither created nor deleted:{' '}
+          {formatList(skipped.map((key) => displayLine(key)))}.
+        </p>
+      )}
       <SaveForm
         writes={changes.map(({ key, previous }, index) => ({
           key,
           value: previous,
           base: bases.value[index],
         }))}
-        label="Undo"
+        label={label}
         onConflict={(latest) => {
           bases.value = latest;
         }}

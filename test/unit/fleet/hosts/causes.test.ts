@@ -33,6 +33,16 @@ test('a cause comes before what it holds back, also on hosts with other paths', 
   ]);
 });
 
+test('hosts with different directories share the error of a template, and the hook that it holds back', () => {
+  const all = ['a', 'b'].flatMap((host) => [
+    problem(host, `/${host}/out/x`, 'failed', { message: `/${host}/templates/x.hbs:1:1: broken` }),
+    problem(host, 'purge#1', 'blocked', { message: `held by /${host}/out/x`, by: `/${host}/out/x` }),
+  ]);
+  expect(headings(...all)).toEqual([
+    ['/a/out/x, /b/out/x failed on a, b', 'hook purge#1 is blocked on a, b'],
+  ]);
+});
+
 test('reports that claim a cycle lose no problem', () => {
   expect(
     headings(problem('a', '/x', 'blocked', { by: '/y' }), problem('a', '/y', 'blocked', { by: '/x' })),

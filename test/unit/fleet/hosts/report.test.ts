@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
+import { groupByCause, occurrencesOf } from '../../../../src/fleet/hosts/causes.js';
 import { detailsFingerprint, HostDetailsSchema } from '../../../../src/fleet/hosts/details.js';
-import { groupProblems } from '../../../../src/fleet/hosts/problems.js';
 import { buildReport } from '../../../../src/fleet/hosts/report.js';
 import { mayReadElsewhere, sensitiveSubtrees } from '../../../../src/fleet/hosts/resources.js';
 import { IgnoredRecord, parseRecord } from '../../../../src/fleet/records/parse.js';
@@ -121,6 +121,13 @@ describe('the details of another host', () => {
   ])('are ignored with %j', (fields) => {
     expect(parse({ ...details, ...fields })).toBeInstanceOf(IgnoredRecord);
   });
+
+  test.each([1e20, -1, 0.5])('keep a problem whose time is %d, without that time', (at) => {
+    const cause = { key: '/a', revision: 1, deleted: false, at };
+    expect(parse({ ...details, files: [{ ...file, cause }] })).toMatchObject({
+      files: [{ cause: { key: '/a', at: 0 } }],
+    });
+  });
 });
 
 test('hosts have the same problem although nginx prints its time and process ID', () => {
@@ -131,7 +138,11 @@ test('hosts have the same problem although nginx prints its time and process ID'
         problemFiles: [reportedFile('/a', 'failed', 'CheckFailed', message)],
       }),
   );
-  expect(groupProblems(hosts).map((problem) => problem.hosts)).toEqual([['h0', 'h1'], ['h2']]);
+  const causes = groupByCause(hosts.flatMap(({ host, details }) => occurrencesOf(host.name, details)));
+  expect(causes.map(({ occurrences }) => occurrences.map(({ host }) => host))).toEqual([
+    ['h0', 'h1'],
+    ['h2'],
+  ]);
 });
 
 test('a key that one host doesn’t read may be read by a host with other resources or templates', () => {

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { copiesOf, countBadges, gridColumns, gridRows } from '../../../../src/ui/model/grid.js';
+import { headline } from '../../../../src/ui/model/headline.js';
 import { fileBadge, toHostViews, viewState } from '../../../../src/ui/model/host.js';
-import { findProblems, problemAdvice, summarizeFleet } from '../../../../src/ui/model/problems.js';
+import { findProblems } from '../../../../src/ui/model/problems.js';
 import { fakeRecords } from '../../../support/fleet-records.js';
 import { failed, host, viewOf, waitingHost } from './support.js';
 
@@ -28,8 +29,7 @@ test('a host whose details weren’t read still has a problem, and hasn’t appl
   const unread = viewOf({ ...host('c', ['/x'], [failed('/x')]), details: undefined });
   const views = [host('a', ['/x'], [failed('/x')]), host('b', ['/x'], [failed('/x')]), unread];
   const problems = findProblems(views);
-  expect(summarizeFleet(views, problems)).toBe('1 file failed on 2 hosts, 1 more host has a problem');
-  expect(problems.map(problemAdvice).join()).not.toMatch(/applied/);
+  expect(headline(views, problems)).toBe('Problems on 3 hosts');
   expect(countBadges(views)).toMatchObject({ failed: 2, unknown: 1, up_to_date: 0 });
   expect(gridRows(views, gridColumns(views), true)[2]).toMatchObject({
     badge: 'failed',
@@ -39,8 +39,8 @@ test('a host whose details weren’t read still has a problem, and hasn’t appl
 
 test('a stopped host has no problems, and its files don’t count', () => {
   const views = [host('a', ['/x']), host('b', ['/x'], [failed('/x')], { presence: 'stopped' })];
-  expect(summarizeFleet(views, findProblems(views))).toBe('The file is up to date on a');
-  expect(summarizeFleet(views.slice(1), [])).toBe('All hosts are stopped');
+  expect(headline(views, findProblems(views))).toBe('The file is up to date on a');
+  expect(headline(views.slice(1), [])).toBe('All hosts are stopped');
   expect(countBadges(views)).toMatchObject({ up_to_date: 1, failed: 0, unknown: 0 });
 });
 
@@ -62,7 +62,6 @@ test('the items of a for_each belong to the column of its pattern, also in anoth
   expect([...copiesOf(['/srv/b/sites/shop.conf'], views)].sort()).toEqual(
     ['a', 'b', 'c'].map((name) => `/srv/${name}/sites/shop.conf`),
   );
-  expect(findProblems(views)).toMatchObject([{ hosts: ['b'], updatedHosts: ['a', 'c'] }]);
 });
 
 test('many hosts with the same problem share a row', () => {

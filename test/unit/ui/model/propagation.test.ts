@@ -1,59 +1,58 @@
 import { expect, test } from 'vitest';
-import { changePropagation } from '../../../../src/ui/model/propagation.js';
+import { changePropagation, describePropagation } from '../../../../src/ui/model/propagation.js';
 import { failed, host, waitingHost } from './support.js';
 
+const failedAt = (revision: number) => ({
+  ...failed('/x'),
+  subtrees: ['/web'],
+  cause: { key: '/web/bad', revision, deleted: false, at: 0 },
+});
+const change = (revision: number) => ({ keys: ['/web/a'], revision });
+
 test('a change shows which hosts have applied it, and which have failed', () => {
-  const failedFile = { ...failed('/x'), subtrees: ['/web'] };
   const views = [
     host('a', ['/x']),
-    host('b', ['/x'], [failedFile]),
-    // It has an earlier version of the file.
-    host('c', ['/x'], [{ ...failedFile, state: 'blocked' }]),
+    host('b', ['/x'], [failedAt(4)]),
+    host('c', ['/x'], [{ ...failedAt(4), state: 'blocked' }]),
     host('silent', ['/x'], [], { presence: 'offline' }),
   ];
-  const resource = {
-    dest: '/x',
-    name: '',
-    status: undefined,
-    cause: undefined,
-  };
-  const local = { resources: [{ ...resource, subtrees: ['/web'] }] };
-  const propagation = (key: string, revision: number) =>
-    changePropagation({ keys: [key], revision }, local, views);
-  expect(propagation('/web/a', 4)).toEqual({ files: ['/x'], hosts: 3, done: 1, failed: ['b'] });
-  expect(propagation('/web/a', 3)).toEqual({ files: ['/x'], hosts: 3, done: 3, failed: [] });
-  expect(propagation('/other', 4).files).toEqual([]);
+  expect(changePropagation(change(4), ['/x'], views)).toEqual({ hosts: 3, done: 1, failed: ['b'] });
+  expect(changePropagation(change(3), ['/x'], views)).toEqual({ hosts: 3, done: 3, failed: [] });
 });
 
-test('a change hasn’t failed if the file began to fail with a later one', () => {
-  const cause = { key: '/web/bad', revision: 6, deleted: false, at: 0 };
-  const views = [host('a', ['/x'], [{ ...failed('/x'), subtrees: ['/web'], cause }])];
-  const failedOn = (key: string, revision: number) =>
-    changePropagation({ keys: [key], revision }, { resources: [] }, views).failed;
-  expect([failedOn('/web/unused', 5), failedOn('/web/bad', 6)]).toEqual([[], ['a']]);
+test('a change hasn’t failed if the file began to fail with another one', () => {
+  const views = [host('a', ['/x'], [failedAt(6)])];
+  expect([5, 6, 7].map((revision) => changePropagation(change(revision), [], views).failed)).toEqual([
+    [],
+    ['a'],
+    [],
+  ]);
+});
+
+test('a file that is in place, but whose reload has failed, hasn’t applied a change', () => {
+  const views = [host('a', ['/x'], [{ ...failedAt(6), revision: 7 }])];
+  expect(changePropagation(change(7), ['/x'], views).done).toBe(0);
 });
 
 test('a host that waits for a rollout slot hasn’t applied the change, nor has one that hasn’t reported since', () => {
-  const file = {
-    dest: '/web.conf',
-    name: '',
-    status: undefined,
-    cause: undefined,
-  };
-  const local = { resources: [{ ...file, subtrees: ['/web'] }] };
-  const done = (revision: number) =>
-    changePropagation({ keys: ['/web/a'], revision }, local, [waitingHost('a'), host('b', ['/web.conf'])])
-      .done;
-  expect([done(3), done(5), done(8)]).toEqual([2, 1, 0]);
+  const views = [waitingHost('a'), host('b', ['/web.conf'])];
+  expect([3, 5, 8].map((revision) => changePropagation(change(revision), ['/web.conf'], views).done)).toEqual(
+    [2, 1, 0],
+  );
 });
 
 test('a file has applied a change although another file of its host waits for a rollout slot', () => {
-  const local = {
-    resources: [{ dest: '/db.conf', name: '', status: undefined, cause: undefined, subtrees: ['/db'] }],
-  };
-  const done = (view: ReturnType<typeof host>) =>
-    changePropagation({ keys: ['/db/a'], revision: 7 }, local, [view]).done;
-  expect(done(waitingHost('a'))).toBe(1);
+  expect(changePropagation(change(7), ['/db.conf'], [waitingHost('a')]).done).toBe(1);
   // The file may be among the pending ones that the report leaves out.
-  expect(done(waitingHost('a', 2))).toBe(0);
+  expect(changePropagation(change(7), ['/db.conf'], [waitingHost('a', 2)]).done).toBe(0);
+});
+
+test.each([
+  ['x.conf on 3 hosts', 3, 3, true],
+  ['x.conf on 2 of 3 hosts', 3, 2, true],
+  ['x.conf', 1, 1, true],
+  ['not yet in x.conf', 1, 0, true],
+  ['may affect x.conf', 3, 3, false],
+])('claims only what is known: %s', (text, hosts, done, isCertain) => {
+  expect(describePropagation({ hosts, done, failed: [] }, ['/etc/x.conf'], isCertain)).toBe(text);
 });

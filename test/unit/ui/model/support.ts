@@ -25,3 +25,9 @@ export const waitingHost = (name: string, pending = 1) =>
     [reportedFile('/web.conf', 'pending', 'RolloutWait', 'waits for a slot', { subtrees: ['/web'] })],
     { details: { counts: { failed: 0, blocked: 0, paused: 0, pending } } },
   );
+
+/** Creates the report of a file whose rollout was halted at the host `at`. */
+export const halted = (dest: string, at: string) =>
+  reportedFile(dest, 'blocked', '', '', {
+    reason: { code: 'RolloutHalted', message: 'halted', rollout: 'nginx', host: at },
+  });

@@ -1,0 +1,102 @@
+// Sends `render retry`, `accept` and `resume` to hosts, and returns what each has answered.
+
+import {
+  answerPrefix,
+  applyControl,
+  type Control,
+  ControlAnswerSchema,
+  type FleetAnswer,
+  IgnoredRecord,
+  parseRecord,
+  patternFor,
+  requestPrefix,
+} from '../../fleet/index.js';
+import { prefixEnd } from '../../lib/index.js';
+import type { LeaseGrantResponse } from '../../proto/generated/etcd_rpc.js';
+import type { RenderAcceptResponse, RenderRetryResponse } from '../../proto/generated/render.js';
+import { decodeUtf8, encodeUtf8, toBase64 } from '../model/bytes.js';
+import type { HostControl } from '../model/steps.js';
+import { call } from './gateway.js';
+import { readRanges, txn } from './kv.js';
+import { fetchRenderStatus } from './render.js';
+
+export interface HostAnswer {
+  readonly host: string;
+  /** Undefined if the host hasn't answered in time. */
+  readonly answer: FleetAnswer<'control'> | undefined;
+}
+
+const TIMEOUT_MS = 20_000;
+const POLL_INTERVAL_MS = 300;
+/** The requests expire even if the tab is closed, so that a host that returns much later doesn't carry them out. */
+const LEASE_SECONDS = 30;
+
+/** Calls the host that serves the page, which needs no permission for the store's requests. */
+export async function controlServingHost(controls: readonly HostControl[]): Promise<readonly HostAnswer[]> {
+  const status = { ...(await fetchRenderStatus()), hidden: 0 };
+  const answers: HostAnswer[] = [];
+  for (const control of controls) {
+    const answer = await applyControl(toControl(control), status, {
+      pause: (dest, forMs) => call('/render/pause', { dest, for_ms: forMs }),
+      resume: (dest) => call('/render/resume', { dest }),
+      retry: async (dest) => (await call<RenderRetryResponse>('/render/retry', { dest })).dests ?? [],
+      async accept(dest) {
+        const { dests = [], effect = '' } = await call<RenderAcceptResponse>('/render/accept', { dest });
+        return { dests: [...dests], effect };
+      },
+    });
+    answers.push(...control.hosts.map((host) => ({ host, answer })));
+  }
+  return answers;
+}
+
+/** Reaches any hosts through the store, as `--hosts` does. */
+export async function controlHosts(controls: readonly HostControl[]): Promise<readonly HostAnswer[]> {
+  const { ID: lease = '0' } = await call<LeaseGrantResponse>('/lease/grant', { TTL: LEASE_SECONDS });
+  const deadlineMs = performance.now() + TIMEOUT_MS;
+  const requests: OpenRequest[] = [];
+  try {
+    // Answers are filed under the revision of their request, so each request needs a transaction of its own.
+    for (const [index, control] of controls.entries()) {
+      const { hosts } = control;
+      const key = toBase64(`${requestPrefix('control')}${BigInt(lease).toString(16)}-${index}`);
+      const value = toBase64(encodeUtf8(JSON.stringify({ ...toControl(control), hosts: patternFor(hosts) })));
+      const { revision } = await txn({ success: [{ request_put: { key, value, lease } }] });
+      requests.push({ key, hosts, prefix: answerPrefix(revision) });
+    }
+    for (;;) {
+      await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
+      const answers = await readAnswers(requests, lease);
+      if (answers.every(({ answer }) => answer !== undefined) || performance.now() > deadlineMs)
+        return answers;
+    }
+  } finally {
+    // If the deletion fails, the lease removes the requests.
+    await txn({ success: requests.map(({ key }) => ({ request_delete_range: { key } })) }).catch(() => {});
+  }
+}
+
+interface OpenRequest {
+  /** In base64. */
+  readonly key: string;
+  readonly hosts: readonly string[];
+  /** Where the hosts write their answers. */
+  readonly prefix: string;
+}
+
+async function readAnswers(requests: readonly OpenRequest[], lease: string): Promise<readonly HostAnswer[]> {
+  const ranges = await readRanges(requests.map(({ prefix }) => ({ key: prefix, end: prefixEnd(prefix) })));
+  const pairs = new Map(ranges.flatMap((range) => range.pairs).map((pair) => [pair.key, pair]));
+  return requests.flatMap(({ hosts, prefix }) =>
+    hosts.map((host) => {
+      const pair = pairs.get(encodeUtf8(prefix + host));
+      if (pair?.lease !== lease) return { host, answer: undefined };
+      const answer = parseRecord(ControlAnswerSchema, { ...pair, value: decodeUtf8(pair.value) ?? '' });
+      return { host, answer: answer instanceof IgnoredRecord ? undefined : answer };
+    }),
+  );
+}
+
+function toControl({ action, dest }: HostControl): Control {
+  return { action, ...(dest !== '' && { target: { argument: dest, path: dest } }) };
+}

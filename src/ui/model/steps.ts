@@ -1,0 +1,67 @@
+// Translates the next steps of a cause into what the page's buttons do. Steps arrive in the reports of other hosts,
+// which aren't trusted, so a button's label is made from the command and never from the step's text.
+
+import { hostMatcher, isHostPattern } from '../../fleet/index.js';
+import type { Step } from '../../proto/index.js';
+import { countDests } from './problems.js';
+import { capitalize, formatList, shortPath } from './text.js';
+
+/** `confetctl render ACTION DEST --hosts HOSTS`. `dest` is '' for all files and hooks. */
+export interface HostControl {
+  readonly action: (typeof CONTROL_ACTIONS)[number];
+  readonly dest: string;
+  readonly hosts: readonly string[];
+}
+
+/** Steps that share one text and one button. */
+export type StepGroup = readonly [Step, ...Step[]];
+
+const CONTROL_ACTIONS = ['retry', 'accept', 'resume'] as const;
+/** Each control is a request of its own. */
+const MAX_CONTROLS = 50;
+
+/** Joins the steps that ask the same of several files or hosts. */
+export function groupSteps(steps: readonly Step[]): readonly StepGroup[] {
+  const groups = new Map<string, StepGroup>();
+  for (const step of steps) {
+    const key = JSON.stringify(actionOf(step) === undefined ? step : [step.text, step.command]);
+    const group = groups.get(key);
+    groups.set(key, group === undefined ? [step] : [...group, step]);
+  }
+  return [...groups.values()];
+}
+
+function actionOf({ command }: Step): HostControl['action'] | undefined {
+  return CONTROL_ACTIONS.find((action) => command === `render ${action}`);
+}
+
+/** What the steps ask of the hosts named `running`. The list is empty if no button can do that. */
+export function controlsOf(steps: StepGroup, running: readonly string[]): readonly HostControl[] {
+  if (steps.length > MAX_CONTROLS) return [];
+  return steps.flatMap((step) => {
+    const { operands = [], hosts: pattern } = step;
+    const action = actionOf(step);
+    if (action === undefined || operands.length > 1 || !pattern || !isHostPattern(pattern)) return [];
+    const hosts = running.filter(hostMatcher(pattern));
+    return hosts.length === 0 ? [] : { action, dest: operands[0] ?? '', hosts };
+  });
+}
+
+/** Such as "Retry on web1 and web2". The label names its files and hooks unless all are among `shown`, those of the card. */
+export function controlLabel(controls: readonly HostControl[], shown: readonly string[]): string {
+  const dests = [...new Set(controls.map(({ dest }) => dest))];
+  const hosts = [...new Set(controls.flatMap((control) => control.hosts))];
+  const words = [
+    capitalize(controls[0]?.action ?? ''),
+    describeTargets(dests, shown),
+    'on',
+    formatList(hosts),
+  ];
+  return words.filter((word) => word !== '').join(' ');
+}
+
+function describeTargets(dests: readonly string[], shown: readonly string[]): string {
+  if (dests.includes('')) return 'everything';
+  if (dests.every((dest) => shown.includes(dest))) return '';
+  return dests.length === 1 ? shortPath(dests[0] ?? '') : countDests(dests);
+}

@@ -1,0 +1,134 @@
+import { useSignal } from '@preact/signals';
+import type { VNode } from 'preact';
+import { type Cause, ROLLOUTS_PREFIX, requestPrefix } from '../../../fleet/index.js';
+import { commandLine } from '../../../proto/index.js';
+import { controlHosts, controlServingHost } from '../../api/controls.js';
+import { sendRolloutAction } from '../../api/rollouts.js';
+import { displayOutput, encodeUtf8 } from '../../model/bytes.js';
+import { destsOf } from '../../model/problems.js';
+import { controlLabel, controlsOf, groupSteps, type StepGroup } from '../../model/steps.js';
+import { connection, fleet, hosts, isServingHost, rolloutList, session } from '../../state.js';
+import { ErrorAlert } from '../controls.js';
+import { useAction } from '../hooks.js';
+import { Modal } from '../keys/modal.js';
+import { RollbackButton } from '../keys/undo.js';
+import { showAnswers } from './answers.js';
+import { Commands, connectionFlags } from './commands.js';
+
+/** Many files with the same problem can have a rollback each. */
+const MAX_STEPS = 5;
+
+/** The daemon's next steps, in its order. A step is a button if the user may take it here, and otherwise a command. */
+export function NextSteps({ cause }: { readonly cause: Cause }) {
+  const groups = groupSteps(cause.steps);
+  if (groups.length === 0) return null;
+  return (
+    <ol class="next-steps" aria-label="What to do">
+      {groups.slice(0, MAX_STEPS).map((steps) => {
+        const lines = commandLines(steps);
+        return (
+          <li key={JSON.stringify(steps)}>
+            <p>{displayOutput(steps[0].text) + (lines.length > 0 ? ':' : '.')}</p>
+            {lines.length > 0 && (buttonFor(steps, destsOf(cause)) ?? <Commands lines={lines} />)}
+          </li>
+        );
+      })}
+      {groups.length > MAX_STEPS && <li class="muted">The page of each file has its own steps.</li>}
+    </ol>
+  );
+}
+
+function commandLines(steps: StepGroup): readonly string[] {
+  // Without reports, the page shows only the serving host, which the endpoint selects.
+  const hasReports = fleet.value.hosts.length > 0;
+  return steps.flatMap(
+    (step) =>
+      commandLine(hasReports || step.hosts === '*' ? step : { ...step, hosts: '' }, connectionFlags()) ?? [],
+  );
+}
+
+function mayWrite(key: string): boolean {
+  return session.value?.access.allows('write', encodeUtf8(key)) === true;
+}
+
+function buttonFor(steps: StepGroup, shown: readonly string[]): VNode | undefined {
+  const [{ command, operands = [], revision }] = steps;
+  if (command === 'rollback') {
+    if (!revision || operands.length === 0 || !operands.every(mayWrite)) return undefined;
+    return <RollbackButton keys={operands.map(encodeUtf8)} revision={revision} />;
+  }
+  if (command === 'rollout resume') {
+    const rollout = rolloutList.value.rollouts.find(({ name }) => name === operands[0]);
+    if (rollout === undefined || !mayWrite(ROLLOUTS_PREFIX + rollout.name)) return undefined;
+    const label = displayOutput(`Resume the rollout of ${rollout.name}`);
+    return (
+      <StepButton
+        label={label}
+        steps={steps}
+        asksFirst
+        perform={() => sendRolloutAction(rollout, 'resume')}
+      />
+    );
+  }
+  const controls = controlsOf(
+    steps,
+    hosts.value.flatMap(({ host, isRunning }) => (isRunning ? host.name : [])),
+  );
+  const isDirect = controls.every((control) => control.hosts.every(isServingHost));
+  const isAllowed = isDirect ? session.value?.access.canWrite : mayWrite(requestPrefix('control'));
+  if (controls.length === 0 || !isAllowed) return undefined;
+  const label = displayOutput(controlLabel(controls, shown));
+  const perform = () => showAnswers(label, isDirect ? controlServingHost(controls) : controlHosts(controls));
+  return <StepButton label={label} steps={steps} asksFirst={command === 'render accept'} perform={perform} />;
+}
+
+interface StepButtonProps {
+  readonly label: string;
+  readonly steps: StepGroup;
+  /** Set for a command that overrides a safety check. */
+  readonly asksFirst: boolean;
+  readonly perform: () => Promise<void>;
+}
+
+function StepButton({ label, steps, asksFirst, perform }: StepButtonProps) {
+  const isAsking = useSignal(false);
+  const { isBusy, error, run } = useAction(perform);
+  const lines = commandLines(steps);
+  const ask = () => {
+    isAsking.value = true;
+  };
+  const close = () => {
+    isAsking.value = false;
+  };
+  const start = () => {
+    close();
+    run();
+  };
+  return (
+    <>
+      <button
+        type="button"
+        title={displayOutput(lines.join('\n'))}
+        disabled={isBusy || connection.value.state !== 'live'}
+        onClick={asksFirst ? ask : start}
+      >
+        {asksFirst ? `${label}…` : label}
+      </button>
+      <ErrorAlert text={error} />
+      {isAsking.value && (
+        <Modal title={`${label}?`} close={close}>
+          <p>{displayOutput(steps[0].text)}:</p>
+          <Commands lines={lines} />
+          <p class="row">
+            <button type="button" class="primary" onClick={start}>
+              {label}
+            </button>
+            <button type="button" onClick={close}>
+              Cancel
+            </button>
+          </p>
+        </Modal>
+      )}
+    </>
+  );
+}

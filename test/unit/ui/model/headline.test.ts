@@ -1,0 +1,42 @@
+import { expect, test } from 'vitest';
+import { headline } from '../../../../src/ui/model/headline.js';
+import { findProblems } from '../../../../src/ui/model/problems.js';
+import { failed, halted, host, waitingHost } from './support.js';
+
+const failedHook = {
+  name: 'notify#1',
+  state: 'failed',
+  reason: { code: 'HookFailed', message: 'exit 1' },
+} as const;
+const stopped = { dest: '/x', reason: { code: 'NotRunning', message: 'stopped', caveat: 'unconfirmed' } };
+const broken = { details: { errors: ['x.hbs:1:1: an open block'] } };
+const counts = { failed: 300, blocked: 0, paused: 0, pending: 0 };
+
+test.each([
+  ['All 3 files are up to date on 2 hosts', [host('a', ['/x', '/y']), host('b', ['/x'])]],
+  ['The file is up to date on a', [host('a', ['/x'])]],
+  ['No files yet', [host('a', [])]],
+  ['A change is being applied on a', [waitingHost('a')]],
+  ['1 file failed on b', [host('a', ['/x']), host('b', ['/x'], [failed('/x')])]],
+  ['1 file failed on c', [host('a', ['/x'], [halted('/x', 'c')]), host('c', ['/x'], [failed('/x')])]],
+  ['1 hook failed on a', [host('a', ['/x'], [], { details: { hooks: [failedHook] } })]],
+  ['The configuration or the backend has an error on a', [host('a', ['/x'], [], broken)]],
+  ['Host b is offline', [host('a', ['/x']), host('b', ['/x'], [], { presence: 'offline' })]],
+  [
+    '2 problems on 3 hosts',
+    [host('a', ['/x'], [failed('/x')], broken), host('b', ['/x'], [], broken), host('c', ['/x'], [], broken)],
+  ],
+  ['Problems on a', [host('a', ['/x'], [failed('/x')], { details: { counts } })]],
+  ['Problems on b', [{ ...host('b', ['/x'], [failed('/x')]), details: undefined }]],
+  [
+    'The file is up to date on a, but a service is stopped or unverified',
+    [host('a', ['/x'], [], { details: { warnings: [stopped] } })],
+  ],
+  ['The file is up to date on a, with warnings', [host('a', ['/x'], [], { details: { skipped: ['/a'] } })]],
+])('%s', (expected, views) => {
+  expect(headline(views, findProblems(views))).toBe(expected);
+});
+
+test('files aren’t up to date while a host holds a rollout slot, although no report says so yet', () => {
+  expect(headline([host('a', ['/x'])], [], true)).toBe('A change is being applied on a');
+});
