@@ -101,7 +101,7 @@ probe = { http = "http://127.0.0.1:${port}/", timeout = "1s" }
       },
     });
     const retry = await daemon.confetctl('render', 'retry', join(directory, 'nginx.conf'));
-    expect(retry).toMatchObject({ code: 0, stdout: expect.stringContaining('is tried again') });
+    expect(retry).toMatchObject({ code: 0, stdout: expect.stringContaining('retrying: ') });
     expect((await daemon.confetctl('render', 'wait')).code).toBe(1);
     expect((await put('/web/status', '201')).code).toBe(0);
     expect(await fetchPage()).toBe('201 second');
