@@ -54,8 +54,8 @@ export function labeled(label: string, text: string): string[] {
   return line.length <= COLUMNS && !text.includes('\n') ? [line] : [label.trimEnd(), ...wrap(text, INDENT)];
 }
 
-/** A space after a word, unless it is within a command that a remark in brackets ends with: that has to be copied whole. */
-const BREAK = /(?<=\S) (?!(?<=confetctl [^[\]]{0,200})[^[\]]{0,200}\])/;
+/** A space after a word, unless it is within a remark in brackets, which may have a command to copy. */
+const BREAK = /(?<=\S) (?!(?<=\[[^[\]]{0,200})[^[\]]{0,200}\])/;
 
 /** Wraps text at spaces. A word that is longer than a line, such as a path, isn't split. */
 export function wrap(text: string, indent: string): string[] {

@@ -3,7 +3,9 @@ import type { Log } from '../../lib/io/index.js';
 import { type CommandSpec, describeExit, type RunCommand } from '../../lib/subprocess/index.js';
 import { shellOperand } from '../../lib/text/index.js';
 import { type Hook, isWebhook } from '../confdir/index.js';
+import { explain } from '../model/index.js';
 import { type HookInput, hookEnvironment, toJsonLines } from './input.js';
+import { failureOf, shownKey, situationOf } from './reasons.js';
 import type { HookRun, RunResult } from './report.js';
 import { WebhookClient, type WebhookDeps } from './webhook.js';
 
@@ -93,16 +95,17 @@ export class Executor {
     }
   }
 
-  #log({ name }: Hook, { result, revision, count }: HookRun): void {
+  #log({ name }: Hook, run: HookRun): void {
+    const { result, revision, count } = run;
     const { log } = this.#deps;
-    const { is, outcome, output, durationMs, omitted } = result;
+    const { is, outcome, durationMs, omitted } = result;
     const fields = { hook: name, revision, count, outcome, ms: Math.round(durationMs) };
     if (omitted !== undefined)
       log.warn(
-        { hook: name, revision, key: omitted.slice(0, MAX_OUTPUT_LENGTH) },
-        'a key or value doesn’t fit into the environment of a hook: it is only on standard input',
+        { hook: name, revision },
+        explain({ code: 'HookValueOmitted', keys: [shownKey(omitted)] }, situationOf(name)),
       );
     if (is === 'succeeded') log.info(fields, 'hook ran');
-    else log.error({ ...fields, output }, is === 'failed' ? 'hook failed' : 'hook refused, and blocked');
+    else log.error(fields, explain(failureOf(run), situationOf(name)));
   }
 }

@@ -1,12 +1,14 @@
 import { type Backoff, backoffMs } from '../../lib/index.js';
 import { type Clock, type Log, sleep, unlessAborted } from '../../lib/io/index.js';
 import type { Hook } from '../confdir/index.js';
+import { explain } from '../model/index.js';
 import type { Checkpoint } from './checkpoints.js';
 import { coalesceEvents, type HookEvent } from './event.js';
 import { EventQueue } from './event-queue.js';
 import type { HostGate } from './host-gate.js';
 import { type HookBatch, type HookInput, hasWork } from './input.js';
 import type { Intake } from './intake.js';
+import { situationOf } from './reasons.js';
 
 /** How soon the files are asked again if nothing else happens. */
 const POLL_BACKOFF: Backoff = { initialMs: 10, maxMs: 1_000 };
@@ -287,7 +289,7 @@ export class FileGate {
     const through = this.#wakeUp.signal.aborted ? -1 : revision;
     this.#state = { is: 'Held', by, through, rejected: new Set(earlier.length > 0 ? earlier : events) };
     if (by !== before?.by)
-      log.warn({ hook: hook().name, dest: by }, 'a hook is held, because a file hasn’t taken its changes');
+      log.warn({ hook: hook().name, dest: by }, explain({ code: 'HookHeld', by }, situationOf(hook().name)));
     if (by !== before?.by || through !== before.through) onChange();
   }
 }

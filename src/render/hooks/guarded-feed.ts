@@ -14,6 +14,7 @@ import {
 } from '../backends/index.js';
 import type { Hook } from '../confdir/index.js';
 import { hasHistory, LeaseGuard, populatedIn } from '../guards/index.js';
+import { explain } from '../model/index.js';
 import { Blockage, type LossCause } from './blockage.js';
 import type { Checkpoint } from './checkpoints.js';
 import type { HookEvent } from './event.js';
@@ -21,6 +22,8 @@ import { differences, HookFeed } from './feed.js';
 import { type HookBatch, hasWork } from './input.js';
 import { isHookKey } from './keys.js';
 import { type EmptiedEntry, emptiedEntries, type LossInput, lostEvents } from './losses.js';
+import { reasonOfBlock, situationOf } from './reasons.js';
+import type { HookBlock } from './report.js';
 
 /** The longest wait for further expiries, and the wait if the TTL is unknown. */
 const MAX_EXPIRY_WAIT_MS = 5_000;
@@ -31,17 +34,6 @@ const RETURN_WAIT_MS = 10_000;
 const MAX_MISSING_FOR_MINIMUM = 100_000;
 /** The only reader of the lease guard. */
 const READER = 'hook';
-
-/** What keeps changes from a hook. */
-export type HookBlock =
-  /** A lease has expired, and those of other keys may be about to. The wait for them ends by itself. */
-  | { readonly kind: 'expiring' }
-  /** `missing` is the number of keys that have yet to return, and `count` that of the hook's keys, up to `min_entries`. */
-  | (Omit<LossCause, 'path'> & {
-      readonly paths: readonly string[];
-      readonly missing: number;
-      readonly count: number;
-    });
 
 export interface GuardedFeedOptions {
   /** Returns the hook's current settings, in which `keys` never changes. */
@@ -360,7 +352,7 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     if (block !== undefined && block.kind !== 'expiring' && block.kind !== before?.kind)
       log.warn(
         { hook: hook().name, guard: block.kind, keys: block.paths.join(', ') },
-        'a hook is blocked, because its keys may have been lost: see confetctl render status',
+        `a hook is blocked: ${explain(reasonOfBlock(block, hook()), situationOf(hook().name))}`,
       );
     onBlockChange();
   }

@@ -28,10 +28,10 @@ export {
 } from './coordinator.js';
 export { changeOfPut, type HookEvent } from './event.js';
 export type { FilesVerdict, HookFiles } from './file-gate.js';
-export type { HookBlock } from './guarded-feed.js';
 export { type HookOutcome, HookSet } from './hook-set.js';
 export type { HookBatch } from './input.js';
 export { isHookKey } from './keys.js';
+export { failureOf, loopOf, reasonOfBlock, shownKey, situationOf } from './reasons.js';
 export type { HookReport, HookRun, HookState } from './report.js';
 export { HookRunner } from './runner.js';
 export type { HookPauses } from './worker.js';

@@ -1,8 +1,8 @@
 import type { Exit } from '../../lib/subprocess/index.js';
 import type { Hook } from '../confdir/index.js';
 import type { Reason } from '../model/index.js';
+import type { LossCause } from './blockage.js';
 import type { AwaitedHosts } from './coordinator.js';
-import type { HookBlock } from './guarded-feed.js';
 import type { Gap } from './input.js';
 
 /** How a command or a request has ended. */
@@ -81,3 +81,14 @@ export interface HookReport {
   /** Counts since the start. `skipped` counts changes. */
   readonly totals: Readonly<Record<'runs' | 'failures' | 'gaps' | 'skipped', number>>;
 }
+
+/** What keeps changes from a hook. */
+export type HookBlock =
+  /** A lease has expired, and those of other keys may be about to. The wait for them ends by itself. */
+  | { readonly kind: 'expiring' }
+  /** `missing` is the number of keys that have yet to return, and `count` that of the hook's keys, up to `min_entries`. */
+  | (Omit<LossCause, 'path'> & {
+      readonly paths: readonly string[];
+      readonly missing: number;
+      readonly count: number;
+    });

@@ -14,6 +14,7 @@ import { type HookBatch, hasWork } from './input.js';
 import { Intake } from './intake.js';
 import { precedesStart, type RevisionsOfChange } from './missed.js';
 import { Pacer } from './pacer.js';
+import { loopOf, situationOf } from './reasons.js';
 import type { HookActivity, HookReport, HookRun, HookState } from './report.js';
 import { SharedHook, sharedId } from './shared-hook.js';
 import { splitDelivery } from './split.js';
@@ -177,7 +178,7 @@ export class HookWorker {
     const pause = pauses.reason(name);
     if (isDeepStrictEqual(pause, this.#pause)) return;
     this.#pause = pause;
-    if (pause !== undefined) log.warn({ hook: name }, explain(pause, { dest: name, isDaemon: true }));
+    if (pause !== undefined) log.warn({ hook: name }, explain(pause, situationOf(name)));
     this.#wakeUp.abort();
     this.#notify();
   }
@@ -349,7 +350,10 @@ export class HookWorker {
     if (batch.gap !== undefined) {
       this.#totals.gaps++;
       const fields = { hook: this.#hook.name, revision: batch.revision, cause: batch.gap.cause };
-      this.#deps.log.warn(fields, 'a hook may have missed changes: it runs with CONFETD_GAP');
+      this.#deps.log.warn(
+        fields,
+        explain({ code: 'HookGap', gap: batch.gap.cause }, situationOf(fields.hook)),
+      );
     }
     if (hasWork(batch)) this.#pacer.onChanges(batch);
     this.#gate.add(batch);
@@ -470,10 +474,7 @@ export class HookWorker {
     this.#pacer.beginRound();
     const key = this.#pacer.loopKey;
     if (key !== undefined && !wasLooping)
-      this.#deps.log.warn(
-        { hook: this.#hook.name, key },
-        'a hook seems to trigger itself, and is slowed down',
-      );
+      this.#deps.log.warn({ hook: this.#hook.name, key }, explain(loopOf(key), situationOf(this.#hook.name)));
   }
 
   #fail(run: HookRun, through: number): void {

@@ -1,4 +1,3 @@
-import { printableLine, wellFormed } from '../../lib/text/index.js';
 import type {
   CommandStatus,
   HookStatus,
@@ -7,29 +6,28 @@ import type {
   RenderWaitResponse,
 } from '../../proto/generated/render.js';
 import type { ConfigError } from '../desired/index.js';
-import { backendOf } from '../guards/index.js';
 import {
-  type HookBlock,
+  failureOf,
   type HookOutcome,
   type HookReport,
   type HookRun,
   isHookKey,
+  loopOf,
+  reasonOfBlock,
+  shownKey,
+  situationOf,
 } from '../hooks/index.js';
 import {
   describeReason,
   explain,
-  type HookLoop,
   type Reason,
   type RenderEvent,
-  type Situation,
   stateOf,
   type Warning,
 } from '../model/index.js';
 import { type ConfigFailure, configFailureOfHook, toldBy, withConfigFailure } from './config-failure.js';
 import { encodeExit, encodeStatus } from './encode.js';
 import { encodeProblem, type Notice } from './problems.js';
-
-const MAX_KEY_LENGTH = 200;
 
 /** Adds the hooks to the status of the files. Hooks have subscriptions of their own, so they alone may lose the source. */
 export function withHooks(
@@ -72,11 +70,6 @@ function encodeHook(report: HookReport, configFailure: ConfigFailure | undefined
     lastRun: lastRun && encodeRun(lastRun),
     lastOutput: lastRun?.result.output ?? '',
   };
-}
-
-/** Only a daemon runs hooks. No step of a hook changes keys, because a rollback would be delivered to it as well. */
-function situationOf(name: string): Situation {
-  return { dest: name, isDaemon: true };
 }
 
 function encodeHookProblem(problem: Notice): RenderProblem {
@@ -158,15 +151,6 @@ function reasonOfHook(report: HookReport): Reason | undefined {
     : reasonOfBlock(block, hook);
 }
 
-function reasonOfBlock(block: HookBlock, { minEntries = 0, subtrees, patterns }: HookReport['hook']): Reason {
-  if (block.kind === 'expiring')
-    return { code: 'HookWaiting', detail: 'a lease has ended, and others may follow' };
-  const { kind, paths, origin, missing, count } = block;
-  return kind === 'tooFew'
-    ? { code: 'TooFewKeys', count, minimum: minEntries, keys: patterns ?? subtrees, missing }
-    : { code: 'KeysMissing', kind, keys: paths, backend: backendOf(origin), missing };
-}
-
 function reasonOf({ state, loopKey = '' }: HookReport): Reason | undefined {
   switch (state.is) {
     case 'Idle':
@@ -200,21 +184,8 @@ function reasonOf({ state, loopKey = '' }: HookReport): Reason | undefined {
   }
 }
 
-function failureOf({ result: { is, outcome: detail, exit, output } }: HookRun): Reason {
-  if (is === 'refused') return { code: 'HookRefused', detail, output };
-  return exit === undefined ? { code: 'HookFailed', detail, output } : { code: 'HookFailed', exit, output };
-}
-
-function loopOf(key: string): HookLoop {
-  return { code: 'HookLoop', keys: [shownKey(key)] };
-}
-
 function warningsOf(run: HookRun | undefined): readonly Warning[] {
   if (run?.gap !== undefined) return [{ code: 'HookGap', gap: run.gap.cause }];
   const omitted = run?.result.omitted;
   return omitted === undefined ? [] : [{ code: 'HookValueOmitted', keys: [shownKey(omitted)] }];
-}
-
-function shownKey(key: string): string {
-  return printableLine(wellFormed(key.slice(0, MAX_KEY_LENGTH)));
 }

@@ -1,4 +1,5 @@
 import { ConfetdError } from '../../lib/index.js';
+import { shellQuote } from '../../lib/text/index.js';
 import type { TemplateEngine } from './template-engine.js';
 import type { Template } from './types.js';
 
@@ -90,7 +91,7 @@ export class Quarantine {
           this.#refused.set(context.dest, path);
           throw new ConfetdError(
             'template',
-            `${path} exceeded the renderer's memory limit, and isn't run again: edit it, or correct its keys and run confetctl render retry ${context.dest}`,
+            `${path} exceeded the renderer's memory limit, and isn't run again: edit it, or correct its keys and run confetctl render retry ${shellQuote(context.dest)}`,
           );
         }
         this.#current.path = path;

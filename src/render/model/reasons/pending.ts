@@ -61,7 +61,7 @@ export const PENDING = {
   HookLoop: entry<{ keys: readonly string[] }>({
     summary: 'the hook seems to trigger itself',
     message: ({ keys }) =>
-      `it seems to trigger itself, and is slowed down: each time it runs, ${keys.join(', ')} changes. Have it write outside of its keys, or narrow them`,
+      `the hook seems to trigger itself, and is slowed down: each time it runs, ${keys.join(', ')} changes. Have it write outside of its keys, or narrow them`,
   }),
 };
 

@@ -191,7 +191,7 @@ export const WARNINGS = {
   HookGap: entry<{ gap: keyof typeof GAP_CAUSES }>({
     summary: 'the hook may have missed changes',
     message: ({ gap }) =>
-      `it may have missed changes, because ${GAP_CAUSES[gap]}: it has run with CONFETD_GAP=${gap}`,
+      `the hook may have missed changes, because ${GAP_CAUSES[gap]}: its command gets CONFETD_GAP=${gap}`,
   }),
 
   HookValueOmitted: entry<{ keys: readonly string[] }>({
