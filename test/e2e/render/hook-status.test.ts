@@ -114,7 +114,7 @@ sleep 0.1; echo "$input" >> log
     const put = await ctl('put', '--wait', '/s/a', 'hunter2');
     const fleet = await eventually(async () => {
       const result = await ctl('fleet', 'status');
-      expect(result.stdout).toContain('hook secret#1: ');
+      expect(result.stdout).toContain('hook secret#1 failed on ');
       return result;
     });
     const shown = JSON.stringify([put, fleet, await ctl('render', 'status'), await get('/readyz/render')]);

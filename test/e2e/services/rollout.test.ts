@@ -155,8 +155,8 @@ rollout = { parallel = 1, healthy_for = "${HEALTHY_FOR_MS}ms" }
           const why = (await ctl('fleet', 'why', third)).stdout;
           expect(why).toContain(`nginx.conf failed on ${third}\n`);
           expect(why).toContain('503');
-          const halted = (await ctl('fleet', 'status')).stdout.match(/the rollout was halted/g);
-          expect(halted).toHaveLength(2);
+          const status = (await ctl('fleet', 'status')).stdout.replace(/\s+/g, ' ');
+          expect(status).toMatch(/blocked on \S+, \S+: the rollout was halted/);
         },
         { timeoutMs: 30_000, what: output },
       );

@@ -5,6 +5,7 @@ test('wrapping keeps the command of a redaction on one line, and turns tabs into
   const command = 'confetctl render why --reveal /etc/nginx/nginx.conf]';
   expect(wrap(`verify failed:\texit 1: [redacted 1a2b3c4d: see ${command} and more`, '')).toEqual([
     'verify failed:  exit 1:',
-    `  ${command} and more`,
+    `  [redacted 1a2b3c4d: see ${command}`,
+    '  and more',
   ]);
 });
