@@ -80,6 +80,7 @@ export {
   isHostPattern,
   patternFor,
   unmatchedGlobs,
+  withoutHosts,
 } from './requests/host-pattern.js';
 export { answerPrefix, requestPrefix } from './requests/keys.js';
 export {

@@ -14,7 +14,7 @@ import {
 } from '../../proto/index.js';
 import { cleanKey } from '../../render/backends/index.js';
 import type { WaitOptions } from '../../render/index.js';
-import { truncateMiddle } from '../hosts/bounds.js';
+import { reportedReason } from '../hosts/reason.js';
 import { type AnswerMessage, type FleetAnswer, type FleetRequest, toKeyBitmap } from './records.js';
 import type { Handlers } from './responder.js';
 
@@ -26,7 +26,7 @@ export interface RequestedRenderer {
 
 /** A call of `wait` can't be cancelled, so this is how long one may outlast its request. */
 const WAIT_MS = 30_000;
-/** Bounds for the size of an answer: about 12 KB. */
+/** Bounds for the size of an answer: about 25 KB. */
 const MAX_MESSAGES = 5;
 const MAX_SUBJECT_LENGTH = 200;
 
@@ -96,7 +96,7 @@ function toAnswer({ findings, problems, warnings }: WaitOutcome, moreWarnings: n
     state: state === 'pending' ? 'blocked' : state,
     ...(findings.length > 0 && { findings: [...findings] }),
     ...(problems.length > 0 && { problems: sorted.slice(0, MAX_MESSAGES).map(toMessage) }),
-    ...(warnings.length > 0 && { warnings: ownFirst.slice(0, MAX_MESSAGES).map(toMessage) }),
+    ...(warnings.length > 0 && { warnings: ownFirst.slice(0, MAX_MESSAGES).map(toWarning) }),
     ...(more > 0 && { more }),
   };
 }
@@ -106,6 +106,18 @@ function severity(problem: RenderProblem): number {
   return isWarning(problem) ? STATES.length : STATES.indexOf(stateName(problem));
 }
 
-function toMessage({ dest, reason }: RenderProblem): AnswerMessage {
-  return { subject: truncated(dest, MAX_SUBJECT_LENGTH), text: truncateMiddle(reason?.message ?? '') };
+function toMessage(problem: RenderProblem): AnswerMessage {
+  const state = isWarning(problem) ? 'warning' : stateName(problem);
+  return {
+    dest: truncated(problem.dest, MAX_SUBJECT_LENGTH),
+    state: state === 'up_to_date' ? 'failed' : state,
+    reason: reportedReason(problem.reason),
+  };
+}
+
+/** The problem of a file that the wait doesn't concern is only mentioned, without its steps. */
+function toWarning(notice: RenderProblem): AnswerMessage {
+  const { dest, reason } = toMessage(notice);
+  const { code, message } = reason;
+  return { dest, state: 'warning', reason: isWarning(notice) ? reason : { code, message } };
 }

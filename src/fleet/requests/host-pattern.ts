@@ -46,3 +46,8 @@ function globsOf(pattern: string): string[] {
 export function patternFor(hosts: readonly string[]): string {
   return [...new Set(hosts)].map((host) => host.replace(/[*?[\\!@]/g, '\\$&').replace(/[,\s]/g, '?')).join();
 }
+
+/** Narrows a pattern, so that it leaves out these hosts. */
+export function withoutHosts(pattern: string, hosts: readonly string[]): string {
+  return [pattern, ...hosts.map((host) => `!${patternFor([host])}`)].filter((part) => part !== '').join();
+}

@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import { parseServerAddress } from '../../lib/index.js';
 import { FINDINGS, MAX_WAIT_KEYS } from '../../proto/index.js';
+import { ReportedReasonSchema } from '../hosts/reason.js';
 import type { Entry } from '../records/api.js';
 import { AuthorSchema, RevisionSchema } from '../records/parse.js';
 import { ControlAnswerSchema } from './control-answer.js';
@@ -34,8 +35,9 @@ const WaitRequestSchema = v.object({
 
 const MessageSchema = v.object({
   /** A file, or the name of a hook; '' for conf.d and templates. */
-  subject: v.string(),
-  text: v.string(),
+  dest: v.string(),
+  state: v.picklist(['failed', 'blocked', 'paused', 'pending', 'warning']),
+  reason: ReportedReasonSchema,
 });
 
 const WaitAnswerSchema = v.object({

@@ -5,12 +5,12 @@ import { Client } from '../../../src/client/client.js';
 import { NO_DETAILS } from '../../../src/fleet/hosts/details.js';
 import { clientApi } from '../../../src/fleet/records/api.js';
 import { ProcessLeases } from '../../../src/fleet/registration/process-leases.js';
-import type { FleetAnswer } from '../../../src/fleet/requests/records.js';
+import type { AnswerMessage, FleetAnswer } from '../../../src/fleet/requests/records.js';
 import { Responder } from '../../../src/fleet/requests/responder.js';
 import { silentLog } from '../../../src/lib/io/log.js';
 import { NodeClock } from '../../../src/lib/node/clock.js';
 import { Prng } from '../../../src/store/raft/prng.js';
-import { Daemon } from '../../support/daemon.js';
+import { Daemon, runConfetctl } from '../../support/daemon.js';
 
 type Answer = FleetAnswer<'wait'>;
 
@@ -55,6 +55,15 @@ async function startHosts(answers: Readonly<Record<string, Answer | undefined>>)
   }
 }
 
+function found(
+  state: AnswerMessage['state'],
+  dest: string,
+  message: string,
+  more: Partial<AnswerMessage['reason']> = {},
+): AnswerMessage {
+  return { dest, state, reason: { code: '', message, ...more } };
+}
+
 const put = (...flags: readonly string[]) => daemon.confetctl('put', '--wait', '/a', '1', ...flags);
 
 test.each<[string, Answer, number, number]>([
@@ -64,7 +73,7 @@ test.each<[string, Answer, number, number]>([
   ['skips the value', { ...DONE, findings: ['skipped'] }, 1, 1],
   ['has a stopped service', { ...DONE, findings: ['unconfirmed'] }, 0, 1],
   ['has a new warning of a service', { ...DONE, findings: ['warned'] }, 0, 1],
-  ['has an unrelated problem', { ...DONE, warnings: [{ subject: '/b', text: 'exit 1' }] }, 0, 0],
+  ['has an unrelated problem', { ...DONE, warnings: [found('warning', '/b', 'exit 1')] }, 0, 0],
   ['alone does not read the key', { ...DONE, unread: true }, 0, 0],
   ['has a finding of a newer version', { ...DONE, findings: ['newer' as 'failed'] }, 1, 1],
 ])('the exit code, by default and with --strict, if one host %s', async (_name, b, byDefault, ifStrict) => {
@@ -73,18 +82,18 @@ test.each<[string, Answer, number, number]>([
 });
 
 test('a problem of many lines, with control characters, takes one line of the list', async () => {
-  const problems = [{ subject: '', text: 'a.toml:1:1: \u001b[2Jbad\n1 | bad' }];
+  const problems = [found('failed', '', 'a.toml:1:1: \u001b[2Jbad\n1 | bad')];
   await startHosts({ m1: DONE, m2: { state: 'failed', findings: ['failed'], problems } });
   expect(await daemon.confetctl('fleet', 'wait')).toMatchObject({
     code: 1,
     stdout: 'm1  up to date\nm2  failed: a.toml:1:1: \ufffd[2Jbad\n',
-    stderr: expect.stringMatching(/^m2: a.toml:1:1: \ufffd\[2Jbad\n1 \| bad\n/),
+    stderr: expect.stringMatching(/^.*m2.*\n +a.toml:1:1: \ufffd\[2Jbad\n +1 \| bad\n/),
   });
 });
 
 test('many hosts share lines and warnings, and the exception comes last', async () => {
-  const warned = { ...DONE, warnings: [{ subject: '/a', text: 'no proof' }] };
-  const problems = [{ subject: '/a', text: 'exit 1' }];
+  const warned = { ...DONE, warnings: [found('warning', '/a', 'no proof')] };
+  const problems = [found('failed', '/a', 'exit 1')];
   await startHosts({
     ...Object.fromEntries(Array.from({ length: 12 }, (_, at) => [`w${at + 1}`, warned])),
     w1: { state: 'failed', findings: ['failed'], problems },
@@ -92,7 +101,7 @@ test('many hosts share lines and warnings, and the exception comes last', async 
   const { stdout, stderr } = await put();
   expect(stdout).toMatch(/^OK\nw2, w3, w4 and 8 more {2}up to date\nw1 +failed: \/a\n$/);
   expect(stderr).toMatch(
-    /^w1: \/a: exit 1\nwarning: w2, w3, w4 and 8 more: \/a: no proof\n.*1 of 12 hosts hasn't/,
+    /^.*\/a.* on w1\n +exit 1\n\/a has a warning on w2, w3, .*\n +no proof\n.*1 of 12 hosts hasn't/,
   );
 });
 
@@ -128,4 +137,43 @@ test('a revision that the store has never had is not waited for', async () => {
     code: 1,
     stderr: expect.stringContaining("a can't be asked: the store is only at revision"),
   });
+});
+
+test('a cause is told once, with its next step, before the hosts that it holds back', async () => {
+  const steps = [{ text: 'Undo it', command: 'rollback' as const, operands: ['/a'], revision: 3 }];
+  const halted: Answer = {
+    state: 'blocked',
+    problems: [found('blocked', '/f', 'halted', { rollout: 'web', host: 'c', steps })],
+  };
+  await startHosts({
+    a: halted,
+    b: halted,
+    c: { state: 'failed', problems: [found('failed', '/f', 'status 500', { steps })] },
+  });
+  expect((await put()).stderr.split('\n')).toEqual([
+    expect.stringMatching(/\/f.* on c$/),
+    '    status 500',
+    '    Undo it:',
+    expect.stringMatching(`confetctl rollback .*--endpoints=${daemon.endpoint}`),
+    expect.stringMatching(/As a result.* on a, b: halted$/),
+    expect.stringMatching(/^Error: revision \d+ is stored, but 3 of 3 hosts haven't applied it$/),
+    '',
+  ]);
+});
+
+test('an offline host fails a wait, and the commands that leave it out or forget it work as printed', async () => {
+  await startHosts({ a: DONE });
+  const { ID: lease } = await client.leaseGrant({ TTL: 600 });
+  const summary = { state: 'up_to_date', revision: 0, version: '1', digest: 'd' };
+  await client.put({
+    key: Buffer.from('/_confetd/hosts/-b[1]'),
+    value: Buffer.from(JSON.stringify(summary)),
+    lease,
+  });
+  const { code, stderr } = await put('--timeout=1s');
+  const commands = stderr.match(/(?<=run: confetctl ).*/g) ?? [];
+  expect([code, commands.length]).toEqual([1, 2]);
+  for (const line of commands)
+    expect(await runConfetctl(line.replaceAll("'", '').split(' ')), line).toMatchObject({ code: 0 });
+  expect(await put()).toMatchObject({ code: 0 });
 });

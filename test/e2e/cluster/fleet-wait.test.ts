@@ -87,12 +87,12 @@ describe.each(eachStore())('a wait for the fleet on $name', { timeout: TEST_TIME
       exitCode: 1,
       stdout: expect.stringMatching(/^OK\na +failed: \S+new.conf\nb +failed: \S+new.conf\n$/),
       stderr: expect.stringMatching(
-        /^a: \S+new.conf: Config check failed: exit 1: bad\n.*2 of 2 hosts haven't/s,
+        /^[^\n]*new.conf.*\sa,\s+b\n +Config check failed: exit 1: bad\n.*2 of 2 hosts haven't/s,
       ),
     });
     expect(await put('/web', '3', '--strict')).toMatchObject({
       exitCode: 0,
-      stderr: expect.stringMatching(/^warning: a: \S+new.conf: Config check failed/),
+      stderr: expect.stringMatching(/^\S+new.conf.*warning\s+on\s+a,\s+b\n +Config check failed/s),
     });
     expect(await ctl('fleet', 'wait')).toMatchObject({ exitCode: 1 });
     expect(await ctl('del', '--wait', '--prefix', '/sites/new')).toMatchObject({ exitCode: 0 });

@@ -53,7 +53,7 @@ test('the commands of the fleet show it and wait for it, although it stores no r
 });
 
 test('a restricted user waits without further permission, and is never told that a hidden file is up to date', async () => {
-  const { ctl } = await start();
+  const { ctl, daemon } = await start();
   for (const line of [
     'put --wait /web/a bad',
     'user add root:secret',
@@ -67,6 +67,16 @@ test('a restricted user waits without further permission, and is never told that
     await ctl(line);
   const asCi = (line: string) => ctl(`${line} --user ci:secret`);
   expect(await asCi('put --wait /other 1')).toMatchObject({ exitCode: 0 });
+  const post = (path: string, body: object, authorization = '') =>
+    fetch(`${daemon.url}/v3/${path}`, {
+      method: 'POST',
+      headers: { authorization },
+      body: JSON.stringify(body),
+    });
+  const { token } = (await (await post('auth/authenticate', { name: 'ci', password: 'secret' })).json()) as {
+    token: string;
+  };
+  expect((await post('render/host', { records: true }, token)).status).toBe(403);
   expect(await asCi('fleet status')).toMatchObject(fails(/permission to read/));
   expect((await asCi('fleet wait --hosts @endpoint')).stdout).toMatch(/^solo {2}failed/);
   const grants =

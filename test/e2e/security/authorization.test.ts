@@ -120,6 +120,7 @@ const REQUESTS: Readonly<Record<string, readonly Body[]>> = {
   '/election/leader': [{ name: b64('/vault') }, { name: b64('') }],
   '/election/observe': [{ name: b64('/vault') }, { name: b64('') }],
   '/election/resign': [{ leader: LEADER }],
+  '/render/host': [{}, { records: true }],
   '/render/wait': [{ timeout_ms: '1' }, { timeout_ms: '1', revision: '1', ...KEY }],
   '/render/why': [{ resource: 'private', limit: 10 }],
   '/render/check': [

@@ -7,6 +7,7 @@ import type { Change, ReadPrevious, WaitForChange } from '../change.js';
 import type { Invocation } from '../command.js';
 import { prepareRequest } from '../hosts/request.js';
 import { requestForChange } from '../hosts/wait.js';
+import { waitCommand } from '../hosts/wait-again.js';
 import { addressesInValue, limited, parseAddressList } from './addresses.js';
 import { awaitDrain } from './wait.js';
 
@@ -51,7 +52,7 @@ export async function prepareDrain(
     const addresses = given ?? addressesIn(replaced);
     if (addresses.length === 0)
       throw failure(
-        `nothing is drained, because ${whyEmpty(replaced)}: name the server in confetctl fleet wait --drain=HOST:PORT`,
+        `nothing is drained, because ${whyEmpty(replaced)}: name the server in ${waitCommand(invocation, { hosts, addresses: ['HOST:PORT'] })}`,
       );
     const others = given === undefined ? replaced.filter((pair) => addressesOf(pair).length === 0) : [];
     if (others.length > 0)

@@ -1,13 +1,12 @@
-import type { FleetRequest, Replies } from '../../../fleet/index.js';
+import { type FleetRequest, patternFor, type Replies } from '../../../fleet/index.js';
 import { formatDuration, messageOf } from '../../../lib/index.js';
 import { plural, printableLine } from '../../../lib/text/index.js';
 import { isFailure } from '../../../proto/index.js';
 import { failure } from '../../exit-error.js';
 import { abbreviateList } from '../../progress.js';
 import type { Invocation } from '../command.js';
-import { exactPattern } from '../hosts/pattern.js';
 import { hostLines, printUncounted } from '../hosts/request.js';
-import { enforceFindings, type FleetWait, findUnread, printMessages } from '../hosts/wait.js';
+import { enforceFindings, type FleetWait, findUnread, printCauses } from '../hosts/wait.js';
 import { absentHostsAdvice, waitCommand } from '../hosts/wait-again.js';
 import type { Report } from '../report.js';
 import { describeHosts, type HostDrain, isDone, requestDrain } from './request.js';
@@ -18,7 +17,6 @@ const ADVICE: Readonly<Partial<Record<HostDrain['state'], string>>> = {
   routed:
     'Another key may list the address, or the template may keep it. To drain only some servers, name them with --drain=ADDRESS.',
   unobservable: `Only the connections of service = "nginx" and service = "haproxy" can be seen. If a host balances no load, leave it out with --hosts '!NAME'. Otherwise use --wait, and allow time for the longest request.`,
-  unapplied: 'See `confetctl fleet why`.',
 };
 
 type Drain = FleetWait & { readonly request: FleetRequest<'drain'> };
@@ -67,7 +65,7 @@ async function judgeDrain(
     unread,
     unverified: unverified.length === 0 ? undefined : [...unverified],
   });
-  await printMessages(invocation, answered);
+  await printCauses(invocation, request, answered);
   await printUncounted(invocation, replies);
   if (unread !== undefined) await invocation.deps.stderr(`warning: ${unread}\n`);
   for (const sentence of unverified) await invocation.deps.stderr(`warning: ${printableLine(sentence)}\n`);
@@ -91,7 +89,7 @@ async function judgeDrain(
 function concernedHosts(replies: Replies<'drain'>): string {
   const results = describeHosts(replies);
   const concerned = results.filter(({ state }) => state !== 'unconcerned').map(({ name }) => name);
-  return concerned.length < results.length ? exactPattern(concerned) : '';
+  return concerned.length < results.length ? patternFor(concerned) : '';
 }
 
 /** Undefined if a load balancer has been observed, and all hosts that count are done with the servers. */

@@ -7,6 +7,7 @@ import { formatMilliseconds } from '../../output/time.js';
 import { type Change, describeUnread, enforceContract } from '../change.js';
 import type { Invocation } from '../command.js';
 import type { Report } from '../report.js';
+import { storeConnection, suggest } from '../suggestions.js';
 import { deliveredLines } from './hooks.js';
 import { printProblems, problemJson } from './problems.js';
 import { awaitRender, fileLines, filesJson } from './renderer.js';
@@ -23,9 +24,8 @@ export async function waitForRender(
   const client = await invocation.client();
   const response = await awaitRender(invocation, client, revision, timeoutMs, change).catch(
     (error: unknown) => {
-      throw failure(
-        `the wait has ended without a result: ${messageOf(error)}\nTo wait again, run: confetctl render wait ${revision}`,
-      );
+      const again = suggest(storeConnection(invocation), 'render', 'wait', `${revision}`);
+      throw failure(`the wait has ended without a result: ${messageOf(error)}\nTo wait again, run: ${again}`);
     },
   );
   const unread = describeUnread(change, response, 'on this host');

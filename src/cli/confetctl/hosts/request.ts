@@ -10,10 +10,12 @@ import {
   hostMatcher,
   isHostOf,
   isHostPattern,
+  patternFor,
   type Replies,
   type RequestKind,
   removedMembers,
   requestPrefix,
+  withoutHosts,
 } from '../../../fleet/index.js';
 import { codeOf, formatDuration, messageOf, RESERVED_DIRECTORY } from '../../../lib/index.js';
 import { plural, printableLine, shellQuote, truncatedList } from '../../../lib/text/index.js';
@@ -23,9 +25,9 @@ import { labeled } from '../../output/layout.js';
 import { abbreviateList, formatElapsed } from '../../progress.js';
 import { maxDisplayWidth, padToWidth } from '../../width.js';
 import { badArguments, type Invocation } from '../command.js';
+import { storeConnection, suggest } from '../suggestions.js';
 import { ENDPOINT, endpointHost, hostAt } from './endpoint.js';
 import { askAbsentMembers } from './members.js';
-import { exactPattern, withoutHosts } from './pattern.js';
 import { NO_HOSTS, printIgnored, readStoredHosts } from './reports.js';
 
 /** With more hosts than this, those with the same result share a line. */
@@ -52,7 +54,7 @@ export async function prepareRequest(
     );
   const client = await invocation.client();
   const own = selection === ENDPOINT ? await endpointHost(invocation) : await hostAt(client);
-  const pattern = own !== undefined && selection === ENDPOINT ? exactPattern([own.name]) : selection;
+  const pattern = own !== undefined && selection === ENDPOINT ? patternFor([own.name]) : selection;
   const isSelected = hostMatcher(pattern);
   if (own?.isOnly === true && !isSelected(own.name))
     throw failure(`--hosts selects no host: the only one is ${printableLine(own.name)}`);
@@ -85,10 +87,15 @@ function namesOf(hosts: readonly { readonly name: string }[]): readonly string[]
   return [...new Set(hosts.map(({ name }) => name))];
 }
 
-const DEPLOY_ROLE_ADVICE =
-  'Or, for all that a deployment of the keys below PATH needs:\n  confetctl role add ROLE --deploy PATH';
-
-function denial({ globals }: Invocation, kind: RequestKind, isEndpointHost: boolean): Error {
+function denial({ globals, deps }: Invocation, kind: RequestKind, isEndpointHost: boolean): Error {
+  // The administrator has other credentials.
+  const connection = storeConnection({ globals: { ...globals, user: '', cert: '', key: '' }, deps });
+  const grant = (access: string, prefix: string): string =>
+    `  ${suggest(connection, 'role', 'grant-permission', 'ROLE', access, prefix, '--prefix')}`;
+  const deployRole = [
+    'Or, for all that a deployment of the keys below PATH needs:',
+    `  ${suggest(connection, 'role', 'add', 'ROLE', '--deploy', 'PATH')}`,
+  ];
   const [first = '', ...more] = globals.endpoints;
   const flags = `${more.length === 0 ? '' : `--endpoints ${shellQuote(first)} `}--hosts ${ENDPOINT}`;
   const alternative = isEndpointHost
@@ -97,9 +104,9 @@ function denial({ globals }: Invocation, kind: RequestKind, isEndpointHost: bool
   return failure(
     [
       'this user may not ask the hosts. An administrator can allow that for a ROLE of the user:',
-      `  confetctl role grant-permission ROLE read ${RESERVED_DIRECTORY} --prefix`,
-      `  confetctl role grant-permission ROLE write ${requestPrefix(kind)} --prefix`,
-      ...(kind === 'wait' || kind === 'drain' ? [DEPLOY_ROLE_ADVICE] : []),
+      grant('read', RESERVED_DIRECTORY),
+      grant('write', requestPrefix(kind)),
+      ...(kind === 'wait' || kind === 'drain' ? deployRole : []),
       ...(kind === 'wait' ? [alternative] : []),
     ].join('\n'),
   );
@@ -155,8 +162,6 @@ export async function sendRequest<Kind extends RequestKind>(
   );
 }
 
-export const OFFLINE_TEXT =
-  'offline: not running, or cut off; if the host no longer exists, remove it with `confetctl fleet forget`';
 export const NO_ANSWER_TEXT = 'no answer: it is still working, is suspended, or can’t write to the store';
 
 /** Formats a result for each host, in the given order. In a large fleet, the rarest results come last. */
@@ -174,7 +179,7 @@ export function hostLines(results: readonly { readonly name: string; readonly me
     .join('');
 }
 
-export function groupByMessage(
+function groupByMessage(
   results: readonly { readonly name: string; readonly message: string }[],
 ): { readonly names: readonly string[]; readonly message: string }[] {
   const groups = new Map<string, string[]>();
@@ -223,9 +228,11 @@ export async function requireAllHosts(
   if (behind === 0) return;
   const isLate = silent.some(({ presence }) => presence === 'running');
   const within = isLate ? ` within ${formatDuration(timeoutMs)}` : '';
-  const advice = (silent.length > 0 ? await alarmAdvice(client) : undefined) ?? 'see `confetctl fleet why`';
+  const alarm = silent.length > 0 ? await alarmAdvice(client) : undefined;
+  // The problems of the hosts that have answered are already printed.
+  const advice = alarm ?? (isLate ? 'see `confetctl fleet why`' : '');
   throw failure(
-    `${behind} of ${plural(total, 'host')} ${behind === 1 ? "hasn't" : "haven't"} ${task}${within}: ${advice}`,
+    `${behind} of ${plural(total, 'host')} ${behind === 1 ? "hasn't" : "haven't"} ${task}${within}${advice && `: ${advice}`}`,
   );
 }
 

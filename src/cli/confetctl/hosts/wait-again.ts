@@ -1,10 +1,10 @@
 // The commands that a wait or a drain suggests when it fails.
 
-import type { Replies, RequestKind } from '../../../fleet/index.js';
-import { printableLine, shellQuote } from '../../../lib/text/index.js';
+import { type Replies, type RequestKind, withoutHosts } from '../../../fleet/index.js';
+import { printableLine } from '../../../lib/text/index.js';
 import { abbreviateList } from '../../progress.js';
 import type { Invocation } from '../command.js';
-import { withoutHosts } from './pattern.js';
+import { storeConnection, suggest } from '../suggestions.js';
 
 /** The arguments of `fleet wait`. */
 export interface RepeatedWait {
@@ -16,17 +16,16 @@ export interface RepeatedWait {
 }
 
 export function waitCommand(
-  _invocation: Invocation,
+  invocation: Invocation,
   { hosts, revision, addresses, confdir, strict }: RepeatedWait,
 ): string {
   const words = [
-    'confetctl fleet wait',
-    addresses === undefined ? revision : `--drain=${shellQuote(addresses.join(','))}`,
-    confdir && `--confdir ${shellQuote(confdir)}`,
-    hosts && `--hosts ${shellQuote(hosts)}`,
+    addresses === undefined ? revision?.toString() : `--drain=${addresses.join()}`,
+    confdir && `--confdir=${confdir}`,
+    ...(hosts === '' ? [] : ['--hosts', hosts]),
     strict && '--strict',
-  ];
-  return printableLine(words.filter(Boolean).join(' '));
+  ].flatMap((word) => word || []);
+  return printableLine(suggest(storeConnection(invocation), 'fleet', 'wait', ...words));
 }
 
 /** The lines that say how to get past the hosts that count, but whose confetd doesn't run. */
@@ -40,10 +39,10 @@ export function absentHostsAdvice(
   const [them, areGone] =
     names.length === 1 ? ['it', 'it no longer exists'] : ['them', 'they no longer exist'];
   const others = waitCommand(invocation, { ...wait, hosts: withoutHosts(wait.hosts, names) });
-  const operands = [...(names.some((name) => name.startsWith('-')) ? ['--'] : []), ...names.map(shellQuote)];
+  const operands = [...(names.some((name) => name.startsWith('-')) ? ['--'] : []), ...names];
   return [
     `Start confetd on ${abbreviateList(names)}.`,
     ...(answered.length + silent.length > names.length ? [`To leave ${them} out, run: ${others}`] : []),
-    `If ${areGone}, run: confetctl fleet forget ${operands.join(' ')}`,
+    `If ${areGone}, run: ${suggest(storeConnection(invocation), 'fleet', 'forget', ...operands)}`,
   ].map(printableLine);
 }

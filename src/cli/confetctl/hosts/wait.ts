@@ -3,6 +3,7 @@ import {
   type AnswerMessage,
   type FleetAnswer,
   type FleetRequest,
+  groupByCause,
   type Host,
   type HostDetails,
   type Replies,
@@ -18,9 +19,10 @@ import { abbreviateList } from '../../progress.js';
 import { type Change, describeUnread, enforceContract, waitRequestOf } from '../change.js';
 import type { Invocation } from '../command.js';
 import type { Report } from '../report.js';
-import { reader, readHosts } from './reports.js';
+import { causeLines, storeConnection } from '../suggestions.js';
+import { ENDPOINT } from './endpoint.js';
+import { reader, readHosts, reportedReasonJson } from './reports.js';
 import {
-  groupByMessage,
   hostLines,
   type KnownFleet,
   NO_ANSWER_TEXT,
@@ -30,8 +32,8 @@ import {
 } from './request.js';
 import { absentHostsAdvice } from './wait-again.js';
 
-/** Bounds the problems, and the warnings, that are printed for all hosts together. */
-const MAX_MESSAGES = 20;
+/** Bounds the causes that are printed for all hosts together. */
+const MAX_CAUSES = 10;
 /** How much is read to explain why hosts haven't answered. */
 const DETAILS_LIMIT = { records: 20, bytes: 200_000 };
 
@@ -91,7 +93,7 @@ export async function judgeReplies(
     uncounted: uncounted.length === 0 ? undefined : uncounted.map(({ name, why }) => ({ name, reason: why })),
     unread,
   });
-  await printMessages(invocation, answered);
+  await printCauses(invocation, request, answered);
   await printUncounted(invocation, replies);
   if (unread !== undefined) await invocation.deps.stderr(`warning: ${unread}\n`);
 
@@ -134,7 +136,7 @@ export function describeAnswer({
   problems: [first] = [],
 }: FleetAnswer<'wait'>): HostResult {
   if (state !== 'up_to_date')
-    return { state, message: `${state}: ${first?.subject || (first?.text.split('\n')[0] ?? '')}` };
+    return { state, message: `${state}: ${first?.dest || (first?.reason.message.split('\n')[0] ?? '')}` };
   if (findings.includes('skipped')) return { state, message: 'written, but skips a value' };
   const isUnconfirmed = findings.includes('unconfirmed');
   return { state, message: isUnconfirmed ? 'written, but a service is stopped or unverified' : 'up to date' };
@@ -191,25 +193,29 @@ export function findUnread(
   );
 }
 
-/** Prints the problems and then the warnings of all hosts on standard error, each once. */
-export async function printMessages({ deps }: Invocation, answered: Answered): Promise<void> {
-  let more = answered.reduce((most, { answer }) => Math.max(most, answer.more ?? 0), 0);
-  for (const [list, label] of [['problems', ''] as const, ['warnings', 'warning: '] as const]) {
-    const groups = groupByMessage(
-      answered.flatMap(({ name, answer }) =>
-        (answer[list] ?? []).map(({ subject, text }) => ({
-          name,
-          message: subject ? `${subject}: ${text}` : text,
-        })),
-      ),
-    );
-    more += Math.max(0, groups.length - MAX_MESSAGES);
-    for (const { names, message } of groups.slice(0, MAX_MESSAGES))
-      await deps.stderr(`${printable(`${label}${abbreviateList(names)}: ${message}`)}\n`);
-  }
+/** Prints on standard error what the hosts have found: each cause once, with its hosts and its next steps. */
+export async function printCauses(
+  invocation: Invocation,
+  { hosts }: FleetRequest<'wait'>,
+  answered: Answered,
+): Promise<void> {
+  const { deps } = invocation;
+  const causes = groupByCause(
+    answered.flatMap(({ name, answer: { problems = [], warnings = [] } }) =>
+      [...problems, ...warnings].map((one) => ({ ...one, host: hosts === ENDPOINT ? '' : name })),
+    ),
+  );
+  for (const cause of causes.slice(0, MAX_CAUSES))
+    await deps.stderr(`${causeLines(cause, storeConnection(invocation)).join('\n')}\n`);
+  const unlisted = answered.reduce((most, { answer }) => Math.max(most, answer.more ?? 0), 0);
+  const more = unlisted + Math.max(0, causes.length - MAX_CAUSES);
   if (more > 0) await deps.stderr(`warning: and at least ${more} more: see confetctl fleet why\n`);
 }
 
-function messageJson({ subject, text }: AnswerMessage) {
-  return { dest: subject === '' ? null : subject, message: text };
+function messageJson({ dest, state, reason }: AnswerMessage) {
+  return {
+    dest: dest === '' ? null : dest,
+    state: state === 'warning' ? null : state,
+    reason: reportedReasonJson(reason),
+  };
 }

@@ -55,7 +55,7 @@ test('the size of an answer is bounded, and its state and findings are complete'
     findings: ['failed', 'skipped', 'unconfirmed'],
     more: 3_993,
   });
-  expect([result?.problems?.[0]?.subject, result?.warnings?.[0]?.subject]).toEqual(['/last', '/stopped']);
+  expect([result?.problems?.[0]?.dest, result?.warnings?.[0]?.dest]).toEqual(['/last', '/stopped']);
   expect(JSON.stringify(result).length).toBeLessThan(13_000);
 });
 
