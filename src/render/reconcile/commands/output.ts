@@ -30,6 +30,9 @@ export function redactOutput(
 /** The program that a command couldn't run because it isn't installed; undefined if it has ended in any other way. */
 export function missingProgram(exit: Exit, output: string): string | undefined {
   if (exit.type === 'notFound') return exit.program;
+  // This is how dash ends a search without result if PATH has a directory that the user may not enter, as after `su`.
+  if (exit.type === 'exited' && exit.code === 126)
+    return /exec: ([^\s/]+): Permission denied/.exec(output)?.[1];
   // Shells report `sh: 1: nginx: not found` or `bash: line 1: nginx: command not found`.
   if (exit.type !== 'exited' || exit.code !== 127) return undefined;
   return /(\S+): (?:command )?not found/.exec(output)?.[1] ?? 'its program';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { lastLines } from '../../../../../src/render/reconcile/commands/output.js';
+import { lastLines, missingProgram } from '../../../../../src/render/reconcile/commands/output.js';
 
 test('the output of HAProxy begins with its reason, not with its version', () => {
   const alert = "[ALERT]    (71) : config : Proxy 'web': unable to find required default_backend: 'app'.";
@@ -21,4 +21,10 @@ test.each([
   ['output that is all indented keeps its end', '\t1|\t2|\t3|\t4|\t5|\t6', '\t2|\t3|\t4|\t5|\t6'],
 ])('%s', (_title, output, expected) => {
   expect(lastLines(output.replaceAll('|', '\n'))).toBe(expected.replaceAll('|', '\n'));
+});
+
+test('a program is missing if its search ends at a forbidden directory, but not if its own path is forbidden', () => {
+  const missing = (name: string) =>
+    missingProgram({ type: 'exited', code: 126 }, `/bin/sh: 1: exec: ${name}: Permission denied`);
+  expect([missing('nginx'), missing('/opt/nginx')]).toEqual(['nginx', undefined]);
 });
