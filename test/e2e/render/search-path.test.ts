@@ -53,20 +53,23 @@ describe.skipIf(peer('nginx') === undefined)('with nginx outside of PATH', () =>
 });
 
 test.each([
-  ['--demo', 'check skipped: no-such-program is not installed'],
-  ['--sync-only', 'check skipped: --sync-only runs no commands'],
-])('with %s, put --wait and the status show a skipped check, also after a restart', async (flag, warning) => {
-  const cwd = scratch();
-  writeFiles(cwd, {
-    'conf.d/a.toml': '[template]\nsrc = "a.tmpl"\ndest = "a.out"\ncheck_cmd = "no-such-program {{.src}}"\n',
-    'templates/a.tmpl': '{{getv "/a" ""}}\n',
-  });
-  const daemon = await Daemon.start({ cwd, args: [flag, '--confdir', '.'] });
-  const { code, stderr } = await daemon.confetctl('put', '--wait', '/a', '1');
-  expect([code, stderr]).toEqual([0, `warning: ${cwd}/a.out: ${warning}\n`]);
-  await daemon.stop();
-  await daemon.restart();
-  await daemon.confetctl('render', 'wait');
-  expect((await daemon.confetctl('render', 'status')).stdout).toContain(`warning: ${warning}`);
-  await daemon.stop();
-});
+  ['--demo', 'note', 'check skipped: no-such-program is not installed'],
+  ['--sync-only', 'warning', 'check skipped: --sync-only runs no commands'],
+])(
+  'with %s, put --wait and the status show a skipped check, also after a restart',
+  async (flag, label, warning) => {
+    const cwd = scratch();
+    writeFiles(cwd, {
+      'conf.d/a.toml': '[template]\nsrc = "a.tmpl"\ndest = "a.out"\ncheck_cmd = "no-such-program {{.src}}"\n',
+      'templates/a.tmpl': '{{getv "/a" ""}}\n',
+    });
+    const daemon = await Daemon.start({ cwd, args: [flag, '--confdir', '.'] });
+    const { code, stderr } = await daemon.confetctl('put', '--wait', '/a', '1');
+    expect([code, stderr]).toEqual([0, `${label}: ${cwd}/a.out: ${warning}\n`]);
+    await daemon.stop();
+    await daemon.restart();
+    await daemon.confetctl('render', 'wait');
+    expect((await daemon.confetctl('render', 'status')).stdout).toContain(`${label}: ${warning}`);
+    await daemon.stop();
+  },
+);
