@@ -167,7 +167,9 @@ copyFileSync(join(source, 'index.html'), join(target, 'index.html'));
 const styles = ['base', 'layout', 'hosts', 'keys', 'changes', 'file', 'records', 'narrow'].map((name) =>
   join(source, 'styles', `${name}.css`),
 );
-writeFileSync(join(target, 'page.css'), styles.map((path) => readFileSync(path, 'utf8')).join(''));
+const css = styles.map((path) => readFileSync(path, 'utf8')).join('');
+// Browsers need neither the comments nor the indentation.
+writeFileSync(join(target, 'page.css'), css.replace(/\/\*.*?\*\/|^ +/gms, ''));
 
 const packages = [programs, page].flatMap(bundledPackages);
 writeFileSync(inPackage('dist/THIRD-PARTY-NOTICES'), notices(packages));

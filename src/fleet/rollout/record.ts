@@ -7,6 +7,7 @@ import {
   NO_LEASE_REASON,
   parseRecord,
   RevisionSchema,
+  TimeSchema,
 } from '../records/parse.js';
 
 /** `rollouts/NAME` is the record of a rollout, and `rollouts/NAME/` its queue. */
@@ -67,9 +68,7 @@ const RecordSchema = v.object({
   rejected: v.pipe(v.array(v.object({ ...TesterEntries, digests: TextsSchema })), v.readonly()),
   phase: PhaseSchema,
   /** No host may change until an operator resumes, whatever becomes of the phase. */
-  pause: v.optional(
-    v.object({ author: AuthorSchema, at: v.pipe(v.number(), v.minValue(0), v.maxValue(Date.UTC(9999, 11))) }),
-  ),
+  pause: v.optional(v.object({ author: AuthorSchema, at: TimeSchema })),
 });
 
 /** The state of a rollout. Every waiting host watches it, so it is written a few times per change, and not per host. */

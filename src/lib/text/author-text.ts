@@ -30,5 +30,5 @@ export interface PauseOrigin {
 /** Such as `paused by alice at 2026-01-02T03:04:05Z`. */
 export function pauseText({ author, at }: PauseOrigin, until?: number): string {
   const time = (unixMs: number): string => new Date(unixMs).toISOString().replace(/\.\d+Z$/, 'Z');
-  return `paused${author && ` by ${author}`} at ${time(at)}${until === undefined ? '' : `, until ${time(until)}`}`;
+  return `paused${author && ` by ${author}`}${at === 0 ? '' : ` at ${time(at)}`}${until === undefined ? '' : `, until ${time(until)}`}`;
 }

@@ -75,7 +75,7 @@ function toStatus(status: GatewayJson<Status> | undefined) {
   };
 }
 
-function toReason(reason: GatewayJson<Reason>): ReasonFields {
+export function toReason(reason: GatewayJson<Reason>): ReasonFields {
   const {
     code = '',
     message = '',

@@ -9,6 +9,7 @@ import {
   type ReportedStatus,
 } from '../../fleet/index.js';
 import { plural } from '../../lib/text/index.js';
+import { warningLabel } from '../../proto/index.js';
 import type { HostView } from './host.js';
 import { baseName, shortPath } from './text.js';
 
@@ -18,9 +19,12 @@ export function findProblems(views: readonly HostView[]): readonly Cause[] {
   return groupByCause(all.filter(({ state }) => state !== 'pending' && state !== 'warning'));
 }
 
-export function findWarnings(views: readonly HostView[]): readonly Cause[] {
+/** The warnings, and what is pending but can be released by an operator. */
+export function findNotices(views: readonly HostView[]): readonly Cause[] {
   const all = occurrencesIn(views.filter(({ isRunning }) => isRunning));
-  return groupByCause(all.filter(({ state }) => state === 'warning'));
+  return groupByCause(
+    all.filter(({ state, reason }) => state === 'warning' || (state === 'pending' && reason.steps?.length)),
+  );
 }
 
 /**
@@ -75,7 +79,7 @@ export interface Title {
 export function countingTitle(cause: Cause): Title {
   const [{ state }] = cause.occurrences;
   const dests = destsOf(cause);
-  if (dests.length > 0) return { subject: countDests(dests), predicate: predicateOf(state, dests.length) };
+  if (dests.length > 0) return { subject: countDests(dests), predicate: predicateOf(cause, dests.length) };
   return state === 'warning'
     ? { subject: 'confetd', predicate: 'has a warning' }
     : { subject: 'The configuration or the backend', predicate: 'has an error' };
@@ -83,16 +87,16 @@ export function countingTitle(cause: Cause): Title {
 
 /** Like {@link countingTitle}, but names a single hook or file, even if each host has that file in another directory. */
 export function namingTitle(cause: Cause): Title {
-  const [{ state, dest }] = cause.occurrences;
+  const [{ dest }] = cause.occurrences;
   const dests = destsOf(cause);
-  const predicate = predicateOf(state, 1);
+  const predicate = predicateOf(cause, 1);
   if (dests.length === 1) return { subject: isFile(dest) ? shortPath(dest) : `Hook ${dest}`, predicate };
   const isOneFile =
     new Set(dests.map(baseName)).size === 1 && hostsOf(cause).length === cause.occurrences.length;
   return isOneFile ? { subject: baseName(dest), predicate } : countingTitle(cause);
 }
 
-function predicateOf(state: Occurrence['state'], count: number): string {
-  if (state === 'warning') return `${count === 1 ? 'has' : 'have'} a warning`;
+function predicateOf({ occurrences: [{ state, reason }] }: Cause, count: number): string {
+  if (state === 'warning') return `${count === 1 ? 'has' : 'have'} a ${warningLabel(reason)}`;
   return state === 'failed' ? state : `${count === 1 ? 'is' : 'are'} ${state}`;
 }

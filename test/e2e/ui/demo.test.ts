@@ -111,7 +111,11 @@ test.skipIf(CHROMIUM === undefined)('the page shows a skipped key, and refuses t
   await using opened = await openPage(await linkOf(daemon));
   const { page } = opened;
   await page.getByRole('heading', { name: 'The file is up to date on default, with warnings' }).waitFor();
-  await page.getByText('a.conf: skipped "/ports/bad"').waitFor();
+  await page
+    .getByRole('article')
+    .filter({ hasText: 'a.conf has a warning' })
+    .getByText('skipped "/ports/bad"')
+    .waitFor();
 
   await page.goto(`${daemon.url}/ui#keys=/ports/bad`);
   await page.getByText('this key is skipped on default').waitFor();

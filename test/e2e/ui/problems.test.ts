@@ -89,7 +89,7 @@ describe.skipIf(CHROMIUM === undefined || peer('nginx') === undefined)(
         await failure.getByText(/^nginx\.conf is blocked on m\d and m\d/).waitFor();
         writeMotd('{{#if true}}');
 
-        await card(/on m1, m2 and m3/)
+        await card(/^motd failed on m1, m2 and m3/)
           .getByText('motd.hbs')
           .waitFor();
         await card(/^weights\.map has a warning on m1, m2 and m3/).waitFor();

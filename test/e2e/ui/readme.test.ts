@@ -22,7 +22,7 @@ useBrowser();
 test.skipIf(CHROMIUM === undefined)(
   'the screenshot in README.md shows which host failed to apply a change, and why',
   async () => {
-    const daemon = await Daemon.start({ args: ['--name', 'web1', '--confdir', scratch()] });
+    const daemon = await Daemon.start({ args: ['--name', 'web1', '--confdir', scratch(), '--report=false'] });
     for (const name of ['root', 'alice']) {
       await callGateway(daemon, 'auth/user/add', { name, password: 'secret' });
       await callGateway(daemon, 'auth/user/grant', { user: name, role: 'root' });
@@ -67,7 +67,7 @@ test.skipIf(CHROMIUM === undefined)(
     );
 
     await using opened = await openPage(`${daemon.url}/ui`, {
-      viewport: { width: 1000, height: 720 },
+      viewport: { width: 1100, height: 692 },
       deviceScaleFactor: 2,
     });
     const { page } = opened;

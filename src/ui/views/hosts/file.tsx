@@ -3,7 +3,7 @@ import { shellOperand } from '../../../lib/text/index.js';
 import { isProblem, stateText } from '../../../proto/index.js';
 import { inKeyRanges } from '../../../render/backends/index.js';
 import { toNumber } from '../../api/gateway.js';
-import { type FileDetails, fetchFileWithTexts, toState } from '../../api/render.js';
+import { type FileDetails, fetchFileWithTexts, toReason, toState } from '../../api/render.js';
 import { decodeUtf8, displayOutput } from '../../model/bytes.js';
 import { parseUnifiedDiff } from '../../model/diff.js';
 import { copiesOf } from '../../model/grid.js';
@@ -200,15 +200,15 @@ function FileState({ view, dest, details }: FileStateProps) {
     const warnings =
       status === undefined
         ? reported.flatMap((warning) => (warning.dest === dest ? [warning.reason] : []))
-        : (status.warnings ?? []);
+        : (status.warnings ?? []).map(toReason);
     return (
       <section>
         <h2>
           <StatusBadge badge={badge}>{capitalize(stateText(badge))}</StatusBadge>
         </h2>
         {reason !== undefined && <p>{capitalize(displayOutput(reason))}</p>}
-        {warnings.map(({ message = '' }) => (
-          <Warning key={message} message={message} />
+        {warnings.map(({ message, isExpected }) => (
+          <Warning key={message} message={message} isExpected={isExpected} />
         ))}
       </section>
     );

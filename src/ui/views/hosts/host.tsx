@@ -2,7 +2,7 @@ import { stateText } from '../../../proto/index.js';
 import { displayOutput } from '../../model/bytes.js';
 import { fileBadge } from '../../model/host.js';
 import { isPattern } from '../../model/paths.js';
-import { allOccurrences, findWarnings } from '../../model/problems.js';
+import { allOccurrences, findNotices } from '../../model/problems.js';
 import { linkTo } from '../../route.js';
 import { hosts, isServingHost, localStatus, problems } from '../../state.js';
 import { StatusBadge } from '../badge.js';
@@ -50,7 +50,7 @@ export function HostPage({ name }: { readonly name: string }) {
       <Problems
         problems={hostProblems}
         offline={presence === 'offline' ? [view] : []}
-        warnings={findWarnings([view])}
+        notices={findNotices([view])}
       />
       <section>
         <h2>Files</h2>

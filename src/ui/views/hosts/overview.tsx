@@ -1,7 +1,7 @@
 import { describeTotals } from '../../../fleet/index.js';
 import { ALL_KEYS, isInRange, type KeyRange, RESERVED } from '../../../lib/index.js';
 import { viewState } from '../../model/host.js';
-import { findWarnings } from '../../model/problems.js';
+import { findNotices } from '../../model/problems.js';
 import { formatList } from '../../model/text.js';
 import { changes, cluster, fleet, heading, hosts, localStatus, problems, session } from '../../state.js';
 import { Changes } from '../changes.js';
@@ -48,7 +48,7 @@ export function OverviewPage() {
       <Problems
         problems={problems.value}
         offline={views.filter(({ host }) => host.presence === 'offline')}
-        warnings={findWarnings(views)}
+        notices={findNotices(views)}
       />
       <section class="notes">
         {ignored.slice(0, MAX_IGNORED).map(({ key, message }) => (

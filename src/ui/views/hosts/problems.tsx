@@ -1,12 +1,13 @@
-import { ALIVE_PREFIX, type Cause } from '../../../fleet/index.js';
+import { ALIVE_PREFIX, type Cause, type ReportedReason } from '../../../fleet/index.js';
 import { plural, shellOperand, shellQuote } from '../../../lib/text/index.js';
+import { warningLabel } from '../../../proto/index.js';
 import { fetchHistory } from '../../api/history.js';
 import { fetchFileDetails } from '../../api/render.js';
 import { displayOutput, encodeUtf8 } from '../../model/bytes.js';
 import { invertDiff, parseUnifiedDiff } from '../../model/diff.js';
 import type { HostView } from '../../model/host.js';
 import { countDests, destsOf, hostsOf, isFile, namingTitle } from '../../model/problems.js';
-import { formatList } from '../../model/text.js';
+import { capitalize, formatList } from '../../model/text.js';
 import { linkTo } from '../../route.js';
 import { isServingHost } from '../../state.js';
 import { BadgeIcon } from '../badge.js';
@@ -25,12 +26,12 @@ const MAX_CARDS = 10;
 interface ProblemsProps {
   readonly problems: readonly Cause[];
   readonly offline: readonly HostView[];
-  readonly warnings: readonly Cause[];
+  readonly notices: readonly Cause[];
 }
 
 /** One card for each cause, the most severe first. */
-export function Problems({ problems, offline, warnings }: ProblemsProps) {
-  if (problems.length + offline.length + warnings.length === 0) return null;
+export function Problems({ problems, offline, notices }: ProblemsProps) {
+  if (problems.length + offline.length + notices.length === 0) return null;
   return (
     <section class="problems" aria-label="Problems and warnings">
       <Cards causes={problems} />
@@ -39,7 +40,7 @@ export function Problems({ problems, offline, warnings }: ProblemsProps) {
           <OfflineHostsCard views={offline} />
         </ErrorBoundary>
       )}
-      <Cards causes={warnings} />
+      <Cards causes={notices} />
     </section>
   );
 }
@@ -147,11 +148,13 @@ function ManualEditDiff({ dest, message }: { readonly dest: string; readonly mes
 }
 
 /** A warning that needs no card, because its subject is clear. */
-export function Warning({ message }: { readonly message: string }) {
+export function Warning(warning: Pick<ReportedReason, 'message' | 'isExpected'>) {
   return (
     <p class="note">
       <BadgeIcon badge="warning" colored />
-      <span>Warning: {displayOutput(message)}</span>
+      <span>
+        {capitalize(warningLabel(warning))}: {displayOutput(warning.message)}
+      </span>
     </p>
   );
 }

@@ -11,6 +11,7 @@ import { describeQueue, isActiveRollout } from '../../model/rollouts.js';
 import { capitalize } from '../../model/text.js';
 import { rolloutList, session } from '../../state.js';
 import { useAction } from '../hooks.js';
+import { Time } from '../time.js';
 
 /** The rollouts that are running, paused or halted, and the keys of rollouts that make no sense. */
 export function Rollouts() {
@@ -41,6 +42,7 @@ const ACTIONS_BY_STATE: Readonly<Record<ReturnType<typeof rolloutState>, readonl
 function RolloutStatus({ rollout }: { readonly rollout: Rollout }) {
   const { name, record } = rollout;
   const state = rolloutState(record);
+  const { author = '', at = 0 } = record.pause ?? {};
   const halt = haltOf(record);
   const { isBusy, error, run } = useAction((action: RolloutAction) => sendRolloutAction(rollout, action));
   const canWrite = session.value?.access.allows('write', encodeUtf8(ROLLOUTS_PREFIX + name)) === true;
@@ -60,6 +62,12 @@ function RolloutStatus({ rollout }: { readonly rollout: Rollout }) {
           <span>
             {state === 'paused' ? 'Rollout paused: ' : 'Rolling out '}
             <b>{name}</b>
+            {author !== '' && ` by ${author}`}
+            {at > 0 && (
+              <>
+                , <Time at={at} relative />
+              </>
+            )}
           </span>
           <span>{describeQueue(rollout)}</span>
         </>

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Cause } from '../../../../src/fleet/index.js';
 import { hostBadge, hostsThatSkip } from '../../../../src/ui/model/host.js';
-import { findProblems, findWarnings, hostsOf, namingTitle } from '../../../../src/ui/model/problems.js';
+import { findNotices, findProblems, hostsOf, namingTitle } from '../../../../src/ui/model/problems.js';
 import { failed, halted, host, waitingHost } from './support.js';
 
 function titleOf(cause: Cause): string {
@@ -56,12 +56,23 @@ test('a warning is told once, although each host has the file in another directo
     const warnings = [{ dest, reason: { code: 'KeysAbsent', message: `${dest} has no keys` } }];
     return host(name, [dest], [], { details: { warnings } });
   });
-  expect(findWarnings(views).map(titleOf)).toEqual(['x.conf has a warning on a,b']);
+  expect(findNotices(views).map(titleOf)).toEqual(['x.conf has a warning on a,b']);
   expect(findProblems(views)).toEqual([]);
 });
 
 test('a key that a for_each skips is a warning of its host', () => {
   const views = [host('a', ['/x']), host('c', ['/x'], [], { details: { skipped: ['/sites/a b/'] } })];
-  expect(findWarnings(views).map(titleOf)).toEqual(['confetd has a warning on c']);
+  expect(findNotices(views).map(titleOf)).toEqual(['confetd has a warning on c']);
   expect(hostsThatSkip(views, '/sites/a b/port')).toEqual(['c']);
+});
+
+test('a pending hook has a card only if there is a step to take, and is no problem', () => {
+  const steps = [{ text: 'To run it now', command: 'render accept' }] as const;
+  const hooks = [
+    { name: 'purge#1', state: 'pending', reason: { code: 'HookAwaitsHosts', message: 'waits for b', steps } },
+    { name: 'notify#1', state: 'pending', reason: { code: 'HookRunning', message: 'is running' } },
+  ] as const;
+  const views = [host('a', [], [], { details: { hooks } })];
+  expect(findNotices(views).map(titleOf)).toEqual(['Hook purge#1 is pending on a']);
+  expect(findProblems(views)).toEqual([]);
 });

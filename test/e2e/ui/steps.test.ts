@@ -1,0 +1,80 @@
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { type ReportedReason, ROLLOUTS_PREFIX } from '../../../src/fleet/index.js';
+import { blankRecord } from '../../../src/fleet/rollout/record.js';
+import { Daemon, scratch } from '../../support/daemon.js';
+import { reportedFile } from '../../support/file-status.js';
+import { CHROMIUM, openPage, useBrowser } from './browser.js';
+import { callGateway, put, writeReports } from './fleet.js';
+
+useBrowser();
+
+describe.skipIf(CHROMIUM === undefined)('a step in the report of another host', () => {
+  let daemon: Daemon;
+  beforeAll(async () => {
+    daemon = await Daemon.start({ args: ['--confdir', scratch(), '--report=false', '--demo'] });
+  });
+  afterAll(() => daemon.stop());
+
+  const openWith = async (...steps: NonNullable<ReportedReason['steps']>) => {
+    const file = reportedFile('/x', 'blocked', '', '', {
+      reason: { code: 'New', message: 'blocked', steps },
+    });
+    await writeReports(daemon, [{ name: 'web1', files: ['/x'], problemFiles: [file] }]);
+    return await openPage((await daemon.process.printed(/http:\S+#token=\w+\n/)).trim());
+  };
+  const get = async (prefix: string) => (await daemon.confetctl('get', '--prefix', prefix)).stdout;
+
+  test('is labelled by its command, and is withdrawn if the host doesn’t answer', async () => {
+    await using opened = await openWith({ text: 'To try again', command: 'render accept', hosts: '*' });
+    const { page } = opened;
+    await page.getByRole('button', { name: 'Accept everything on web1…' }).click();
+    const sent = page.waitForRequest((request) => request.postData()?.includes('request_put') === true);
+    await page.getByRole('dialog').getByRole('button', { name: 'Accept' }).click();
+    await sent;
+    await page.evaluate('performance.now = () => Infinity');
+    await page.getByText('web1: no answer').waitFor();
+    expect(await get('/_confetd/requests/')).toBe('');
+  });
+
+  test('rolls back several changes of a directory, but not its leased keys or its neighbours', async () => {
+    await put(daemon, '/app/a', '1');
+    const { ID: lease, header } = await callGateway(daemon, 'lease/grant', { TTL: 600 });
+    for (const [key, value] of [
+      ['/app/a', '2'],
+      ['/app/a', '3'],
+      ['/app/b', 'new'],
+      ['/apple', 'red'],
+    ] as const)
+      await put(daemon, key, value);
+    await callGateway(daemon, 'kv/put', { key: btoa('/app/c'), value: btoa('up'), lease });
+    const revision = Number(header?.revision);
+    await using opened = await openWith({
+      text: 'To undo',
+      command: 'rollback',
+      operands: ['/app/'],
+      revision,
+    });
+    await opened.page.getByRole('button', { name: 'Roll back /app/…' }).click();
+    const dialog = opened.page.getByRole('dialog');
+    await dialog.getByText('neither created nor deleted: /app/c').waitFor();
+    await dialog.getByRole('button', { name: 'Roll back' }).click();
+    await dialog.waitFor({ state: 'detached' });
+    expect(await get('/app')).toBe('/app/a\n1\n/app/c\nup\n/apple\nred\n');
+  });
+
+  test('resumes a rollout, whose pause counts even with an impossible time', async () => {
+    const record = { ...blankRecord('1'), pause: { author: 'alice', at: 1e20 } };
+    await put(daemon, `${ROLLOUTS_PREFIX}nginx`, JSON.stringify(record));
+    await using opened = await openWith({
+      text: 'To continue',
+      command: 'rollout resume',
+      operands: ['nginx'],
+    });
+    const { page } = opened;
+    const status = page.getByText('Rollout paused: nginx by alice', { exact: true });
+    await status.waitFor();
+    await page.getByRole('button', { name: 'Resume the rollout of nginx…' }).click();
+    await page.getByRole('dialog').getByRole('button', { name: 'Resume' }).click();
+    await status.waitFor({ state: 'detached' });
+  });
+});
