@@ -35,6 +35,7 @@ export { refreshAll, scan } from './file/destination.js';
 export { causesOfItems, type Dirty, type Trigger } from './file/dirty.js';
 export { FileSet, isKeyWarning } from './file/file-set.js';
 export type { HistoryEntry } from './file/history.js';
+export { coveringPaths } from './file/key-paths.js';
 export {
   type FileOutcome,
   isForeign,

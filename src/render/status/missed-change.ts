@@ -1,12 +1,20 @@
 import type { RenderCause } from '../../proto/generated/render.js';
 import { inSubtrees, type Mirror, type Pair, textPrefix } from '../backends/index.js';
 import type { Resource } from '../confdir/index.js';
-import { UNKNOWN_ORIGIN } from '../desired/index.js';
-import type { FileRecord } from '../model/index.js';
+import { coveringPaths, UNKNOWN_ORIGIN } from '../desired/index.js';
+import type { FileRecord, Undo } from '../model/index.js';
 import type { Dependencies } from '../template/index.js';
 
 /** Scanning more keys would block the thread for too long. */
 const MAX_KEYS = 10_000;
+
+interface MissedChange {
+  readonly cause: RenderCause;
+  /** The keys that were written in the revision of `cause`. */
+  readonly extent: Undo;
+  /** All keys that the file has missed. Only the last write of a key is visible, and an earlier one may be bad too. */
+  readonly all: Undo;
+}
 
 /**
  * Finds the first change that a file didn't get before confetd was started. Undefined if it isn't known: a key that was
@@ -17,18 +25,23 @@ export function missedChange(
   { applied }: FileRecord,
   dependencies: Dependencies | undefined,
   mirror: Mirror,
-): RenderCause | undefined {
+): MissedChange | undefined {
   const since = applied?.revision ?? Number.POSITIVE_INFINITY;
   let left = MAX_KEYS;
-  let first: Pair | undefined;
+  const missed: Pair[] = [];
   for (const subtree of resource.subtrees)
     mirror.scan(textPrefix(subtree) ?? subtree, (pair) => {
       const { key, modRevision } = pair;
-      const isEarlier = modRevision > since && modRevision < (first?.modRevision ?? Number.POSITIVE_INFINITY);
-      if (isEarlier && (dependencies?.isAffectedBy(key) ?? inSubtrees(resource.subtrees, key))) first = pair;
+      if (modRevision > since && (dependencies?.isAffectedBy(key) ?? inSubtrees(resource.subtrees, key)))
+        missed.push(pair);
       return --left > 0;
     });
-  if (first === undefined || left <= 0) return undefined;
-  const { key, modRevision: revision } = first;
-  return { revision, at: 0, count: 1, keys: [{ key, revision, deleted: false, ...UNKNOWN_ORIGIN }] };
+  if (missed.length === 0 || left <= 0) return undefined;
+  const { key, modRevision: revision } = missed.reduce((a, b) => (b.modRevision < a.modRevision ? b : a));
+  const pathsOf = (pairs: readonly Pair[]) => coveringPaths(pairs.map((pair) => pair.key));
+  return {
+    cause: { revision, at: 0, count: 1, keys: [{ key, revision, deleted: false, ...UNKNOWN_ORIGIN }] },
+    extent: { keys: pathsOf(missed.filter((pair) => pair.modRevision === revision)), revision: revision - 1 },
+    all: { keys: pathsOf(missed), revision: since },
+  };
 }

@@ -290,12 +290,13 @@ export class Reporter implements Listener {
         : undefined;
     const at = this.#deps.clock.wallMs();
     const written = swappedAtMs !== undefined;
-    const change = cause ?? missed;
+    const change = cause ?? missed?.cause;
     history.undo.record(
       endingOf(reason ?? file.reloadFailure),
-      change && undoOf(change, resource.subtrees, keys()),
+      change && undoOf(missed ?? dirty ?? {}, keys()),
       written || change !== undefined,
     );
+    if (missed !== undefined) history.undo.widen(undoOf({ extent: missed.all }, keys()));
     history.record(
       { at, durationMs: endedAtMs - beganAtMs, trigger, revision, written, reason },
       cause,

@@ -1,6 +1,7 @@
-import type { RenderCause } from '../../../proto/generated/render.js';
-import type { ChangeFacts } from '../../model/index.js';
+import type { ChangedKey, RenderCause } from '../../../proto/generated/render.js';
+import type { ChangeFacts, Undo } from '../../model/index.js';
 import type { KeysChanged, Range } from '../keys/changes.js';
+import { coveringPaths } from './key-paths.js';
 
 /** What has started a reconcile. `keys`: all keys were loaded again; `group`: another file of the group was dirty. */
 export type Trigger =
@@ -30,6 +31,8 @@ export interface Dirty {
   readonly isForced?: boolean | undefined;
   /** The relevant changes of keys, newest first. */
   readonly cause?: RenderCause | undefined;
+  /** Paths for all of those changes, also the ones that `cause` only counts, and the revision before the first. */
+  readonly extent?: Undo | undefined;
   /** The revisions of the changes in `cause`; 'unknown' if there are too many, or if something other than keys has changed too. */
   readonly revisions?: readonly number[] | 'unknown' | undefined;
   /** When the changes in `cause` were committed, and their first few keys. */
@@ -43,12 +46,20 @@ export function dirtyFrom(keys: KeysChanged, names: readonly string[]): Dirty {
     .slice(-MAX_KEYS)
     .map((name) => keys.of(name))
     .sort((a, b) => b.revision - a.revision);
+  const revisions = revisionsOf(keys, names);
+  const [first = range.from] = revisions === 'unknown' ? (keys.namesByRevision?.keys() ?? []) : revisions;
   return {
     range,
-    revisions: revisionsOf(keys, names),
+    revisions,
+    extent: newest.some(isClientWrite) ? { keys: coveringPaths(names), revision: first - 1 } : undefined,
     cause: { revision: range.to, at, count: names.length, keys: newest },
     commits: { firstAtMs: committedAtMs, lastAtMs: committedAtMs, keys: names.slice(0, MAX_FIRST) },
   };
+}
+
+/** False for the end of a lease, and for a key of another layer than the store. */
+export function isClientWrite({ revision, changedBy }: ChangedKey): boolean {
+  return revision > 1 && changedBy?.isInternal !== true;
 }
 
 /** Returns those of the changes that concern each of the `for_each` items, which are given by their keys. */
@@ -61,13 +72,17 @@ export function causesOfItems(
     for (const name of keys.names ?? [])
       for (let end = name.length; end > 0; end = name.lastIndexOf('/', end - 1)) {
         const item = name.slice(0, end);
-        if (items.has(item))
-          causes.set(item, merge(causes.get(item) ?? {}, { cause: dirtyFrom(keys, [name]).cause }));
+        if (!items.has(item)) continue;
+        const { cause, extent } = dirtyFrom(keys, [name]);
+        causes.set(item, merge(causes.get(item) ?? {}, { cause, extent }));
       }
   return causes;
 }
 
-function revisionsOf({ range, namesByRevision }: KeysChanged, names: readonly string[]): Dirty['revisions'] {
+function revisionsOf(
+  { range, namesByRevision }: KeysChanged,
+  names: readonly string[],
+): NonNullable<Dirty['revisions']> {
   if (range.from === range.to) return [range.to];
   if (namesByRevision === undefined || Math.max(namesByRevision.size, names.length) > MAX_REVISIONS)
     return 'unknown';
@@ -91,6 +106,10 @@ export function merge(earlier: Dirty, later: Dirty): Dirty {
       ...b,
       count: a.count + b.count,
       keys: [...b.keys, ...a.keys].slice(0, MAX_KEYS),
+    })),
+    extent: combine(earlier.extent, later.extent, (a, b) => ({
+      keys: coveringPaths([...a.keys, ...b.keys]),
+      revision: Math.min(a.revision, b.revision),
     })),
     commits: combine(earlier.commits, later.commits, (a, b) => ({
       firstAtMs: a.firstAtMs,

@@ -1,46 +1,34 @@
 // Which keys an operator has to roll back, so that a file recovers from a bad change.
 
-import type { RenderCause } from '../../../proto/generated/render.js';
-import { inSubtrees, type Mirror, type Subtree, textPrefix } from '../../backends/index.js';
+import { isDeepStrictEqual } from 'node:util';
+import type { Mirror } from '../../backends/index.js';
 import { hasHistory } from '../../guards/index.js';
 import { type Reason, stateOf, type Undo } from '../../model/index.js';
-
-/** More keys don't belong in a command line. */
-const MAX_KEYS = 20;
+import { type Dirty, isClientWrite } from './dirty.js';
+import { coveringPaths, covers, MAX_PATHS } from './key-paths.js';
 
 /**
  * The rollback of some changes. Undefined if `confetctl rollback` couldn't undo any of them, because the keys belong to
- * another backend or come and go with leases. If not all keys are known, it restores the `subtrees` that they are in.
+ * another backend or come and go with leases.
  */
 export function undoOf(
-  { keys: changed, count }: RenderCause,
-  subtrees: readonly Subtree[],
+  { cause, extent }: Pick<Dirty, 'cause' | 'extent'>,
   mirror: Pick<Mirror, 'get' | 'origin'>,
 ): Undo | undefined {
-  const stored = changed.filter(
-    ({ key, revision, changedBy }) =>
-      revision > 1 && changedBy?.isInternal !== true && mirror.get(key)?.lease === undefined,
-  );
-  if (stored.length === 0 || !hasHistory(mirror.origin)) return undefined;
-  const prefixOf = (key: string): string => {
-    const subtree = subtrees.find((one) => inSubtrees([one], key)) ?? '';
-    const end = key.indexOf('/', Math.max(1, (textPrefix(subtree) ?? subtree).length));
-    return end < 0 ? key : key.slice(0, end + 1);
-  };
-  const isComplete = count <= changed.length;
-  return combineUndos(
-    stored.map(({ key, revision }) => ({ keys: [isComplete ? key : prefixOf(key)], revision: revision - 1 })),
-  );
+  if (extent === undefined || extent.keys.length > MAX_PATHS || !hasHistory(mirror.origin)) return undefined;
+  const isStored = (key: string): boolean => mirror.get(key)?.lease === undefined;
+  const keys = extent.keys.filter((path) => {
+    const known = cause?.keys.filter(({ key }) => covers(path, key)) ?? [];
+    return known.length === 0 ? isStored(path) : known.some((one) => isClientWrite(one) && isStored(one.key));
+  });
+  return combineUndos([{ keys, revision: extent.revision }]);
 }
 
 /** One rollback that does the work of several; undefined if there are none, or if they have too many keys. */
 export function combineUndos(undos: readonly Undo[]): Undo | undefined {
-  const keys = [...new Set(undos.flatMap((undo) => undo.keys))].sort();
-  if (keys.length === 0 || keys.length > MAX_KEYS) return undefined;
-  return {
-    keys,
-    revision: undos.reduce((oldest, { revision }) => Math.min(oldest, revision), Number.POSITIVE_INFINITY),
-  };
+  const keys = coveringPaths(undos.flatMap((undo) => undo.keys));
+  const revision = undos.reduce((oldest, undo) => Math.min(oldest, undo.revision), Number.POSITIVE_INFINITY);
+  return keys.length === 0 || keys.length > MAX_PATHS || revision < 1 ? undefined : { keys, revision };
 }
 
 /** How a reconcile has ended. A change is `Untried` while a pause, a rollout or another file holds it back. */
@@ -75,6 +63,13 @@ export class UndoTracker {
     } else if (change !== undefined) this.#addLater(change, before);
   }
 
+  /** Adds a second rollback, for changes of which only the likeliest is in the first. */
+  widen(all: Undo | undefined): void {
+    const [first] = this.#undos;
+    if (first !== undefined && all !== undefined && !isDeepStrictEqual(first, all))
+      this.#undos = [first, all];
+  }
+
   clear(): void {
     this.#undos = [];
   }
@@ -85,7 +80,9 @@ export class UndoTracker {
     if (first === undefined && before === 'Failed') return;
     const all = combineUndos([...this.#undos, change]);
     // The first change stays the likely cause if it has failed by itself, and nobody has changed its keys since.
-    const isLikely = before === 'Failed' && !first?.keys.some((key) => change.keys.includes(key));
+    const isLikely =
+      before === 'Failed' &&
+      !first?.keys.some((key) => change.keys.some((other) => covers(key, other) || covers(other, key)));
     this.#undos = [isLikely ? first : undefined, all].filter((undo) => undo !== undefined);
   }
 }

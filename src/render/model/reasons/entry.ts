@@ -75,7 +75,7 @@ export function undoSteps({ undos = [], storeFlags }: Situation): readonly Step[
     const purpose =
       index === 0
         ? `To undo the change of ${keyList(undo)}`
-        : "If that isn't enough, to undo the later changes too";
+        : "If that isn't enough, to undo all changes since the file last worked";
     return { ...run(purpose, 'rollback', ...undo.keys), revision: undo.revision };
   });
 }

@@ -14,8 +14,23 @@ it('blames no key if there are too many to look at, also with several subtrees',
       record,
       undefined,
       new Mirror({ origin: 'c1', revision: 3, pairs }),
-    )?.keys[0]?.key;
+    )?.cause.keys[0]?.key;
   };
   expect(blamedAmong(10)).toBe('/a/z');
   expect(blamedAmong(10_000)).toBeUndefined();
+});
+
+it('finds all keys of the first missed revision, and the way back to the applied one', () => {
+  const pairs = [2, 7, 7, 9].map((modRevision, at) => ({ key: `/a/${at}`, value: '', modRevision }));
+  expect(
+    missedChange(
+      resource('x', { subtrees: ['/a'] }),
+      parseRecord({ applied: { revision: 3 } }),
+      undefined,
+      new Mirror({ origin: 'c1', revision: 9, pairs }),
+    ),
+  ).toMatchObject({
+    extent: { keys: ['/a/1', '/a/2'], revision: 6 },
+    all: { keys: ['/a/1', '/a/2', '/a/3'], revision: 3 },
+  });
 });

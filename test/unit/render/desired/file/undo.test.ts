@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { type DeepPartial, RenderCause } from '../../../../../src/proto/generated/render.js';
+import { ChangedKey, type DeepPartial } from '../../../../../src/proto/generated/render.js';
+import { dirtyFrom, merge } from '../../../../../src/render/desired/file/dirty.js';
 import { UndoTracker, undoOf } from '../../../../../src/render/desired/file/undo.js';
 
 const change = (revision: number, ...keys: string[]) => ({ keys, revision });
@@ -11,32 +12,48 @@ describe('the rollback of a change', () => {
     modRevision: 1,
     ...(key === '/leased' && { lease: { id: '1' } }),
   });
-  const undo = (cause: DeepPartial<RenderCause>, subtrees = [''], origin = 'c1') =>
-    undoOf(RenderCause.fromPartial(cause), subtrees, { get, origin });
+  const dirty = (changed: DeepPartial<ChangedKey>) => {
+    const { key = '', revision = 0 } = changed;
+    const range = { from: revision, to: revision };
+    const of = () => ChangedKey.fromPartial(changed);
+    return dirtyFrom(
+      {
+        type: 'keys',
+        range,
+        names: new Set([key]),
+        isOtherHistory: false,
+        committedAt: 0,
+        committedAtMs: 0,
+        of,
+      },
+      [key],
+    );
+  };
+  const undo = (changes: readonly DeepPartial<ChangedKey>[], origin = 'c1') =>
+    undoOf(changes.map(dirty).reduce(merge), { get, origin });
+  const puts = (...keys: string[]) => keys.map((key, index) => ({ key, revision: 7 + index }));
+  const fifty = (name: (index: number) => string) => Array.from({ length: 50 }, (_, index) => name(index));
 
-  test('restores its keys to the revision before the first', () => {
-    expect(
-      undo({
-        keys: [
-          { key: '/b', revision: 9 },
-          { key: '/a', revision: 7 },
-        ],
-      }),
-    ).toEqual(change(6, '/a', '/b'));
+  test('restores its keys to the revision before the first, however many follow', () => {
+    expect(undo(puts('/b', '/a'))).toEqual(change(6, '/a', '/b'));
+    expect(undo(puts('/db/a', ...fifty(() => '/web/a')))).toEqual(change(6, '/db/a', '/web/a'));
   });
 
-  test('restores a directory if not all keys are known, but never the root', () => {
-    const cause = { count: 50, keys: [{ key: '/web/servers/a', revision: 7 }] };
-    expect(undo(cause, ['/db', '/web/servers'])).toEqual(change(6, '/web/servers/'));
-    expect(undo(cause)).toEqual(change(6, '/web/'));
+  test('restores the nearest directory of many keys, but never the root', () => {
+    expect(undo(puts('/db/a', ...fifty((index) => `/sites/shop/${index}/port`)))).toEqual(
+      change(6, '/db/a', '/sites/shop/'),
+    );
+    expect(undo(puts(...fifty((index) => `/${index}`)))).toBeUndefined();
   });
 
   test('doesn’t exist for leases, other layers or other backends', () => {
-    const expired = { key: '/a', revision: 7, changedBy: { isInternal: true } };
     expect(
-      undo({ keys: [expired, { key: '/leased', revision: 7 }, { key: '/layer', revision: 0 }] }),
+      undo([{ key: '/a', revision: 7, changedBy: { isInternal: true } }, ...puts('/leased')]),
     ).toBeUndefined();
-    expect(undo({ keys: [{ key: '/a', revision: 7 }] }, [''], 'consul:a')).toBeUndefined();
+    const expired = puts(...fifty((index) => `/web/${index % 15}`));
+    expect(undo(expired.map((one) => ({ ...one, changedBy: { isInternal: true } })))).toBeUndefined();
+    expect(undo([{ key: '/layer', revision: 0 }])).toBeUndefined();
+    expect(undo(puts('/a'), 'consul:a')).toBeUndefined();
   });
 });
 
@@ -86,4 +103,13 @@ test.each<[string, Reconcile[], unknown[]]>([
   const tracker = new UndoTracker();
   for (const [ending, undo] of reconciles) tracker.record(ending, undo, undo !== undefined);
   expect(tracker.undos).toEqual(expected);
+});
+
+test('after a restart, the wider rollback remains if the first one hasn’t helped', () => {
+  const tracker = new UndoTracker();
+  tracker.record('Failed', aAgain, true);
+  tracker.widen(both);
+  expect(tracker.undos).toEqual([aAgain, both]);
+  tracker.record('Failed', change(9, '/a'), true);
+  expect(tracker.undos).toEqual([both]);
 });
