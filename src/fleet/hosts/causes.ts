@@ -125,6 +125,8 @@ const CONFDIR = /^\/\S*(?=\/(?:conf\.d|templates)\/)/;
 
 /** Leaves out what differs between hosts and files that have the same problem: paths, the item, times and process IDs. */
 function fingerprint({ dest, state, reason: { code, message, by, item = '' } }: Occurrence): string {
+  // A hook of the cluster is pending on every host, and each names the part of the wait that it knows.
+  if (state === 'pending' && dest !== '' && !dest.startsWith('/')) return JSON.stringify([dest, code]);
   const path = by || dest;
   const directory = path.slice(0, path.lastIndexOf('/') + 1);
   const text = withoutVolatile(

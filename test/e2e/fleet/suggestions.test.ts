@@ -163,6 +163,12 @@ check_cmd = "! grep bad '{{.src}}' && test ! -e ${cwd}/broken"`,
     await isRepaired('81');
   });
 
+  test.runIf(!hasStore)('a broken file of keys is the first thing that is said about a file', async () => {
+    writeFiles(host.cwd, { 'keys.json': '{' });
+    await host.until(/^host .*\nsource .*lost .*keys\.json/, 'render', 'why', host.dest);
+    await put('port', '81');
+  });
+
   test('a pause is ended', async () => {
     await host.ctl('render', 'pause', 'app');
     await put('port', '82');

@@ -166,9 +166,9 @@ export function describeNextStep(
 }
 
 /** Explains why no file is listed, or how many are hidden from this user. Empty if all files are listed. */
-export function unlistedFilesNote({ resources, hidden, hooks }: RenderStatusResponse): string {
+export function unlistedFilesNote({ resources, hidden, hooks, configErrors }: RenderStatusResponse): string {
   if (hidden === 0)
-    return resources.length + hooks.length === 0
+    return resources.length + hooks.length + configErrors.length === 0
       ? 'no file to render: conf.d has no resource, or no key matches a for_each'
       : '';
   const files = hidden === 1 ? '1 file is' : `${hidden} files are`;

@@ -30,7 +30,7 @@ import { hookJson } from './hooks.js';
 import { commandJson, enumJson, reasonJson, serviceJson, statusJson, timeJson } from './json.js';
 import { occurrenceOf } from './problems.js';
 import { responseJson } from './status.js';
-import { describeAuthor, describeNextStep, statusText } from './status-text.js';
+import { describeAuthor, describeNextStep, sourceLine, statusText } from './status-text.js';
 
 export const renderWhy = command({
   synopsis: '[flags] [FILE | HOOK]',
@@ -56,15 +56,18 @@ export const renderWhy = command({
         const text = statusText(status, clock.wallMs(), chooseIndicators(invocation.deps), connection);
         return { output: isJson ? responseJson(status) : text };
       }
+      const withSource = (output: string | GoJsonObject) => ({
+        output: withLostSource(output, status, clock.wallMs()),
+      });
       const explain = (dest: string) =>
         client.call(RenderService.why, { dest, resource: name, limit, reveal, texts: false }, 'read');
       const found = status.hooks.find((hook) => hook.name === name);
       if (found !== undefined) {
         const hook = reveal ? { ...found, lastOutput: (await explain('')).hookOutput } : found;
-        return { output: isJson ? hookWhyJson(hook) : hookText(hook, clock.wallMs(), connection) };
+        return withSource(isJson ? hookWhyJson(hook) : hookText(hook, clock.wallMs(), connection));
       }
       const response = { ...(await explain(resolve(name))), ...(!reveal && { diff: '' }) };
-      return { output: isJson ? whyJson(response) : whyText(response, clock.wallMs(), connection) };
+      return withSource(isJson ? whyJson(response) : whyText(response, clock.wallMs(), connection));
     });
   },
 });
@@ -75,6 +78,18 @@ function mostSevere({ resources, hooks, sourceState }: RenderStatusResponse): st
     .filter(({ status }) => (status?.reason ?? status?.warnings[0]) !== undefined)
     .map(({ dest, status }) => occurrenceOf(dest, status));
   return sourceState === 'lost' ? undefined : groupByCause(occurrences)[0]?.occurrences[0].dest;
+}
+
+/** A lost source comes first, because a file or hook is then up to date only with the last keys that were seen. */
+function withLostSource(
+  output: string | GoJsonObject,
+  status: RenderStatusResponse,
+  nowMs: number,
+): string | GoJsonObject {
+  if (status.sourceState !== 'lost') return output;
+  return typeof output === 'string'
+    ? `${printableLine(sourceLine(status, nowMs))}\n${output}`
+    : { ...snakeCase(status, 'sourceState', 'sourceError'), ...output };
 }
 
 function hookWhyJson(hook: HookStatus): GoJsonObject {

@@ -58,3 +58,13 @@ test('one command reaches exactly the hosts that have the same problem', () => {
   expect(causes).toMatchObject([{ steps }]);
   expect([...names, 'ab', 'c'].filter(hostMatcher(causes[0]?.steps[0]?.hosts ?? ''))).toEqual(names);
 });
+
+test('a hook that waits on every host is told once', () => {
+  const waits = ['a', 'b'].map((host) => ({
+    host,
+    dest: 'purge#1',
+    state: 'pending' as const,
+    reason: { code: 'HookAwaitsHosts', message: `waits for the files of ${host}` },
+  }));
+  expect(groupByCause(waits).map(headingOf)).toEqual(['hook purge#1 is pending on a, b']);
+});

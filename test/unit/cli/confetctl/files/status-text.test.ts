@@ -160,5 +160,6 @@ test('counts the files that the user may not see', () => {
 
 test('explains an empty conf.d, and replaces control characters', () => {
   expect(text([])).toBe('no file to render: conf.d has no resource, or no key matches a for_each\n');
+  expect(text([], undefined, { configErrors: ['a.toml: wrong'] })).toBe('config error: a.toml: wrong\n');
   expect(text([failing('a\u001b[2Jb')])).toContain('a\u{fffd}[2Jb');
 });
