@@ -80,7 +80,7 @@ function caveatOfNotice({ reason }: RenderProblem): Finding | undefined {
 function abridged(notice: RenderProblem): RenderProblem {
   const [first, ...rest] = notice.reason?.message.trimEnd().split('\n') ?? [];
   if (notice.reason === undefined || isWarning(notice) || rest.length === 0) return notice;
-  return { ...notice, reason: { ...notice.reason, message: `${first} (see confetctl render status)` } };
+  return { ...notice, reason: { ...notice.reason, message: `${first} …` } };
 }
 
 /**

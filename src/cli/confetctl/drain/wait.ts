@@ -104,6 +104,6 @@ export function whyUndrained(replies: Replies<'drain'>, timeoutMs: number): stri
   }
   if (results.some(({ state }) => state === 'drained')) return undefined;
   return results.length === 0
-    ? "connections can't be observed, because no host was counted: see `confetctl fleet status`, --hosts, and confetd's --report"
+    ? "connections can't be observed, because no host was counted: check --hosts, and confetd's --report"
     : `connections can't be observed, because no host has a file with service = "nginx" or service = "haproxy"`;
 }

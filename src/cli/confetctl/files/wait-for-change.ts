@@ -28,21 +28,22 @@ export async function waitForRender(
       throw failure(`the wait has ended without a result: ${messageOf(error)}\nTo wait again, run: ${again}`);
     },
   );
+  const status = suggest(storeConnection(invocation), 'render', 'status');
   const unread = describeUnread(change, response, 'on this host');
   const { findings, problems, warnings } = outcomeOfChange(response);
   await report(formatText(response), formatJson(response));
   await printProblems(invocation, problems, warnings);
   if (unread !== undefined) await invocation.deps.stderr(`warning: ${unread}\n`);
   if (response.moreNotices > 0)
-    await invocation.deps.stderr(`warning: and ${response.moreNotices} more: see confetctl render status\n`);
+    await invocation.deps.stderr(`warning: and ${response.moreNotices} more: see ${status}\n`);
   if (response.timedOut) {
     const within = `within ${formatDuration(timeoutMs)}`;
-    throw failure(`it was not rendered ${within}: see confetctl render status`);
+    throw failure(`it was not rendered ${within}: see ${status}`);
   }
   enforceContract(
     unread === undefined ? findings : [...findings, 'unread'],
     strictness,
-    (clause) => `${clause}: see confetctl render status`,
+    (clause) => `${clause}: see ${status}`,
   );
 }
 

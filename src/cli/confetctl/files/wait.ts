@@ -13,7 +13,7 @@ import { abbreviateList } from '../../progress.js';
 import { revisionArgument } from '../arguments.js';
 import { enforceContract } from '../change.js';
 import { badArguments, command, type Invocation } from '../command.js';
-import type { Connection } from '../suggestions.js';
+import { type Connection, suggest } from '../suggestions.js';
 import { showEndpoints } from './endpoints.js';
 import { shortenPath } from './paths.js';
 import { printProblems, problemJson } from './problems.js';
@@ -56,20 +56,18 @@ async function requireSuccess(
 ): Promise<void> {
   const { revision } = result;
   await printProblems(invocation, result.errors, result.warnings, connection);
-  if (result.timedOut) throw failure(timeoutMessage(result, timeout));
+  if (result.timedOut)
+    throw failure(`${timeoutMessage(result, timeout)}: see ${suggest(connection, 'render', 'status')}`);
   if (result.errors.length > 0) {
     if (result.failedCount === 0 && result.failedHooks > 0)
-      throw failure(`${plural(result.failedHooks, 'hook')} failed: see confetctl render status`);
-    if (result.failedCount === 0)
-      throw failure('conf.d or a template has errors: see confetctl render status');
-    throw failure(
-      `${plural(result.failedCount, 'file')} could not be brought to revision ${revision}: see confetctl render status`,
-    );
+      throw failure(`${plural(result.failedHooks, 'hook')} failed`);
+    if (result.failedCount === 0) throw failure('conf.d or a template has errors');
+    throw failure(`${plural(result.failedCount, 'file')} could not be brought to revision ${revision}`);
   }
   enforceContract(
     result.findings,
     { strict },
-    (clause) => `revision ${revision} was rendered, but ${clause}: see confetctl render status`,
+    (clause) => `revision ${revision} was rendered, but ${clause}`,
   );
 }
 
@@ -137,7 +135,7 @@ function summarize(
 function timeoutMessage({ revision, pending, sourceRevision }: WaitResult, timeoutMs: number): string {
   const files = pending.length === 0 ? '' : `, still pending: ${abbreviateList(pending.map(shortenPath))}`;
   const keys = sourceRevision < revision ? `, the renderer has the keys of revision ${sourceRevision}` : '';
-  return `revision ${revision} was not rendered within ${formatDuration(timeoutMs)}${keys}${files}: see confetctl render status`;
+  return `revision ${revision} was not rendered within ${formatDuration(timeoutMs)}${keys}${files}`;
 }
 
 function formatText({ files, errors, timedOut, revision }: WaitResult): string {

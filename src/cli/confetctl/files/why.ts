@@ -18,7 +18,7 @@ import {
   type ServiceStep,
   ServiceStep_Kind,
 } from '../../../proto/generated/render.js';
-import { describeTrigger, stateName, stateText } from '../../../proto/index.js';
+import { describeTrigger, stateName, stateText, warningLabel } from '../../../proto/index.js';
 import { snakeCase } from '../../output/json-line.js';
 import { chooseIndicators } from '../../output/layout.js';
 import { textOrJson } from '../../output/printer.js';
@@ -163,7 +163,7 @@ function stateLines(
     `${subject}: ${stateText(stateName(status))}${at}${behind}`,
     ...(reason === undefined ? [] : reasonLines('because', reason)),
     ...(next === '' ? [] : [field('next', next)]),
-    ...warnings.flatMap((warning) => reasonLines('warning', warning)),
+    ...warnings.flatMap((warning) => reasonLines(warningLabel(warning), warning)),
   ];
 }
 

@@ -1,6 +1,5 @@
 // What the commands that ask all hosts for something have in common.
 
-import type { Client } from '../../../client/index.js';
 import {
   type AskOptions,
   askHosts,
@@ -213,7 +212,7 @@ export async function printUncounted(invocation: Invocation, replies: Replies<Re
  * answered that they haven't, and `task` completes "hasn't …".
  */
 export async function requireAllHosts(
-  client: Client,
+  invocation: Invocation,
   { answered, silent, uncounted, outage }: Replies<RequestKind>,
   { failed, task, timeoutMs }: { readonly failed: number; readonly task: string; readonly timeoutMs: number },
 ): Promise<void> {
@@ -228,17 +227,18 @@ export async function requireAllHosts(
   if (behind === 0) return;
   const isLate = silent.some(({ presence }) => presence === 'running');
   const within = isLate ? ` within ${formatDuration(timeoutMs)}` : '';
-  const alarm = silent.length > 0 ? await alarmAdvice(client) : undefined;
+  const alarm = silent.length > 0 ? await alarmAdvice(invocation) : undefined;
   // The problems of the hosts that have answered are already printed.
-  const advice = alarm ?? (isLate ? 'see `confetctl fleet why`' : '');
+  const advice = alarm ?? (isLate ? `see ${suggest(storeConnection(invocation), 'fleet', 'why')}` : '');
   throw failure(
     `${behind} of ${plural(total, 'host')} ${behind === 1 ? "hasn't" : "haven't"} ${task}${within}${advice && `: ${advice}`}`,
   );
 }
 
-async function alarmAdvice(client: Client): Promise<string | undefined> {
+async function alarmAdvice(invocation: Invocation): Promise<string | undefined> {
+  const client = await invocation.client();
   const { alarms } = await client.alarm({}).catch(() => ({ alarms: [] }));
   if (alarms.length === 0) return undefined;
   const state = alarms.some(({ alarm }) => alarm === AlarmType.Nospace) ? 'is full' : 'has raised an alarm';
-  return `the store ${state}, so hosts can't answer: see \`confetctl alarm list\``;
+  return `the store ${state}, so hosts can't answer: see ${suggest(storeConnection(invocation), 'alarm', 'list')}`;
 }

@@ -13,7 +13,7 @@ import { plural, printableLine } from '../../../lib/text/index.js';
 import { INDENT, type Indicators, labeled, wrap } from '../../output/layout.js';
 import { abbreviateList } from '../../progress.js';
 import { maxDisplayWidth, padToWidth } from '../../width.js';
-import { type Connection, causeLines } from '../suggestions.js';
+import { type Connection, causeLines, suggest } from '../suggestions.js';
 import { STORE_FULL_TEXT, type StoreSpace } from './store-space.js';
 
 export interface HostStatus {
@@ -70,7 +70,7 @@ export function formatStatus(
     ...(unread.length === 0
       ? []
       : wrap(
-          `the details of ${plural(unread.length, 'host')} aren't shown: see \`confetctl fleet why HOST\``,
+          `the details of ${plural(unread.length, 'host')} aren't shown: see \`${suggest(connection, 'fleet', 'why', 'HOST')}\``,
           '',
         )),
     ...driftLines(hosts.map(({ host }) => host)),

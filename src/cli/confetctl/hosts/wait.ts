@@ -19,7 +19,7 @@ import { abbreviateList } from '../../progress.js';
 import { type Change, describeUnread, enforceContract, waitRequestOf } from '../change.js';
 import type { Invocation } from '../command.js';
 import type { Report } from '../report.js';
-import { causeLines, storeConnection } from '../suggestions.js';
+import { causeLines, storeConnection, suggest } from '../suggestions.js';
 import { ENDPOINT } from './endpoint.js';
 import { reader, readHosts, reportedReasonJson } from './reports.js';
 import {
@@ -99,7 +99,7 @@ export async function judgeReplies(
 
   const failed = answered.filter(({ answer }) => answer.state !== 'up_to_date').length;
   const task = change?.since === undefined ? `applied revision ${revision}` : 'applied it';
-  await requireAllHosts(client, replies, { failed, task, timeoutMs }).catch((error: unknown) => {
+  await requireAllHosts(invocation, replies, { failed, task, timeoutMs }).catch((error: unknown) => {
     const advice = absentHostsAdvice(invocation, { ...request, ...strictness, confdir }, replies);
     throw failure([messageOf(error), ...advice].join('\n'));
   });
@@ -120,7 +120,7 @@ export function enforceFindings(
     strictness,
     (clause, finding) => {
       const where = finding === 'unread' ? '' : ` on ${printable(abbreviateList(hostsWith(finding)))}`;
-      return `${clause}${where}: see \`confetctl fleet status\``;
+      return `${clause}${where}`;
     },
   );
 }
@@ -209,7 +209,10 @@ export async function printCauses(
     await deps.stderr(`${causeLines(cause, storeConnection(invocation)).join('\n')}\n`);
   const unlisted = answered.reduce((most, { answer }) => Math.max(most, answer.more ?? 0), 0);
   const more = unlisted + Math.max(0, causes.length - MAX_CAUSES);
-  if (more > 0) await deps.stderr(`warning: and at least ${more} more: see confetctl fleet why\n`);
+  if (more > 0)
+    await deps.stderr(
+      `warning: and at least ${more} more: see ${suggest(storeConnection(invocation), 'fleet', 'why')}\n`,
+    );
 }
 
 function messageJson({ dest, state, reason }: AnswerMessage) {

@@ -3,7 +3,7 @@
 
 import { isForOwnHost, type Step, stepText } from '../../../proto/index.js';
 import { BLOCKED, type GuardReason, PAUSED } from './blocked.js';
-import { type Entry, lines, type Situation, type StateName, type Variants } from './entry.js';
+import type { Entry, Situation, StateName, Variants } from './entry.js';
 import { FAILED } from './failed.js';
 import { PENDING, type PendingReason } from './pending.js';
 import { WARNINGS } from './warnings.js';
@@ -83,7 +83,10 @@ export function nextSteps(reason: Reason | Warning, situation: Situation): reado
   });
 }
 
-/** The whole explanation, for the log: what has happened, and a line for each next step. */
+/** The whole explanation, for the log: what has happened, and the next steps. A command ends its line, so that it can be copied. */
 export function explain(reason: Reason | Warning, situation: Situation): string {
-  return lines(describeReason(reason, situation.dest), ...nextSteps(reason, situation).map(stepText));
+  const steps = nextSteps(reason, situation);
+  const parts = [describeReason(reason, situation.dest), ...steps.map(stepText)];
+  const isOneLine = steps.every(({ command }) => command === undefined) && !parts[0]?.includes('\n');
+  return parts.join(isOneLine ? '. ' : '\n');
 }

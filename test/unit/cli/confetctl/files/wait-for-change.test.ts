@@ -158,7 +158,7 @@ describe('a daemon that renders', () => {
       notices: [{ dest: '/b', state: Status_State.FAILED, reason: { message: 'check failed\nits output' } }],
     });
     expect(await run('put', '--wait', 'k', 'v')).toMatchObject({
-      stderr: 'warning: /b: check failed (see confetctl render status)\n',
+      stderr: 'warning: /b: check failed …\n',
     });
   });
 
@@ -169,7 +169,9 @@ describe('a daemon that renders', () => {
     });
     expect(await run('put', '--wait', 'k', 'v')).toMatchObject({
       exitCode: 0,
-      stderr: `warning: /a: ${UNVERIFIED.message}\nwarning: and 2 more: see confetctl render status\n`,
+      stderr: expect.stringMatching(
+        `^warning: /a: ${UNVERIFIED.message}\nwarning: and 2 more: see confetctl render status --endpoints=\\S+\n$`,
+      ),
     });
   });
 

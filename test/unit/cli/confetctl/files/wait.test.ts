@@ -72,7 +72,7 @@ describe('render wait', () => {
   test('configuration errors fail the command, but don’t count as files', async () => {
     expect(await wait({ ...unchanged, configErrors: ['conf.d/b.toml:1:1: bad'] })).toMatchObject({
       exitCode: 1,
-      stderr: 'conf.d/b.toml:1:1: bad\nError: conf.d or a template has errors: see confetctl render status\n',
+      stderr: 'conf.d/b.toml:1:1: bad\nError: conf.d or a template has errors\n',
     });
   });
 
@@ -147,7 +147,7 @@ describe('render wait', () => {
     expect(run.stderr).toContain(
       '/etc/a: check failed: exit 1\n/etc/c: reload failed: exit 2\n/etc/b: paused\n',
     );
-    expect(run.stderr).toContain('3 files could not be brought to revision 7: see confetctl render status\n');
+    expect(run.stderr).toContain('3 files could not be brought to revision 7\n');
   });
 
   test('a failure after the revision, or one that is resolved, is ignored', async () => {
@@ -175,7 +175,7 @@ describe('render wait', () => {
       exitCode: 1,
       stdout: '',
       stderr: expect.stringContaining(
-        'revision 7 was not rendered within 50ms, the renderer has the keys of revision 6, still pending: /etc/b: see confetctl render status\n',
+        'revision 7 was not rendered within 50ms, the renderer has the keys of revision 6, still pending: /etc/b: see confetctl render status --endpoints=',
       ),
     });
     expect(JSON.parse((await wait(daemon, '-w', 'json')).stdout)).toMatchObject({
