@@ -50,3 +50,11 @@ test.each([
   expect(error?.message).toContain('hunter2');
   expect(error?.summary).not.toContain('hunter2');
 });
+
+test('a warning suggests a field of a value only if the file isn’t sensitive', async () => {
+  const template = await go.compile('{{(json (getv "/json")).hunter}}');
+  const warnings = (isSensitive: boolean) =>
+    JSON.stringify(template.render({ ...handlebars.renderContext({ keys }), isSensitive }).mistakes);
+  expect(warnings(false)).toContain('hunter2');
+  expect(warnings(true)).not.toContain('hunter2');
+});

@@ -26,7 +26,9 @@ export function reportNoValue(run: GoRun, node: Node): void {
     if (name === undefined || map === undefined) return 'this prints "<no value>": give it a default';
     if (map === run.variables)
       return `this prints "<no value>": set the variable ${name}, or use getenv with a default`;
-    return `this prints "<no value>": there is no field ${name}${didYouMean(name, Object.keys(map))}`;
+    // The names of a map's fields may come from a value.
+    const meant = run.isSensitive ? '' : didYouMean(name, Object.keys(map));
+    return `this prints "<no value>": there is no field ${name}${meant}`;
   }, node);
 }
 
