@@ -9,7 +9,10 @@ export interface Phrase {
   readonly summary: string;
 }
 
-/** Tags a template literal. Each substitution counts as a value, unless it is a phrase itself. */
+/**
+ * Tags a template literal. Each substitution counts as a value, unless it is a phrase itself. Write other characters than
+ * ASCII as escapes: the code of the executable is ASCII, and its build may not change a tagged literal.
+ */
 export function phrase(
   words: TemplateStringsArray,
   ...substitutions: readonly (Phrase | string | number | bigint | undefined)[]

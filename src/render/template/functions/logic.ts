@@ -140,7 +140,7 @@ export function isAmbiguousCondition(value: Value): value is string {
 export function strictTruthy(value: Value): boolean {
   if (isAmbiguousCondition(value)) {
     throw new FunctionError(
-      phrase`the text "${value}" counts as true: write (parseBool …) for its meaning or (eq … "${value}") to compare it`,
+      phrase`the text "${value}" counts as true: write (parseBool \u2026) for its meaning or (eq \u2026 "${value}") to compare it`,
     );
   }
   return isTruthy(value);
@@ -181,7 +181,7 @@ function compare(context: FunctionContext, a: Value, b: Value): number {
 
 function mismatchError(a: Value, b: Value): FunctionError {
   return new FunctionError(
-    phrase`${describeValue(a)} can't be compared with ${describeValue(b)}: convert one of them, with (atoi …) or with quotes`,
+    phrase`${describeValue(a)} can't be compared with ${describeValue(b)}: convert one of them, with (atoi \u2026) or with quotes`,
   );
 }
 

@@ -59,7 +59,7 @@ function lengthOf(directory: Directory, start: Path['start']): Data {
   if (entry === undefined) return directory.list().entries.length;
   if (start === 'this') return entry;
   throw new FunctionError(
-    phrase`.length is ambiguous, because ${quotedKey(directory.keys, `${directory.path}/length`)} exists: write (lookup … "length") for that key, or (len …) for the number of entries`,
+    phrase`.length is ambiguous, because ${quotedKey(directory.keys, `${directory.path}/length`)} exists: write (lookup \u2026 "length") for that key, or (len \u2026) for the number of entries`,
   );
 }
 
@@ -67,7 +67,9 @@ function lengthOf(directory: Directory, start: Path['start']): Data {
 function strictField(data: Data, name: string): Data {
   const field = fieldOf(data, name);
   if (field !== undefined || typeof data !== 'string' || !/^\s*\{\s*"/.test(data)) return field;
-  throw new FunctionError(phrase`text has no field ${shown(name)}: parse it first, as in {{#with (json …)}}`);
+  throw new FunctionError(
+    phrase`text has no field ${shown(name)}: parse it first, as in {{#with (json \u2026)}}`,
+  );
 }
 
 /** Returns the result of a path whose field number `index` is the missing key `absent`, or throws. */

@@ -23,7 +23,7 @@ export function print(run: HandlebarsRun, data: Data, source: string, isRaw: boo
   if (!isRaw && LINE_BREAK.test(text)) {
     const remark = describeWhiteSpace(text, (trimmed) => !LINE_BREAK.test(trimmed));
     throw new FunctionError(
-      phrase`${plain(source)} contains a line break or a NUL, which {{…}} rejects: write {{{…}}} to print it unchanged${plain(remark === undefined ? '' : `. The value ${remark}`)}`,
+      phrase`${plain(source)} contains a line break or a NUL, which {{\u2026}} rejects: write {{{\u2026}}} to print it unchanged${plain(remark === undefined ? '' : `. The value ${remark}`)}`,
     );
   }
   run.tick();
@@ -49,8 +49,8 @@ export const UNPRINTABLE = {
 
 function whyUnprintable(data: Exclude<Data, WithArguments>, source: string): Phrase {
   if (data instanceof Directory)
-    return phrase`the directory ${quotedKey(data.keys, `${data.path}/`)}: print a key in it, loop over it with {{#each …}}, or print (toJson …)`;
-  if (isAbsent(data)) return phrase`absent: give it a default, as in (ifAbsent "…" ${plain(source)})`;
+    return phrase`the directory ${quotedKey(data.keys, `${data.path}/`)}: print a key in it, loop over it with {{#each \u2026}}, or print (toJson \u2026)`;
+  if (isAbsent(data)) return phrase`absent: give it a default, as in (ifAbsent "\u2026" ${plain(source)})`;
   if (data instanceof KeyValue) return plain(UNPRINTABLE.pair);
   if (isList(data)) return plain(UNPRINTABLE.list);
   return isMap(data) ? plain(UNPRINTABLE.map) : phrase`${describeValue(data)}: print a field of it`;
