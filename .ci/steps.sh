@@ -26,7 +26,7 @@ tests() {
   local name=$1
   shift
   # For the command that repeats a failed file.
-  env | sed -nE '/^TEST_(NIGHTLY|SEED|E2E_PEER|EXECUTABLE|IMAGE|PLATFORMS|TIMING)=/p' | sort >"$REPORTS/$name.env"
+  env | sed -nE '/^TEST_(NIGHTLY|SEED|E2E_PEER|EXAMPLES|EXECUTABLE|IMAGE|PLATFORMS|TIMING)=/p' | sort >"$REPORTS/$name.env"
   step "$name" npx vitest run --outputFile.json="$REPORTS/$name.json" "$@"
 }
 
@@ -49,7 +49,7 @@ UNIT_PACKAGES=(acl attr haproxy nginx-light)
 # Those that all tests use. Debian's etcd is the last one with the v2 API.
 PACKAGES=(
   "${UNIT_PACKAGES[@]}"
-  bindfs certbot chromium curl debhelper debootstrap iproute2 pebble shellcheck systemd-container
+  bind9-dnsutils bindfs certbot chromium curl debhelper debootstrap iproute2 jq pebble shellcheck systemd-container
   etcd-client etcd-server patroni postgresql python3-etcd python3-etcd3 redis-server
   apache2 bind9 bird2 caddy dnsmasq keepalived knot libfcgi-bin lighttpd mosquitto nsd openssh-server
   pgbouncer php-fpm prometheus rsyslog squid stunnel4 supervisor unbound varnish

@@ -11,7 +11,7 @@ on:
       script:
         description: The script in .ci/ to run
         type: choice
-        options: [run, nightly, parts/benchmark, parts/timing, parts/nodes, parts/packaging, parts/image, parts/trials, parts/seeds]
+        options: [run, nightly, parts/benchmark, parts/timing, parts/nodes, parts/packaging, parts/image, parts/examples, parts/trials, parts/seeds]
 
 permissions:
   contents: read
@@ -64,7 +64,7 @@ jobs:
       matrix:
         script: >-
           ${{ fromJSON((github.event_name == 'schedule' || inputs.script == 'nightly')
-          && '["parts/benchmark", "parts/timing", "parts/nodes", "parts/packaging", "parts/image", "parts/trials", "parts/seeds"]'
+          && '["parts/benchmark", "parts/timing", "parts/nodes", "parts/packaging", "parts/image", "parts/examples", "parts/trials", "parts/seeds"]'
           || format('["{0}"]', inputs.script || 'run')) }}
     runs-on: ubuntu-24.04
     timeout-minutes: ${{ matrix.script == 'run' && 120 || 360 }}
@@ -84,7 +84,7 @@ jobs:
         with:
           go-version-file: test/support/peers/go.mod
           cache-dependency-path: test/support/peers/**/go.sum
-      - if: contains(fromJSON('["run", "parts/timing", "parts/packaging", "parts/trials"]'), matrix.script)
+      - if: contains(fromJSON('["run", "parts/timing", "parts/packaging", "parts/examples", "parts/trials"]'), matrix.script)
         uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba

@@ -42,6 +42,9 @@ const INSTALL = {
   'systemd-nspawn': 'apt-get install systemd-container',
   dh: 'apt-get install debhelper',
   shellcheck: 'apt-get install shellcheck',
+  jq: 'apt-get install jq',
+  dig: 'apt-get install bind9-dnsutils',
+  'systemd-analyze': 'apt-get install systemd',
 } as const;
 
 export type PeerName = keyof typeof INSTALL;

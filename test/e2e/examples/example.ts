@@ -1,0 +1,89 @@
+import { cpSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished } from 'vitest';
+import { Child, type Result, run } from '../../support/child.js';
+import { claimPort, Daemon, eventually, scratch } from '../../support/daemon.js';
+import { CONFETCTL, CONFETD } from '../../support/programs.js';
+import { fencesOf } from '../docs/resource-page.js';
+import { exec, pathWith, Terminal } from '../docs/terminal.js';
+
+type Strings = Readonly<Record<string, string>>;
+
+/** A copy of a directory of examples/, in which a user follows the README. What they start ends with the test. */
+export class Example {
+  readonly directory = scratch();
+  /** The variables of all commands. The terminal gets them at the first call of {@link type}. */
+  readonly env: Record<string, string> = {};
+  readonly #ports = new Map<number, number>();
+  #terminal: Terminal | undefined;
+
+  /** Replaces `ports` with free ones in all files. `programs` are shell scripts to put on the PATH, by name. */
+  static async copy(name: string, ports: readonly number[] = [], programs: Strings = {}): Promise<Example> {
+    const example = new Example();
+    example.env.PATH = pathWith({ confetd: exec(CONFETD), confetctl: exec(CONFETCTL), ...programs });
+    for (const port of ports) example.#ports.set(port, await claimPort());
+    cpSync(join('examples', name), example.directory, { recursive: true });
+    const replace = (digits: string): string => `${example.#ports.get(Number(digits)) ?? digits}`;
+    for (const file of readdirSync(example.directory, { recursive: true, encoding: 'utf8' })) {
+      const path = join(example.directory, file);
+      if (statSync(path).isFile()) writeFileSync(path, example.read(file).replace(/\d+/g, replace));
+    }
+    return example;
+  }
+
+  /** The port that has replaced one of the README. */
+  port(original: number): number {
+    return this.#ports.get(original) ?? original;
+  }
+
+  read(file: string): string {
+    return readFileSync(join(this.directory, file), 'utf8');
+  }
+
+  /** The README's code block that has this label after its language. */
+  block(label: string): string {
+    const found = fencesOf(this.read('README.md')).find(({ info }) => info === label);
+    if (found === undefined) throw new Error(`the README has no block "${label}"`);
+    return found.text;
+  }
+
+  /** Runs `confetd --confdir .` on free ports. */
+  async startDaemon(): Promise<Daemon> {
+    const daemon = await Daemon.start({ cwd: this.directory, args: ['--confdir', '.'], env: this.env });
+    onTestFinished(async () => void (await daemon.stop()));
+    this.env.ETCDCTL_ENDPOINTS = daemon.endpoint;
+    return daemon;
+  }
+
+  /** Types a block into a terminal that keeps its variables and jobs, and expects each command to succeed. */
+  async type(label: string): Promise<string> {
+    this.#terminal ??= new Terminal(this.directory, this.env);
+    const { output, failed } = await this.#terminal.type(this.block(label));
+    expect(failed, output).toEqual([]);
+    return output;
+  }
+
+  /** Starts a block of one command that keeps running, as in a terminal of its own. */
+  start(label: string, env: Strings = {}): Child {
+    const child = new Child('/bin/bash', ['-c', `exec ${this.block(label)}`], this.#options(env));
+    onTestFinished(async () => void (await child.end('SIGTERM')));
+    return child;
+  }
+
+  /** Runs commands until one of them fails. */
+  run(commands: string, env: Strings = {}): Promise<Result> {
+    return run('/bin/bash', ['-ec', commands], { ...this.#options(env), timeoutMs: 60_000 });
+  }
+
+  /** Repeats the commands of a block, which follow `$ `, until they print its other lines. */
+  async shows(label: string): Promise<void> {
+    const block = this.block(label);
+    const commands = block.match(/(?<=^\$ ).*\n/gm)?.join('') ?? '';
+    const stdout = block.replace(/^\$ .*\n/gm, '');
+    await eventually(async () => expect(await this.run(commands)).toMatchObject({ code: 0, stdout }));
+  }
+
+  #options(env: Strings) {
+    return { cwd: this.directory, env: { ...this.env, ...env } };
+  }
+}
