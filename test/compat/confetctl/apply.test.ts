@@ -195,10 +195,10 @@ describe.skipIf(!peers('etcd'))('export and apply against a real etcd', () => {
   });
 
   test('what exceeds a transaction needs --batches', async () => {
-    expect((await apply(manyKeys(129))).stderr).toMatch(
-      /^Error: applying 129 changes takes 129 operations and .* at most 128 \(--max-txn-ops\) and 1.6 MB \(--max-request-bytes\).*--batches/,
+    expect((await apply(manyKeys(4_097))).stderr).toMatch(
+      /^Error: applying 4097 changes .* at most 4096 changes \(with --max-txn-ops 128\) and 1.6 MB \(--max-request-bytes\).*--batches/,
     );
-    expect((await apply(manyKeys(2, 'v'.repeat(800_000)))).stderr).toContain('2 operations and 1.6 MB');
+    expect((await apply(manyKeys(2, 'v'.repeat(800_000)))).stderr).toContain('2 changes takes up to 1.6 MB');
     expect((await apply(manyKeys(1, 'v'.repeat(1_600_000)), '--batches')).stderr).toContain(
       'the value of "/app/k0" exceeds',
     );
@@ -208,21 +208,23 @@ describe.skipIf(!peers('etcd'))('export and apply against a real etcd', () => {
     expect(await stored()).toEqual({});
 
     const { stdout, stderr } = await apply(
-      manyKeys(1_100),
+      manyKeys(4_100),
       '--batches',
       '--prefix=/app',
       '--prune',
       '-w',
       'json',
     );
-    expect(stderr).toBe('warning: 9 transactions are not atomic: hosts may render the states between them\n');
-    expect(JSON.parse(stdout).revisions).toHaveLength(9);
-    expect(JSON.parse((await ctl(['export', '-w', 'json'])).stdout)).toEqual(JSON.parse(manyKeys(1_100)));
+    expect(stderr).toBe(
+      'warning: 33 transactions are not atomic: hosts may render the states between them\n',
+    );
+    expect(JSON.parse(stdout).revisions).toHaveLength(33);
+    expect(JSON.parse((await ctl(['export', '-w', 'json'])).stdout)).toEqual(JSON.parse(manyKeys(4_100)));
     expect((await apply(manyKeys(2, 'v'.repeat(800_000)), '--batches', '--dry-run')).stdout).toContain(
       'nothing was checked: the changes have 1.6 MB, and a check is one request',
     );
     // Only the changes count towards the limit.
-    expect((await apply(manyKeys(1_101))).stdout).toContain('1 added, 0 changed, 0 deleted, 1100 unchanged');
+    expect((await apply(manyKeys(4_101))).stdout).toContain('1 added, 0 changed, 0 deleted, 4100 unchanged');
   });
 
   test.each([

@@ -64,14 +64,14 @@ describe.skipIf(!peers('etcd'))('rollback against a real etcd', () => {
     let revision = 0;
     for (let at = 0; at < 25; at++) revision = await put(`k${String(at).padStart(2, '0')}`, 'old');
     await ctl('del', '--prefix', prefix);
-    const run = await ctl('rollback', prefix, `--revision=${revision}`, '--max-txn-ops=10', '-w', 'json');
+    const run = await ctl('rollback', prefix, `--revision=${revision}`, '--max-txn-ops=9', '-w', 'json');
     const { put: count, deleted, revisions } = JSON.parse(run.stdout) as Record<string, number[]>;
     expect([count, deleted, revisions?.length]).toEqual([25, 0, 3]);
     expect((await all()).length).toBe(50);
   });
 
   test('splits values that together exceed the request size limit', async () => {
-    const big = 'x'.repeat(700_000);
+    const big = 'x'.repeat(800_000);
     await put('a', big);
     const revision = await put('b', big);
     await ctl('del', '--prefix', prefix);

@@ -6,7 +6,7 @@ import { failure } from '../../exit-error.js';
 import { badArguments, command, type Invocation } from '../command.js';
 import { type Report, withReport } from '../report.js';
 import { review, tooLargeToCheck } from './apply/review.js';
-import { transactionLimits } from './apply/write.js';
+import { STEP_OVERHEAD_BYTES, transactionLimits } from './apply/write.js';
 import {
   explainPrefixDenial,
   isUnder,
@@ -16,17 +16,16 @@ import {
   readRanges,
   revisionsText,
   splitIntoTransactions,
+  type TransactionLimits,
 } from './bulk.js';
+import { nestedTransaction } from './nested-transaction.js';
 import { prepareWait, validateWaitFlags, WAIT_FLAGS } from './wait-flags.js';
-
-/** Limit for the keys and values of one transaction; etcd rejects requests of more than 1.5 MiB. */
-const MAX_TXN_BYTES = 1024 * 1024;
 
 export const rollback = command({
   synopsis: 'PREFIX… --revision N',
   description:
     'A PREFIX is a key, and all keys below it: /app has /app/port, but not /apple.\n' +
-    'This is a new revision, which all hosts render. Stops if a key changes meanwhile. More keys than --max-txn-ops take several revisions. Leased keys are neither created nor deleted.',
+    'This is a new revision, which all hosts render. Stops if a key changes meanwhile. More than 4,096 keys or 1.5 MiB take several revisions. Leased keys are neither created nor deleted.',
   flags: {
     revision: flag.integer('the revision to restore'),
     ...MAX_TXN_OPS_FLAG,
@@ -58,7 +57,12 @@ export const rollback = command({
     const changed = new Set(changes.map(({ key }) => key.toString('latin1')));
     const previous = async () => latest.pairs.filter(({ key }) => changed.has(key.toString('latin1')));
     const waitFor = await prepareWait(invocation, flags, origins, previous);
-    const revisions = await applyChanges(client, changes, flags['max-txn-ops']);
+    const revisions = await applyChanges(
+      client,
+      changes,
+      latest.revision,
+      transactionLimits(flags['max-txn-ops'], invocation.globals['max-request-bytes']),
+    );
     await withReport(invocation, async (report) => {
       await reportSummary(report, changes, revisions);
       // Keys that are already restored may not have been applied.
@@ -116,15 +120,21 @@ function preview(
 async function applyChanges(
   client: Client,
   changes: readonly Restoration[],
-  maxOps: number,
+  readRevision: number,
+  limits: TransactionLimits,
 ): Promise<number[]> {
   const revisions: number[] = [];
   let restoredCount = 0;
-  for (const batch of splitIntoTransactions(changes, { maxOps, maxBytes: MAX_TXN_BYTES }, restorationBytes)) {
-    const { succeeded, header } = await client.txn({
-      compare: batch.map(({ key, modRevision }) => modifiedAt(key, modRevision)),
-      success: batch.map(restorationOp),
-    });
+  const batches = [...splitIntoTransactions(changes, limits, restorationBytes)];
+  const writes = changes.map((change) => ({ key: change.key, op: restorationOp(change) }));
+  const nested = batches.length > 1 ? nestedTransaction(writes, readRevision, limits) : undefined;
+  for (const batch of nested === undefined ? batches : [changes]) {
+    const { succeeded, header } = await client.txn(
+      nested ?? {
+        compare: batch.map(({ key, modRevision }) => modifiedAt(key, modRevision)),
+        success: batch.map(restorationOp),
+      },
+    );
     if (!succeeded) {
       throw failure(
         `a key changed meanwhile: ${restoredCount} of ${changes.length} keys are restored; run the command again`,
@@ -138,7 +148,7 @@ async function applyChanges(
 
 /** The key counts twice, because the comparison contains it as well. */
 function restorationBytes({ key, put }: Restoration): number {
-  return 2 * key.length + (put?.value.length ?? 0);
+  return 2 * key.length + (put?.value.length ?? 0) + STEP_OVERHEAD_BYTES;
 }
 
 function restorationOp({ key, put }: Restoration) {
