@@ -55,7 +55,7 @@ export {
   type Variant,
   variantsOf,
 } from './hosts/totals.js';
-export { ALIVE_PREFIX, HOSTS_PREFIX, hostKeys } from './keys.js';
+export { ALIVE_PREFIX, FOLLOWERS_PREFIX, followerKey, HOSTS_PREFIX, hostKeys } from './keys.js';
 export {
   DEPLOY_PERMISSIONS,
   DRAIN_PERMISSIONS,

@@ -14,6 +14,13 @@ export const HOOK_POSITIONS_PREFIX = `${RESERVED_DIRECTORY}hooks/positions/`;
 export const HOOK_LOCKS_PREFIX = `${RESERVED_DIRECTORY}hooks/locks/`;
 /** `hooks/awaited/ID` names the hosts whose files such a hook waits for. It has the lease of the lock. */
 export const HOOK_AWAITED_PREFIX = `${RESERVED_DIRECTORY}hooks/awaited/`;
+/** `followers/PREFIX` names the `confetctl apply` that keeps the keys of that prefix equal to a source. It has a lease. */
+export const FOLLOWERS_PREFIX = `${RESERVED_DIRECTORY}followers/`;
+
+/** The key ends with a slash, so it is a prefix of the keys for all paths below this one, and of no others. */
+export function followerKey(path: string): string {
+  return `${FOLLOWERS_PREFIX}${path.replace(/^\//, '')}`.replace(/\/?$/, '/');
+}
 
 /** The keys of all records of a host. */
 export function hostKeys(name: string): readonly string[] {

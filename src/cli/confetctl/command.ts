@@ -103,6 +103,21 @@ export class Invocation {
     return client;
   }
 
+  /**
+   * Returns an invocation for a background task, which passes all of its output to `write` and has no status line. It
+   * shares the client of this one, and closes only those that it creates.
+   */
+  redirected(write: (text: string) => void): Invocation {
+    const print = async (output: Output) => write(output.toString());
+    const deps = { ...this.deps, stdout: print, stderr: print, isTerminal: false, status: NULL_STREAM };
+    const task = new Invocation(this.args, this.argsBeforeDashes, this.globals, deps, {
+      given: this.endpointsGiven,
+    });
+    task.#client = this.#client;
+    task.#credentials = this.#credentials;
+    return task;
+  }
+
   /** Loads the printer for `--write-out`. */
   async printer(valueOnly = false): Promise<Printer> {
     const { 'write-out': format, hex } = this.globals;

@@ -1,7 +1,7 @@
 import type { HealthCheck, ProcessIdentity } from '../../fleet/index.js';
 import type { Clock, Dns, Random } from '../../lib/io/index.js';
 import type { LocalSocket } from '../../lib/local-socket/index.js';
-import type { StartChild } from '../../lib/subprocess/index.js';
+import type { RunCommand, StartChild } from '../../lib/subprocess/index.js';
 import type { Host, Probe } from '../../render/service/index.js';
 import type { Output } from '../output/printer.js';
 import type { StatusStream } from '../progress.js';
@@ -48,11 +48,13 @@ export interface SnapshotFiles {
   identity(settings: string): MemberIdentity;
 }
 
-/** The dependencies of `register`, which runs a service and checks its health. */
+/** The dependencies of `register`, which runs a service and checks its health, and of an `apply` that runs a command. */
 export interface RegisterDeps {
   /** Starts a command that is killed when this process exits. */
   readonly start: StartChild;
+  readonly run: RunCommand;
   readonly check: (probe: Probe) => HealthCheck;
+  readonly hostname: string;
   readonly process: ProcessIdentity;
   /** Calls the listener for each signal that this process receives, instead of the signal's default action. */
   onSignal(listener: (signal: NodeJS.Signals) => void): void;

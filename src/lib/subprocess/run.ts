@@ -8,6 +8,7 @@ import { OutputPipe } from './pipe.js';
 import { killProcessGroup } from './process-group.js';
 import { loadSpawn } from './spawn.js';
 import type { CommandOptions, CommandSpec, RunCommand } from './types.js';
+import { signalAtExit } from './watchdog.js';
 
 const MAX_OUTPUT_BYTES = 64 * 1024;
 const DEFAULT_KILL_GRACE_MS = 2_000;
@@ -17,7 +18,7 @@ type StopReason = 'timeout' | 'cancelled';
 
 /**
  * The real {@link RunCommand}. The child leads its own process group, so that a timeout also kills the processes that it
- * started. The run ends when the child exits. Background processes keep running, also after confetd has exited, and
+ * started. The run ends when the child exits. By default, background processes keep running, also after confetd has exited, and
  * their output is discarded.
  */
 export function commandRunner(clock: Clock): RunCommand {
@@ -76,9 +77,11 @@ async function run(
     });
     const input = child.stdin && writeInput(options.input ?? '', child.stdin);
 
+    const cancelWatchdog = options.leavesNoProcesses ? signalAtExit(spawn, -child.pid, 'SIGKILL') : undefined;
     const stopped = await stopOrExit(exit, options, clock);
-    if (stopped !== undefined)
+    if (stopped !== undefined || options.leavesNoProcesses)
       await killProcessGroup(child.pid, options.killGraceMs ?? DEFAULT_KILL_GRACE_MS, clock);
+    cancelWatchdog?.();
     const { exitCode, signal } = await exit;
 
     if (stopped === 'cancelled') return { type: 'cancelled' };

@@ -45,6 +45,8 @@ export interface CommandOptions {
   readonly onOutput?: (chunk: Buffer) => void;
   /** Receives standard output, which is then kept apart: `onOutput` and the result have only standard error. */
   readonly onStdout?: (chunk: Buffer) => void;
+  /** Also ends the command's background processes when it exits, and all of its processes if this one is killed. */
+  readonly leavesNoProcesses?: boolean;
   /** Ends the run early, as a timeout does. */
   readonly signal?: AbortSignal;
 }

@@ -1,8 +1,9 @@
+import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { RegisterDeps } from '../../cli/index.js';
 import { currentProcess, probeCheckFactory } from '../../fleet/index.js';
 import { NodeClock } from '../../lib/node/index.js';
-import { loadChildStarter } from '../../lib/subprocess/index.js';
+import { commandRunner, loadChildStarter } from '../../lib/subprocess/index.js';
 import { FORWARDED_SIGNALS, linuxProcesses, type ProcessInfo } from '../../render/service/index.js';
 
 const SIGNALS = ['SIGTERM', 'SIGINT', 'SIGHUP', ...FORWARDED_SIGNALS] as const;
@@ -12,7 +13,9 @@ export async function loadServiceDeps(): Promise<RegisterDeps> {
   const clock = new NodeClock();
   return {
     start: await loadChildStarter(clock),
+    run: commandRunner(clock),
     check: probeCheckFactory(clock),
+    hostname: hostname(),
     process: currentProcess(),
     onSignal,
   };

@@ -8,6 +8,8 @@ const MAX_DEPTH = 200;
 /** Receives the keys, as a Map does. */
 interface KeySink {
   set(key: string, value: string): void;
+  /** Gets each name as it is written, before `..` and repeated slashes are resolved, and may throw. */
+  readonly checkName?: ((name: string) => void) | undefined;
 }
 
 /**
@@ -27,7 +29,12 @@ function walk(value: unknown, key: string, depth: number, into: KeySink): void {
   if (depth > MAX_DEPTH) throw new Error(`nested deeper than ${MAX_DEPTH} levels`);
   const children = childEntries(value);
   if (children !== undefined) {
-    for (const [name, child] of children) walk(child, posix.join(key, segmentName(name)), depth + 1, into);
+    for (const [name, child] of children) {
+      const text = segmentName(name);
+      // The name of a directory may end with a slash.
+      into.checkName?.(typeof child === 'object' ? text.replace(/\/$/, '') : text);
+      walk(child, posix.join(key, text), depth + 1, into);
+    }
     return;
   }
   const text = formatScalar(value);

@@ -1,4 +1,9 @@
-import { DEPLOY_PERMISSIONS, DRAIN_PERMISSIONS, type FleetPermissions } from '../../../fleet/index.js';
+import {
+  DEPLOY_PERMISSIONS,
+  DRAIN_PERMISSIONS,
+  type FleetPermissions,
+  followerKey,
+} from '../../../fleet/index.js';
 import { isRemoteEtcdError, RESERVED_DIRECTORY } from '../../../lib/index.js';
 import { type Permission, Permission_Type as Type } from '../../../proto/generated/etcd_auth.js';
 import { AuthService } from '../../../proto/generated/etcd_rpc.js';
@@ -21,6 +26,7 @@ export async function addReadyMadeRole(
     );
   const wanted = [
     ...paths.flatMap(pathPermissions),
+    ...deploy.map((path) => forPrefix(followerKey(path), Type.Readwrite)),
     ...fleetPermissions(deploy.length > 0 ? DEPLOY_PERMISSIONS : DRAIN_PERMISSIONS),
   ];
   const created = await invocation.call(AuthService.roleAdd, { name }, 'write').catch((error: unknown) => {

@@ -83,7 +83,8 @@ function rethrowAfter(beginning: string): (error: unknown) => never {
   };
 }
 
-async function chooseWait(
+/** Like {@link prepareWait}, but the errors don’t say whether the change is stored. */
+export async function chooseWait(
   invocation: Invocation,
   { drain, hosts, timeout: givenMs, mayDrainNothing = false, ...strictness }: WaitFlags,
   origins: Origins,

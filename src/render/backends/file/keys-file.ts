@@ -23,6 +23,8 @@ export interface KeysFileOptions {
    * second YAML document. Values keep their text, where confd would turn `1.10` into `1.1`.
    */
   readonly strict?: boolean;
+  /** Gets each name or key as it is written, and throws to reject the file. */
+  readonly checkName?: (name: string) => void;
 }
 
 export type KeysFile =
@@ -38,7 +40,7 @@ export type KeysFile =
 /** Never throws. An error has the form `name:line:column: message` or `name: message`, and never quotes a value. */
 export async function parseKeysFile(
   text: string,
-  { name, isJson, strict = false }: KeysFileOptions,
+  { name, isJson, strict = false, checkName }: KeysFileOptions,
 ): Promise<KeysFile> {
   const { value: root, error } = await parseText(text, isJson, strict);
   if (error !== undefined)
@@ -51,8 +53,9 @@ export async function parseKeysFile(
   try {
     if (Array.isArray(root)) {
       for (const [index, item] of root.entries()) set(...flatEntry(item, `item ${index + 1} of the list`));
+      for (const key of keys.keys()) checkName?.(key);
     } else {
-      flatten(root, { set });
+      flatten(root, { set, checkName });
       if (strict) rejectValueBesideChildren(keys);
     }
     return { keys, hasDocument: root !== null && root !== undefined };

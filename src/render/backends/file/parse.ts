@@ -17,13 +17,20 @@ export async function parseText(text: string, isJson: boolean, strict = false): 
     try {
       const value: unknown = JSON.parse(text);
       // JSON.parse drops duplicates, and digits of long numbers. The YAML parser accepts all JSON and keeps both.
-      if (!strict && !/\d{16}/.test(text)) return { value };
+      if (strict ? isLossless(value, text) : !/\d{16}/.test(text)) return { value };
     } catch {
       const { message, ...position } = locateJsonSyntaxError(text);
       return { error: { ...position, message: `not valid JSON: ${message}` } };
     }
   }
   return parseYaml(text, strict);
+}
+
+/** Whether parsed JSON has all of its text, as with the output of jq. The YAML parser takes seconds for a long list. */
+function isLossless(value: unknown, text: string): boolean {
+  const trimmed = text.trim();
+  const hasExponent = /\de[+-]\d+[\s,\]}]/.test(text);
+  return !hasExponent && JSON.stringify(value, null, trimmed.includes('\n') ? 2 : 0) === trimmed;
 }
 
 async function parseYaml(text: string, strict: boolean): Promise<ParsedText> {

@@ -1,52 +1,37 @@
-import { flag } from '../../../../lib/flags/index.js';
 import { messageOf } from '../../../../lib/index.js';
 import { plural } from '../../../../lib/text/index.js';
 import { EXIT, ExitError, failure } from '../../../exit-error.js';
 import { textOrJson } from '../../../output/printer.js';
-import { progressBar } from '../../../progress.js';
-import { badArguments, command, type Invocation } from '../../command.js';
+import { badArguments, command } from '../../command.js';
 import { withReport } from '../../report.js';
-import { explainPrefixDenial, MAX_TXN_OPS_FLAG, rangesUnder, revisionsText } from '../bulk.js';
-import { prepareWait, validateWaitFlags, WAIT_FLAGS } from '../wait-flags.js';
+import { revisionsText } from '../bulk.js';
+import { prepareWait, validateWaitFlags } from '../wait-flags.js';
+import { APPLY_FLAGS } from './flags.js';
 import { readInput } from './input.js';
-import { type Plan, planChanges } from './plan.js';
-import { DISABLED, review, tooLargeToCheck } from './review.js';
+import { changeOf, checkPlan, countsText, planList, writeWithProgress } from './steps.js';
 import { undoAdvice } from './undo.js';
-import {
-  explainLimit,
-  type Transactions,
-  toTransactions,
-  transactionLimits,
-  type WriteDeps,
-  write,
-} from './write.js';
 
 export const apply = command({
   synopsis: 'PATH… [--prefix P [--prune]] [--dry-run [--exit-code]] [--wait] [--strict]',
   description:
-    'A PATH is a YAML or JSON file, such as `export` writes, a directory of them, or - for standard input. First shows how keys and rendered files would change, and has the host at the endpoint run the services’ checks. Writes nothing if a check fails, or if a key is changed meanwhile.',
-  flags: {
-    prefix: flag.string('the path under which all keys of the file must be'),
-    prune: flag.boolean('delete the other keys under --prefix, except leased ones'),
-    check: flag.boolean(
-      'if given, a check that can’t run fails; --check=false writes the keys without checks',
-      { default: true },
-    ),
-    'dry-run': flag.boolean('show and check the changes without writing them'),
-    'exit-code': flag.boolean(`with --dry-run: exit ${EXIT.wouldChange} if a key would change`),
-    ...WAIT_FLAGS,
-    batches: flag.boolean("write what exceeds one transaction in several, which isn't atomic"),
-    ...MAX_TXN_OPS_FLAG,
-  },
+    'A PATH is a YAML or JSON file, such as `export` writes, a directory of them, or - for standard input. First shows how keys and rendered files would change, and has the host at the endpoint run the services’ checks. Writes nothing if a check fails, or if a key is changed meanwhile.\n' +
+    'To follow a source of servers, replace PATH with `--interval 10s -- COMMAND [ARG…]` or `--follow -- COMMAND [ARG…]`. Each list that the command prints is then applied. If it fails, the keys stay, and it is run again.',
+  flags: APPLY_FLAGS,
   async run(invocation, flags, origins) {
     const { deps, globals, args: paths } = invocation;
-    if (paths.length === 0) throw badArguments('apply needs a file, a directory, or - for standard input');
     if (flags['exit-code'] && !flags['dry-run']) throw badArguments('--exit-code needs --dry-run');
     if (flags.prune && flags.prefix === '')
       throw badArguments('--prune needs --prefix, the path under which keys may be deleted');
     validateWaitFlags(flags, origins);
     // The checks run by default, but only an explicit --check insists on them.
     const strictness = { strict: flags.strict, check: flags.check && origins.check === 'flag' };
+    if (flags.follow || origins.interval !== 'default') {
+      const { followSource } = await import('./follow/follow.js');
+      return await followSource(invocation, { flags, origins, strictness });
+    }
+    if (origins.ttl !== 'default')
+      throw badArguments('--ttl needs --interval or --follow, which keep the keys alive');
+    if (paths.length === 0) throw badArguments('apply needs a file, a directory, or - for standard input');
     const waitFlags = {
       ...flags,
       ...strictness,
@@ -56,12 +41,7 @@ export const apply = command({
     // Fails for other formats before anything is written.
     textOrJson(globals['write-out'], 'text', 'json');
     const desired = await readInput(deps, paths, flags.prefix);
-    const limits = transactionLimits(flags['max-txn-ops'], globals['max-request-bytes']);
-    const client = await invocation.client();
-    const pruned = flags.prune ? rangesUnder(flags.prefix) : [];
-    const plan = await planChanges(client, desired, pruned, limits).catch((error: unknown) => {
-      throw flags.prune ? explainPrefixDenial(flags.prefix, error) : explainLimit(error);
-    });
+    const plan = await planList(invocation, flags, desired);
     const previous = async () => plan.changes.flatMap(({ before }) => before ?? []);
     const waitFor = await prepareWait(invocation, waitFlags, origins, previous);
 
@@ -79,15 +59,7 @@ export const apply = command({
           deleted: [],
         });
       }
-      const transactions = toTransactions(plan, limits, flags.batches);
-      const count = transactions.writes.length;
-      await review(invocation, report, plan.changes, strictness, {
-        skipped: flags.check ? tooLargeToCheck(plan.changes, limits.maxBytes) : DISABLED,
-      });
-      if (count > 1)
-        await deps.stderr(
-          `warning: ${count} transactions are not atomic: hosts may render the states between them\n`,
-        );
+      const transactions = await checkPlan(invocation, flags, plan, { report, strictness });
       if (flags['dry-run']) {
         await report(`dry run, nothing was written: ${countsText(plan)}\n`, {});
         if (flags['exit-code']) throw new ExitError(EXIT.wouldChange, '');
@@ -98,39 +70,11 @@ export const apply = command({
       const undo = (firstRevision: number) => undoAdvice(keys, firstRevision - 1, globals);
       const revisions = await writeWithProgress(invocation, transactions, keys.length, undo);
       await report(`${revisionsText(revisions)}: ${countsText(plan)}\n`, { revisions });
-      const [first = 0, last = 0] = [revisions[0], revisions.at(-1)];
       try {
-        await waitFor(report, {
-          revision: last,
-          since: first,
-          written: plan.changes.filter(({ value }) => value !== undefined).map(({ key }) => key),
-          deleted: plan.changes.filter(({ value }) => value === undefined).map(({ key }) => key),
-        });
+        await waitFor(report, changeOf(plan, revisions));
       } catch (error) {
-        throw failure(`${messageOf(error)}\n${undo(first)}`);
+        throw failure(`${messageOf(error)}\n${undo(revisions[0] ?? 0)}`);
       }
     });
   },
 });
-
-async function writeWithProgress(
-  invocation: Invocation,
-  transactions: Transactions,
-  total: number,
-  undo: WriteDeps['undo'],
-): Promise<readonly number[]> {
-  const client = await invocation.client();
-  const progress = invocation.progress();
-  let written = 0;
-  progress.show(() => `${progressBar(written / total)} ${written} of ${plural(total, 'key')} written`);
-  const onWritten = (count: number): void => {
-    written = count;
-  };
-  return await write({ client, onWritten, undo }, transactions).finally(() => progress.done());
-}
-
-function countsText({ changes, unchanged }: Plan): string {
-  const deleted = changes.filter(({ value }) => value === undefined).length;
-  const added = changes.filter(({ before }) => before === undefined).length;
-  return `${added} added, ${changes.length - added - deleted} changed, ${deleted} deleted, ${unchanged.length} unchanged`;
-}

@@ -30,8 +30,17 @@ export async function readInput(
 async function readFile(deps: InputDeps, path: string, prefix: string): Promise<ReadonlyMap<string, string>> {
   const name = path === '-' ? 'standard input' : path;
   const text = await readText(path === '-' ? deps.stdin : deps.streamFile(path), name);
-  const options = { name, isJson: path.endsWith('.json'), strict: true };
-  const { keys, hasDocument, error } = await parseKeysFile(text, options);
+  return await parseKeys(text, prefix, { name, isJson: path.endsWith('.json') });
+}
+
+/** Parses a keys file, all of whose keys must be under the prefix. */
+export async function parseKeys(
+  text: string,
+  prefix: string,
+  options: Parameters<typeof parseKeysFile>[1],
+): Promise<ReadonlyMap<string, string>> {
+  const { name } = options;
+  const { keys, hasDocument, error } = await parseKeysFile(text, { ...options, strict: true });
   if (error !== undefined) throw failure(error);
   // This is what a failed command leaves in a pipe, and --prune would delete every key for it.
   if (!hasDocument) throw failure(`${name} is empty: if you mean no keys, write {}`);

@@ -23,7 +23,18 @@ export interface Plan {
   /** The ranges in which all other keys are deleted, and the revision at which they were read. */
   readonly pruned: readonly RangeSelector[];
   readonly revision: number;
+  /** The lease of the keys that are written; 0 for none. */
+  readonly lease: bigint;
 }
+
+export interface KeyOwner {
+  /** The lease that the owner's keys get; 0 for none. */
+  readonly lease: bigint;
+  /** Whether the owner may change and delete the keys that have this lease. */
+  readonly owns: (lease: bigint) => boolean;
+}
+
+const UNLEASED: KeyOwner = { lease: 0n, owns: (lease) => lease === 0n };
 
 /** Compares the desired keys with the store. If `pruned` has any range, the ranges must contain all desired keys. */
 export async function planChanges(
@@ -31,6 +42,7 @@ export async function planChanges(
   desired: ReadonlyMap<string, string>,
   pruned: readonly RangeSelector[],
   limits: TransactionLimits,
+  { lease, owns }: KeyOwner = UNLEASED,
 ): Promise<Plan> {
   const { pairs, revision } =
     pruned.length > 0 ? await readRanges(client, pruned) : await readKeys(client, desired.keys(), limits);
@@ -39,14 +51,15 @@ export async function planChanges(
   const unchanged: KeyValue[] = [];
   for (const [key, text] of desired) {
     const [before, value] = [current.get(key), bytesOf(text)];
-    if (before?.value.equals(value) === true) unchanged.push(before);
+    if (before?.value.equals(value) === true && (before.lease === lease || !owns(before.lease)))
+      unchanged.push(before);
     else changes.push({ key: bytesOf(key), before, value });
   }
-  rejectLeased(changes, 'remove it from the file, or delete it first');
+  rejectLeased(changes, 'remove it from the file, or delete it first', owns);
   for (const [key, before] of current) {
-    if (!desired.has(key) && before.lease === 0n) changes.push({ key: before.key, before, value: undefined });
+    if (!desired.has(key) && owns(before.lease)) changes.push({ key: before.key, before, value: undefined });
   }
-  return { changes, unchanged, pruned, revision };
+  return { changes, unchanged, pruned, revision, lease };
 }
 
 /** Reads single keys, which needs no permission for the keys between them. */
@@ -66,8 +79,8 @@ async function readKeys(client: Pick<Client, 'txn'>, keys: Iterable<string>, lim
 }
 
 /** A leased key belongs to the program that keeps it alive. A put would detach it, and it would never expire. */
-export function rejectLeased(changes: readonly KeyChange[], advice: string): void {
-  const leased = changes.filter(({ before }) => before !== undefined && before.lease !== 0n);
+export function rejectLeased(changes: readonly KeyChange[], advice: string, owns = UNLEASED.owns): void {
+  const leased = changes.filter(({ before }) => before !== undefined && !owns(before.lease));
   if (leased.length === 0) return;
   const names = leased.map(({ key }) => goQuote(byteText(key)));
   throw failure(

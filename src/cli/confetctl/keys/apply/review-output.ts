@@ -26,11 +26,14 @@ export interface SkippedCheck {
 /** Formats one line for each key, such as `~ /app/port  "80" → "8080"`. */
 export function changesText(changes: readonly KeyChange[], isMasked: IsMasked): string {
   const line = ({ key, before, value }: KeyChange): string => {
-    const sign = value === undefined ? '-' : before === undefined ? '+' : '~';
     const values = isMasked(key) ? [MASK] : Object.values(excerpts(before?.value, value, goQuote));
-    return `${sign} ${quotedIfNeeded(key)}  ${values.filter((text) => text !== undefined).join(' → ')}`;
+    return `${signOf({ key, before, value })} ${quotedIfNeeded(key)}  ${values.filter((text) => text !== undefined).join(' → ')}`;
   };
   return asLines(changes.map(line));
+}
+
+export function signOf({ before, value }: KeyChange): string {
+  return value === undefined ? '-' : before === undefined ? '+' : '~';
 }
 
 /** Keys and values are in base64, as in the output of `history`. */
@@ -48,6 +51,25 @@ export function checkText(outcome: CheckOutcome): string {
   const unread = unreadKeys.length === 0 ? [] : [unreadText(unreadKeys, `on ${host}`)];
   const sections = [...files.map(fileLines), errors, unread, summaryLines(outcome.response)];
   return sections.map((lines) => (lines.length === 0 ? '' : `\n${asLines(lines)}`)).join('');
+}
+
+/** Like {@link checkText}, but only with what has failed or wasn't checked. */
+export function problemsText(outcome: CheckOutcome): string {
+  if (outcome.type !== 'checked') return outcome.type === 'disabled' ? '' : checkText(outcome);
+  const { files, errors, unreadKeys, host, hidden } = outcome.response;
+  const problems = files.flatMap(({ dest, problem, skipped, check }) =>
+    [
+      problem?.message,
+      skipped?.message,
+      check?.detail &&
+        check.result !== Result.PASSED &&
+        `${RESULTS[check.result] ?? 'not checked'}: ${check.detail}`,
+    ].flatMap((text) => (text ? `${printableLine(shortenPath(dest))}: ${text}` : [])),
+  );
+  if (hidden > 0)
+    problems.push(`not checked: ${plural(hidden, 'file')} whose other keys this user may not read`);
+  if (unreadKeys.length > 0) problems.push(unreadText(unreadKeys, `on ${host}`));
+  return asLines([...problems, ...errors]);
 }
 
 const EFFECTS: Readonly<Record<number, string>> = {

@@ -52,7 +52,7 @@ export function toTransactions(plan: Plan, limits: TransactionLimits, allowsBatc
   );
   const changes = plan.changes.map(({ key, before, value }): Step & KeyWrite => {
     const { compare, bytes } = condition(modifiedAt(key, before?.modRevision ?? 0));
-    const op = value === undefined ? deleteOp({ key }) : putOp({ key, value });
+    const op = value === undefined ? deleteOp({ key }) : putOp({ key, value, lease: plan.lease });
     return { key, compare, op, bytes: bytes + key.length + (value?.length ?? 0) };
   });
   const oversized = changes.find(({ bytes }) => bytes > limits.maxBytes);

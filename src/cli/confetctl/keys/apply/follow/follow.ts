@@ -1,0 +1,90 @@
+// `apply --interval` and `apply --follow`. The source, the writes, the renewals and the waits run independently, so that
+// none of them holds up another.
+
+import { ProcessLeases } from '../../../../../fleet/index.js';
+import { type Backoff, backoffMs } from '../../../../../lib/index.js';
+import { sleep, unlessAborted } from '../../../../../lib/io/index.js';
+import { failure } from '../../../../exit-error.js';
+import type { Invocation } from '../../../command.js';
+import { CLAIM_TTL_MS, Claim } from './claim.js';
+import { keyLease } from './key-lease.js';
+import type { List } from './list.js';
+import { followLog } from './log.js';
+import { Ownership } from './ownership.js';
+import { type FollowSettings, sourceCommand } from './settings.js';
+import { ListSource } from './source.js';
+import { Waits } from './waits.js';
+import { ListWriter } from './writer.js';
+
+/** How often the store is compared with the list, to undo the changes of others. */
+const RESYNC_MS = 10_000;
+const RETRY_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 30_000 };
+const RENEWALS_PER_TTL = 4;
+const MIN_REQUEST_TIMEOUT_MS = 1_000;
+
+/** Keeps the keys of a prefix equal to the newest list of a source, until a signal stops the process. */
+export async function followSource(invocation: Invocation, settings: FollowSettings): Promise<void> {
+  const command = sourceCommand(invocation, settings);
+  const { deps } = invocation;
+  const { clock } = deps;
+  const { prefix, ttl } = settings.flags;
+  const renewalMs = Math.min(ttl || CLAIM_TTL_MS, CLAIM_TTL_MS) / RENEWALS_PER_TTL;
+  // A renewal must leave time to try other endpoints.
+  const client = (await invocation.client(invocation.globals['command-timeout'])).withTimeout(
+    Math.max(renewalMs, MIN_REQUEST_TIMEOUT_MS),
+  );
+  const services = await deps.services();
+  const stop = new AbortController();
+  services.onSignal((signal) => {
+    if (['SIGTERM', 'SIGINT', 'SIGHUP', 'SIGQUIT'].includes(signal)) stop.abort();
+  });
+
+  let newest: List | undefined;
+  let hasEnded = false;
+  let changed = new AbortController();
+  const wake = (): void => changed.abort();
+  const onList = (list: List): void => {
+    newest = list;
+    wake();
+  };
+  const log = followLog(deps);
+  const lease = keyLease(client, prefix, ttl);
+  const leases = new ProcessLeases(services.process, deps.random.uint32());
+  const claim = new Claim(client, leases, prefix, `${await deps.account()}@${services.hostname}`);
+  const ownership = new Ownership(prefix, { claim, lease, clock, log, onAcquired: wake });
+  const mayWrite = (): boolean => ownership.isHeld && !stop.signal.aborted;
+  const waits = new Waits(invocation, settings, log);
+  const writer = new ListWriter(settings, { invocation, owner: lease, waits, log, mayWrite });
+  const source = new ListSource(settings.flags, { clock, run: services.run, log, onList });
+
+  async function writeLists(): Promise<void> {
+    for (let retries = 0; !stop.signal.aborted; ) {
+      changed = new AbortController();
+      const isLast = hasEnded;
+      const hasFailed = newest !== undefined && mayWrite() && !(await writer.apply(newest));
+      if (isLast) return await waits.finish();
+      await sleep(clock, hasFailed ? backoffMs(retries, RETRY_BACKOFF) : RESYNC_MS, changed.signal);
+      retries = hasFailed && !changed.signal.aborted ? retries + 1 : 0;
+    }
+  }
+
+  await unlessAborted(ownership.renew(), stop.signal);
+  const kept = ownership.keep(renewalMs, stop.signal);
+  const written = writeLists();
+  try {
+    if (command !== undefined) return await source.runCommand(command, stop.signal);
+    await unlessAborted(source.readLines(deps.stdin), stop.signal);
+    hasEnded = true;
+    wake();
+    await unlessAborted(written, stop.signal);
+    if (!stop.signal.aborted)
+      throw failure(
+        'standard input has ended, so the keys are no longer updated: to have the source restarted, use --follow -- COMMAND',
+      );
+  } finally {
+    stop.abort();
+    wake();
+    await kept;
+    waits.abandon();
+  }
+}

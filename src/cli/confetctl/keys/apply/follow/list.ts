@@ -1,0 +1,63 @@
+import { isUtf8 } from 'node:buffer';
+import { goQuote, truncated } from '../../../../../lib/text/index.js';
+import { MAX_STRICT_BYTES } from '../../../../../render/backends/index.js';
+import { failure } from '../../../../exit-error.js';
+import { parseKeys } from '../input.js';
+
+/** All keys that a source has at one time. */
+export type List = ReadonlyMap<string, string>;
+
+/** Parses one line of a source, or the whole output of a run. An error never quotes a value. */
+export async function parseList(bytes: Buffer, prefix: string, name: 'line' | 'output'): Promise<List> {
+  if (!isUtf8(bytes)) throw failure(`its ${name} isn't UTF-8 text`);
+  const text = bytes.toString();
+  // An indented {} is a part of a larger document, and must not count as an empty list.
+  if (name === 'line' && !(text.startsWith('{') && text.trimEnd().endsWith('}')))
+    throw failure("a line isn't a JSON object: print each list on one line, as jq -c does");
+  const isJson = name === 'line' || /^\s*\{\s*"/.test(text);
+  const list = await parseKeys(text, prefix, { name: `its ${name}`, isJson, checkName });
+  // Text such as `error:` or {"items":null} has no keys either.
+  if (list.size === 0 && !['{}', '[]'].includes(text.replace(/\s/g, '')))
+    throw failure(`its ${name} has no values: if you mean no keys, write {}`);
+  return list;
+}
+
+/** Whoever can name a container or a service must not be able to replace the key of another. */
+function checkName(name: string): void {
+  if (!/\p{Cc}|\p{Cs}|(?:^|\/)\.{0,2}(?:\/|$)/u.test(name.replace(/^\//, ''))) return;
+  throw failure(
+    `${goQuote(truncated(name, 200))} isn't a valid key, because it has a control character, or a part that is empty, "." or "..": have the script skip or replace that name`,
+  );
+}
+
+/** Collects the bytes of one list. */
+export class ListBuffer {
+  #chunks: Buffer[] = [];
+  #size = 0;
+
+  /** Throws if the list gets too large. */
+  push(chunk: Buffer): void {
+    this.#size += chunk.length;
+    if (this.#size > MAX_STRICT_BYTES)
+      throw failure(`a list is larger than ${MAX_STRICT_BYTES >> 20} MiB: divide it among several prefixes`);
+    this.#chunks.push(chunk);
+  }
+
+  /** Like {@link push}, but takes out the lines that the chunk completes, except blank ones. */
+  *lines(chunk: Buffer): Generator<Buffer, void> {
+    let start = 0;
+    for (let end = chunk.indexOf('\n'); end >= 0; end = chunk.indexOf('\n', start)) {
+      this.push(chunk.subarray(start, end));
+      start = end + 1;
+      const line = this.take();
+      if (line.some((byte) => byte > 0x20)) yield line;
+    }
+    this.push(chunk.subarray(start));
+  }
+
+  take(): Buffer {
+    const bytes = Buffer.concat(this.#chunks);
+    [this.#chunks, this.#size] = [[], 0];
+    return bytes;
+  }
+}

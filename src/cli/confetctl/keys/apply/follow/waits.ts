@@ -1,0 +1,103 @@
+import { MAX_DRAIN_ADDRESSES } from '../../../../../fleet/index.js';
+import { messageOf } from '../../../../../lib/index.js';
+import { byteText } from '../../../../../lib/text/index.js';
+import { abbreviateList } from '../../../../progress.js';
+import type { Change } from '../../../change.js';
+import type { Invocation } from '../../../command.js';
+import { addressesInValue } from '../../../drain/addresses.js';
+import { chooseWait } from '../../wait-flags.js';
+import type { Plan } from '../plan.js';
+import type { List } from './list.js';
+import type { FollowLog } from './log.js';
+import type { FollowSettings } from './settings.js';
+
+const MAX_RUNNING = 32;
+
+/** Runs the waits and drains of a follower in the background, and logs their results. */
+export class Waits {
+  readonly #invocation: Invocation;
+  readonly #settings: FollowSettings;
+  readonly #log: FollowLog;
+  readonly #running = new Map<Change, Promise<void>>();
+  /** With --drain, the addresses in the list that was written last. */
+  #listed: ReadonlySet<string> = new Set();
+
+  constructor(invocation: Invocation, settings: FollowSettings, log: FollowLog) {
+    this.#invocation = invocation;
+    this.#settings = settings;
+    this.#log = log;
+  }
+
+  /** Starts to wait for a list that has just been written. */
+  start(list: List, plan: Plan, change: Change): void {
+    const { wait, drain } = this.#settings.flags;
+    if (!wait && drain === '') return;
+    const gone = drain === '' ? [] : this.#removedAddresses(list, plan, change);
+    if (this.#running.size >= MAX_RUNNING) {
+      const undrained = gone.length === 0 ? '' : `; ${abbreviateList(gone)} may still be in use`;
+      this.#warn(
+        change,
+        `warning: not waited for, because ${MAX_RUNNING} earlier changes still are${undrained}`,
+      );
+      return;
+    }
+    const excess = gone.splice(MAX_DRAIN_ADDRESSES);
+    if (excess.length > 0)
+      this.#warn(
+        change,
+        `warning: not drained, because a drain has at most ${MAX_DRAIN_ADDRESSES} addresses: ${abbreviateList(excess)}`,
+      );
+    this.#running.set(
+      change,
+      this.#wait(change, gone).finally(() => this.#running.delete(change)),
+    );
+  }
+
+  async finish(): Promise<void> {
+    await Promise.all(this.#running.values());
+  }
+
+  abandon(): void {
+    for (const change of this.#running.keys())
+      this.#warn(change, 'warning: stopped before all hosts had answered');
+  }
+
+  /** A server whose weight or key has changed is still in use, so it isn't drained. */
+  #removedAddresses(list: List, { changes }: Plan, change: Change): string[] {
+    this.#listed = new Set([...list.values()].flatMap(addressesInValue));
+    const previous = changes.flatMap(({ before }) =>
+      before ? addressesInValue(byteText(before.value)) : [],
+    );
+    if (previous.length === 0 && change.deleted?.length)
+      this.#warn(change, "warning: drained nothing: the deleted values aren't TCP addresses");
+    return [...new Set(previous)].filter((address) => !this.#listed.has(address));
+  }
+
+  async #wait(change: Change, addresses: readonly string[]): Promise<void> {
+    const { flags, origins, strictness } = this.#settings;
+    const task = this.#invocation.redirected((text) => this.#warn(change, text));
+    const waitFlags = { ...flags, ...strictness, wait: true, drain: addresses.join() };
+    try {
+      const wait = await chooseWait(task, waitFlags, origins, async () => []);
+      await wait(async (text) => this.#log.info(labeled(change, text.toString())), change);
+      const drained = addresses.filter((address) => !this.#listed.has(address));
+      if (drained.length > 0) this.#log.info(labeled(change, `drained ${abbreviateList(drained)}`));
+    } catch (error) {
+      this.#warn(change, `warning: stored, but ${messageOf(error)}`);
+    } finally {
+      task.close();
+    }
+    const back = addresses.filter((address) => this.#listed.has(address));
+    if (back.length > 0)
+      this.#warn(change, `back in the list, and therefore in use: ${abbreviateList(back)}`);
+  }
+
+  #warn(change: Change, text: string): void {
+    this.#log.warn(labeled(change, text));
+  }
+}
+
+/** The lines of several waits may alternate, so each names its change. */
+function labeled({ revision }: Change, text: string): string {
+  return text.replace(/^(?=.)/gm, `revision ${revision}: `);
+}

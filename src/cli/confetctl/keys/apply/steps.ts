@@ -1,0 +1,91 @@
+// The steps that apply one list of keys, whether it is a file or comes from a source that is followed.
+
+import { plural } from '../../../../lib/text/index.js';
+import type { Strictness } from '../../../../proto/index.js';
+import { progressBar } from '../../../progress.js';
+import type { Change } from '../../change.js';
+import type { Invocation } from '../../command.js';
+import type { Report } from '../../report.js';
+import { explainPrefixDenial, rangesUnder } from '../bulk.js';
+import type { ApplyFlags } from './flags.js';
+import { type KeyOwner, type Plan, planChanges } from './plan.js';
+import { DISABLED, review, tooLargeToCheck } from './review.js';
+import {
+  explainLimit,
+  type Transactions,
+  toTransactions,
+  transactionLimits,
+  type WriteDeps,
+  write,
+} from './write.js';
+
+function limitsOf({ globals }: Invocation, flags: ApplyFlags) {
+  return transactionLimits(flags['max-txn-ops'], globals['max-request-bytes']);
+}
+
+export async function planList(
+  invocation: Invocation,
+  flags: ApplyFlags,
+  desired: ReadonlyMap<string, string>,
+  owner?: KeyOwner,
+): Promise<Plan> {
+  const limits = limitsOf(invocation, flags);
+  const client = await invocation.client();
+  const pruned = flags.prune ? rangesUnder(flags.prefix) : [];
+  return await planChanges(client, desired, pruned, limits, owner).catch((error: unknown) => {
+    throw flags.prune ? explainPrefixDenial(flags.prefix, error) : explainLimit(error);
+  });
+}
+
+/** Fails if the changes are too large, or don't pass the checks. */
+export async function checkPlan(
+  invocation: Invocation,
+  flags: ApplyFlags,
+  plan: Plan,
+  { report, strictness, brief = false }: { report: Report; strictness: Strictness; brief?: boolean },
+): Promise<Transactions> {
+  const limits = limitsOf(invocation, flags);
+  const transactions = toTransactions(plan, limits, flags.batches);
+  const count = transactions.writes.length;
+  await review(invocation, report, plan.changes, strictness, {
+    brief,
+    skipped: flags.check ? tooLargeToCheck(plan.changes, limits.maxBytes) : DISABLED,
+  });
+  if (count > 1)
+    await invocation.deps.stderr(
+      `warning: ${count} transactions are not atomic: hosts may render the states between them\n`,
+    );
+  return transactions;
+}
+
+export async function writeWithProgress(
+  invocation: Invocation,
+  transactions: Transactions,
+  total: number,
+  undo: WriteDeps['undo'],
+): Promise<readonly number[]> {
+  const client = await invocation.client();
+  const progress = invocation.progress();
+  let written = 0;
+  progress.show(() => `${progressBar(written / total)} ${written} of ${plural(total, 'key')} written`);
+  const onWritten = (count: number): void => {
+    written = count;
+  };
+  return await write({ client, onWritten, undo }, transactions).finally(() => progress.done());
+}
+
+export function countsText({ changes, unchanged }: Plan): string {
+  const deleted = changes.filter(({ value }) => value === undefined).length;
+  const added = changes.filter(({ before }) => before === undefined).length;
+  return `${added} added, ${changes.length - added - deleted} changed, ${deleted} deleted, ${unchanged.length} unchanged`;
+}
+
+/** What to wait for after a plan has been written in these revisions. */
+export function changeOf({ changes }: Plan, revisions: readonly number[]): Change {
+  return {
+    revision: revisions.at(-1) ?? 0,
+    since: revisions[0] ?? 0,
+    written: changes.filter(({ value }) => value !== undefined).map(({ key }) => key),
+    deleted: changes.filter(({ value }) => value === undefined).map(({ key }) => key),
+  };
+}
