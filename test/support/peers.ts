@@ -169,9 +169,15 @@ export function nginxModules(...names: readonly string[]): string | undefined {
       );
 }
 
+type ClientName = 'etcd3gw' | 'grpcurl' | 'jetcd' | 'kube-apiserver' | 'kubectl';
+
 /** The directory of a client that only the nightly run tests; undefined in other runs, or with a printed reason. */
-export function nightlyClient(name: 'etcd3gw' | 'grpcurl' | 'jetcd' | 'kube-apiserver'): string | undefined {
-  if (!NIGHTLY) return undefined;
+export function nightlyClient(name: ClientName): string | undefined {
+  return NIGHTLY ? installedClient(name) : undefined;
+}
+
+/** The directory of a program of test/support/peers/clients.sh; undefined, with a printed reason, without it. */
+export function installedClient(name: ClientName): string | undefined {
   const versions = readFileSync('test/support/peers/clients.txt', 'utf8');
   const [, version = 'none'] = new RegExp(`^${name} (\\S+)`, 'm').exec(versions) ?? [];
   const directory = join(peersDirectory(), `${name}-${version}`);

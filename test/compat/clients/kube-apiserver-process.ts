@@ -26,19 +26,21 @@ export interface KubeList {
 export class KubeApiserver {
   readonly #port: number;
   readonly #ca: Buffer;
-  readonly #child: Child;
+  readonly #spawn: () => Child;
+  #child: Child;
 
-  private constructor(port: number, ca: Buffer, child: Child) {
+  private constructor(port: number, ca: Buffer, spawn: () => Child) {
     this.#port = port;
     this.#ca = ca;
-    this.#child = child;
+    this.#spawn = spawn;
+    this.#child = spawn();
   }
 
   static async start(program: string, store: Store, ...flags: readonly string[]): Promise<KubeApiserver> {
     const [port, directory] = [await claimPort(), scratch()];
     writeFiles(directory, { 'tokens.csv': `${TOKEN},admin,1,system:masters\n` });
     const { ca, cert, key, serverCert, serverKey } = store.files;
-    const child = new Child(program, [
+    const args = [
       ...['--etcd-servers', store.url, '--etcd-cafile', ca, '--etcd-certfile', cert, '--etcd-keyfile', key],
       ...['--bind-address', '127.0.0.1', '--secure-port', String(port)],
       // The machine may have no address but loopback, which is not allowed as the endpoint of a service.
@@ -48,10 +50,29 @@ export class KubeApiserver {
       ...['--service-account-key-file', serverCert, '--service-account-signing-key-file', serverKey],
       ...['--service-account-issuer', 'https://kubernetes.default.svc'],
       ...flags,
-    ]);
-    const server = new KubeApiserver(port, readFileSync(ca), child);
+    ];
+    const server = new KubeApiserver(port, readFileSync(ca), () => new Child(program, args));
     await server.waitUntilReady();
     return server;
+  }
+
+  /** A configuration for kubectl, with the same rights as this client. */
+  get kubeconfig(): string {
+    const server = `https://127.0.0.1:${this.#port}`;
+    return JSON.stringify({
+      clusters: [{ name: 'test', cluster: { server, 'certificate-authority-data': this.#ca.toString('base64') } }],
+      users: [{ name: 'admin', user: { token: TOKEN } }],
+      contexts: [{ name: 'test', context: { cluster: 'test', user: 'admin' } }],
+      'current-context': 'test',
+    });
+  }
+
+  /** Kills the process, and starts it again on the same port after `during`. */
+  async outage(during: () => Promise<void>): Promise<void> {
+    await this.stop();
+    await during();
+    this.#child = this.#spawn();
+    await this.waitUntilReady();
   }
 
   /** Readiness includes a read from the store. */

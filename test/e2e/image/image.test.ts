@@ -128,12 +128,12 @@ describe.skipIf(!TESTS_IMAGE)('the image', { timeout: BUILD_TIMEOUT_MS }, () => 
   });
 
   test('runs the compose file, whose nginx outlives the members', async () => {
-    await buildImage('confetd-web', 'packaging/compose/web');
+    await buildImage('confetd-web', 'examples/compose/web');
     const host = await ContainerHost.start();
-    const compose = 'cd packaging/compose; docker compose';
+    const compose = 'cd examples/compose; docker compose';
     await host.sh(page.block('compose'));
     await host.healthy('$(podman ps --quiet --filter label=com.docker.compose.service=web)');
-    expect(await host.sh(`cd packaging/compose\n${page.block('add a server')}`)).toContain('Hello from');
+    expect(await host.sh(`cd examples/compose\n${page.block('add a server')}`)).toContain('Hello from');
 
     await host.sh(`${compose} stop a`);
     await host.eventually(`${compose} exec -T web confetctl put --wait /web/servers/b 127.0.0.1:8081`);

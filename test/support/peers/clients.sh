@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Installs the etcd clients that only the nightly run tests, each once, into a cache outside the checkout.
-# Needs micromamba, Python with pip, and Maven.
+# clients.sh [NAME…]: installs the clients that only the nightly run tests, by default all of clients.txt, each once, into
+# a cache outside the checkout. Needs micromamba, Python with pip, and Maven.
 set -euo pipefail
 cd "$(dirname "$0")"
 cache="${XDG_CACHE_HOME:-$HOME/.cache}/confetd-peers"
@@ -18,12 +18,14 @@ conda_program() {
 etcd3gw() { python3 -m pip install --quiet --target "$1" "etcd3gw==$2"; }
 grpcurl() { conda_program "$1" "grpcurl=$2" grpcurl; }
 kube-apiserver() { conda_program "$1" "kubernetes-server=$2" kube-apiserver; }
+kubectl() { conda_program "$1" "kubernetes-client=$2" kubectl; }
 jetcd() {
   mvn --batch-mode --quiet --file jetcd.pom.xml -Djetcd.version="$2" -DoutputDirectory="$1" \
     org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies
 }
 
 while read -r -u 3 name version; do
+  [[ $# = 0 || " $* " = *" $name "* ]] || continue
   directory="$cache/$name-$version"
   if [ ! -d "$directory" ]; then
     "$name" "$work/$name-$version" "$version" >&2
