@@ -1,4 +1,4 @@
-# Three members, and an nginx that follows their keys. See docs/how-to/containers.md.
+# Three members, and an nginx that follows their keys. See README.md.
 # There are no certificates: whoever reaches this network, or port 2379 of this machine, can change all keys.
 
 x-member: &member
