@@ -60,7 +60,9 @@ export class KubeApiserver {
   get kubeconfig(): string {
     const server = `https://127.0.0.1:${this.#port}`;
     return JSON.stringify({
-      clusters: [{ name: 'test', cluster: { server, 'certificate-authority-data': this.#ca.toString('base64') } }],
+      clusters: [
+        { name: 'test', cluster: { server, 'certificate-authority-data': this.#ca.toString('base64') } },
+      ],
       users: [{ name: 'admin', user: { token: TOKEN } }],
       contexts: [{ name: 'test', context: { cluster: 'test', user: 'admin' } }],
       'current-context': 'test',

@@ -24,7 +24,12 @@ export async function startCluster(): Promise<KubeApiserver> {
 }
 
 /** Creates or replaces a slice. Its service is the part of its name before the hyphen. */
-export async function putSlice(kube: KubeApiserver, namespace: string, name: string, fields: object): Promise<void> {
+export async function putSlice(
+  kube: KubeApiserver,
+  namespace: string,
+  name: string,
+  fields: object,
+): Promise<void> {
   const path = `/apis/discovery.k8s.io/v1/namespaces/${namespace}/endpointslices`;
   const metadata = { name, labels: { 'kubernetes.io/service-name': name.split('-')[0] } };
   const slice = { metadata, addressType: 'IPv4', ports: [{ name: 'http', port: 80 }], ...fields };
@@ -66,6 +71,7 @@ export async function balancerFor(kube: KubeApiserver) {
         get({ socketPath, headers, agent: false }, (response) => resolve(text(response))).on('error', reject);
       }).catch(String),
     /** The process IDs of HAProxy's workers, which change with each reload. */
-    workers: (): string => execFileSync('pgrep', ['-P', example.read('haproxy.pid').trim()], { encoding: 'utf8' }),
+    workers: (): string =>
+      execFileSync('pgrep', ['-P', example.read('haproxy.pid').trim()], { encoding: 'utf8' }),
   };
 }

@@ -19,7 +19,10 @@ const CHOICE = '    use-server %[req.hdr(x-server)] if TRUE\n';
 type Balancer = Awaited<ReturnType<typeof balancerFor>>;
 
 function slice(index: number, length: number): object {
-  const endpoint = (_: unknown, host: number) => ({ addresses: [`10.244.${index}.${host + 1}`], conditions: { ready: true } });
+  const endpoint = (_: unknown, host: number) => ({
+    addresses: [`10.244.${index}.${host + 1}`],
+    conditions: { ready: true },
+  });
   return { endpoints: Array.from({ length }, endpoint) };
 }
 
@@ -39,13 +42,19 @@ async function startRewriter({ example, haproxy }: Balancer, head: string) {
   const lines = createInterface({ input: script.stdout });
   const nextList = async (): Promise<string> => (await once(lines, 'line'))[0];
   const writeAndCheck = async (list: string): Promise<void> => {
-    const servers = Object.entries<string>(JSON.parse(list)).map(([key, address]) => `    server ${key.split('/').at(-1)} ${address}\n`);
+    const servers = Object.entries<string>(JSON.parse(list)).map(
+      ([key, address]) => `    server ${key.split('/').at(-1)} ${address}\n`,
+    );
     writeFiles(cwd, { 'haproxy.cfg': head + servers.join('') });
     expect(await run(haproxy, ['-c', '-f', 'haproxy.cfg'], { cwd })).toMatchObject({ code: 0 });
   };
   await writeAndCheck(await nextList());
   await example.type('haproxy');
-  return { nextList, writeAndCheck, reload: () => process.kill(Number(example.read('haproxy.pid')), 'SIGUSR2') };
+  return {
+    nextList,
+    writeAndCheck,
+    reload: () => process.kill(Number(example.read('haproxy.pid')), 'SIGUSR2'),
+  };
 }
 
 class Times {
@@ -79,7 +88,8 @@ test.runIf(process.env.TEST_EXAMPLES === '1')(
     const kube = await startCluster();
     await kube.call('POST', '/api/v1/namespaces', { metadata: { name: NAMESPACE } });
     for (const service of ['web', 'reference'])
-      for (let index = 0; index < 40; index++) await putSlice(kube, NAMESPACE, `${service}-${index}`, slice(index, 100));
+      for (let index = 0; index < 40; index++)
+        await putSlice(kube, NAMESPACE, `${service}-${index}`, slice(index, 100));
     const [ours, reference] = [await balancerFor(kube), await balancerFor(kube)];
     const { example } = ours;
     const template = example.read(TEMPLATE).replace('{{#each', `${CHOICE}$&`);
@@ -96,7 +106,9 @@ test.runIf(process.env.TEST_EXAMPLES === '1')(
     for (const balancer of [ours, reference]) await untilClientsGet(balancer, true);
     const workers = ours.workers();
     const { header } = JSON.parse((await daemon.confetctl('get', '/', '-w', 'json')).stdout);
-    const watch = spawnConfetctl(['watch', '--prefix', '/web/', `--rev=${header.revision + 1}`], { env: example.env });
+    const watch = spawnConfetctl(['watch', '--prefix', '/web/', `--rev=${header.revision + 1}`], {
+      env: example.env,
+    });
     const writes = (): string[] => watch.stdout.match(/^(PUT|DELETE)\n.*\n/gm) ?? [];
 
     const times = new Times();
@@ -111,7 +123,10 @@ test.runIf(process.env.TEST_EXAMPLES === '1')(
       let time = times.start(`${verb}, confetd`);
       await Promise.all([
         putSlice(kube, NAMESPACE, 'web-0', changed),
-        time('key stored', watch.until(() => writes().length > change, 'the write')),
+        time(
+          'key stored',
+          watch.until(() => writes().length > change, 'the write'),
+        ),
         time('clients get it', untilClientsGet(ours, comes)),
       ]);
 

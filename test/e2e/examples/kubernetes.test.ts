@@ -55,7 +55,10 @@ describe.runIf(process.env.TEST_EXAMPLES === '1')('the Kubernetes example', { ti
     const { example } = await balancerFor(kube);
     const slices = {
       'api-conditions': {
-        ports: [{ name: 'metrics', port: 9100 }, { name: 'http', port: 80 }],
+        ports: [
+          { name: 'metrics', port: 9100 },
+          { name: 'http', port: 80 },
+        ],
         endpoints: [
           endpoint('10.244.0.1'),
           endpoint('10.244.0.2', { ready: true }),
@@ -76,9 +79,16 @@ describe.runIf(process.env.TEST_EXAMPLES === '1')('the Kubernetes example', { ti
       onTestFinished(async () => void (await script.end('SIGTERM')));
       return Object.values(JSON.parse(await script.printed(/^.*\n/)));
     };
-    expect(await firstList('default', 'api', 'http')).toEqual(['10.244.0.1:80', '10.244.0.2:80', '[fd00::5]:80']);
+    expect(await firstList('default', 'api', 'http')).toEqual([
+      '10.244.0.1:80',
+      '10.244.0.2:80',
+      '[fd00::5]:80',
+    ]);
     expect(await firstList('default', 'api')).toEqual(['10.244.0.6:81']);
-    for (const [args, error] of Object.entries({ 'apy http': 'no EndpointSlices', 'api htp': 'port named "htp"' }))
+    for (const [args, error] of Object.entries({
+      'apy http': 'no EndpointSlices',
+      'api htp': 'port named "htp"',
+    }))
       expect(await example.run(`./endpoints.sh default ${args}`)).toMatchObject({
         code: 1,
         stdout: '',

@@ -131,9 +131,10 @@ describe.skipIf(!TESTS_IMAGE)('the image', { timeout: BUILD_TIMEOUT_MS }, () => 
     await buildImage('confetd-web', 'examples/compose/web');
     const host = await ContainerHost.start();
     const compose = 'cd examples/compose; docker compose';
-    await host.sh(page.block('compose'));
+    const readme = new Page('../examples/compose/README.md');
+    await host.sh(readme.block('compose'));
     await host.healthy('$(podman ps --quiet --filter label=com.docker.compose.service=web)');
-    expect(await host.sh(`cd examples/compose\n${page.block('add a server')}`)).toContain('Hello from');
+    expect(await host.sh(`cd examples/compose\n${readme.block('add a server')}`)).toContain('Hello from');
 
     await host.sh(`${compose} stop a`);
     await host.eventually(`${compose} exec -T web confetctl put --wait /web/servers/b 127.0.0.1:8081`);
