@@ -17,6 +17,7 @@ jobs:
         run: |
           sudo apt-get update
           sudo apt-get install -y jq nginx
+          grep server_names_hash nginx.conf | sudo tee /etc/nginx/conf.d/names.conf
           sudo curl -fsSL -o /usr/local/bin/confetd "$EXECUTABLE_URL"
           sudo chmod +x /usr/local/bin/confetd
       # This writes the files to their real destinations, so it is only for a runner that is discarded.
