@@ -18,7 +18,6 @@ describe.runIf(process.env.TEST_EXAMPLES === '1')('the Kubernetes example', { ti
     await example.type('pods');
     await example.type('account');
     const follower = example.start('follow');
-    onTestFinished(() => console.log(follower.output)); // DEBUG
     await eventually(() => example.read('haproxy.cfg'), { what: () => follower.output });
     await example.type('haproxy');
     await example.shows('only a');
