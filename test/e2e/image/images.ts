@@ -10,10 +10,11 @@ export const TESTS_IMAGE = process.env.TEST_IMAGE === '1';
 
 const DIRECTORY = resolve('out/test-image');
 
-const SETTINGS = {
+/** The configuration files of a podman that keeps its images and networks in `directory`. */
+export const podmanSettings = (directory: string) => ({
   'storage.conf': `[storage]
 driver = "overlay"
-graphroot = "${DIRECTORY}/storage"
+graphroot = "${directory}/storage"
 runroot = "/run/confetd-test-image"
 `,
   // Where the tests themselves run in a container, podman's own limits can't be set, and crun may reject the cgroups.
@@ -27,9 +28,9 @@ events_logger = "file"
 tmp_dir = "/run/confetd-test-image/podman"
 [network]
 network_backend = "netavark"
-network_config_dir = "${DIRECTORY}/networks"
+network_config_dir = "${directory}/networks"
 `,
-};
+});
 
 /** The arguments of env(1) that keep buildah and podman apart from this machine's images. */
 export const VARIABLES = [
@@ -90,7 +91,8 @@ async function buildNodeImage(name: string, debian: string): Promise<void> {
 /** Builds the image `confetd` from the Dockerfile of this checkout, on stand-ins for its two base images. */
 export async function buildConfetdImage(): Promise<void> {
   mkdirSync(DIRECTORY, { recursive: true });
-  for (const [name, text] of Object.entries(SETTINGS)) writeFileSync(join(DIRECTORY, name), text);
+  for (const [name, text] of Object.entries(podmanSettings(DIRECTORY)))
+    writeFileSync(join(DIRECTORY, name), text);
   const [node = '', debian = ''] = readFileSync('Dockerfile', 'utf8').match(/(?<=^FROM )\S+/gm) ?? [];
   await importImage(debian, await debianTree('bookworm', 'apt'));
   await buildNodeImage(node, debian);
