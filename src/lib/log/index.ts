@@ -6,4 +6,5 @@
 export { createLog, logConsoleErrors } from './log.js';
 export { logDestination } from './log-destination.js';
 export { logToStderr, writeStderr, writeStdout } from './stdio.js';
+export { queueTerminalOutput } from './terminal.js';
 export { jsonLog, textLog } from './text-log.js';

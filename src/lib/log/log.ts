@@ -27,16 +27,14 @@ export async function createLog(level: LogLevel, outputs: readonly string[] | 't
     return pino<never>(options, stream);
   }
   const { default: pretty } = await import('pino-pretty');
-  const terminal = pretty({
-    destination: 2,
-    sync: true,
+  const format = pretty.prettyFactory({
     ignore: 'pid',
     translateTime: 'HH:MM:ss.l',
     singleLine: true,
   });
   // pino-pretty decodes the escapes of JSON, so the values themselves are filtered.
   return pino<never>(options, {
-    write: (line) => terminal.write(`${JSON.stringify(printableData(JSON.parse(line)))}\n`),
+    write: (line) => process.stderr.write(format(printableData(JSON.parse(line)))),
   });
 }
 

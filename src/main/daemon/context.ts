@@ -10,7 +10,13 @@ import {
 } from '../../config/index.js';
 import type { Clock, Log, LogLevel } from '../../lib/io/index.js';
 import type { SdNotify } from '../../lib/linux/index.js';
-import { createLog, logConsoleErrors, logDestination, textLog } from '../../lib/log/index.js';
+import {
+  createLog,
+  logConsoleErrors,
+  logDestination,
+  queueTerminalOutput,
+  textLog,
+} from '../../lib/log/index.js';
 import { NodeClock } from '../../lib/node/index.js';
 import { Lifecycle } from './lifecycle.js';
 import { untrustedDirectoryWarnings } from './privilege-warnings.js';
@@ -37,6 +43,7 @@ export interface DaemonContext {
 
 /** Opens the log, completes the configuration, and installs the signal listeners. */
 export async function createContext(given: Config): Promise<DaemonContext> {
+  queueTerminalOutput();
   const config = withStateDirectory(given, process.env);
   const clock = new NodeClock();
   const isInteractive = process.stdout.isTTY === true && process.stderr.isTTY === true;
@@ -52,8 +59,6 @@ export async function createContext(given: Config): Promise<DaemonContext> {
   const flags = await withSrvNodes(config.flags, log);
   if (!flags['no-render']) logSource(flags, sourceSpec(flags), log);
   const terminalFds = [0, 1, 2].filter((fd) => isatty(fd));
-  // Writing to a closed terminal fails. That is ignored, because SIGHUP reports the same.
-  for (const stream of [process.stdout, process.stderr]) if (stream.isTTY) stream.on('error', () => {});
   return {
     config: { ...config, flags },
     flags,
