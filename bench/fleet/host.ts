@@ -75,6 +75,7 @@ export class SimulatedHost {
     const render = {
       status: async () => this.#status(),
       wait: (...args: Parameters<Renderer['wait']>) => this.#renderer.wait(...args),
+      reread: () => this.#renderer.repeatLookups().then(() => true),
       pause: (dest: string, forMs: number) => this.#renderer.pause(dest, forMs),
       resume: (dest: string) => this.#renderer.resume(dest),
       retry: async (dest: string) => this.#renderer.retry(dest),

@@ -47,6 +47,11 @@ export function outcomeOfRevision(
           reason: status?.reason,
         },
     ),
+    // Without an answer from DNS, a file isn't known to be current.
+    ...resources.flatMap(({ dest, status }) => {
+      const reason = isProblem(stateName(status)) ? undefined : status?.warnings.find(isUnanswered);
+      return reason === undefined ? [] : { dest, state: Status_State.FAILED, reason };
+    }),
     ...[...response.problems, ...response.notices].filter(
       (one) => !isWarning(one) && hooks.some(({ name }) => name === one.dest),
     ),
@@ -60,7 +65,9 @@ export function outcomeOfRevision(
       }),
     ),
   ];
-  const warnings = response.notices.filter(isWarning);
+  const isReported = ({ dest, reason }: RenderProblem): boolean =>
+    isUnanswered(reason) && problems.some((problem) => problem.dest === dest);
+  const warnings = response.notices.filter((notice) => isWarning(notice) && !isReported(notice));
   const findings: Finding[] = [
     ...(problems.length > 0 ? (['failed'] as const) : []),
     ...warnings.map((warning) => caveatOfNotice(warning) ?? 'warning'),
@@ -71,6 +78,10 @@ export function outcomeOfRevision(
 /** Whether a notice is the warning of a file, such as `Unverified`, and not the problem of another one. */
 export function isWarning({ state }: RenderProblem): boolean {
   return state === Status_State.UNSPECIFIED;
+}
+
+function isUnanswered(reason: RenderProblem['reason']): boolean {
+  return reason?.code === 'LookupUnanswered';
 }
 
 function caveatOfNotice({ reason }: RenderProblem): Finding | undefined {

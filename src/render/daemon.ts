@@ -17,6 +17,7 @@ import {
   KeyRetention,
   type KeySnapshot,
   Loader,
+  LookupPoller,
   type ManagedFile,
   originsOf,
   type Range,
@@ -26,6 +27,7 @@ import {
   scan,
   Templates,
   type Trigger,
+  usesDns,
 } from './desired/index.js';
 import type { HookFiles, HookPauses } from './hooks/index.js';
 import { type Policy, type RenderEvent, type RenderOptions, stateOf } from './model/index.js';
@@ -77,6 +79,8 @@ export interface RendererSettings {
  * no timer without either. The exit of another parent's process causes no event, and neither does an edit on a network mount.
  */
 const POLL_INTERVAL_MS = 5_000;
+/** How often the names that templates look up are resolved again. There is no timer without such a template. */
+const DNS_INTERVAL_MS = 30_000;
 /** A service that doesn't answer must not delay the status. Its answer counts once it arrives. */
 const HEALTH_TIMEOUT_MS = 1_000;
 /** Maximum random deviation from the interval of resyncs, so that hosts that started together don't resync together. */
@@ -84,7 +88,7 @@ const JITTER = 0.1;
 /** Number of templates compiled in one iteration of the event loop, and of records written at the same time. */
 const CONCURRENCY = 16;
 /** The keys of the renderer's own timers. */
-const TIMERS = { resync: {}, poll: {}, templates: {}, pauses: {}, keys: {} };
+const TIMERS = { resync: {}, poll: {}, dns: {}, templates: {}, pauses: {}, keys: {} };
 
 /**
  * The renderer of a daemon. It connects the sources of change to the controller: the keys, conf.d, timers and the
@@ -107,6 +111,9 @@ export class Renderer {
   readonly #controller: Controller;
   readonly #progress: Progress;
   readonly #timers: TimerQueue<() => void>;
+  readonly #lookups: LookupPoller;
+  /** The revision of the keys when the result of a lookup last changed. */
+  #lookupsChangedAt = 0;
   #snapshot: KeySnapshot | undefined;
   /** The configuration whose keys the feed follows. */
   #followed: Configuration | undefined;
@@ -126,6 +133,7 @@ export class Renderer {
     }
   });
   #poll: Promise<unknown> | undefined;
+  #dnsPoll: Promise<void> | undefined;
 
   constructor(source: Source, deps: RenderDeps, settings: RendererSettings) {
     const { clock, random, log } = deps;
@@ -167,6 +175,13 @@ export class Renderer {
       beforeReconcile: (group) => this.#refreshTemplates(group),
       pendingItems: (group) => this.#pendingItems(group),
       onReconciled: (outcomes, reloaded) => this.#onReconciled(outcomes, reloaded),
+    });
+    this.#lookups = new LookupPoller({
+      ...{ clock, stopping },
+      resolver: deps.resolver,
+      lastAnswers: this.#parts.lastAnswers,
+      files: this.#controller.files,
+      onOutdated: (files) => this.#onLookupsChanged(files),
     });
     this.#saved = new SavedConfiguration(directory, settings.templates, log);
     this.#loader = new Loader({
@@ -265,10 +280,15 @@ export class Renderer {
     await this.idle();
   }
 
+  /** Repeats the lookups of all templates. A later wait for all files includes the files whose results have changed. */
+  repeatLookups(): Promise<void> {
+    return this.#lookups.pollAll();
+  }
+
   /** Resolves once nothing is being loaded or reconciled. */
   async idle(): Promise<void> {
-    while (!this.#loader.isIdle || !this.#controller.isIdle || this.#poll !== undefined)
-      await Promise.all([this.#loader.idle(), this.#controller.idle(), this.#poll]);
+    while (!this.#loader.isIdle || !this.#controller.isIdle || (this.#poll ?? this.#dnsPoll) !== undefined)
+      await Promise.all([this.#loader.idle(), this.#controller.idle(), this.#poll, this.#dnsPoll]);
   }
 
   /** Resolves once the running reconciles of all services have ended. Later ones aren't waited for. */
@@ -354,8 +374,11 @@ export class Renderer {
     const done = new AbortController();
     void this.#feed.catchUp(revision, done.signal);
     const examine = (files: readonly ManagedFile[]): Promise<void> => this.#examine(files);
+    // Polled inputs have no revisions, so their changes are pending for whichever revision the keys had at that time.
+    const polledAt = Math.min(Math.max(this.#lookupsChangedAt, this.#feed.layersChangedAt), this.revision);
+    const last = options.includesEarlier ? Math.max(revision, polledAt) : revision;
     const waited = await this.#progress
-      .wait({ ...options, revision, timeoutMs, examine })
+      .wait({ since: revision, ...options, revision: last, timeoutMs, examine })
       .finally(() => done.abort());
     return reveal ? { ...waited, problems: this.#redactions.reveal(waited.problems) } : waited;
   }
@@ -599,6 +622,7 @@ export class Renderer {
     const changed = this.#retention.recheck(finished.map(({ dest }) => dest));
     this.#controller.markDirty(this.#filesAt(changed), { range: this.#now() });
     for (const file of new Set([...finished, ...this.#filesAt(reloaded)])) this.#forgetIfPruned(file);
+    this.#scheduleDns(files.map(({ file }) => file));
     this.#schedulePoll();
     this.#progress.update();
   }
@@ -639,6 +663,25 @@ export class Renderer {
       this.#scheduleResync();
       void this.resync();
     });
+  }
+
+  /** Starts the timer if one of these files looks up a name, unless resyncs repeat the lookups often enough. */
+  #scheduleDns(files: readonly ManagedFile[]): void {
+    const { intervalMs } = this.#settings;
+    if (intervalMs > 0 && intervalMs <= DNS_INTERVAL_MS) return;
+    if (this.#timers.dueAtMs(TIMERS.dns) !== undefined || !files.some(usesDns)) return;
+    this.#after('dns', DNS_INTERVAL_MS, () => {
+      this.#scheduleDns([...this.#controller.files]);
+      this.#dnsPoll ??= this.#lookups.pollDns().finally(() => {
+        this.#dnsPoll = undefined;
+      });
+    });
+  }
+
+  #onLookupsChanged(files: readonly ManagedFile[]): void {
+    this.#lookupsChangedAt = this.revision;
+    for (const file of files) file.onLookupChanged(this.revision);
+    this.#controller.markDirty(files, { trigger: 'lookup', range: this.#now() });
   }
 
   #schedulePoll(): void {

@@ -132,9 +132,10 @@ export function assemble(deps: RenderDeps, settings: AssemblySettings) {
   });
   const pemParser = new PemParser(clock);
   const { memory, resolver, env } = deps;
+  const lastAnswers = new LastAnswers();
   const fileDeps = {
     ...{ clock, log, memory, resolver, env, sensitivity, pemParser, history, stopping },
-    lastAnswers: new LastAnswers(),
+    lastAnswers,
     distrustsEmptyStore: policy.distrustsEmptyStore,
     acceptsSource: options.acceptSource,
     registeredKeys: settings.registeredKeys ?? (() => new Set<string>()),
@@ -180,7 +181,7 @@ export function assemble(deps: RenderDeps, settings: AssemblySettings) {
 
   return {
     ...{ options, sensitivity, reporter: listener, locks, directory, records, journals, pauses, writer },
-    ...{ definitions, expansion, evaluator, checker, createFile, createController },
+    ...{ definitions, expansion, evaluator, checker, lastAnswers, createFile, createController },
   };
 }
 

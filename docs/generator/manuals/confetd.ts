@@ -40,7 +40,7 @@ const SUPERVISED_COMMAND = section(
     'It is the service of all files that have neither `service` nor `reload_cmd`. When those change, it is signalled or restarted, at most once a second, and not with `--sync-only`. If it then exits within `healthy_for`, or fails its `probe`, they are rolled back and it is started again. A signal proves no reload, so it leaves the files up to date with a warning.',
   ),
   paragraph(
-    'If standard input is a terminal, the command shares it, and gets Ctrl-C directly. Its descendants then take the place of its process group.',
+    'If standard input is a terminal, the command shares it, and gets Ctrl-C directly. Its descendants then take the place of its process group. Ctrl-S stops the command when it prints, but never confetd, which keeps 4 MB of output and then counts the lines that it drops.',
   ),
   paragraph(
     'When either process exits, so does the other. confetd exits with the command’s exit code, or with 0 if the command dies of its `kill_signal`.',
@@ -84,7 +84,7 @@ const SUPERVISED_COMMAND = section(
 const SIGNALS = section(
   'Signals',
   terms([
-    ['SIGHUP', 'reads conf.d, templates, helpers and services again'],
+    ['SIGHUP', 'reads conf.d, templates, helpers, services and polled inputs again'],
     [
       'SIGTERM, SIGINT',
       'shuts down, and gives a running reload --shutdown-timeout. An interrupted reload stays due. A second signal ends confetd immediately',

@@ -27,7 +27,9 @@ const EVERYTHING = "this host's files and hooks";
 const WAIT_BEFORE_ACCEPT_MS = 5_000;
 
 /** Carries out the controls that arrive through the store. */
-export function controlHandler(renderer: RequestedRenderer & Controls): Handler<'control'> {
+export function controlHandler(
+  renderer: Pick<RequestedRenderer, 'status' | 'wait'> & Controls,
+): Handler<'control'> {
   return async (control, revision, signal) => {
     let status = await renderer.status();
     if (control.action === 'accept') {

@@ -22,6 +22,8 @@ import type { Handlers } from './responder.js';
 export interface RequestedRenderer {
   status(): Promise<RenderStatusResponse>;
   wait(revision: number, timeoutMs: number, options: WaitOptions): Promise<RenderWaitResponse>;
+  /** Reads the polled inputs again. Resolves with whether that has succeeded in time. */
+  reread(timeoutMs: number): Promise<boolean>;
 }
 
 /** A call of `wait` can't be cancelled, so this is how long one may outlast its request. */
@@ -30,6 +32,9 @@ const WAIT_MS = 30_000;
 const MAX_MESSAGES = 5;
 const MAX_SUBJECT_LENGTH = 200;
 
+/** A request is handled repeatedly until it has an answer, but needs only one successful read of the polled inputs. */
+const requestsWithInputs = new WeakSet<FleetRequest<'wait'>>();
+
 export function requestHandlers(renderer: RequestedRenderer): Pick<Handlers, 'wait'> {
   return {
     wait: (request, revision) => awaitRequest(renderer, request, revision),
@@ -37,15 +42,17 @@ export function requestHandlers(renderer: RequestedRenderer): Pick<Handlers, 'wa
 }
 
 /** Resolves with undefined if the host hasn't applied what a request waits for within `timeoutMs`. */
-export function awaitRequest(
+export async function awaitRequest(
   renderer: RequestedRenderer,
-  { revision, change, digest }: FleetRequest<'wait'>,
+  request: FleetRequest<'wait'>,
   requestRevision: number,
   timeoutMs = WAIT_MS,
 ): Promise<FleetAnswer<'wait'> | undefined> {
-  return change === undefined
-    ? awaitAllFiles(renderer, revision ?? requestRevision, digest, timeoutMs)
-    : awaitChange(renderer, revision ?? requestRevision, change, timeoutMs);
+  const { revision = requestRevision, change, digest } = request;
+  if (change !== undefined) return await awaitChange(renderer, revision, change, timeoutMs);
+  if (!requestsWithInputs.has(request) && !(await renderer.reread(timeoutMs))) return undefined;
+  requestsWithInputs.add(request);
+  return await awaitAllFiles(renderer, revision, digest, timeoutMs);
 }
 
 async function awaitChange(

@@ -4,6 +4,7 @@ export const TRIGGER_TEXT = {
   start: 'the renderer started',
   keys: 'the keys were reloaded',
   configuration: 'the resource or its template changed',
+  lookup: 'a name or a file that it looks up changed',
   retry: 'tried again',
   resync: 'resync',
   pause: 'paused',

@@ -39,6 +39,7 @@ export async function createRenderer(server: DaemonServer, context: DaemonContex
     {
       status: () => renderer.status(),
       wait: (...args) => renderer.wait(...args),
+      reread: (timeoutMs) => renderer.reread(timeoutMs),
       pause: (...args) => renderer.pause(...args),
       resume: (dest) => renderer.resume(dest),
       retry: (dest) => renderer.retry(dest),
@@ -122,7 +123,7 @@ function missingVariablesError(): ConfetdError {
 /** Creates the components that coordinate with other hosts: service registrations, rollouts, hooks, reports and requests. */
 function createFleetComponents(
   server: DaemonServer,
-  render: Pick<RendererClient, 'status' | 'wait' | keyof Controls | 'verdict' | 'drainState'>,
+  render: Pick<RendererClient, 'status' | 'wait' | 'reread' | keyof Controls | 'verdict' | 'drainState'>,
   { config, flags, clock, log, lifecycle }: DaemonContext,
 ) {
   const member = server.keys;

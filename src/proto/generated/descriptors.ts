@@ -943,7 +943,7 @@ export const ENUMS: Readonly<Record<string, Readonly<Record<string, number>>>> =
   "confetdpb.PreviewedFile.Effect": {"UNSPECIFIED":0,"CHANGED":1,"NEW":2,"REMOVED":3,"BLOCKED":4,"FAILED":5,"UNCHANGED":6},
   "confetdpb.FileCheck.Result": {"UNSPECIFIED":0,"PASSED":1,"FAILED":2,"UNCHECKED":3},
   "confetdpb.FileText.Omission": {"UNSPECIFIED":0,"SENSITIVE":1,"PRIVATE":2,"UNREADABLE":3,"FOREIGN":4},
-  "confetdpb.RenderReconcile.Trigger": {"UNSPECIFIED":0,"CHANGE":1,"START":2,"KEYS":3,"CONFIGURATION":4,"RETRY":5,"RESYNC":6,"PAUSE":7,"RESUME":8,"ACCEPT":9,"GROUP":10},
+  "confetdpb.RenderReconcile.Trigger": {"UNSPECIFIED":0,"CHANGE":1,"START":2,"KEYS":3,"CONFIGURATION":4,"RETRY":5,"RESYNC":6,"PAUSE":7,"RESUME":8,"ACCEPT":9,"GROUP":10,"LOOKUP":11},
   "confetdpb.RunningCommand.Kind": {"UNSPECIFIED":0,"CHECK":1,"VERIFY":2,"RELOAD":3,"SERVICE":4},
   "confetdpb.ServiceStatus.Result": {"UNSPECIFIED":0,"ACTIVE":1,"REJECTED":2,"NOT_RUNNING":3,"UNVERIFIED":4,"RESTART_REQUIRED":5},
   "confetdpb.ServiceStep.Kind": {"UNSPECIFIED":0,"UPDATE":1,"RELOAD":2,"START":3,"PROOF":4,"PROBE":5,"HEALTH":6,"COMPARE":7},

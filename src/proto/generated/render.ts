@@ -441,6 +441,8 @@ export enum RenderReconcile_Trigger {
   ACCEPT = 9,
   /** GROUP - Another file of its group was due. */
   GROUP = 10,
+  /** LOOKUP - A name or a file that the template looks up has changed. */
+  LOOKUP = 11,
 }
 
 export interface RenderPauseRequest {
@@ -5993,7 +5995,7 @@ export const RenderService = {
     responseSerialize: (value: RenderWaitResponse): Buffer => RenderWaitResponse.encode(value).finish(),
     responseDeserialize: (value: Buffer): RenderWaitResponse => RenderWaitResponse.decode(value),
   },
-  /** The revision to wait for, so that the files have the present keys. Reads a backend again that has no such revision. */
+  /** The revision to wait for, so that the files have the present keys. Reads polled backends and lookups again first. */
   refresh: {
     path: "/confetdpb.Render/Refresh" as const,
     requestStream: false as const,
@@ -6092,7 +6094,7 @@ export interface RenderServer extends UntypedServiceImplementation {
   host: handleUnaryCall<RenderHostRequest, RenderHostResponse>;
   /** Answers once everything affected by changes up to a revision was applied or has failed. */
   wait: handleUnaryCall<RenderWaitRequest, RenderWaitResponse>;
-  /** The revision to wait for, so that the files have the present keys. Reads a backend again that has no such revision. */
+  /** The revision to wait for, so that the files have the present keys. Reads polled backends and lookups again first. */
   refresh: handleUnaryCall<RenderRefreshRequest, RenderRefreshResponse>;
   /** Leaves a file or a hook alone, or all of them, until it is resumed; kept across restarts. */
   pause: handleUnaryCall<RenderPauseRequest, RenderPauseResponse>;

@@ -60,7 +60,8 @@ export function withPolling(
         if (signal.aborted) return;
         if (!isDisconnected || failures === 0) listener.disconnected(messageOf(error));
         isDisconnected = true;
-        await sleep(clock, Math.min(intervalMs, retryDelayMs(random, failures++, timing)), signal);
+        const delayMs = Math.min(intervalMs, retryDelayMs(random, failures++, timing));
+        await loop.idle((idle) => sleep(clock, delayMs, idle));
       }
     }
   }

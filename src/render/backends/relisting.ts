@@ -165,7 +165,8 @@ export class RelistingSource implements Source {
         if (reported !== 'disconnected') listener.disconnected(messageOf(error));
         reported = 'disconnected';
         last = undefined;
-        await sleep(clock, retryDelayMs(random, failures++, timing), signal);
+        const delayMs = retryDelayMs(random, failures++, timing);
+        await loop.idle((idle) => sleep(clock, delayMs, idle));
       }
     }
   }

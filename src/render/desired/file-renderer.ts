@@ -63,8 +63,9 @@ export class FileRenderer {
   #lacksKey = false;
   #skipped = NONE_SKIPPED;
   #unanswered: readonly Unanswered[] = [];
-  /** Renders in a row whose text was new only because of what they looked up. */
+  /** Renders in a row whose text was new only because of what they looked up, apart from those that a poll has caused. */
   #unstable = 0;
+  #areLookupsExpired = false;
   /** The error of a render that ran into its timeout. It is rethrown until the inputs change, since the render would time out again. */
   #timeout: { readonly error: unknown } | undefined;
 
@@ -106,6 +107,11 @@ export class FileRenderer {
     this.#timeout = undefined;
   }
 
+  /** Makes the next render repeat its lookups. A render that is running keeps its results. */
+  expireLookups(): void {
+    this.#areLookupsExpired = true;
+  }
+
   /** Makes the next render use the current revision and time. */
   clearStamp(): void {
     this.#stamp = { revision: 0, nowMs: 0, sha256: '' };
@@ -122,12 +128,15 @@ export class FileRenderer {
   ): Promise<Rendered> {
     // Don't repeat a render that has timed out: it blocks the thread, and would delay all other files by the whole timeout.
     if (this.#timeout !== undefined) throw this.#timeout.error;
-    if (hasKeyChange) this.lookups.clear();
+    const expectsChange = this.#areLookupsExpired;
+    this.#areLookupsExpired = false;
+    if (hasKeyChange || expectsChange) this.lookups.clear();
     const stamp = this.#stamp ?? applied;
     if (!hasKeyChange && stamp !== undefined && stamp.sha256 !== '') {
       const rendered = await this.#renderAt(input, stamp);
       const isSame = rendered.stamp.sha256 === stamp.sha256;
-      this.#unstable = isSame || wasRedefined ? 0 : this.#unstable + 1;
+      if (isSame || wasRedefined) this.#unstable = 0;
+      else if (!expectsChange) this.#unstable++;
       if (isSame) return rendered;
     }
     return this.#renderAt(input, { revision: input.keys.revision, nowMs: this.#deps.clock.wallMs() });

@@ -52,6 +52,7 @@ export { KeyIndex } from './keys/key-index.js';
 export { KeyRetention } from './keys/retention.js';
 export { selectorOfSubtrees } from './keys/selector.js';
 export { MirrorView } from './keys/view.js';
+export { LookupPoller, usesDns } from './lookup-poller.js';
 export { Pauses } from './pauses.js';
 export { originsOf } from './sensitive/origins.js';
 export { discard, discardInPreview, type Redact, Redactions } from './sensitive/redactions.js';

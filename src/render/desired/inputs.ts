@@ -24,6 +24,10 @@ export class Inputs {
     return this.#variables ?? NONE;
   }
 
+  get hasLookups(): boolean {
+    return this.#lookups !== undefined;
+  }
+
   get lookups(): readonly Lookup[] {
     return [...(this.#lookups?.values() ?? [])];
   }

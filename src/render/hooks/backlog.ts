@@ -1,6 +1,6 @@
 import type { Checkpoint } from './checkpoints.js';
 import { EventQueue } from './event-queue.js';
-import { concatInputs, type HookBatch, type HookInput, hasWork, inputAfter } from './input.js';
+import { concatInputs, type HookBatch, type HookInput, hasWork, inputAfter, lacksRevision } from './input.js';
 
 /** The input of a run, and the checkpoint that its success establishes, if it does. */
 export interface Delivery {
@@ -42,10 +42,9 @@ export class Backlog {
     return this.#oldest !== undefined;
   }
 
-  get hasGap(): boolean {
-    // Of the parts, only the one that is delivered last can have a gap.
-    const inputs = [this.#oldest?.input, this.#parts[0]?.input, this.#included, this.#queue];
-    return inputs.some((input) => input?.gap !== undefined);
+  get hasWorkWithoutRevision(): boolean {
+    const inputs = [this.#oldest?.input, this.#included, this.#queue];
+    return inputs.some(lacksRevision) || this.#parts.some(({ input }) => lacksRevision(input));
   }
 
   /** Whether there are events that a run has begun with, or that remain of a delivery that was split. */

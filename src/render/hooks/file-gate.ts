@@ -6,7 +6,7 @@ import type { Checkpoint } from './checkpoints.js';
 import { coalesceEvents, type HookEvent } from './event.js';
 import { EventQueue } from './event-queue.js';
 import type { HostGate } from './host-gate.js';
-import { type HookBatch, type HookInput, hasWork } from './input.js';
+import { type HookBatch, type HookInput, hasWork, lacksRevision } from './input.js';
 import type { Intake } from './intake.js';
 import { situationOf } from './reasons.js';
 
@@ -99,8 +99,8 @@ export class FileGate {
     return (this.#examined?.count ?? 0) + this.#later.count;
   }
 
-  get hasGap(): boolean {
-    return (this.#examined?.gap ?? this.#later.gap) !== undefined;
+  get hasWorkWithoutRevision(): boolean {
+    return lacksRevision(this.#examined) || lacksRevision(this.#later);
   }
 
   add(batch: HookBatch): void {

@@ -37,6 +37,14 @@ export function hasWork({ events, gap }: HookBatch): boolean {
   return events.length > 0 || gap !== undefined;
 }
 
+/** Whether there is a gap, or a change of a layer beside the store. No revision shows whether these were delivered. */
+export function lacksRevision(input: Pick<HookBatch, 'events' | 'gap'> | undefined): boolean {
+  return (
+    input !== undefined &&
+    (input.gap !== undefined || input.events.some(({ modRevision }) => modRevision === 0))
+  );
+}
+
 /** Joins the inputs of two consecutive runs. */
 export function concatInputs(older: HookInput, newer: HookInput): HookInput {
   return {

@@ -10,8 +10,8 @@ export type WaitOutcome = 'delivered' | 'failed' | 'failedEarlier' | 'aborted';
 export interface WaitedHook {
   readonly checkpoint: Checkpoint | undefined;
   readonly activity: HookActivity;
-  /** Whether a gap is waiting. Its revision may be the checkpoint's: layers beside the store change without a revision. */
-  readonly hasGap: boolean;
+  /** Whether a gap, or a change of a layer beside the store, is waiting. The checkpoint doesn't tell that. */
+  hasWorkWithoutRevision(): boolean;
   /** Set after a failed run: no change up to this revision is a reason to try again early. */
   readonly failedThrough: number | undefined;
   readonly isPaused: boolean;
@@ -82,7 +82,7 @@ export class HookWaits {
       return failedThrough === undefined && gate.state.is !== 'Held' ? 'delivered' : 'failedEarlier';
     if (hasArrived && intake.isBlocked) return 'failed';
     const hasPassed = own?.origin === received.origin && own.revision >= wanted;
-    if (hasPassed && activity.is !== 'Starting' && !hook.hasGap) return 'delivered';
+    if (hasPassed && activity.is !== 'Starting' && !hook.hasWorkWithoutRevision()) return 'delivered';
     if (!hasArrived) return undefined;
     const failed = hasHistory && newestEventRevision < revision ? 'failedEarlier' : 'failed';
     const needed = Math.min(wanted, newestEventRevision);

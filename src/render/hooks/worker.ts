@@ -10,7 +10,7 @@ import type { HookCoordinator } from './coordinator.js';
 import { Executor, type ExecutorDeps } from './executor.js';
 import { FileGate, type HookFiles } from './file-gate.js';
 import { HostGate } from './host-gate.js';
-import { type HookBatch, hasWork } from './input.js';
+import { type HookBatch, hasWork, lacksRevision } from './input.js';
 import { Intake } from './intake.js';
 import { precedesStart, type RevisionsOfChange } from './missed.js';
 import { Pacer } from './pacer.js';
@@ -117,7 +117,8 @@ export class HookWorker {
       hook: () => ({
         checkpoint: this.#checkpoint,
         activity: this.#activity,
-        hasGap: this.#backlog.hasGap || this.#gate.hasGap,
+        hasWorkWithoutRevision: () =>
+          this.#backlog.hasWorkWithoutRevision || this.#gate.hasWorkWithoutRevision,
         failedThrough: this.#failure?.through,
         isPaused: this.#pause !== undefined,
         isClosed: this.#closing.signal.aborted && this.#cancelRun === undefined,
@@ -356,6 +357,9 @@ export class HookWorker {
       );
     }
     if (hasWork(batch)) this.#pacer.onChanges(batch);
+    // Such a change may correct the failure, although the revision is still the one that has failed.
+    if (this.#failure?.through === batch.revision && lacksRevision(batch))
+      this.#failure = { ...this.#failure, through: -1 };
     this.#gate.add(batch);
     if (this.#activity.is === 'Starting') this.#wakeUp.abort();
     this.#waits.update();

@@ -72,4 +72,5 @@ const TRIGGERS: Readonly<Record<Trigger, api.RenderReconcile_Trigger>> = {
   resume: api.RenderReconcile_Trigger.RESUME,
   accept: api.RenderReconcile_Trigger.ACCEPT,
   group: api.RenderReconcile_Trigger.GROUP,
+  lookup: api.RenderReconcile_Trigger.LOOKUP,
 };

@@ -19,7 +19,9 @@ export { pathBase } from './functions/paths.js';
 export type { Helpers, HelperTexts } from './helpers/helpers.js';
 export { importGoTemplateEngine, importHandlebarsEngine, importHelpers } from './lazy.js';
 export {
+  asksDns,
   describeUnanswered,
+  isSameOutcome,
   LastAnswers,
   type Lookup,
   LookupCache,
@@ -29,7 +31,7 @@ export {
   type Unanswered,
 } from './lookups.js';
 export { CurrentTemplate, Quarantine, type QuarantineData } from './quarantine.js';
-export { renderWithLookups } from './render-with-lookups.js';
+export { fetchLookup, renderWithLookups } from './render-with-lookups.js';
 export { nodeResolver } from './resolver.js';
 export { describeSkipped } from './skipped-keys.js';
 export type { CompileOptions, TemplateEngine } from './template-engine.js';

@@ -51,7 +51,7 @@ export interface Resolver {
 }
 
 /** Has both fields if DNS hasn't answered, and the name's last answer is used instead. */
-type LookupOutcome = { readonly value: LookupResult } | { readonly failure: string };
+export type LookupOutcome = { readonly value: LookupResult } | { readonly failure: string };
 
 /** A lookup of a name to which DNS has given no answer, not even that the name doesn't exist. */
 export interface Unanswered {
@@ -109,7 +109,23 @@ export class LookupCache {
   }
 }
 
-function asksDns({ type }: Lookup): boolean {
+/** Ignores the wording of a failure, and the order of a list, which name servers shuffle. */
+export function isSameOutcome(known: LookupOutcome | undefined, found: LookupOutcome): boolean {
+  return known !== undefined && comparable(known) === comparable(found);
+}
+
+function comparable(outcome: LookupOutcome): string | boolean | undefined {
+  if ('failure' in outcome) return undefined;
+  const { value } = outcome;
+  return typeof value === 'object'
+    ? value
+        .map((one) => JSON.stringify(one))
+        .sort()
+        .join()
+    : value;
+}
+
+export function asksDns({ type }: Lookup): boolean {
   return type === 'address' || type === 'service';
 }
 

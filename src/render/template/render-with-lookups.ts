@@ -5,6 +5,7 @@ import {
   type LastAnswers,
   type Lookup,
   LookupCache,
+  type LookupOutcome,
   MissingLookups,
   type Resolver,
 } from './lookups.js';
@@ -51,29 +52,33 @@ export async function renderWithLookups(
           `${context.src}: still ${error.message} after ${run} runs: too many lookups depend on one another`,
         );
       }
-      await Promise.all(error.lookups.map((lookup) => fetchLookup(lookup, lookupCache, resolver, options)));
+      await Promise.all(
+        error.lookups.map(async (lookup) =>
+          lookupCache.set(lookup, await fetchLookup(lookup, resolver, options)),
+        ),
+      );
     }
   }
 }
 
-async function fetchLookup(
+/** Performs one lookup. Rejects only with `cancelled`, if the signal aborts. */
+export async function fetchLookup(
   lookup: Lookup,
-  lookupCache: LookupCache,
   resolver: Resolver,
   { clock, timeoutMs, signal, lastAnswers }: LookupOptions,
-): Promise<void> {
+): Promise<LookupOutcome> {
   try {
     // A resolver that ignores its signal must not block the render.
     const value = await withDeadline(clock, timeoutMs, signal, (deadline) =>
       unlessAborted(resolver.resolve(lookup, deadline, lastAnswers?.get(lookup)), deadline),
     );
     if (value === undefined) throw new Error(`no response within ${timeoutMs} ms`);
-    lookupCache.set(lookup, { value });
     lastAnswers?.remember(lookup, value);
+    return { value };
   } catch (error) {
     if (signal?.aborted) throw new ConfetdError('cancelled', 'the render was cancelled', { cause: error });
     const failure = `${describeLookup(lookup)}: ${messageOf(error)}`;
     const value = lastAnswers?.get(lookup);
-    lookupCache.set(lookup, value === undefined ? { failure } : { failure, value });
+    return value === undefined ? { failure } : { failure, value };
   }
 }

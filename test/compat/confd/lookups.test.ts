@@ -246,8 +246,18 @@ describe.skipIf(!CAN_ISOLATE || DNSMASQ === undefined)('lookups', { timeout: 120
     });
     expect(text()).toBe('2 [10.0.0.1]');
 
-    await nameServer('--local=/#/', '--host-record=app.test,10.0.0.2');
+    const second = await nameServer('--local=/#/', '--host-record=app.test,10.0.0.2');
     await daemon.until(() => text() === '2 [10.0.0.2]', 'the new address');
     expect((await put('3', '--strict')).code).toBe(0);
+
+    await second.end('SIGTERM');
+    for (const scope of ['render', 'fleet'])
+      expect(await host.run(0, ...CONFETCTL, scope, 'wait')).toMatchObject({
+        code: 1,
+        stderr: expect.stringContaining('no answer from DNS'),
+      });
+    await nameServer('--local=/#/', '--host-record=app.test,10.0.0.3');
+    expect((await host.run(0, ...CONFETCTL, 'render', 'wait', '--strict')).code).toBe(0);
+    expect(text()).toBe('3 [10.0.0.3]');
   });
 });

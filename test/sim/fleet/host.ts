@@ -183,6 +183,7 @@ export class RenderingHost {
     const handlers = requestHandlers({
       status,
       wait: (...args) => renderer.wait(...args),
+      reread: () => renderer.repeatLookups().then(() => true),
     });
     const wait: Handlers['wait'] = async (request, revision, signal) => {
       const answer = await handlers.wait(request, revision, signal);

@@ -28,7 +28,7 @@ export const renderAccept = command({
 
 export const renderRetry = command({
   synopsis: '[FILE | HOOK] [--hosts GLOBS]',
-  description: `Retries even if the service has rejected the same contents before. Without an argument, retries all failed files and hooks.\n${FILE_HELP}`,
+  description: `Retries even if the service has rejected the same contents before. Without an argument, retries all failed files and hooks. Polled backends, and the names and files that templates look up, are read again first.\n${FILE_HELP}`,
   flags: { hosts: HOSTS },
   run: (invocation, { hosts }) => sendControl(invocation, controlOf(invocation, 'retry'), hosts),
 });

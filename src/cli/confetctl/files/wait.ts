@@ -22,7 +22,7 @@ import { awaitRender, type ChangedFile, fileLines, filesJson } from './renderer.
 export const renderWait = command({
   synopsis: '[REVISION] [--timeout 30s] [--strict]',
   description:
-    'The default is the newest revision; a backend that is polled or has no revisions is read again first. Prints the files that REVISION changed, and those that earlier revisions changed during the wait.\n' +
+    'The default is the newest revision. Polled backends, and the names and files that templates look up, are read again first. Prints the files that REVISION changed, and those that earlier revisions changed during the wait.\n' +
     'The exit code is 1 if a file or a hook has failed or is blocked or paused, if conf.d or a template has an error, or on timeout.',
   flags: {
     timeout: flag.seconds('maximum time to wait', 30),
@@ -35,8 +35,9 @@ export const renderWait = command({
     await showEndpoints(invocation, async (client, before, connection) => {
       const { clock } = invocation.deps;
       const deadlineMs = clock.monotonicMs() + timeout;
-      const revision = requested ?? (await client.renderRefresh(timeout));
-      const remainingMs = requested === undefined ? deadlineMs - clock.monotonicMs() : timeout;
+      const newest = await client.renderRefresh(timeout);
+      const revision = requested ?? newest;
+      const remainingMs = deadlineMs - clock.monotonicMs();
       const response = await awaitRender(invocation, client, revision, remainingMs);
       const result = summarize(revision, response, before, await client.renderStatus());
       return {

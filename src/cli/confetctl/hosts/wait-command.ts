@@ -18,7 +18,7 @@ const POLL_MS = 500;
 export const fleetWait = command({
   synopsis: '[REVISION] [--confdir DIR] [--drain=ADDRESSES] [--hosts GLOBS] [--timeout 60s] [--strict]',
   description:
-    'The default is the newest revision. Each host answers when its files and hooks have it, with the conf.d and templates that are on its disk.\n' +
+    'The default is the newest revision. Each host answers when its files and hooks have it, with the conf.d and templates that are on its disk. Polled backends, and the names and files that templates look up, are read again first.\n' +
     'The exit code is 1 if one has failed or is blocked or paused, if a host is offline, if no host was counted, or on timeout. Hosts whose confetd was stopped cleanly, and removed members, aren’t counted, except by --drain.',
   flags: {
     confdir: flag.string('also wait until the hosts have the conf.d and templates of this local directory'),
@@ -62,7 +62,8 @@ async function askEndpoint(
   const { name } = await endpointHost(invocation);
   const client = await invocation.client();
   const deadlineMs = clock.monotonicMs() + timeoutMs;
-  const revision = request.revision ?? (await client.renderRefresh(timeoutMs));
+  const newest = await client.renderRefresh(timeoutMs);
+  const revision = request.revision ?? newest;
   const renderer = {
     status: () => client.renderStatus(),
     wait: (wanted: number, limitMs: number) => client.renderWait(wanted, limitMs, { includesEarlier: true }),

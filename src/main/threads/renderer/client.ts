@@ -109,7 +109,15 @@ export class RendererClient implements RenderControl {
     await this.#requireConnection().call('verdict', ...args);
   readonly summary = async (): Promise<RenderSummary> => await this.#requireConnection().call('summary');
   readonly endOfReloads = async (): Promise<void> => await this.#requireConnection().call('endOfReloads');
-  /** Reads conf.d and the templates again. */
+  /** Like {@link refresh}, for a caller that has its revision. Resolves with whether the inputs were read in time. */
+  readonly reread = async (timeoutMs: number): Promise<boolean> =>
+    await this.#requireConnection()
+      .call('refresh', timeoutMs)
+      .then(
+        () => true,
+        () => false,
+      );
+  /** Reads conf.d, the templates and the polled inputs again. */
   readonly reload = async (): Promise<void> => await this.#requireConnection().call('reload');
 
   constructor(options: RendererClientOptions) {

@@ -44,8 +44,8 @@ export interface RendererMethods extends Omit<RenderControl, 'host' | 'preview' 
   /** Must be called first. Resolves with the problems of the initial configuration once that is loaded. */
   start(settings: RendererSettings, quarantine?: QuarantineData): Promise<readonly Problem[]>;
   /**
-   * Loads a changed configuration, and calls `Source.refresh`, whose result is `isCurrent`. `revision` is that of the
-   * renderer's keys afterwards. Rejects after the timeout.
+   * Loads a changed configuration, and reads the polled inputs again. `isCurrent` is the result of `Source.refresh`, and
+   * `revision` is that of the renderer's keys afterwards. Rejects after the timeout.
    */
   refresh(timeoutMs: number): Promise<{ readonly revision: number; readonly isCurrent: boolean }>;
   /** Unlike `status`, it examines no file and no service. */
@@ -56,7 +56,7 @@ export interface RendererMethods extends Omit<RenderControl, 'host' | 'preview' 
   drainState(query: DrainQuery): Promise<HostDrainState>;
   /** For a hook of any host that waits for this host's files. */
   verdict: HookFiles['verdict'];
-  /** Reads conf.d and the templates again, as on SIGHUP. */
+  /** Reads conf.d, the templates and the polled inputs again, as on SIGHUP. */
   reload(): Promise<void>;
   /** Resolves when everything has stopped; a running reload command may take `reloadTimeoutMs`. */
   shutdown(reloadTimeoutMs: number): Promise<void>;

@@ -50,6 +50,9 @@ import type { MainThreadMethods, RendererMethods, RendererSettings } from './pro
 /** Delays before a configuration that couldn't be read is loaded again. */
 const RELOAD_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 60_000 };
 
+/** How long a retry waits for polled inputs. It has to answer within a client's timeout for requests. */
+const REREAD_WAIT_MS = 2_000;
+
 /** The renderer's dependencies without the log, because the thread sends its log entries to the main thread. */
 export type RendererThreadDeps = Omit<SessionDeps, 'log'>;
 
@@ -138,6 +141,7 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
       );
     },
     retry: async (dest) => {
+      await (await session()).requestReread();
       const { renderer, hooks } = await refreshedSession();
       if (hooks.has(dest)) return hooks.retry(dest);
       const retried = renderer.retry(dest);
@@ -148,7 +152,11 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
     pause: async (...args) => (await session()).renderer.pause(...args),
     resume: async (dest) => (await session()).renderer.resume(dest),
     endOfReloads: async () => (await session()).renderer.endOfReloads(),
-    reload: async () => (await session()).reload(),
+    reload: async () => {
+      const current = await session();
+      await current.reload();
+      void current.requestReread();
+    },
     shutdown: async (reloadTimeoutMs) => (await session()).shutdown(reloadTimeoutMs),
   };
   const rpc: Rpc<MainThreadMethods> = new Rpc(port, methods);
@@ -318,9 +326,25 @@ class RendererSession {
   async refresh(signal: AbortSignal): ReturnType<RendererMethods['refresh']> {
     // The configuration comes first: a subscription to other keys may count its revisions from 1 again.
     await this.catchUpWithDisk(signal);
-    const isCurrent = (await this.#source.refresh?.(signal)) ?? false;
-    signal.throwIfAborted();
+    const isCurrent = await this.#reread(signal);
     return { revision: this.renderer.revision, isCurrent };
+  }
+
+  /** Reads the polled inputs, but waits only briefly. A slow read continues, and the status and the log report a failed one. */
+  async requestReread(): Promise<void> {
+    await withDeadline(this.#deps.clock, REREAD_WAIT_MS, undefined, (signal) => this.#reread(signal)).catch(
+      () => undefined,
+    );
+  }
+
+  /** Reads all inputs whose changes nothing reports: polled backends, and lookups. The result is that of `Source.refresh`. */
+  async #reread(signal: AbortSignal): Promise<boolean> {
+    const [isCurrent = false] = await Promise.all([
+      this.#source.refresh?.(signal),
+      unlessAborted(this.renderer.repeatLookups(), signal),
+    ]);
+    signal.throwIfAborted();
+    return isCurrent;
   }
 
   #notice(): NoticedChange {

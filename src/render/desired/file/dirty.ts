@@ -9,6 +9,7 @@ export type Trigger =
   | 'start'
   | 'keys'
   | 'configuration'
+  | 'lookup'
   | 'retry'
   | 'resync'
   | 'pause'

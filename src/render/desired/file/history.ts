@@ -140,7 +140,7 @@ export class FileHistory {
 /** Repeated resyncs, and retries with the same error, share one entry: hours of them would displace all others. */
 function isRepetition(last: HistoryEntry, next: NewEntry): boolean {
   return (
-    (next.trigger === 'resync' || next.trigger === 'retry') &&
+    ['resync', 'retry', 'lookup'].includes(next.trigger) &&
     last.trigger === next.trigger &&
     !last.written &&
     !next.written &&

@@ -303,6 +303,12 @@ export class ManagedFile {
     return names;
   }
 
+  /** Must be called when the result of a lookup has changed while the keys are at `revision`. */
+  onLookupChanged(revision: number): void {
+    this.renderer.expireLookups();
+    this.#matchedRevision = Math.max(0, Math.min(this.#matchedRevision, revision - 1));
+  }
+
   /** Forgets the file's revisions, because they can't be compared with those of a restored store or another one. */
   onOtherHistory(): void {
     this.#matchedRevision = 0;

@@ -52,6 +52,7 @@ export class KeyFeed {
   #covered = new SubtreeSet([]);
   #next: Subscription | undefined;
   #closed = false;
+  #layersChangedAt = 0;
 
   constructor(
     source: Source,
@@ -71,6 +72,11 @@ export class KeyFeed {
   /** Whether a snapshot has arrived. */
   get loaded(): boolean {
     return this.#current !== undefined;
+  }
+
+  /** The store's revision when a layer beside it may last have changed. Such a change has no revision of its own. */
+  get layersChangedAt(): number {
+    return this.#layersChangedAt;
   }
 
   /** Whether the mirror has all keys of the subtrees. */
@@ -142,7 +148,10 @@ export class KeyFeed {
     this.#mirror.load(snapshot);
     this.#observer.load(snapshot);
     const isOtherHistory = origin !== snapshot.origin || revision > snapshot.revision;
-    const range = { from: isOtherHistory ? 0 : revision + 1, to: snapshot.revision };
+    const isLayered = snapshot.layers !== undefined;
+    if (isLayered) this.#layersChangedAt = snapshot.revision;
+    const from = isLayered ? Math.min(revision + 1, snapshot.revision) : revision + 1;
+    const range = { from: isOtherHistory ? 0 : from, to: snapshot.revision };
     this.#changed({ range, names: undefined, isOtherHistory, of: UNKNOWN });
   }
 
@@ -150,6 +159,7 @@ export class KeyFeed {
     if (this.#closed || one !== this.#current) return;
     const { revision } = batch;
     const range = { from: Math.min(this.#mirror.revision + 1, revision), to: revision };
+    if (batch.layers !== undefined && revision === this.#mirror.revision) this.#layersChangedAt = revision;
     const names = this.#mirror.apply(batch);
     this.#observer.apply(batch);
     const of = (name: string): ChangedKey => changedKey(name, batch, this.#mirror);

@@ -17,6 +17,7 @@ function handlers(response: Partial<RenderWaitResponse>, more: Partial<Requested
   return requestHandlers({
     wait: async () => RenderWaitResponse.fromPartial(response),
     status: async () => RenderStatusResponse.fromPartial({}),
+    reread: async () => true,
     ...more,
   });
 }

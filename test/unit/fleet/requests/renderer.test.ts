@@ -16,6 +16,7 @@ function ask({ renderer }: Rig, request: Partial<FleetRequest<'wait'>>) {
   const handlers = requestHandlers({
     status: async () => renderer.status(),
     wait: (...args) => renderer.wait(...args),
+    reread: () => renderer.repeatLookups().then(() => true),
   });
   return handlers.wait({ hosts: '', ...request }, 1_000, new AbortController().signal);
 }

@@ -83,9 +83,11 @@ describe('render wait', () => {
     expect(stderr).toMatch(/^\/etc\/a: in other words\nError: /);
   });
 
-  test('an explicit revision needs no store', async () => {
-    const run = await wait({ ...unchanged, newest: undefined }, '5', '--timeout', '2s');
-    expect(run).toMatchObject({ exitCode: 0, requests: [{ revision: 5, timeoutMs: 2_000 }] });
+  test('an explicit revision is waited for only once the inputs have been read', async () => {
+    expect(await wait({ ...unchanged, newest: undefined }, '5')).toMatchObject({ exitCode: 1, requests: [] });
+    const run = await wait({ ...unchanged, newest: 9 }, '5', '--timeout', '2s');
+    expect(run).toMatchObject({ exitCode: 0, requests: [{ revision: 5 }] });
+    expect(run.requests[0]?.timeoutMs).toBeLessThanOrEqual(2_000);
   });
 
   test('fails if the daemon can’t read its newest revision', async () => {

@@ -64,8 +64,8 @@ describe.each(['tmpl', 'hbs'] as const)('a lookup without an answer in a .%s fil
     expect(rig.out('x')).toBe('2: 10.0.0.2');
     expect(rig.status('x').warning).toBe('');
     asked.length = 0;
-    await rig.advance(60_000);
-    expect(asked).toEqual([]);
+    await rig.advance(30_000);
+    expect(asked).toEqual(['app']);
   });
 
   it('gets the answer that another file has had', async () => {
@@ -147,4 +147,37 @@ it('a lookup in a branch that the template does not take needs no answer', async
   rig.files.put('/out/x', 'old');
   await rig.start(file('x'));
   expect([rig.out('x'), rig.status('x').warning]).toEqual(['[10.0.0.1]', '']);
+});
+
+describe('a name that DNS answers', () => {
+  it('is looked up every 30 s, once for all files, which are rendered only if the answer differs', async () => {
+    const { rig, dns, asked, file } = setUp('tmpl');
+    dns.set('app', ['10.0.0.1', '10.0.0.2']);
+    await rig.start(file('x'), file('y'));
+    asked.length = 0;
+    dns.set('app', ['10.0.0.2', '10.0.0.1']);
+    await rig.advance(30_000);
+    expect(asked).toEqual(['app']);
+    for (const address of ['10.0.0.3', '10.0.0.4', '10.0.0.5']) {
+      dns.set('app', [address]);
+      await rig.advance(30_000);
+      expect([rig.out('x'), rig.out('y')]).toEqual([`1: ${address}`, `1: ${address}`]);
+    }
+    expect(rig.status('x').warning).toBe('');
+  });
+
+  it('is looked up once for several callers, whose wait for an older revision includes the result', async () => {
+    const { rig, dns, asked, file } = setUp('tmpl');
+    dns.set('app', ['10.0.0.1']);
+    await rig.start(file('x'));
+    const revision = await rig.put({ '/a': '2' });
+    await rig.put({ '/a': '3' });
+    asked.length = 0;
+    await Promise.all([rig.renderer.repeatLookups(), rig.renderer.repeatLookups()]);
+    expect(asked).toEqual(['app']);
+    dns.set('app', ['10.0.0.2']);
+    await rig.renderer.repeatLookups();
+    await rig.renderer.wait(revision, 1_000, { includesEarlier: true });
+    expect(rig.out('x')).toBe('3: 10.0.0.2');
+  });
 });

@@ -1,0 +1,83 @@
+import { coalesced, mapConcurrently } from '../../lib/index.js';
+import { asksDns, fetchLookup, isSameOutcome, type Lookup } from '../template/index.js';
+import type { ManagedFile } from './file/managed-file.js';
+import { type FileRendererDeps, LOOKUP_TIMEOUT_MS } from './file-renderer.js';
+
+/** Number of lookups at the same time, and of files whose lookups are handled in one iteration of the event loop. */
+const CONCURRENCY = 32;
+const SLICE = 256;
+
+export interface LookupPollerDeps
+  extends Pick<FileRendererDeps, 'clock' | 'resolver' | 'lastAnswers' | 'stopping'> {
+  readonly files: Iterable<ManagedFile>;
+  /** Gets the files that may lack the present result of a lookup. */
+  readonly onOutdated: (files: readonly ManagedFile[]) => void;
+}
+
+type Filter = (lookup: Lookup) => boolean;
+const ANY: Filter = () => true;
+
+/**
+ * Repeats the lookups of templates, whose changes nothing reports. A lookup is made once for all files that use it, and
+ * no template runs unless a result differs. Callers share a poll that begins after their calls.
+ */
+export class LookupPoller {
+  readonly #deps: LookupPollerDeps;
+  readonly #share = coalesced((filter: Filter) =>
+    this.#poll(filter).catch((error: unknown) => {
+      if (!this.#deps.stopping.aborted) throw error;
+    }),
+  );
+
+  constructor(deps: LookupPollerDeps) {
+    this.#deps = deps;
+  }
+
+  pollAll(): Promise<void> {
+    return this.#share(ANY);
+  }
+
+  pollDns(): Promise<void> {
+    return this.#share(asksDns);
+  }
+
+  async #poll(filter: Filter): Promise<void> {
+    const { clock, resolver, lastAnswers, stopping: signal, onOutdated } = this.#deps;
+    const options = { timeoutMs: LOOKUP_TIMEOUT_MS, clock, lastAnswers, signal };
+    const outdated = new Set<ManagedFile>();
+    await mapConcurrently(await this.#usesOf(filter), CONCURRENCY, async ({ lookup, files }) => {
+      const outcome = await fetchLookup(lookup, resolver, options);
+      for (const [index, file] of files.entries()) {
+        if (index % SLICE === 0) await clock.yield();
+        // A resync may have got the new result already, but no caller waits for the file that a resync is writing.
+        const isUnawaited = file.isDirty && file.pendingRevision === undefined;
+        if (isUnawaited || !isSameOutcome(file.renderer.lookups.get(lookup), outcome)) outdated.add(file);
+      }
+    });
+    // All at once, so that a certificate and its key are written together, and a service is reloaded once.
+    if (outdated.size > 0) onOutdated([...outdated]);
+  }
+
+  async #usesOf(filter: Filter) {
+    const uses = new Map<string, { readonly lookup: Lookup; readonly files: ManagedFile[] }>();
+    for (const [index, file] of [...this.#deps.files].filter(hasLookups).entries()) {
+      if (index % SLICE === SLICE - 1) await this.#deps.clock.yield();
+      for (const lookup of file.renderer.inputs.lookups.filter(filter)) {
+        const id = JSON.stringify(lookup);
+        const use = uses.get(id) ?? { lookup, files: [] };
+        uses.set(id, use);
+        use.files.push(file);
+      }
+    }
+    return [...uses.values()];
+  }
+}
+
+function hasLookups({ resource, renderer }: ManagedFile): boolean {
+  return !resource.absent && renderer.inputs.hasLookups;
+}
+
+/** Whether the last render of a file has looked up a name. */
+export function usesDns(file: ManagedFile): boolean {
+  return hasLookups(file) && file.renderer.inputs.lookups.some(asksDns);
+}
