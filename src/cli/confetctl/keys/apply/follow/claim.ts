@@ -38,7 +38,8 @@ export class Claim {
       for (const other of kvs) {
         const name = byteText(other.key);
         const overlaps = name.startsWith(this.#key) || (name.endsWith('/') && this.#key.startsWith(name));
-        const holder = overlaps ? this.#leases.holder(other.lease) : undefined;
+        // A claim without a lease is a copy from another store.
+        const holder = overlaps && other.lease !== 0n ? this.#leases.holder(other.lease) : undefined;
         if (holder !== undefined)
           return `/${name.slice(FOLLOWERS_PREFIX.length)} is already followed by ${holder} (${truncated(byteText(other.value), 100)})`;
       }

@@ -83,7 +83,8 @@ export class Waits {
       const drained = addresses.filter((address) => !this.#listed.has(address));
       if (drained.length > 0) this.#log.info(labeled(change, `drained ${abbreviateList(drained)}`));
     } catch (error) {
-      this.#warn(change, `warning: stored, but ${messageOf(error)}`);
+      const areAllBack = addresses.length > 0 && addresses.every((address) => this.#listed.has(address));
+      if (!areAllBack) this.#warn(change, `warning: stored, but ${messageOf(error)}`);
     } finally {
       task.close();
     }

@@ -1,0 +1,170 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { type Child, run } from '../../support/child.js';
+import {
+  Daemon,
+  eventually,
+  scratch,
+  spawnConfetctl,
+  waitForFile,
+  writeFiles,
+} from '../../support/daemon.js';
+import { peers } from '../../support/peers.js';
+import { eachStore } from '../../support/stores.js';
+import { Backend, Balancer } from './balancers.js';
+
+function follower({ endpoint }: { readonly endpoint: string }, ...args: string[]): Child {
+  const child = spawnConfetctl(['--endpoints', endpoint, 'apply', '--prefix=/web/', '--prune', ...args], {
+    open: true,
+  });
+  onTestFinished(async () => void (await child.end('SIGKILL')));
+  return child;
+}
+
+const send = (child: Child, list: object): void => child.write(`${JSON.stringify(list)}\n`);
+const echo = (list: object) => ['--interval=200ms', '--', 'echo', JSON.stringify(list)];
+
+async function startDaemon(confdir = scratch()): Promise<Daemon> {
+  const daemon = await Daemon.start({ cwd: confdir, args: ['--confdir', confdir] });
+  onTestFinished(async () => void (await daemon.stop()));
+  return daemon;
+}
+
+/** A daemon with a file of the values that match a pattern. Its check rejects the value `bad`. */
+async function checkedFile(pattern: string) {
+  const directory = scratch();
+  const dest = join(directory, 'out');
+  writeFiles(directory, {
+    'templates/t': `{{range gets "${pattern}"}}{{.Value}};{{end}}`,
+    'conf.d/t.toml': `[template]\nsrc = "t"\ndest = "${dest}"\nkeys = ["/web"]\ncheck_cmd = "! grep -q bad {{.src}}"\n`,
+  });
+  return {
+    daemon: await startDaemon(directory),
+    shows: (text: string) => waitForFile(dest, (found) => found === text),
+  };
+}
+
+describe('apply follows a source', () => {
+  test.each(eachStore())(
+    'followers of one prefix take turns on $name, with the role for deployments',
+    async (kind) => {
+      const store = await kind.start('--bcrypt-cost=4');
+      onTestFinished(async () => void (await store.stop()));
+      const setup = [
+        // A copy of a claim, as make-mirror leaves it, would never expire.
+        'put /_confetd/followers/web/ copy',
+        'put --ttl=600 /web/other 1',
+        'role add ci --deploy /web/',
+        'user add ci:pw',
+        'user grant-role ci ci',
+        'user add root:pw',
+        'auth enable',
+      ];
+      for (const line of setup)
+        expect(await store.confetctl(...line.split(' '))).toMatchObject({ exitCode: 0 });
+      const start = (ttl: number, ...args: string[]) =>
+        follower(store, '--user=ci:pw', `--ttl=${ttl}`, ...args);
+      const first = start(60, ...echo({ '/web/a': '1', '/web/b': '2' }));
+      await first.printed('2 added, 0 changed, 0 deleted');
+      const [second, below] = [
+        start(60, ...echo({ '/web/a': '1' })),
+        start(60, '--prefix=/web/x', ...echo({})),
+      ];
+      for (const other of [second, below])
+        await other.printed(`/web/ is already followed by process ${first.pid}`);
+      await below.end('SIGTERM');
+      expect(second.stdout + below.stdout).toBe('');
+      await first.end('SIGKILL');
+      await second.printed('0 added, 0 changed, 1 deleted, 1 unchanged (- /web/b)');
+      expect(await second.end('SIGTERM')).toMatchObject({ code: 0 });
+      await start(90, ...echo({ '/web/a': '1' })).printed('0 added, 1 changed, 0 deleted');
+    },
+  );
+
+  test('the keys of a dead host leave the file, and those of a restarted one stay although its source fails', async () => {
+    const { daemon, shows } = await checkedFile('/web/*/*');
+    const start = (host: string, ...args: string[]) =>
+      follower(daemon, `--prefix=/web/${host}/`, '--ttl=6', ...args);
+    const a = start('a', ...echo({ web: { a: { x: 1, y: 2 } } }));
+    const b = start('b', ...echo({ web: { b: { x: 3, y: 4 } } }));
+    await shows('1;2;3;4;');
+    await a.end('SIGKILL');
+    await start('a', '--follow', '--', 'false').printed('the source failed');
+    await b.end('SIGTERM');
+    await shows('1;2;');
+    const { kvs } = JSON.parse((await daemon.confetctl('get', '--prefix', '/web/', '-w', 'json')).stdout);
+    expect(kvs).toMatchObject([{ version: 1 }, { version: 1 }]);
+  });
+
+  test('the last good list outlasts refused lists, the loss of its lease and an outage', async () => {
+    const { daemon, shows } = await checkedFile('/web/*');
+    const child = follower(daemon, '--ttl=4', '--follow', '-');
+    send(child, { '/web/a': 'secret' });
+    await shows('secret;');
+    send(child, { '/web/a': 'bad' });
+    await child.printed('check FAILED');
+    for (const lease of (await daemon.confetctl('lease', 'list')).stdout.match(/^[\da-f]+$/gm) ?? [])
+      await daemon.confetctl('lease', 'revoke', lease);
+    await child.printed(/1 added.*\n.*1 added/);
+    await shows('secret;');
+    expect(child.stderr.match(/check FAILED/g)).toHaveLength(1);
+    send(child, Object.fromEntries(Array.from({ length: 100_000 }, (_, at) => [`/web/${at}`, 'x'])));
+    await child.printed('--batches');
+    await daemon.stop();
+    send(child, { '/web/b': 'old' });
+    await child.printed("the store can't be used");
+    send(child, { '/web/c': 'new' });
+    await daemon.restart();
+    await shows('new;');
+    await child.printed('the store works again');
+    expect(child.output).not.toContain('secret');
+  });
+
+  test.each(['SIGTERM', 'SIGKILL'] as const)('%s also ends the processes of the command', async (signal) => {
+    const { daemon } = await checkedFile('/web/*');
+    const path = join(scratch(), 'pid');
+    const child = follower(
+      daemon,
+      '--follow',
+      '--',
+      'sh',
+      '-c',
+      `sleep 100 & echo $! >${path}; echo {}; wait`,
+    );
+    await child.printed('nothing to do');
+    const state = async () => (await run('cat', [`/proc/${Number(readFileSync(path, 'utf8'))}/stat`])).stdout;
+    expect(await state()).toMatch(/\) [RSD] /);
+    await child.end(signal);
+    await eventually(async () => expect(await state()).not.toMatch(/\) [RSD] /));
+  });
+
+  test.skipIf(!peers('nginx'))(
+    'a drain holds up no list, and a server that returns is not called drained',
+    async () => {
+      const [balancer, a, b] = [await Balancer.create('nginx'), await Backend.start(), await Backend.start()];
+      const daemon = await startDaemon(balancer.directory);
+      const only = ({ address }: Backend) => ({ '/web/s': JSON.stringify({ address }) });
+      const child = follower(daemon, '--drain', '--follow', '-');
+      await daemon.confetctl('put', '--wait', '/web/s', only(a)['/web/s']);
+      await balancer.start();
+      const { result } = await a.hold(balancer);
+      send(child, only(b));
+      await child.printed(/draining .* connection/);
+      send(child, only(a));
+      await child.printed(`back in the list, and therefore in use: ${a.address}`);
+      await child.printed(`drained ${b.address}`);
+      a.release();
+      expect(await result).toBe('done');
+      expect(child.stderr).not.toContain('To wait again');
+      expect(child.stdout).not.toContain(`drained ${a.address}`);
+      send(child, {
+        web: Array.from({ length: 260 }, (_, at) => JSON.stringify({ address: `127.0.0.2:${at + 1}` })),
+      });
+      await child.printed(`drained ${a.address}`);
+      send(child, only(a));
+      await child.printed('260 deleted');
+      await child.printed('not drained, because a drain has at most 256 addresses');
+    },
+  );
+});

@@ -1,0 +1,47 @@
+import { expect, test } from 'vitest';
+import { ListBuffer, parseList } from '../../../../../../../src/cli/confetctl/keys/apply/follow/list.js';
+
+const parse = async (text: string, name: 'line' | 'output' = 'output') =>
+  Object.fromEntries(await parseList(Buffer.from(text), '/w/', name));
+
+test.each([
+  ['{}\n', {}],
+  ['{"/w/a.b/..c":"1"}', { '/w/a.b/..c': '1' }],
+  ['{"/w/":{"a":1.10}}', { '/w/a': '1.10' }],
+  ['{"/w/a":1e-7}', { '/w/a': '1e-7' }],
+  ['{"/w/a":12345678901234567890}', { '/w/a': '12345678901234567890' }],
+  ['{"/w/a":80,"/w/b":true}', { '/w/a': '80', '/w/b': 'true' }],
+  ['w:\n  a: off\n', { '/w/a': 'off' }],
+])('%j is a list', async (text, keys) => {
+  expect(await parse(text)).toEqual(keys);
+});
+
+test.each([
+  ['', 'is empty'],
+  ['null', 'is empty'],
+  ['error:', 'has no values'],
+  ['{"items":[]}', 'has no values'],
+  ['{"/w/a":"1"', 'not valid JSON'],
+  ['{"/w/a":"1","/w/a":"2"}', 'is already in line 1'],
+  ['{"/x":"1"}', 'not under --prefix'],
+])('%j is no list', async (text, reason) => {
+  await expect(parse(text)).rejects.toThrow(reason);
+});
+
+test.each(['a/../b', '..', '.', '', 'a//b', 'a\nb', '\u001b', '\ud800'])(
+  'the name %j is refused in each form',
+  async (name) => {
+    for (const list of [{ [`/w/${name}`]: '1' }, { w: { [name]: '1' } }, [{ key: `/w/${name}`, value: '1' }]])
+      await expect(parse(JSON.stringify(list))).rejects.toThrow("isn't a valid key");
+  },
+);
+
+test('a line of an indented document is no list', async () => {
+  await expect(parse('  {}', 'line')).rejects.toThrow('on one line');
+});
+
+test('only complete lines leave the buffer', () => {
+  const buffer = new ListBuffer();
+  const lines = (text: string) => [...buffer.lines(Buffer.from(text))].map(String);
+  expect([lines('a\n\nb'), lines('c'), lines('\nd\ne')]).toEqual([['a'], [], ['bc', 'd']]);
+});

@@ -1,0 +1,84 @@
+import { once } from 'node:events';
+import { setImmediate } from 'node:timers/promises';
+import { expect, onTestFinished, test } from 'vitest';
+import { ListSource } from '../../../../../../../src/cli/confetctl/keys/apply/follow/source.js';
+import type { RunCommand } from '../../../../../../../src/lib/subprocess/index.js';
+import { ManualClock } from '../../../../../../support/clocks.js';
+
+/** Plays runs for some virtual seconds, and repeats the last one. A run without an exit code hangs. */
+async function play(follow: boolean, seconds: number, ...runs: (readonly [stdout: string, code?: number])[]) {
+  const clock = new ManualClock();
+  const seen = { starts: [] as number[], lists: [] as object[], log: [] as string[] };
+  const startMs = clock.monotonicMs();
+  const run: RunCommand = async (_command, { onStdout, signal }) => {
+    const [stdout = '', code] = runs[seen.starts.length] ?? runs.at(-1) ?? [];
+    seen.starts.push((clock.monotonicMs() - startMs) / 1_000);
+    onStdout?.(Buffer.from(stdout));
+    if (code !== undefined)
+      return { ok: code === 0, exit: { type: 'exited', code }, output: '', durationMs: 0 };
+    if (signal?.aborted === false) await once(signal, 'abort');
+    onStdout?.(Buffer.from('{}\n'));
+    return { ok: false, exit: { type: 'cancelled' }, output: '', durationMs: 0 };
+  };
+  const print = (text: string) => void seen.log.push(text);
+  const source = new ListSource(
+    { prefix: '/w/', follow, interval: follow ? 0 : 5_000 },
+    {
+      clock,
+      run,
+      log: { info: print, warn: print },
+      onList: (list) => seen.lists.push(Object.fromEntries(list)),
+    },
+  );
+  const stop = new AbortController();
+  onTestFinished(() => stop.abort());
+  void source.runCommand(['script'], stop.signal);
+  for (let second = 0; second < seconds; second++) {
+    await setImmediate();
+    clock.advance(1_000);
+  }
+  return seen;
+}
+
+const LIST = '{"/w/a":"1"}\n';
+
+test('a command that fails is retried with backoff, and reported once', async () => {
+  const fails = ['{}', 3] as const;
+  expect(await play(false, 14, fails, fails, fails, [LIST, 0])).toEqual({
+    starts: [0, 1, 3, 7, 12],
+    lists: [{ '/w/a': '1' }],
+    log: [expect.stringContaining('script: exit 3'), 'the source works again'],
+  });
+});
+
+test.each([true, false])(
+  'a command that hangs is killed, and what it prints then is ignored (follow: %s)',
+  async (follow) => {
+    expect(await play(follow, 35, [''])).toEqual({
+      starts: [0, 31],
+      lists: [],
+      log: [expect.stringMatching(/was killed: .* within 30s/)],
+    });
+  },
+);
+
+test('a command may be silent after its first list, and garbage replaces no list', async () => {
+  expect(await play(true, 100, [`${LIST}oops\nagain\n`])).toEqual({
+    starts: [0],
+    lists: [{ '/w/a': '1' }],
+    log: [expect.stringContaining("isn't a JSON object")],
+  });
+});
+
+test('an unfinished line is no list', async () => {
+  expect(await play(true, 5, ['{}', 0], ['\n', 0])).toMatchObject({
+    lists: [],
+    log: [expect.stringContaining('without a list')],
+  });
+});
+
+test.each([true, false])('output is bounded (follow: %s)', async (follow) => {
+  expect((await play(follow, 1, ['x'.repeat(17 << 20)])).log).toEqual([
+    expect.stringContaining('larger than 16 MiB'),
+  ]);
+});
