@@ -4,6 +4,9 @@ import { MAX_STRICT_BYTES } from '../../../../../render/backends/index.js';
 import { failure } from '../../../../exit-error.js';
 import { parseKeys } from '../input.js';
 
+/** Of the lines that arrive together, only the last ones are parsed, so that a flood doesn't block the process. */
+const MAX_LINES = 100;
+
 /** All keys that a source has at one time. */
 export type List = ReadonlyMap<string, string>;
 
@@ -45,8 +48,12 @@ export class ListBuffer {
 
   /** Like {@link push}, but takes out the lines that the chunk completes, except blank ones. */
   *lines(chunk: Buffer): Generator<Buffer, void> {
-    let start = 0;
-    for (let end = chunk.indexOf('\n'); end >= 0; end = chunk.indexOf('\n', start)) {
+    let skipped = chunk.length;
+    for (let count = 0; count <= MAX_LINES && skipped >= 0; count++)
+      skipped = chunk.subarray(0, skipped).lastIndexOf('\n');
+    if (skipped >= 0) this.take();
+    let start = skipped + 1;
+    for (let end = chunk.indexOf('\n', start); end >= 0; end = chunk.indexOf('\n', start)) {
       this.push(chunk.subarray(start, end));
       start = end + 1;
       const line = this.take();

@@ -11,8 +11,6 @@ const FIRST_RETRY_MS = 1_000;
 const MAX_RETRY_MS = 10_000;
 /** Of a command's standard error, at most this many chunks are logged in a minute. */
 const MAX_MESSAGES = 20;
-/** Of the lines that arrive together, only the last ones are parsed, so that a flood doesn't block the process. */
-const MAX_LINES = 100;
 
 export interface SourceDeps {
   readonly clock: Clock;
@@ -93,7 +91,7 @@ export class ListSource {
         // A pipeline that is being killed may still print a list, which lacks servers.
         if (kill.signal.aborted) return;
         try {
-          if (follow) parsed = acceptLines([...buffer.lines(chunk)].slice(-MAX_LINES), parsed);
+          if (follow) parsed = acceptLines([...buffer.lines(chunk)], parsed);
           else buffer.push(chunk);
         } catch (error) {
           kill.abort(error);

@@ -45,3 +45,10 @@ test('only complete lines leave the buffer', () => {
   const lines = (text: string) => [...buffer.lines(Buffer.from(text))].map(String);
   expect([lines('a\n\nb'), lines('c'), lines('\nd\ne')]).toEqual([['a'], [], ['bc', 'd']]);
 });
+
+test('of a flood, only the last lines leave the buffer', () => {
+  const buffer = new ListBuffer();
+  buffer.push(Buffer.from('begun'));
+  const numbers = Array.from({ length: 5_000 }, (_, at) => String(at));
+  expect([...buffer.lines(Buffer.from(`${numbers.join('\n')}\n`))].map(String)).toEqual(numbers.slice(-100));
+});
