@@ -23,7 +23,8 @@ export async function underTraffic(example: Example, steps: () => Promise<void>)
   const port = example.port(8080);
   await eventually(async () => expect(await (await fetch(`http://127.0.0.1:${port}/`)).text()).toBe('a\n'));
   const load = new Load(port, 50);
-  await steps().finally(() => load.stop());
+  onTestFinished(async () => void (await load.stop()));
+  await steps();
   const { requests, failures } = await load.stop();
   expect(failures).toEqual([]);
   expect(requests).toBeGreaterThan(0);
