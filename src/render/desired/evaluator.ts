@@ -33,7 +33,7 @@ import { emptyOutput, modified, tooFewKeys } from './guards.js';
 import { entriesRead, type KeyLookups } from './key-guard.js';
 import type { Pauses } from './pauses.js';
 import type { Sensitivity } from './sensitive/sensitivity.js';
-import { skippedWarning } from './skipped.js';
+import { isSkipped, skippedWarning } from './skipped.js';
 import { type KeySnapshot, keysOf, retainedKeys } from './snapshot.js';
 import { validate } from './validate.js';
 import { keyCountOf } from './visible-keys.js';
@@ -199,6 +199,11 @@ export class Evaluator {
     found.desired = { content, version, revision };
     found.warnings.set('skipped keys', skippedWarning([...renderer.skipped.values()]));
     found.warnings.set('nondeterminism', renderer.nondeterminism(resource));
+    if (renderer.skipped.size > 0) {
+      // Only the render shows which keys are invalid, and a list of invalid servers is as empty as one without any.
+      const count = countKeys(keys, subtrees, minEntries, (key) => isSkipped(renderer.skipped, key));
+      enforce(tooFewKeys({ count, minEntries, subtrees }));
+    }
     enforce(emptyOutput({ refuseEmpty, content }));
     await validate(resource, content, sensitivity);
     return found.desired;

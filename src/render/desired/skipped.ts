@@ -23,6 +23,11 @@ export function skippedWarning(skipped: readonly SkippedKey[]): Warning | undefi
   return { code: 'KeysSkipped', keys, detail: lines.join('; ') };
 }
 
+/** Whether the key, or one of its directories, is skipped. */
+export function isSkipped(skipped: ReadonlyMap<string, SkippedKey>, name: string): boolean {
+  return skipped.has(name) || [...pathsOf(name)].some((path) => skipped.has(path));
+}
+
 /** A key, and its directories with a trailing slash. */
 function* pathsOf(name: string): Iterable<string> {
   yield name;

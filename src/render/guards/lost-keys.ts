@@ -18,12 +18,20 @@ export function backendOf(origin: string): string | undefined {
 }
 
 /** Counts the keys in the subtrees, up to `limit`. */
-export function countKeys(keys: LayerKeys, subtrees: readonly string[], limit: number): number {
+export function countKeys(
+  keys: LayerKeys,
+  subtrees: readonly string[],
+  limit: number,
+  isIgnored?: (key: string) => boolean,
+): number {
   let count = 0;
   for (const subtree of outermostSubtrees(subtrees)) {
     if (count >= limit) break;
-    if (subtree !== '' && keys.get(subtree) !== undefined) count++;
-    keys.scan(subtree === '' ? '' : (textPrefix(subtree) ?? `${subtree}/`), () => ++count < limit);
+    if (subtree !== '' && keys.get(subtree) !== undefined && !isIgnored?.(subtree)) count++;
+    keys.scan(
+      subtree === '' ? '' : (textPrefix(subtree) ?? `${subtree}/`),
+      ({ key }) => isIgnored?.(key) === true || ++count < limit,
+    );
   }
   return count;
 }

@@ -1,3 +1,5 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
 
@@ -17,4 +19,25 @@ test.each([
   const { code, stdout, stderr } = await runConfetd([...command.split(' '), '--confdir', '.'], { cwd });
   expect([code, stdout + stderr]).toEqual([expected, expect.stringMatching(/skipped \\?"\/ports\/bad/)]);
   expect(stdout + stderr).not.toContain('SECRET');
+});
+
+test.each([
+  ['{{range validGets "/ports/*" "port"}}{{.Value}}{{end}}', { a: 'x', b: 'y' }, 'old'],
+  ['{{range validGets "/ports/*" "port"}}{{.Value}}{{end}}', { a: 'x', b: '80' }, '80'],
+  ['{{range validLsdir "/ports"}}{{.}}{{end}}', { 'a b': { c: '1', d: '2' } }, 'old'],
+])('skipped keys do not count for min_entries: %s with %j', async (template, ports, content) => {
+  const cwd = scratch();
+  writeFiles(cwd, {
+    'a.conf': 'old',
+    'templates/a.tmpl': template,
+    'conf.d/a.toml':
+      '[template]\nsrc = "a.tmpl"\ndest = "a.conf"\nprefix = "/app"\nkeys = ["/ports"]\nmin_entries = 1\n',
+    'keys.json': JSON.stringify({ app: { ports } }),
+  });
+  const { stdout, stderr } = await runConfetd(
+    ['--onetime', '--backend', 'file=keys.json', '--confdir', '.'],
+    { cwd },
+  );
+  expect(readFileSync(join(cwd, 'a.conf'), 'utf8')).toBe(content);
+  expect((stdout + stderr).includes('0 of at least 1 entries')).toBe(content === 'old');
 });
