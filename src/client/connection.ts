@@ -8,6 +8,7 @@ import type { Endpoint } from './endpoint.js';
 import { callError } from './errors.js';
 import { diagnoseTlsFailure } from './tls-diagnosis.js';
 import type { TlsOptions } from './tls-options.js';
+import { WatchMonitor } from './watch-monitor.js';
 
 export type Grpc = typeof import('@grpc/grpc-js');
 
@@ -47,6 +48,7 @@ export interface ConnectionOptions {
 export class Connection {
   readonly endpoint: Endpoint;
   readonly tls: TlsOptions | undefined;
+  readonly watches: WatchMonitor;
   readonly #grpc: Grpc;
   readonly #client: GrpcClient;
   readonly #clock: Clock;
@@ -54,6 +56,8 @@ export class Connection {
   /** The token from the login; empty if the server requires none, undefined before the login. */
   #token: string | undefined;
   #loggingIn: Promise<void> | undefined;
+  /** When a wait for the channel first failed since it was last connected. */
+  #stalledSinceMs: number | undefined;
 
   constructor(grpc: Grpc, endpoint: Endpoint, options: ConnectionOptions) {
     const {
@@ -65,6 +69,7 @@ export class Connection {
     } = options;
     this.endpoint = endpoint;
     this.tls = tls;
+    this.watches = new WatchMonitor(clock);
     this.#grpc = grpc;
     this.#clock = clock;
     this.#credentials = credentials;
@@ -92,6 +97,13 @@ export class Connection {
     await this.#loggingIn;
   }
 
+  /** Whether connecting has failed for a while. gRPC doesn't look up a host name again while an attempt hangs. */
+  get isStalled(): boolean {
+    return (
+      this.#stalledSinceMs !== undefined && this.#clock.monotonicMs() - this.#stalledSinceMs >= MAX_STALL_MS
+    );
+  }
+
   async #logIn({ username, password }: UserCredentials, timeoutMs: number): Promise<void> {
     try {
       const request = { name: username, password };
@@ -110,11 +122,16 @@ export class Connection {
     const deadlineMs = this.#clock.wallMs() + timeoutMs;
     for (;;) {
       const current = channel.getConnectivityState(true);
-      if (current === state.READY) return;
+      if (current === state.READY) {
+        this.#stalledSinceMs = undefined;
+        return;
+      }
       // The server that comes back may have been restored: see `discardBadToken`.
       this.#token = undefined;
-      if (current === state.TRANSIENT_FAILURE || current === state.SHUTDOWN)
+      if (current === state.TRANSIENT_FAILURE || current === state.SHUTDOWN) {
+        this.#stalledSinceMs ??= this.#clock.monotonicMs();
         throw await this.#connectionError(timeoutMs);
+      }
       const changed = await new Promise<boolean>((resolve) => {
         const stop = (): void => resolve(false);
         signal?.addEventListener('abort', stop, { once: true });
@@ -125,6 +142,7 @@ export class Connection {
       });
       if (signal?.aborted === true) throw new ConfetdError('cancelled', 'cancelled');
       if (!changed) {
+        this.#stalledSinceMs ??= this.#clock.monotonicMs();
         const within = `within ${timeoutMs / 1000}s`;
         throw new ConfetdError('unavailable', `${this.endpoint.text}: no connection ${within}`);
       }
@@ -264,6 +282,9 @@ export class Connection {
 /** Minimum timeout of a login. The server hashes the password, which is slow on a busy host. */
 const MIN_LOGIN_TIMEOUT_MS = 5_000;
 
+/** Leaves time for a resolver to fall back to its second server, which takes 5 s by default. */
+const MAX_STALL_MS = 6_000;
+
 /** The largest message size that gRPC can be configured with. */
 const MAX_MESSAGE_BYTES = 2 ** 31 - 1;
 
@@ -279,6 +300,8 @@ const CHANNEL_OPTIONS = {
   // Detects a hung peer within 9 s. etcd closes connections that are pinged more often than every 5 s.
   'grpc.keepalive_time_ms': 6_000,
   'grpc.keepalive_timeout_ms': 3_000,
+  // The default would keep the dead address of a host name for 30 s.
+  'grpc.dns_min_time_between_resolutions_ms': 1_000,
   'grpc.initial_reconnect_backoff_ms': 50,
   'grpc.min_reconnect_backoff_ms': 50,
   'grpc.max_reconnect_backoff_ms': 1_000,

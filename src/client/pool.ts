@@ -15,6 +15,8 @@ import type { TlsOptions } from './tls-options.js';
 export interface ClientOptions extends Pick<ConnectionOptions, 'maxSendBytes' | 'maxReceiveBytes'> {
   /** Members of one cluster: `host:port`, `http://host:port`, `https://host:port` or `unix://path`. */
   readonly endpoints: readonly string[];
+  /** Called when an endpoint has failed. A result, which must be valid, replaces the endpoints. Must not reject. */
+  readonly findEndpoints?: (() => Promise<readonly string[] | undefined>) | undefined;
   readonly clock: Clock;
   readonly random: Random;
   /** Timeout for finding an endpoint that accepts a connection; 2 s by default. Each one is tried at least once. */
@@ -41,6 +43,7 @@ const CONNECT_BACKOFF: Backoff = { initialMs: 20, maxMs: 250 };
 const RETRY_BACKOFF: Backoff = { initialMs: 20, maxMs: 500 };
 
 interface PoolState {
+  endpoints: readonly Endpoint[];
   /** By the text of the endpoint. */
   readonly connections: Map<string, Connection>;
   /** The index of the endpoint that receives the calls. */
@@ -52,7 +55,6 @@ interface PoolState {
 
 /** Connections to the members of one cluster. Calls go to one endpoint until it fails, then to the next. */
 export class Pool {
-  readonly endpoints: readonly Endpoint[];
   readonly options: ClientOptions & { readonly requestTimeoutMs: number };
   readonly #state: PoolState;
   #grpc: Promise<Grpc> | undefined;
@@ -61,14 +63,16 @@ export class Pool {
   constructor(options: ClientOptions, shared?: Pool) {
     this.#state =
       shared === undefined
-        ? { connections: new Map(), current: 0, reached: new Set(), isClosed: false }
+        ? {
+            endpoints: parseEndpoints(options.endpoints),
+            connections: new Map(),
+            current: 0,
+            reached: new Set(),
+            isClosed: false,
+          }
         : shared.#state;
     this.options = { ...options, requestTimeoutMs: options.requestTimeoutMs ?? 5_000 };
-    const parsed = options.endpoints.filter((text) => text.trim() !== '').map(parseEndpoint);
-    // Duplicate endpoints are removed, so that the next one is always a different one.
-    const targets = parsed.map(({ target }) => target);
-    this.endpoints = parsed.filter(({ target }, index) => targets.indexOf(target) === index);
-    if (this.endpoints.length === 0) {
+    if (this.#state.endpoints.length === 0) {
       throw new ConfetdError('usage', 'no endpoint given: use --endpoints host:port');
     }
   }
@@ -108,13 +112,14 @@ export class Pool {
       } catch (error) {
         if (isRejection(error)) throw error;
         if (signal?.aborted !== true) failures.set(endpoint.text, callError(error, endpoint.text).message);
-        this.#advancePast(endpoint);
+        if (connection.isStalled) this.failOver(connection);
+        else this.#advancePast(endpoint);
       }
       if (signal?.aborted === true) {
         const message = failures.size === 0 ? abortReason(signal) : describeFailures();
         throw new ConfetdError('cancelled', message);
       }
-      const triedAll = attempt + 1 >= this.endpoints.length;
+      const triedAll = attempt + 1 >= this.#state.endpoints.length;
       if (triedAll && clock.monotonicMs() - startMs >= connectTimeoutMs) {
         throw new ConfetdError('unavailable', describeFailures());
       }
@@ -142,7 +147,7 @@ export class Pool {
 
   /** The endpoint that currently receives the calls. */
   get current(): Endpoint {
-    const endpoint = this.endpoints[this.#state.current];
+    const endpoint = this.#state.endpoints[this.#state.current];
     if (endpoint === undefined) throw new ConfetdError('usage', 'no endpoint is given');
     return endpoint;
   }
@@ -152,12 +157,16 @@ export class Pool {
    * name.
    */
   failOver(from: Connection): void {
-    const { endpoint } = from;
-    if (endpoint.isHostName && this.#state.connections.get(endpoint.text) === from) {
-      this.#state.connections.delete(endpoint.text);
-      from.close();
-    }
-    this.#advancePast(endpoint);
+    if (from.endpoint.isHostName) this.discard(from);
+    this.#advancePast(from.endpoint);
+  }
+
+  /** Closes a connection, so that the next call to its endpoint opens a new one. Calls in progress are completed. */
+  discard(connection: Connection): void {
+    const { text } = connection.endpoint;
+    if (this.#state.connections.get(text) !== connection) return;
+    this.#state.connections.delete(text);
+    connection.close();
   }
 
   /**
@@ -212,8 +221,31 @@ export class Pool {
   }
 
   #advancePast(endpoint: Endpoint): void {
-    if (this.current === endpoint) this.#state.current = (this.#state.current + 1) % this.endpoints.length;
+    if (this.current.text === endpoint.text)
+      this.#state.current = (this.#state.current + 1) % this.#state.endpoints.length;
+    void this.options.findEndpoints?.().then((found) => found && this.#setEndpoints(parseEndpoints(found)));
   }
+
+  #setEndpoints(endpoints: readonly Endpoint[]): void {
+    const state = this.#state;
+    const texts = endpoints.map(({ text }) => text);
+    const removed = state.endpoints.filter(({ text }) => !texts.includes(text));
+    // DNS shuffles its answers, which must not disturb the order in which the endpoints are tried.
+    if (removed.length === 0 && endpoints.length === state.endpoints.length) return;
+    state.current = Math.max(0, texts.indexOf(this.current.text));
+    state.endpoints = endpoints;
+    for (const { text } of removed) {
+      state.connections.get(text)?.close();
+      state.connections.delete(text);
+    }
+  }
+}
+
+/** Removes duplicates, so that the next endpoint is always a different one. */
+function parseEndpoints(texts: readonly string[]): readonly Endpoint[] {
+  const parsed = texts.filter((text) => text.trim() !== '').map(parseEndpoint);
+  const targets = parsed.map(({ target }) => target);
+  return parsed.filter(({ target }, index) => targets.indexOf(target) === index);
 }
 
 /** Whether the server responded but denied access; the other members would do the same. */

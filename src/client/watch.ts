@@ -19,6 +19,7 @@ import {
 import type { Connection } from './connection.js';
 import { callError } from './errors.js';
 import type { Pool } from './pool.js';
+import { type MonitoredStream, PROBE_TIMEOUT_MS } from './watch-monitor.js';
 
 export interface WatchOptions {
   readonly key: Buffer;
@@ -86,6 +87,7 @@ export class ResumingWatch implements WatchHandle {
   #stream: ClientDuplexStream<WatchRequest, WatchResponse> | undefined;
   /** Resolves when the listener has processed the last events, possibly after their stream has ended. */
   #delivery: Promise<void> = Promise.resolve();
+  #endMonitoring: (() => void) | undefined;
   #progressRequested = false;
   #nextRevision: number;
   #clusterId: bigint | undefined;
@@ -180,11 +182,35 @@ export class ResumingWatch implements WatchHandle {
     const endpoint = connection.endpoint.text;
     const stream = connection.duplex(WatchService.watch);
     this.#stream = stream;
+    let isCreated = false;
+    let onAlive: ((revision?: number) => void) | undefined;
     return await new Promise((resolve, reject) => {
       const fail = (error: ConfetdError): void => {
         responseTimer.cancel();
         if (this.#stream === stream) this.#dropStream();
         reject(error);
+      };
+      const monitored: MonitoredStream = {
+        probe: () =>
+          new Promise((answered) => {
+            onAlive = answered;
+            // The answer can't be read while a slow listener holds up the stream.
+            if (stream.isPaused()) answered(undefined);
+            else stream.write(PROBE);
+          }),
+        onSilence: () => {
+          this.#pool.discard(connection);
+          fail(
+            new ConfetdError(
+              'unavailable',
+              `a watch at ${endpoint} did not respond within ${PROBE_TIMEOUT_MS / 1000}s`,
+            ),
+          );
+        },
+      };
+      this.#endMonitoring = () => {
+        connection.watches.remove(monitored);
+        onAlive?.();
       };
       // A proxy may keep the connection alive although the server is down.
       const timeoutMessage = `${endpoint} did not create the watch within ${requestTimeoutMs / 1000}s`;
@@ -194,12 +220,18 @@ export class ResumingWatch implements WatchHandle {
       stream.on('data', (response: WatchResponse) => {
         if (this.#stream !== stream) return;
         responseTimer.cancel();
+        const isProbeAnswer = isCreated && response.created;
+        onAlive?.((isProbeAnswer && response.header?.revision) || undefined);
+        if (isProbeAnswer) return;
         const end = this.#detectEnd(response);
         if (end !== undefined) {
           this.#dropStream();
           resolve(end);
-        } else if (response.created) this.#onCreated(response, endpoint);
-        else if (response.events.length === 0) this.#onProgress(response);
+        } else if (response.created) {
+          isCreated = true;
+          connection.watches.add(monitored);
+          this.#onCreated(response, endpoint);
+        } else if (response.events.length === 0) this.#onProgress(response);
         else this.#onEvents(response);
       });
       stream.on('error', (error: Error) => fail(callError(error, endpoint)));
@@ -212,6 +244,7 @@ export class ResumingWatch implements WatchHandle {
   #dropStream(): void {
     const stream = this.#stream;
     this.#stream = undefined;
+    this.#endMonitoring?.();
     stream?.cancel();
     // Discards responses that have already been received.
     stream?.resume();
@@ -268,6 +301,16 @@ export class ResumingWatch implements WatchHandle {
 
 const COMPACTED = etcdMessage('compacted');
 const LOWEST_KEY = Buffer.of(0);
+/**
+ * A watch of an empty range, which a server rejects without ending the stream, whatever the user may read. A progress
+ * request wouldn't do: etcd drops it for some watches, and its gRPC proxy for all.
+ */
+const PROBE: WatchRequest = {
+  requestUnion: {
+    $case: 'createRequest',
+    value: WatchCreateRequest.fromPartial({ key: Buffer.from('/'), rangeEnd: Buffer.from('/') }),
+  },
+};
 const NO_WATCH = -1n;
 const RECONNECT_BACKOFF: Backoff = { initialMs: 50, maxMs: 5_000 };
 /** The backoff is reset after a stream has lasted this long. */

@@ -16,6 +16,7 @@ import {
 } from '../render/backends/index.js';
 import type { DaemonFlags } from './flags.js';
 import { backendNames, type Layer, withMemberAsEtcd } from './layers.js';
+import { srvOf } from './srv.js';
 
 /** Default addresses of the backends if --node isn't given. */
 const DEFAULT_NODES = {
@@ -47,7 +48,10 @@ function layerSpec(flags: LayerFlags, env: NodeJS.ProcessEnv): BackendSpec {
   const spec = backendSpec(flags, env);
   const isPolled = !flags.watch && (spec.type === 'etcdv3' || spec.type === 'file');
   const isLocal = spec.type === 'embedded' || spec.type === 'env' || spec.type === 'file';
-  const withTiming = isLocal ? spec : { ...spec, timing: sourceTiming(flags, spec.timing) };
+  const srv = srvOf(flags);
+  const withTiming = isLocal
+    ? spec
+    : { ...spec, ...(srv && { srv }), timing: sourceTiming(flags, spec.timing) };
   return isPolled ? { ...withTiming, pollMs: flags.interval } : withTiming;
 }
 

@@ -158,6 +158,7 @@ export class Renderer {
       stopped: this.#stopped.signal,
     });
     const { directory, definitions, expansion, journals, sensitivity, reporter } = this.#parts;
+    source.detectRestores?.({ stateFiles: directory, log });
     this.#retention = new KeyRetention({
       clock,
       log,

@@ -8,7 +8,8 @@ import {
   usesBackend,
   withSrvNodes,
 } from '../../config/index.js';
-import type { Clock, Log, LogLevel } from '../../lib/io/index.js';
+import { messageOf } from '../../lib/index.js';
+import { type Clock, type Log, type LogLevel, silentLog, sleep } from '../../lib/io/index.js';
 import type { SdNotify } from '../../lib/linux/index.js';
 import {
   createLog,
@@ -22,6 +23,8 @@ import { Lifecycle } from './lifecycle.js';
 import { untrustedDirectoryWarnings } from './privilege-warnings.js';
 import { connectToSystemd, withStateDirectory } from './systemd.js';
 import { UnitReporter } from './unit-reporter.js';
+
+const SRV_RETRY_MS = 2_000;
 
 /** The configuration and the services that all components of the daemon share. */
 export interface DaemonContext {
@@ -56,7 +59,7 @@ export async function createContext(given: Config): Promise<DaemonContext> {
   for (const warning of [...config.warnings, ...untrustedDirectoryWarnings(config.flags)])
     log.warn({}, warning);
   const systemd = connectToSystemd(process.env, clock, log, config.flags['watchdog-interval']);
-  const flags = await withSrvNodes(config.flags, log);
+  const flags = await untilSrvNodes(config.flags, log, clock);
   if (!flags['no-render']) logSource(flags, sourceSpec(flags), log);
   const terminalFds = [0, 1, 2].filter((fd) => isatty(fd));
   return {
@@ -72,6 +75,20 @@ export async function createContext(given: Config): Promise<DaemonContext> {
     unit: new UnitReporter({ notify: systemd, clock, log }),
     lifecycle: new Lifecycle(process, clock, { onTerminal: terminalFds.length > 0, log }),
   };
+}
+
+/** A daemon waits for DNS as it waits for its store: until it is stopped. */
+async function untilSrvNodes(flags: DaemonFlags, log: Log, clock: Clock): Promise<DaemonFlags> {
+  for (let reported = ''; ; ) {
+    try {
+      return await withSrvNodes(flags, reported === '' ? log : silentLog);
+    } catch (error) {
+      if (messageOf(error) !== reported)
+        log.warn({}, `${messageOf(error)}; trying again every ${SRV_RETRY_MS / 1000} s`);
+      reported = messageOf(error);
+    }
+    await sleep(clock, SRV_RETRY_MS);
+  }
 }
 
 /** Without a member or a terminal, the default is confd's log format, so that existing log parsers keep working. */

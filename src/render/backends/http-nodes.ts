@@ -4,6 +4,7 @@ import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
 import type { Clock, HttpResponse } from '../../lib/io/index.js';
 import { HttpTransport } from '../../lib/net/index.js';
 import { parseJson } from '../../lib/text/index.js';
+import type { FindNodes } from './srv.js';
 import { nodeTlsOptions, type TlsProvider } from './tls.js';
 
 export interface NodeRequest {
@@ -35,6 +36,8 @@ export interface HttpNodesOptions {
    * requests. By default, an idle connection is closed after `dialTimeoutMs`.
    */
   readonly keepIdleConnections?: boolean;
+  /** Asked for the present nodes after a request that no node has answered. */
+  readonly findNodes?: FindNodes | undefined;
 }
 
 const MAX_RESPONSE_BYTES = 256 << 20;
@@ -50,11 +53,12 @@ const SYSTEM_ERROR_MESSAGES: Readonly<Record<string, string>> = {
  * Failover between the nodes of one store: requests go to the node that responded last, and to the next if it fails.
  */
 export class HttpNodes {
-  readonly #nodes: readonly URL[];
+  #nodes: readonly URL[];
   readonly #transport: HttpTransport;
   readonly #options: HttpNodesOptions;
   #current = 0;
   #failovers = 0;
+  #isUnanswered = false;
 
   /**
    * Each node is `host:port` or a URL.
@@ -62,7 +66,7 @@ export class HttpNodes {
    */
   constructor(nodes: readonly string[], options: HttpNodesOptions) {
     const { scheme, tls, dialTimeoutMs = DIAL_TIMEOUT_MS, keepIdleConnections = false } = options;
-    this.#nodes = nodes.map((node) => new URL(/^[a-z]+:\/\//i.test(node) ? node : `${scheme}://${node}`));
+    this.#nodes = nodes.map((node) => nodeUrl(node, scheme));
     this.#transport = new HttpTransport({
       tls: tls && (async () => nodeTlsOptions(await tls())),
       idleTimeoutMs: keepIdleConnections ? 0 : dialTimeoutMs,
@@ -78,6 +82,8 @@ export class HttpNodes {
 
   /** Rejects with the errors of all nodes if none responds, or with the signal's reason. */
   async send(request: NodeRequest, signal: AbortSignal): Promise<NodeResponse> {
+    if (this.#isUnanswered && this.#options.findNodes !== undefined)
+      this.#setNodes(await this.#options.findNodes());
     const failures: string[] = [];
     let networkError: unknown;
     let serverError: unknown;
@@ -87,10 +93,12 @@ export class HttpNodes {
       try {
         const response = await this.#sendTo(node, request, signal);
         const reason = request.failoverReason?.(response);
+        this.#isUnanswered = reason !== undefined;
         if (reason === undefined) return response;
         failures.push(`${node.host}: ${reason}`);
         if (response.status >= 500) serverError = new ConfetdError('unavailable', reason);
       } catch (error) {
+        this.#isUnanswered = true;
         if (signal.aborted) throw signal.reason instanceof Error ? signal.reason : error;
         const tlsProblem = await this.#diagnoseTls(node, error);
         if (tlsProblem === undefined) networkError = error;
@@ -105,6 +113,15 @@ export class HttpNodes {
 
   close(): void {
     this.#transport.close();
+  }
+
+  #setNodes(nodes: readonly string[] | undefined): void {
+    if (nodes === undefined) return;
+    const current = this.#nodes[this.#current]?.href;
+    this.#nodes = nodes.map((node) => nodeUrl(node, this.#options.scheme));
+    const index = this.#nodes.findIndex(({ href }) => href === current);
+    if (index < 0) this.#failovers++;
+    this.#current = Math.max(0, index);
   }
 
   async #sendTo(node: URL, request: NodeRequest, signal: AbortSignal): Promise<NodeResponse> {
@@ -167,4 +184,8 @@ export function parseBody<Schema extends v.GenericSchema>(
 ): v.InferOutput<Schema> | undefined {
   const result = v.safeParse(schema, parseJson(text));
   return result.success ? result.output : undefined;
+}
+
+function nodeUrl(node: string, scheme: string): URL {
+  return new URL(/^[a-z]+:\/\//i.test(node) ? node : `${scheme}://${node}`);
 }

@@ -53,8 +53,11 @@ export type {
   SourcePosition,
   SourceSubscription,
   SourceTiming,
+  StateFiles,
   Subtree,
 } from './source.js';
+export { isRestoredSince } from './source.js';
+export { type LookupSrv, type SrvSpec, srvNodes } from './srv.js';
 export {
   cleanKey,
   combinedSubtrees,

@@ -30,6 +30,7 @@ export class Mirror {
   #directories = new DirectoryCache();
   #origin = '';
   #revision = 0;
+  #restoredAt: number | undefined;
   /** The revision of the last snapshot: which keys were deleted before isn't known. */
   #since = 0;
   #epoch = 0;
@@ -50,6 +51,11 @@ export class Mirror {
 
   get revision(): number {
     return this.#revision;
+  }
+
+  /** See `SourcePosition.restoredAt`. */
+  get restoredAt(): number | undefined {
+    return this.#restoredAt;
   }
 
   /** All changes since this revision have been applied one by one. */
@@ -75,6 +81,7 @@ export class Mirror {
     this.#build(snapshot.pairs);
     this.#directories = new DirectoryCache();
     this.#origin = snapshot.origin;
+    this.#restoredAt = snapshot.restoredAt;
     this.#revision = snapshot.revision;
     this.#since = snapshot.revision;
     this.#layers = snapshot.layers;
@@ -198,6 +205,7 @@ export class Mirror {
     copy.#aliases = this.#aliases.clone();
     copy.#directories = this.#directories.clone();
     copy.#origin = this.#origin;
+    copy.#restoredAt = this.#restoredAt;
     copy.#revision = this.#revision;
     copy.#since = this.#since;
     copy.#layers = this.#layers;

@@ -51,7 +51,10 @@ export function withPolling(
         isDisconnected = false;
         failures = 0;
         const isUnchanged =
-          last !== undefined && last.origin === snapshot.origin && last.revision === snapshot.revision;
+          last !== undefined &&
+          last.origin === snapshot.origin &&
+          last.revision === snapshot.revision &&
+          last.restoredAt === snapshot.restoredAt;
         if (!isUnchanged) listener.snapshot(snapshot);
         last = snapshot;
         delivered();
@@ -68,6 +71,7 @@ export function withPolling(
 
   return {
     name: source.name,
+    detectRestores: (restoreDeps) => source.detectRestores?.(restoreDeps),
     history: source.history,
     load: (subtrees, signal) => source.load(subtrees, signal),
     subscribe: (subtrees, listener) =>

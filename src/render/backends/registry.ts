@@ -12,6 +12,7 @@ import type { FileSpec, WatchPaths } from './file/source.js';
 import type { RedisSpec } from './redis/connection.js';
 import type { KeyStore, RelistOptions } from './relisting.js';
 import type { Source, SourceTiming } from './source.js';
+import { nodeFinder } from './srv.js';
 import type { TlsProvider } from './tls.js';
 import type { VaultSpec } from './vault/session.js';
 
@@ -128,7 +129,7 @@ async function openBackend(
     }
     case 'redis': {
       const { RedisStore } = await import('./redis/store.js');
-      return relistingSource(new RedisStore(spec, tls), spec, deps);
+      return relistingSource(new RedisStore(spec, tls, nodeFinder(spec.srv, clock)), spec, deps);
     }
     case 'vault': {
       const { VaultStore } = await import('./vault/store.js');

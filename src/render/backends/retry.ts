@@ -33,6 +33,7 @@ export function withRetries(source: Source, timing: SourceTiming, { clock, rando
   const { history } = source;
   return {
     name: source.name,
+    detectRestores: (restoreDeps) => source.detectRestores?.(restoreDeps),
     history: history && {
       isOwnMember: history.isOwnMember,
       loadAt: (subtrees, revision, signal) =>

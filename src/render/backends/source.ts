@@ -1,4 +1,5 @@
 import type { Backoff } from '../../lib/index.js';
+import type { Log } from '../../lib/io/index.js';
 import type { NamedAuthor } from '../../lib/text/index.js';
 
 /**
@@ -31,6 +32,27 @@ export interface SourcePosition {
   /** Identifies the store that the revisions belong to: a cluster ID in hex, `env`, `file:PATH` or `BACKEND:NODES`. */
   readonly origin: string;
   readonly revision: number;
+  /**
+   * When this host last noticed a restore that has left `origin` the same, in Unix milliseconds; 0 if it never has.
+   * Undefined unless the source looks for such restores: see {@link Source.detectRestores}.
+   */
+  readonly restoredAt?: number | undefined;
+}
+
+/** Whether a restore was noticed between two positions, so that their revisions can't be compared. */
+export function isRestoredSince(earlier: SourcePosition, later: SourcePosition): boolean {
+  return earlier.restoredAt !== undefined && (later.restoredAt ?? 0) > earlier.restoredAt;
+}
+
+/** Named files in the state directory, which are replaced durably. */
+export interface StateFiles {
+  readText(name: string): Promise<string | undefined>;
+  saveText(name: string, content: string): Promise<void>;
+}
+
+export interface RestoreDeps {
+  readonly stateFiles: StateFiles;
+  readonly log: Log;
 }
 
 /** All pairs of the subtrees at one revision. */
@@ -158,6 +180,8 @@ export interface Source {
    * @throws `source`, with a message that says what was tried; at the latest when the signal aborts.
    */
   load(subtrees: readonly Subtree[], signal: AbortSignal): Promise<Snapshot>;
+  /** Has the source remember what it reads from now on, and set {@link SourcePosition.restoredAt}. */
+  detectRestores?(deps: RestoreDeps): void;
   /** Delivers a snapshot and then every change. While the store can't be reached, it retries with backoff. */
   subscribe(subtrees: readonly Subtree[], listener: SourceListener): SourceSubscription;
   /**

@@ -361,6 +361,7 @@ function versionOf({ definition, renderer }: ManagedFile, keys: Mirror, stamp: S
   return {
     ...stamp,
     origin: keys.origin,
+    ...(keys.restoredAt !== undefined && { restoredAt: keys.restoredAt }),
     foundKeys: dependencies?.found === true,
     keyCount: keyCountOf(resource, keys),
     template: templateDigest,

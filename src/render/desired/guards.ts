@@ -5,7 +5,7 @@
 
 import { clusterOf } from '../../lib/index.js';
 import type { PauseOrigin } from '../../lib/text/index.js';
-import { inSubtree } from '../backends/index.js';
+import { inSubtree, isRestoredSince, type SourcePosition } from '../backends/index.js';
 import { backendOf, hasHistory } from '../guards/index.js';
 import type { EntryWarning, GuardReason, MissingKeys } from '../model/index.js';
 
@@ -39,13 +39,9 @@ export function paused({ own, all, nowMs }: PauseInput): Objection<'Paused'> {
 
 export interface SourceInput {
   /** What the file was rendered from. `origin` is '' if that is unknown, or an operator has accepted the source. */
-  readonly file: { readonly origin: string; readonly revision: number; readonly foundKeys: boolean };
+  readonly file: SourcePosition & { readonly foundKeys: boolean };
   /** `revision` is that of this host's copy of the keys, and `newest` that of the store itself, if it is known. */
-  readonly source: {
-    readonly origin: string;
-    readonly revision: number;
-    readonly newest: number | undefined;
-  };
+  readonly source: SourcePosition & { readonly newest: number | undefined };
   /** {@link isRevisionLost} was true at some time. The caller must remember that: revisions grow again. */
   readonly lostRevision: boolean;
   /** The file has changed while confetd was stopped. If the data directory is an old copy, the file is newer than it. */
@@ -64,7 +60,10 @@ export function sourceChanged(input: SourceInput): Objection<'SourceChanged'> {
       ? { code, kind: 'restored', revision: file.revision }
       : { code, kind: 'otherCluster', before: file.origin, now: source.origin };
   }
-  return input.lostRevision || isRevisionLost(input) ? { code, kind: 'lostRevision' } : undefined;
+  const isRestored = isRestoredSince(file, source) && !wasEmpty;
+  return input.lostRevision || isRestored || isRevisionLost(input)
+    ? { code, kind: 'lostRevision' }
+    : undefined;
 }
 
 /** Whether the store itself, not only this host's copy, is behind the file. */

@@ -1,4 +1,4 @@
-import { type Mirror, outermostSubtrees, type Pair, textPrefix } from '../backends/index.js';
+import { isRestoredSince, type Mirror, outermostSubtrees, type Pair, textPrefix } from '../backends/index.js';
 import type { Resource } from '../confdir/index.js';
 import { hasHistory } from '../guards/index.js';
 import type { FileVersion } from '../model/index.js';
@@ -15,6 +15,7 @@ export function keyCountOf(resource: Resource, keys: Mirror): number {
 export function hasSameKeys(resource: Resource, version: FileVersion, keys: Mirror): boolean {
   const { origin, revision, keyCount } = version;
   if (keyCount >= MAX_COUNTED || origin !== keys.origin || !hasHistory(origin)) return false;
+  if (isRestoredSince(version, keys)) return false;
   const pairs = firstPairs(resource, keys);
   // A deleted key leaves no revision behind, so only the count reveals it.
   return pairs.length === keyCount && pairs.every(({ modRevision }) => modRevision <= revision);

@@ -73,6 +73,7 @@ export const VERSION = {
   revision: number,
   nowMs: number,
   origin: text,
+  restoredAt: v.fallback(v.optional(v.number()), undefined),
   foundKeys: flag,
   keyCount: number,
   template: text,

@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import { Mutex, messageOf } from '../../lib/index.js';
 import type { Log } from '../../lib/io/index.js';
 import { parseJson } from '../../lib/text/index.js';
-import type { SourcePosition } from '../backends/index.js';
+import type { SourcePosition, StateFiles } from '../backends/index.js';
 import type { Hook } from '../confdir/index.js';
 import { GAP_CAUSES } from './input.js';
 
@@ -37,6 +37,7 @@ export type Loss = v.InferOutput<typeof LossSchema>;
 const PositionSchema = v.object({
   origin: v.string(),
   revision: v.pipe(v.number(), v.safeInteger(), v.minValue(0)),
+  restoredAt: v.optional(v.number()),
 });
 
 const BlockageSchema = v.object({
@@ -110,12 +111,6 @@ export function matchHooks<Previous extends HookIdentity>(
     }
   }
   return matched;
-}
-
-/** Named files in the state directory, which are replaced durably. */
-export interface StateFiles {
-  readText(name: string): Promise<string | undefined>;
-  saveText(name: string, content: string): Promise<void>;
 }
 
 const FILE_NAME = 'hooks.json';

@@ -2,6 +2,7 @@ import {
   type Change,
   type ChangeBatch,
   inSubtrees,
+  isRestoredSince,
   keyOfChange,
   type Pair,
   type Snapshot,
@@ -40,6 +41,7 @@ export class HookFeed {
   #startedAt = 0;
   /** The checkpoint's revision at the last snapshot. If the snapshot was older, the source repeats the changes up to here. */
   #seenUntil = 0;
+  #restoredAt: number | undefined;
 
   constructor(options: HookFeedOptions) {
     this.#options = options;
@@ -78,6 +80,7 @@ export class HookFeed {
     this.#seenUntil = previous?.revision ?? 0;
     this.#known = new Map(pairs.map((pair) => [pair.key, pair]));
     this.#sourceRevision = revision;
+    this.#restoredAt = snapshot.restoredAt;
     this.#unconfirmed = 0;
     if (known === undefined) {
       const { declaredAt } = this.#options;
@@ -88,7 +91,8 @@ export class HookFeed {
     if (previous === undefined) return this.#restart(origin);
     const { canResume } = this.#options;
     if (!canResume && known === undefined) return this.#restart(origin, 'no_history');
-    if (previous.origin !== origin) return this.#restart(origin, 'replaced');
+    if (previous.origin !== origin || isRestoredSince(previous, snapshot))
+      return this.#restart(origin, 'replaced');
     if (!canResume) return this.#advance(previous, revision, differences(snapshot, known, previous.revision));
     if (rewritten.length > 0 && layers === undefined) return this.#restart(origin, 'replaced');
     if (revision > previous.revision)
@@ -148,6 +152,7 @@ export class HookFeed {
     const events = all.filter((event) => isHookKey(keys, event.key) && (!canResume || isNew(event)));
     this.#checkpoint = {
       origin: previous.origin,
+      restoredAt: this.#restoredAt,
       revision,
       subtrees: revision < this.#startedAt ? previous.subtrees : keys.subtrees,
     };

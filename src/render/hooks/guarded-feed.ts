@@ -336,10 +336,10 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     const [checkpoint, blockage] = [this.#feed.checkpoint, this.#blockage];
     if (checkpoint === undefined || blockage === undefined)
       return checkpoint && { ...checkpoint, guard: { populated } };
-    const { origin, revision, subtrees } = checkpoint;
+    const { origin, revision, restoredAt, subtrees } = checkpoint;
     const guard = {
       populated: [...populated, ...this.#emptied.map(({ id }) => id)],
-      blockage: { received: { origin, revision }, losses: blockage.losses, gap: blockage.gap },
+      blockage: { received: { origin, revision, restoredAt }, losses: blockage.losses, gap: blockage.gap },
     };
     return { ...blockage.since, subtrees, guard };
   }

@@ -1,15 +1,8 @@
 import { setMaxListeners } from 'node:events';
 import { Mutex } from '../../lib/index.js';
-import type { SourcePosition } from '../backends/index.js';
+import type { SourcePosition, StateFiles } from '../backends/index.js';
 import type { Hook } from '../confdir/index.js';
-import {
-  type Checkpoint,
-  CheckpointFile,
-  type HookRecord,
-  identityOf,
-  matchHooks,
-  type StateFiles,
-} from './checkpoints.js';
+import { type Checkpoint, CheckpointFile, type HookRecord, identityOf, matchHooks } from './checkpoints.js';
 import { isHookKey } from './keys.js';
 import { type HookReport, isStuck } from './report.js';
 import { sharedId } from './shared-hook.js';

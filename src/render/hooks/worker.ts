@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type Backoff, backoffMs, codeOf, messageOf } from '../../lib/index.js';
 import { sleep, type Timer, unlessAborted } from '../../lib/io/index.js';
-import type { Source, SourcePosition } from '../backends/index.js';
+import { isRestoredSince, type Source, type SourcePosition } from '../backends/index.js';
 import type { Hook } from '../confdir/index.js';
 import { explain, type Reason } from '../model/index.js';
 import { Backlog, type Delivery } from './backlog.js';
@@ -422,6 +422,8 @@ export class HookWorker {
       if (revision > own.revision) this.#checkpoint = { ...own, origin: seen.origin, revision };
       if (this.#backlog.count < count) this.#notify();
     }
+    // A revision from before a restore says nothing about the events of this store.
+    if (isRestoredSince(own, seen)) return position?.origin === seen.origin ? position.revision : 0;
     const isUnpublished = this.#activity.is === 'Uncoordinated' || position === undefined;
     if (isUnpublished && this.#publishable?.origin === seen.origin) await shared.publish(own);
     return Math.max(...[own, position].map((known) => (known?.origin === seen.origin ? known.revision : 0)));

@@ -64,6 +64,8 @@ export interface FileVersion {
   readonly nowMs: number;
   /** The store that the revision belongs to; '' once an operator has accepted another one. */
   readonly origin: string;
+  /** See `SourcePosition.restoredAt`. */
+  readonly restoredAt?: number | undefined;
   /** The template found at least one key. */
   readonly foundKeys: boolean;
   /** See `keyCountOf`. */

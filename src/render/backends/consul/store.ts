@@ -14,6 +14,7 @@ import {
 } from '../http-nodes.js';
 import type { KeyStore, Listing, RelistOptions, StoreVersion } from '../relisting.js';
 import type { SourceTiming, Subtree } from '../source.js';
+import { nodeFinder, type SrvSpec } from '../srv.js';
 import { cleanKey, inSubtree, textPrefix } from '../subtree.js';
 import type { TlsFiles, TlsProvider } from '../tls.js';
 
@@ -21,6 +22,7 @@ export interface ConsulSpec extends RelistOptions {
   readonly type: 'consul';
   /** Each node is `host:port` or a URL. They are tried in order. */
   readonly nodes: readonly string[];
+  readonly srv?: SrvSpec;
   /** The URL scheme for nodes that have none. */
   readonly scheme: string;
   readonly token: string;
@@ -84,6 +86,7 @@ export class ConsulStore implements KeyStore {
       tls,
       dialTimeoutMs: timing?.dialTimeoutMs,
       keepIdleConnections: true,
+      findNodes: nodeFinder(spec.srv, clock),
     });
   }
 

@@ -7,6 +7,7 @@ import { type RetryDeps, retryDelayMs } from '../polling.js';
 import { RelistingSource, type RelistOptions } from '../relisting.js';
 import {
   type History,
+  type RestoreDeps,
   type Snapshot,
   type Source,
   type SourceListener,
@@ -15,6 +16,7 @@ import {
   Subscriptions,
   type Subtree,
 } from '../source.js';
+import { type FindNodes, nodeFinder, type SrvSpec } from '../srv.js';
 import { inSubtree } from '../subtree.js';
 import type { TlsFiles, TlsProvider } from '../tls.js';
 import { detectKeyspaces, type Keyspaces } from './detect.js';
@@ -27,6 +29,7 @@ const V3_CHECK_TIMEOUT_MS = 3_000;
 export interface EtcdSpec {
   readonly type: 'etcdv3';
   readonly endpoints: readonly string[];
+  readonly srv?: SrvSpec;
   readonly credentials?: UserCredentials;
   readonly tls?: TlsFiles;
   readonly timing?: SourceTiming;
@@ -47,6 +50,7 @@ export class EtcdSource implements Source {
   readonly #deps: RetryDeps & { readonly log: Log };
   readonly #http: HttpNodesOptions;
   readonly #v3: Source;
+  readonly #findNodes: FindNodes | undefined;
   readonly #subscriptions = new Subscriptions();
   readonly #subscribedV2 = new Set<RelistingSource>();
   #keyspaces: Keyspaces | undefined;
@@ -63,6 +67,7 @@ export class EtcdSource implements Source {
       keepIdleConnections: true,
     };
     this.#v3 = v3;
+    this.#findNodes = nodeFinder(spec.srv, deps.clock);
     this.history = {
       loadAt: async (subtrees, revision, signal) =>
         (await this.#history(signal)).loadAt(subtrees, revision, signal),
@@ -115,6 +120,10 @@ export class EtcdSource implements Source {
     return true;
   }
 
+  detectRestores(deps: RestoreDeps): void {
+    this.#v3.detectRestores?.(deps);
+  }
+
   async close(): Promise<void> {
     await this.#subscriptions.close();
     await this.#v3.close();
@@ -155,7 +164,12 @@ export class EtcdSource implements Source {
     if (this.#keyspaces !== undefined) return this.#keyspaces;
     const { endpoints, credentials } = this.#spec;
     try {
-      const keyspaces = await detectKeyspaces(endpoints, this.#http, credentials, signal);
+      const keyspaces = await detectKeyspaces(
+        (await this.#findNodes?.()) ?? endpoints,
+        this.#http,
+        credentials,
+        signal,
+      );
       // `v2 disabled` isn't cached: after the error that v3 has no keys, the operator may restart etcd with
       // --enable-v2.
       if (keyspaces !== 'v2 disabled') this.#keyspaces ??= keyspaces;
@@ -170,7 +184,7 @@ export class EtcdSource implements Source {
   ): RelistingSource {
     const { endpoints, credentials, timing, v2 } = this.#spec;
     const { clock, random } = this.#deps;
-    const http = new HttpNodes(endpoints, this.#http);
+    const http = new HttpNodes(endpoints, { ...this.#http, findNodes: this.#findNodes });
     const store = new EtcdV2Store({ http, nodes: this.#nodes, credentials, clock, checkMissing });
     return new RelistingSource(store, { ...v2, clock, random, timing });
   }

@@ -1,6 +1,7 @@
 import { Client, type ClientOptions } from '../../../client/index.js';
 import type { Clock, Log, Random } from '../../../lib/io/index.js';
 import type { EtcdSpec } from '../etcd/source.js';
+import { nodeFinder } from '../srv.js';
 
 /** Longer than it takes to detect a hung member, so that time remains to try the next one. */
 const REQUEST_TIMEOUT_MS = 15_000;
@@ -16,12 +17,13 @@ export function sourceClient(options: ClientOptions): Client {
 
 /** Implements `openClusterClient` of the registry. */
 export async function openClient(
-  { endpoints, credentials, tls, timing = {} }: EtcdSpec,
+  { endpoints, srv, credentials, tls, timing = {} }: EtcdSpec,
   { clock, random, log }: { readonly clock: Clock; readonly random: Random; readonly log: Log },
 ): Promise<Client> {
   const { dialTimeoutMs, readTimeoutMs } = timing;
   return sourceClient({
     endpoints,
+    findEndpoints: nodeFinder(srv, clock),
     clock,
     random,
     ...(dialTimeoutMs === undefined ? {} : { dialTimeoutMs }),

@@ -15,6 +15,7 @@ import type { Change, Pair, SourceListener, Subtree } from '../source.js';
 import { inKeyRanges, revisionOfChange } from '../subtree.js';
 import type { ClusterClient } from './client.js';
 import { withLease } from './decode.js';
+import { addChange, type Fingerprint } from './fingerprint.js';
 import type { ClusterSnapshot } from './read.js';
 import { MAX_CONCURRENT_RANGES, rangeFields, type Span } from './spans.js';
 
@@ -48,9 +49,11 @@ export interface Watcher {
  */
 export class WatchPosition {
   readonly origin: string;
+  readonly restoredAt: number | undefined;
   readonly watchers: readonly Watcher[];
   readonly #subtrees: readonly Subtree[];
   readonly #deps: WatchPositionDeps;
+  readonly #fingerprint: Fingerprint | undefined;
   #delivered: number;
   /** The listener's pairs, by their keys. */
   readonly #pairs = new Map<string, Pair>();
@@ -58,8 +61,14 @@ export class WatchPosition {
   /** The revision that is being completed by reads. */
   #completing: { readonly revision: number; readonly done: Promise<void> } | undefined;
 
-  constructor(subtrees: readonly Subtree[], { snapshot, spans }: ClusterSnapshot, deps: WatchPositionDeps) {
+  constructor(
+    subtrees: readonly Subtree[],
+    { snapshot, spans, fingerprint }: ClusterSnapshot,
+    deps: WatchPositionDeps,
+  ) {
     this.origin = snapshot.origin;
+    this.restoredAt = snapshot.restoredAt;
+    this.#fingerprint = fingerprint;
     this.watchers = spans.map((span) => ({ span, revision: snapshot.revision, count: span.count }));
     this.#subtrees = subtrees;
     this.#deps = deps;
@@ -199,6 +208,10 @@ export class WatchPosition {
     this.#delivered = revision;
     changes.sort((a, b) => revisionOfChange(a) - revisionOfChange(b));
     for (const change of changes) {
+      if (this.#fingerprint !== undefined) {
+        const [changed, after] = change.type === 'put' ? [change.pair, change.pair] : [change, undefined];
+        addChange(this.#fingerprint, changed, this.#pairs.get(changed.key), after);
+      }
       if (change.type === 'put') this.#pairs.set(change.pair.key, change.pair);
       else this.#pairs.delete(change.key);
     }

@@ -12,6 +12,7 @@ import type { Pair, Snapshot, SourcePosition, Subtree } from '../source.js';
 import { keyRanges } from '../subtree.js';
 import type { ClusterClient } from './client.js';
 import { decodePage, type PairsPage } from './decode.js';
+import type { Fingerprint } from './fingerprint.js';
 import { findSpans, MAX_CONCURRENT_RANGES, mergeRanges, rangeFields, type Span } from './spans.js';
 
 /** etcd's notation for the newest revision. */
@@ -32,6 +33,8 @@ export interface ReadDeps {
 
 export interface ClusterSnapshot {
   readonly snapshot: Snapshot;
+  /** Set if restores are looked for. A watch that starts from the snapshot keeps the fingerprint current. */
+  readonly fingerprint?: Fingerprint;
   readonly clusterId: bigint;
   readonly raftTerm: number;
   /** Where the pairs are from, and how many are from each span. */

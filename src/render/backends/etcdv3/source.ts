@@ -6,6 +6,8 @@ import { bytesOf } from '../../../lib/text/index.js';
 import {
   configuredBackoff,
   type History,
+  isRestoredSince,
+  type RestoreDeps,
   type Snapshot,
   type Source,
   type SourceListener,
@@ -17,6 +19,7 @@ import { outermostSubtrees } from '../subtree.js';
 import type { ClusterClient } from './client.js';
 import { WatchPosition } from './position.js';
 import { type ClusterSnapshot, readAt, readAtPosition, readNewest, readResumed } from './read.js';
+import type { RestoreDetector } from './restores.js';
 import { rangeFields } from './spans.js';
 
 const WATCH_BACKOFF: Backoff = { initialMs: 50, maxMs: 5_000 };
@@ -41,6 +44,7 @@ export class EtcdV3Source implements Source {
   readonly history: History;
   readonly #cluster: EtcdV3Options;
   readonly #subscriptions = new Subscriptions();
+  #restores: Promise<RestoreDetector> | undefined;
 
   constructor(options: EtcdV3Options) {
     this.#cluster = options;
@@ -50,9 +54,27 @@ export class EtcdV3Source implements Source {
     };
   }
 
+  detectRestores(deps: RestoreDeps): void {
+    const cluster = this.#cluster;
+    // Imported on demand, because a one-shot run doesn't need it.
+    this.#restores = import('./restores.js').then(
+      ({ RestoreDetector }) =>
+        new RestoreDetector({
+          ...deps,
+          clock: cluster.clock,
+          read: async (subtrees, at, signal) =>
+            (
+              (await readAtPosition(cluster, subtrees, at, signal)) ??
+              (await readNewest(cluster, subtrees, signal))
+            ).snapshot,
+        }),
+    );
+  }
+
   async load(subtrees: readonly Subtree[], signal: AbortSignal): Promise<Snapshot> {
     try {
-      return (await readNewest(this.#cluster, subtrees, signal)).snapshot;
+      const loaded = await readNewest(this.#cluster, subtrees, signal);
+      return (await checked(await this.#restores, subtrees, loaded, signal)).snapshot;
     } catch (error) {
       const message = messageOf(error);
       throw this.#failure(explainAuthError(message, subtrees, this.#cluster.credentials) ?? message, error);
@@ -65,8 +87,8 @@ export class EtcdV3Source implements Source {
       position = current;
     };
     return {
-      ...this.#subscriptions.start((signal) =>
-        listAndWatch(this.#cluster, subtrees, listener, onWatch, signal),
+      ...this.#subscriptions.start(async (signal) =>
+        listAndWatch(this.#cluster, await this.#restores, subtrees, listener, onWatch, signal),
       ),
       catchUp: (revision, signal) => catchUp(this.#cluster, () => position, revision, signal),
     };
@@ -115,8 +137,21 @@ export class EtcdV3Source implements Source {
 
   async close(): Promise<void> {
     await this.#subscriptions.close();
+    await (await this.#restores)?.flush();
     this.#cluster.client.close();
   }
+}
+
+/** Checks for a restore, and adds the result to what was loaded. */
+async function checked(
+  restores: RestoreDetector | undefined,
+  subtrees: readonly Subtree[],
+  loaded: ClusterSnapshot,
+  signal: AbortSignal,
+): Promise<ClusterSnapshot> {
+  if (restores === undefined) return loaded;
+  const { restoredAt, fingerprint } = await restores.check(subtrees, loaded.snapshot, signal);
+  return { ...loaded, fingerprint, snapshot: { ...loaded.snapshot, restoredAt } };
 }
 
 /**
@@ -125,6 +160,7 @@ export class EtcdV3Source implements Source {
  */
 async function listAndWatch(
   cluster: EtcdV3Options,
+  restores: RestoreDetector | undefined,
   subtrees: readonly Subtree[],
   listener: SourceListener,
   onWatch: (position: WatchPosition | undefined) => void,
@@ -146,10 +182,17 @@ async function listAndWatch(
 
   /** Returns the state to watch from, and delivers it as a snapshot unless the listener has it already. */
   async function load(previous: WatchPosition | undefined): Promise<ClusterSnapshot> {
+    const check = (read: ClusterSnapshot) => checked(restores, subtrees, read, signal);
     // After a restore, the cluster may have the same revisions with other keys. Only the keys themselves show that.
     const same = previous && (await readAtPosition(cluster, subtrees, previous, signal));
-    if (same !== undefined && previous?.hasDelivered(same.snapshot.pairs) === true) return same;
-    const loaded = await readResumed(cluster, subtrees, listener.resumeFrom?.(), signal);
+    if (same !== undefined && previous?.hasDelivered(same.snapshot.pairs) === true) {
+      const resumed = await check(same);
+      if (!isRestoredSince(previous, resumed.snapshot)) return resumed;
+    }
+    const from = listener.resumeFrom?.();
+    let loaded = await check(await readResumed(cluster, subtrees, from, signal));
+    if (from !== undefined && isRestoredSince(from, loaded.snapshot))
+      loaded = await check(await readNewest(cluster, subtrees, signal));
     signal.throwIfAborted();
     listener.snapshot(loaded.snapshot);
     // The read was linearizable, so this is the store's newest revision.
@@ -159,17 +202,22 @@ async function listAndWatch(
 
   /** Watches until a watcher breaks or the subscription is closed, and returns the position that it has reached. */
   async function watch(loaded: ClusterSnapshot): Promise<WatchPosition> {
-    const { snapshot, clusterId, raftTerm, spans } = loaded;
+    const { snapshot, clusterId, raftTerm, spans, fingerprint } = loaded;
     const ended = new AbortController();
     const fail = (reason: string): void => {
       if (!ended.signal.aborted) reportOutage(reason);
       ended.abort();
     };
     const onError = (error: unknown): void => fail(messageOf(error));
-    const position = new WatchPosition(subtrees, loaded, {
+    const position: WatchPosition = new WatchPosition(subtrees, loaded, {
       client,
       clock,
-      listener,
+      listener: {
+        changes: (batch) => {
+          if (fingerprint !== undefined) restores?.record(subtrees, position, fingerprint);
+          listener.changes(batch);
+        },
+      },
       onError,
       signal: ended.signal,
     });
@@ -205,7 +253,12 @@ async function listAndWatch(
       ),
     );
     onWatch(position);
-    await unlessAborted(once(ended.signal, 'abort'), signal);
+    // The keys of another subscription may show a restore that these keys don't.
+    const onRestore = (): void => ended.abort();
+    restores?.listeners.add(onRestore);
+    if (restores?.restoredAt === snapshot.restoredAt)
+      await unlessAborted(once(ended.signal, 'abort'), signal);
+    restores?.listeners.delete(onRestore);
     ended.abort();
     onWatch(undefined);
     for (const handle of handles) handle.close();

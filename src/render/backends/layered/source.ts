@@ -1,5 +1,13 @@
 import { ConfetdError, codeOf, messageOf } from '../../../lib/index.js';
-import type { History, Snapshot, Source, SourceListener, SourceSubscription, Subtree } from '../source.js';
+import type {
+  History,
+  RestoreDeps,
+  Snapshot,
+  Source,
+  SourceListener,
+  SourceSubscription,
+  Subtree,
+} from '../source.js';
 import { subtreesOf, withLayerPrefix } from './layer.js';
 import { LayerStack } from './stack.js';
 import { LayeredSubscription } from './subscription.js';
@@ -60,6 +68,10 @@ export class LayeredSource implements Source {
   async refresh(signal: AbortSignal): Promise<boolean> {
     const results = await Promise.all(this.#sources.map(async (source) => await source.refresh?.(signal)));
     return this.#store === undefined || results[this.#storeIndex] === true;
+  }
+
+  detectRestores(deps: RestoreDeps): void {
+    this.#store?.detectRestores?.(deps);
   }
 
   async close(): Promise<void> {

@@ -24,7 +24,8 @@ export class LayerStack {
 
   get position(): SourcePosition {
     const store = this.#layers[this.#storeIndex];
-    if (store !== undefined) return { origin: store.origin, revision: store.revision };
+    if (store !== undefined)
+      return { origin: store.origin, revision: store.revision, restoredAt: store.restoredAt };
     const origin = `layered:${this.#layers.map((layer) => layer.origin).join('+')}`;
     // The first snapshots of all layers make revision 1.
     return { origin, revision: this.#updates - this.#layers.length + 1 };

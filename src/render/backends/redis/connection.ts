@@ -11,12 +11,14 @@ import { bytesOf, byteText, withoutUserinfo } from '../../../lib/text/index.js';
 import { ChangeSignal } from '../change-signal.js';
 import type { RelistOptions } from '../relisting.js';
 import type { SourceTiming } from '../source.js';
+import type { SrvSpec } from '../srv.js';
 import { nodeTlsOptions, type TlsFiles } from '../tls.js';
 
 export interface RedisSpec extends RelistOptions {
   readonly type: 'redis';
   /** Each node is `host:port`, `host:port/DB`, the path of a socket, or a URL. They are tried in order. */
   readonly nodes: readonly string[];
+  readonly srv?: SrvSpec;
   readonly username: string;
   readonly password: string;
   /** Separates the segments of a Redis key, like the slash in a path. */

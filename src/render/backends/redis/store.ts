@@ -2,6 +2,7 @@ import { ConfetdError, messageOf } from '../../../lib/index.js';
 import { withoutUserinfo } from '../../../lib/text/index.js';
 import type { KeyStore, Listing } from '../relisting.js';
 import type { DeletionCause, Subtree } from '../source.js';
+import type { FindNodes } from '../srv.js';
 import { cleanKey } from '../subtree.js';
 import type { TlsProvider } from '../tls.js';
 import { isStarting, orAborted, RedisConnection, type RedisSpec } from './connection.js';
@@ -25,13 +26,15 @@ export class RedisStore implements KeyStore {
   readonly name = 'redis';
   readonly nodes: string;
   readonly #spec: RedisSpec;
+  readonly #findNodes: FindNodes | undefined;
   readonly #tls: TlsProvider | undefined;
   /** Reads share this connection until one of them fails. The next read then opens another. */
   #connection: Promise<RedisConnection> | undefined;
   #disconnects = 0;
   #current = 0;
 
-  constructor(spec: RedisSpec, tls?: TlsProvider) {
+  constructor(spec: RedisSpec, tls?: TlsProvider, findNodes?: FindNodes) {
+    this.#findNodes = findNodes;
     this.#tls = tls;
     this.#spec = spec;
     this.nodes = spec.nodes.map(withoutUserinfo).join(', ');
@@ -112,11 +115,11 @@ export class RedisStore implements KeyStore {
   }
 
   async #connect(signal: AbortSignal): Promise<RedisConnection> {
-    const { nodes } = this.#spec;
+    const nodes = (await this.#findNodes?.()) ?? this.#spec.nodes;
     const failures: string[] = [];
     let lastError: unknown;
     for (let tried = 0; tried < nodes.length; tried++) {
-      const node = nodes[this.#current] ?? '';
+      const node = nodes[this.#current % nodes.length] ?? '';
       try {
         return await RedisConnection.open(node, this.#spec, await this.#tls?.(), signal);
       } catch (error) {

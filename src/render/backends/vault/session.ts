@@ -14,12 +14,14 @@ import {
 import { READ_TIMEOUT_MS, type RetryDeps, retryDelayMs } from '../polling.js';
 import type { RelistOptions } from '../relisting.js';
 import type { SourceTiming } from '../source.js';
+import type { SrvSpec } from '../srv.js';
 import type { TlsFiles } from '../tls.js';
 
 export interface VaultSpec extends RelistOptions {
   readonly type: 'vault';
   /** The URLs of the nodes. They are tried in order. */
   readonly nodes: readonly string[];
+  readonly srv?: SrvSpec;
   readonly login: VaultAuth;
   /** Sent with every request. */
   readonly headers?: Readonly<Record<string, string>>;

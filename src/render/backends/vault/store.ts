@@ -4,6 +4,7 @@ import { flatten } from '../flatten.js';
 import { encodePath, HttpNodes, lenient, type NodeResponse, parseBody } from '../http-nodes.js';
 import type { KeyStore, Listing, StoreVersion } from '../relisting.js';
 import type { Subtree } from '../source.js';
+import { nodeFinder } from '../srv.js';
 import { inSubtree } from '../subtree.js';
 import type { TlsProvider } from '../tls.js';
 import { describeError, responseError, type VaultDeps, VaultSession, type VaultSpec } from './session.js';
@@ -67,7 +68,13 @@ export class VaultStore implements KeyStore {
     const { nodes, timing } = spec;
     const { clock } = deps;
     this.nodes = nodes.map(withoutUserinfo).join(', ');
-    this.#http = new HttpNodes(nodes, { scheme: 'https', clock, tls, dialTimeoutMs: timing?.dialTimeoutMs });
+    this.#http = new HttpNodes(nodes, {
+      scheme: 'https',
+      clock,
+      tls,
+      dialTimeoutMs: timing?.dialTimeoutMs,
+      findNodes: nodeFinder(spec.srv, clock),
+    });
     this.#session = new VaultSession(this.#http, spec, deps);
   }
 

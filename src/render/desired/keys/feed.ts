@@ -144,10 +144,11 @@ export class KeyFeed {
       this.#covered = new SubtreeSet(one.subtrees);
       this.#next = undefined;
     }
-    const { origin, revision } = this.#mirror;
+    const { origin, revision, restoredAt } = this.#mirror;
     this.#mirror.load(snapshot);
     this.#observer.load(snapshot);
-    const isOtherHistory = origin !== snapshot.origin || revision > snapshot.revision;
+    const isOtherHistory =
+      origin !== snapshot.origin || restoredAt !== snapshot.restoredAt || revision > snapshot.revision;
     const isLayered = snapshot.layers !== undefined;
     if (isLayered) this.#layersChangedAt = snapshot.revision;
     const from = isLayered ? Math.min(revision + 1, snapshot.revision) : revision + 1;
