@@ -110,9 +110,9 @@ export interface NextStep {
   text: string;
   /** A command of confetctl, such as "render retry" or "rollback"; empty: the step is done by hand. */
   command: string;
-  /** Its files, hooks, keys or rollout. Without any, a command of `render` is for all files. */
+  /** The command's files, hooks, keys or rollout. Without any, a command of `render` is for all files. */
   operands: string[];
-  /** Its --revision and its --hosts; 0 or empty: it has none. */
+  /** The command's --revision and --hosts; 0 or empty: it has none. */
   revision: number;
   hosts: string;
   /** For a command that goes to the store: the flags with which confetctl reaches that from the daemon's host. */

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { followerKey } from '../../../src/fleet/keys.js';
 import { confetctl } from '../../support/confetctl.js';
 import { type RealEtcd, startEtcd } from '../../support/etcd.js';
 import { peers } from '../../support/peers.js';
@@ -58,6 +59,16 @@ describe.skipIf(!peers('etcd'))('rollback against a real etcd', () => {
     expect(run.stdout).toMatch(/^revision \d+: 2 put, 0 deleted\n$/);
     expect(run.stderr).toContain(`no key at or below ${prefix}por,`);
     expect(await all()).toEqual(['a/b', '1', 'port', '1', 'port2', '2']);
+  });
+
+  test('warns if a follower of a source is going to undo it', async () => {
+    const revision = await put('followed/a', '1');
+    await put('other', '1');
+    await ctl('put', followerKey(`${prefix}followed/`), 'root@lb1');
+    const stderr = async (key: string) =>
+      (await ctl('rollback', prefix + key, `--revision=${revision}`)).stderr;
+    expect(await stderr('followed/a')).toContain(`warning: ${prefix}followed/ follows a source`);
+    expect(await stderr('other')).toBe('');
   });
 
   test('uses several transactions if --max-txn-ops requires it, and reports their revisions', async () => {

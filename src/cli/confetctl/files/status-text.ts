@@ -28,7 +28,7 @@ interface Row {
   /** The path of the file, or the name of the hook. */
   readonly dest: string;
   readonly status: Status | undefined;
-  /** Its state, its name, and how far it has come. */
+  /** The state and the name of the file or hook, and how far it has come. */
   readonly heading: readonly string[];
   /** The change of keys with which its problem began; '' if there is none. */
   readonly change: string;
@@ -192,7 +192,7 @@ export function describeAuthor({ changedBy, deleted }: ChangedKey): string {
 
 /** Describes who changed what, such as `changed 12s ago: /a by alice, /b and 3 more (+2 -1 lines)`. */
 function describeCause(
-  { at, count, keys }: RenderCause,
+  { at, count, keys, revision }: RenderCause,
   lines: LineCounts | undefined,
   nowMs: number,
 ): string {
@@ -201,7 +201,9 @@ function describeCause(
     return `${change.deleted ? 'delete ' : ''}${change.key}${author === '' ? '' : ` by ${author}`}`;
   });
   const more = count - shown.length;
-  const size = lines === undefined ? '' : ` (+${lines.added} -${lines.removed} lines)`;
+  // If the change couldn't be rendered, the lines are those of an earlier one.
+  const size =
+    lines === undefined || lines.revision < revision ? '' : ` (+${lines.added} -${lines.removed} lines)`;
   const when = at === 0 ? '' : ` ${formatAge(at, nowMs)} ago`;
   return `changed${when}: ${shown.join(', ')}${more > 0 ? ` and ${more} more` : ''}${size}`;
 }

@@ -5,6 +5,7 @@ import { deleteOp, modifiedAt, putOp, type Strictness } from '../../../proto/ind
 import { failure } from '../../exit-error.js';
 import { badArguments, command, type Invocation } from '../command.js';
 import { type Report, withReport } from '../report.js';
+import { followedPrefixes } from './apply/follow/claim.js';
 import { review, tooLargeToCheck } from './apply/review.js';
 import { STEP_OVERHEAD_BYTES, transactionLimits } from './apply/write.js';
 import {
@@ -45,6 +46,10 @@ export const rollback = command({
     for (const prefix of prefixes.filter((one) => !names.some((name) => isUnder(one, name))))
       await invocation.deps.stderr(
         `warning: there is no key at or below ${prefix}, now or at revision ${flags.revision}\n`,
+      );
+    for (const followed of await followedPrefixes(client, prefixes))
+      await invocation.deps.stderr(
+        `warning: ${followed} follows a source, whose list will replace these keys within seconds: correct the source, or stop its confetctl apply and repeat this command\n`,
       );
     const { changes, leased, kept } = planRollback(earlier.pairs, latest.pairs);
     for (const key of leased)

@@ -103,7 +103,8 @@ test('shows the error and the cause of a change that a service has rejected', ()
     changedBy: { user: 'alice', member: 'm1' },
   });
   const cause = { revision: 4, at: 988_000, count: 5, keys: [key, { ...key, key: '/b', deleted: true }] };
-  const lines = { added: 2, removed: 1, revision: 0 };
+  const lines = { added: 2, removed: 1, revision: 4 };
+  expect(text([{ ...failing(message), cause, lines: { ...lines, revision: 3 } }])).not.toContain('lines');
   expect(text([{ ...failing(message, { retryAt: 0 }), cause, lines }])).toBe(
     [
       '✗ failed     out/nginx.conf  rev 3, wanted 4',

@@ -37,11 +37,11 @@ export class Claim {
       const { kvs, header } = await client.range(ALL_CLAIMS);
       for (const other of kvs) {
         const name = byteText(other.key);
-        const overlaps = name.startsWith(this.#key) || (name.endsWith('/') && this.#key.startsWith(name));
         // A claim without a lease is a copy from another store.
-        const holder = overlaps && other.lease !== 0n ? this.#leases.holder(other.lease) : undefined;
+        const holder =
+          overlaps(name, this.#key) && other.lease !== 0n ? this.#leases.holder(other.lease) : undefined;
         if (holder !== undefined)
-          return `/${name.slice(FOLLOWERS_PREFIX.length)} is already followed by ${holder} (${truncated(byteText(other.value), 100)})`;
+          return `${prefixOf(name)} is already followed by ${holder} (${truncated(byteText(other.value), 100)})`;
       }
       this.#lease ??= (await client.leaseGrant({ ID: this.#leases.next(), TTL: CLAIM_TTL_MS / 1_000 })).ID;
       const { succeeded } = await client.txn({
@@ -62,4 +62,24 @@ export class Claim {
   async release(): Promise<void> {
     if (this.#lease !== undefined) await this.#client.leaseRevoke(this.#lease);
   }
+}
+
+/** The followed prefixes that have keys in common with these. Empty if the user may not read the claims. */
+export async function followedPrefixes(
+  client: Pick<Client, 'range'>,
+  prefixes: readonly string[],
+): Promise<readonly string[]> {
+  const { kvs } = await client.range(ALL_CLAIMS).catch(() => ({ kvs: [] }));
+  return kvs
+    .map(({ key }) => byteText(key))
+    .filter((claim) => prefixes.some((prefix) => overlaps(claim, followerKey(prefix))))
+    .map(prefixOf);
+}
+
+function overlaps(claim: string, wanted: string): boolean {
+  return claim.startsWith(wanted) || (claim.endsWith('/') && wanted.startsWith(claim));
+}
+
+function prefixOf(claim: string): string {
+  return `/${claim.slice(FOLLOWERS_PREFIX.length)}`;
 }
