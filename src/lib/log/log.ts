@@ -2,6 +2,7 @@ import { inspect } from 'node:util';
 import type { Log, LogLevel } from '../io/log.js';
 import { printableData, printableJson } from '../text/printable.js';
 import { logDestination } from './log-destination.js';
+import { writeStderr } from './stdio.js';
 
 const PINO_LEVELS: Readonly<Record<number, keyof Log>> = { 20: 'debug', 30: 'info', 40: 'warn', 50: 'error' };
 
@@ -34,7 +35,7 @@ export async function createLog(level: LogLevel, outputs: readonly string[] | 't
   });
   // pino-pretty decodes the escapes of JSON, so the values themselves are filtered.
   return pino<never>(options, {
-    write: (line) => process.stderr.write(format(printableData(JSON.parse(line)))),
+    write: (line) => writeStderr(Buffer.from(format(printableData(JSON.parse(line))))),
   });
 }
 

@@ -10,9 +10,9 @@ export function writeStdout(output: string | Buffer): void {
   process.stdout.write(typeof output === 'string' ? printable(output) : output);
 }
 
-/** Writes a message to standard error, with its control characters replaced. */
-export function writeStderr(message: string): void {
-  process.stderr.write(printable(message));
+/** Like {@link writeStdout}, for standard error. */
+export function writeStderr(output: string | Buffer): void {
+  process.stderr.write(typeof output === 'string' ? printable(output) : output);
 }
 
 /** Like {@link writeStderr}, for a message that has a priority in systemd's journal. */

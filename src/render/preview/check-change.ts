@@ -9,7 +9,7 @@ import type { Previewer, PreviewFile } from './previewer.js';
 export interface ChangeCheck extends Omit<CheckRequest, 'files' | 'previous' | 'isChecked'> {
   /** All files of the services concerned, as they are rendered with the proposed keys. */
   readonly files: readonly PreviewFile[];
-  /** Those of the files that the proposed keys change. */
+  /** The files that the proposed keys change. */
   readonly changed: readonly PreviewFile[];
 }
 
@@ -47,7 +47,8 @@ export async function checkChange(
     const combined = await check([...changed, ...lagging].filter(isMember));
     // If both attempts fail, the first one has the error of the change itself.
     if ([...combined.values()].some(({ result }) => result === 'failed')) continue;
-    for (const [dest, verdict] of combined) verdicts.set(dest, verdict);
+    for (const [dest, verdict] of combined)
+      if (verdict.result === 'passed' || verdicts.get(dest)?.result !== 'failed') verdicts.set(dest, verdict);
   }
 
   // The lagging files aren't reported, so the failure of one is shown with the changed files that it holds back.

@@ -34,10 +34,7 @@ test('a host that lost its data directory blocks its files, reports that everywh
       state: 'blocked',
       reason: {
         code: 'KeysMissing',
-        steps: [
-          { command: `confetctl render accept ${directory}/s.conf` },
-          { command: "confetctl render accept --all --hosts '*'" },
-        ],
+        steps: [{ command: `confetctl render accept ${directory}/s.conf` }],
       },
     },
   ]);

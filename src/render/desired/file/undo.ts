@@ -13,7 +13,7 @@ import { coveringPaths, covers, MAX_PATHS } from './key-paths.js';
  */
 export function undoOf(
   { cause, extent }: Pick<Dirty, 'cause' | 'extent'>,
-  mirror: Pick<Mirror, 'get' | 'origin'>,
+  mirror: Pick<Mirror, 'get' | 'hasPrefix' | 'origin'>,
 ): Undo | undefined {
   if (extent === undefined || extent.keys.length > MAX_PATHS || !hasHistory(mirror.origin)) return undefined;
   const isStored = (key: string): boolean => mirror.get(key)?.lease === undefined;
@@ -21,7 +21,9 @@ export function undoOf(
     const known = cause?.keys.filter(({ key }) => covers(path, key)) ?? [];
     return known.length === 0 ? isStored(path) : known.some((one) => isClientWrite(one) && isStored(one.key));
   });
-  return combineUndos([{ keys, revision: extent.revision }]);
+  // A rollback of a key also restores the keys below it, which the operator has to be told.
+  const below = keys.map((key) => `${key}/`).filter((directory) => mirror.hasPrefix(directory));
+  return combineUndos([{ keys: [...keys, ...below], revision: extent.revision }]);
 }
 
 /** One rollback that does the work of several; undefined if there are none, or if they have too many keys. */

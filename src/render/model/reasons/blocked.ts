@@ -142,7 +142,11 @@ export const BLOCKED = {
           return 'the store or the state directory was restored or has lost data since the file was rendered';
       }
     },
-    steps: (_, situation) => acceptSource('Check the keys. To accept them', situation),
+    steps: (_, situation) => [
+      ...acceptSource('Check the keys. To accept them', situation),
+      // Unlike other guards, this one blocks all hosts for the same cause.
+      { ...run('To accept them for all blocked files on all hosts', 'render accept'), hosts: '*' },
+    ],
   }),
 
   /** The members of the cluster disagree about the keys. */
@@ -232,10 +236,10 @@ export interface MissingKeys {
 }
 
 function acceptSource(purpose: string, { dest, isDaemon }: Situation): readonly Step[] {
-  if (!isDaemon) return [{ text: `${purpose}, run confetd once with --accept-source` }];
   return [
-    run(purpose, 'render accept', dest),
-    { ...run('To do the same for all files on all hosts', 'render accept'), hosts: '*' },
+    isDaemon
+      ? run(purpose, 'render accept', dest)
+      : { text: `${purpose}, run confetd once with --accept-source` },
   ];
 }
 

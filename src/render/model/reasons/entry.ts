@@ -1,7 +1,7 @@
 // What an entry in the table of reasons consists of, and the phrases and steps that several entries share.
 
 import { describeExit, type Exit } from '../../../lib/subprocess/index.js';
-import { truncatedList } from '../../../lib/text/index.js';
+import { printableLine, truncatedList } from '../../../lib/text/index.js';
 import type { Caveat, Step, StepCommand } from '../../../proto/index.js';
 
 export type StateName = 'UpToDate' | 'Pending' | 'Blocked' | 'Paused' | 'Failed';
@@ -66,18 +66,27 @@ export function run(purpose: string, command: StepCommand, ...operands: readonly
 const MAX_NAMED_KEYS = 3;
 
 export function keyList({ keys }: Pick<Undo, 'keys'>): string {
-  return truncatedList(keys, MAX_NAMED_KEYS);
+  return truncatedList(keys.map(printableLine), MAX_NAMED_KEYS);
 }
 
 export function undoSteps({ undos = [], storeFlags }: Situation): readonly Step[] {
   if (storeFlags === undefined) return [];
-  return undos.map((undo, index) => {
-    const purpose =
-      index === 0
-        ? `To undo the change of ${keyList(undo)}`
-        : "If that isn't enough, to undo all changes since the file last worked";
-    return { ...run(purpose, 'rollback', ...undo.keys), revision: undo.revision };
-  });
+  // A name with a control character can't be printed as it is, and the root would restore the whole store.
+  const isSafe = (key: string): boolean => key !== '/' && key !== '' && printableLine(key) === key;
+  return undos
+    .filter(({ keys }) => keys.every(isSafe))
+    .map((undo, index) => {
+      const purpose =
+        index === 0
+          ? `To undo the change of ${keyList(undo)}`
+          : "If that isn't enough, to undo all changes since the file last worked";
+      const directories = undo.keys.filter((key) => key.endsWith('/'));
+      const caution =
+        directories.length === 0
+          ? ''
+          : `, and every later change below ${keyList({ keys: directories })} (--dry-run lists them)`;
+      return { ...run(purpose + caution, 'rollback', ...undo.keys), revision: undo.revision };
+    });
 }
 
 /** The steps for a content that is wrong: the rollback if there is one, and otherwise a correction by hand. */

@@ -30,7 +30,7 @@ describe('the rollback of a change', () => {
     );
   };
   const undo = (changes: readonly DeepPartial<ChangedKey>[], origin = 'c1') =>
-    undoOf(changes.map(dirty).reduce(merge), { get, origin });
+    undoOf(changes.map(dirty).reduce(merge), { get, origin, hasPrefix: () => false });
   const puts = (...keys: string[]) => keys.map((key, index) => ({ key, revision: 7 + index }));
   const fifty = (name: (index: number) => string) => Array.from({ length: 50 }, (_, index) => name(index));
 

@@ -27,3 +27,13 @@ test('a blocked host offers the rollback of the host that has failed, not that o
     /change of \/bad has failed\n.*rollback \/bad --revision 5\nOnly if lb1 .*rollout resume web$/,
   );
 });
+
+test('a rollback says if it restores a directory, and is never one of the root or of an unprintable name', () => {
+  const stepFor = (key: string) =>
+    explain(
+      { code: 'EmptyOutput' },
+      { dest: '/a', storeFlags: [], undos: [{ keys: [key], revision: 3 }] },
+    ).split('\n')[1];
+  expect(stepFor('/sites/')).toContain('and every later change below /sites/');
+  expect([stepFor('/'), stepFor('/two\nlines')]).toEqual([undefined, undefined]);
+});

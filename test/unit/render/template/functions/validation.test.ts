@@ -35,8 +35,8 @@ describe.each([
     expect(await render('{{len (validGets "/s/*" "[port]")}}', keys)).toEqual({
       text: '2',
       warnings: [
-        'skipped "/prod/s/c": item 2 of its value must be a whole number from 1 to 65535',
-        'skipped "/prod/s/d": its value must be a JSON array',
+        'skipped "/prod/s/c": item 2 of its value must be a whole number from 1 to 65535; the entry is left out',
+        'skipped "/prod/s/d": its value must be a JSON array; the entry is left out',
       ],
     });
   });
