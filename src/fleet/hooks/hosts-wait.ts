@@ -14,7 +14,7 @@ import { follow } from '../records/follow.js';
 import { IgnoredRecord, NO_LEASE_REASON, parseRecord } from '../records/parse.js';
 import { isUnreachable } from '../registration/registration.js';
 import { type AskDeps, askHosts, type Replies } from '../requests/ask.js';
-import { removedMembers } from '../requests/counted.js';
+import { isHostOf, removedMembers } from '../requests/counted.js';
 import { type PositionRecord, parsePosition } from './position.js';
 
 /** How long one request stays open. A longer wait repeats it. */
@@ -166,9 +166,13 @@ export class HostsWait {
     const lock = coordinator.heldLock(this.#id);
     if (lock === undefined) return false;
     const { hosts } = await readFleet(api);
+    const all = await this.#deps.members();
     // A single member writes no reports, and only a host that has applied the change gets here.
-    if (hosts.length === 0) return true;
-    const removed = await this.#removed(hosts);
+    if (hosts.length === 0 && all.length <= 1) return true;
+    const removed = removedMembers(hosts, all);
+    const members = all
+      .filter(({ name }) => name !== '')
+      .map((member) => (hosts.find((host) => isHostOf(member, host)) ?? member).name);
     const ended = new AbortController();
     const signal = AbortSignal.any([lock.signal, ended.signal]);
     let latest: Replies<'files'> | undefined;
@@ -177,7 +181,7 @@ export class HostsWait {
     };
     void this.#publish(() => latest, lock.lease, signal).then(() => ended.abort());
     const change = keys && { keys: fitsInRequest(keys) ? [...keys] : [], since: from };
-    const options = { timeoutMs: ROUND_MS, signal, members: [], removed, onProgress };
+    const options = { timeoutMs: ROUND_MS, signal, members, removed, onProgress };
     try {
       const { silent, outage } = await askHosts(
         'files',

@@ -56,7 +56,7 @@ export type {
   StateFiles,
   Subtree,
 } from './source.js';
-export { isRestoredSince } from './source.js';
+export { isRestoredSince, REREAD_GAP_MS } from './source.js';
 export { type LookupSrv, type SrvSpec, srvNodes } from './srv.js';
 export {
   cleanKey,

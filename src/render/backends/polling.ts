@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events';
 import { type Backoff, backoffMs, messageOf } from '../../lib/index.js';
 import { type Clock, type Random, sleep, withDeadline } from '../../lib/io/index.js';
 import { type ReadLoop, Rereads } from './rereads.js';
@@ -6,6 +7,7 @@ import {
   type Snapshot,
   type Source,
   type SourceListener,
+  type SourceSubscription,
   type SourceTiming,
   Subscriptions,
   type Subtree,
@@ -30,11 +32,13 @@ export function withPolling(
   const { clock, random } = deps;
   const { readTimeoutMs = READ_TIMEOUT_MS } = timing;
   const subscriptions = new Subscriptions();
-  const rereads = new Rereads();
+  /** One for each subscription, so that catching up doesn't depend on the reads of the others. */
+  const allRereads = new Set<Rereads>();
 
   async function poll(
     subtrees: readonly Subtree[],
     listener: SourceListener,
+    onRead: (revision: number) => void,
     loop: ReadLoop,
     signal: AbortSignal,
   ): Promise<void> {
@@ -55,6 +59,7 @@ export function withPolling(
           last.origin === snapshot.origin &&
           last.revision === snapshot.revision &&
           last.restoredAt === snapshot.restoredAt;
+        onRead(snapshot.revision);
         if (!isUnchanged) listener.snapshot(snapshot);
         last = snapshot;
         delivered();
@@ -69,14 +74,41 @@ export function withPolling(
     }
   }
 
+  function subscribe(subtrees: readonly Subtree[], listener: SourceListener): SourceSubscription {
+    const rereads = new Rereads(clock);
+    let reached = 0;
+    const onRead = (revision: number): void => {
+      reached = revision;
+    };
+    const subscription = subscriptions.start((signal) =>
+      rereads.run(signal, async (loop) => {
+        const task = () => poll(subtrees, listener, onRead, loop, signal);
+        allRereads.add(rereads);
+        await (source.whileReading?.(subtrees, task) ?? task());
+        allRereads.delete(rereads);
+      }),
+    );
+    return {
+      ...subscription,
+      catchUp: async (revision, signal) => {
+        while (reached < revision && allRereads.has(rereads) && !signal.aborted)
+          await rereads.request(signal);
+      },
+    };
+  }
+
   return {
     name: source.name,
     detectRestores: (restoreDeps) => source.detectRestores?.(restoreDeps),
     history: source.history,
     load: (subtrees, signal) => source.load(subtrees, signal),
-    subscribe: (subtrees, listener) =>
-      subscriptions.start((signal) => rereads.run(signal, (loop) => poll(subtrees, listener, loop, signal))),
-    refresh: (signal) => rereads.request(signal).then(() => true),
+    subscribe,
+    refresh: async (signal) => {
+      // Each request listens to the signal.
+      setMaxListeners(0, signal);
+      await Promise.all([...allRereads].map((rereads) => rereads.request(signal)));
+      return true;
+    },
     close: () => subscriptions.close().then(() => source.close()),
   };
 }

@@ -84,13 +84,14 @@ export class RelistingSource implements Source {
   readonly #store: KeyStore;
   readonly #options: RelistingSourceOptions;
   readonly #subscriptions = new Subscriptions();
-  readonly #rereads = new Rereads();
+  readonly #rereads: Rereads;
   #isKeptAlive = false;
 
   constructor(store: KeyStore, options: RelistingSourceOptions) {
     this.name = store.name;
     this.#store = store;
     this.#options = options;
+    this.#rereads = new Rereads(options.clock);
   }
 
   async load(subtrees: readonly Subtree[], signal: AbortSignal): Promise<Snapshot> {

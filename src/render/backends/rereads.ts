@@ -1,10 +1,12 @@
+import { type Clock, sleep } from '../../lib/io/index.js';
 import { ChangeSignal } from './change-signal.js';
+import { REREAD_GAP_MS } from './source.js';
 
 /** One subscription that reads its store in a loop. */
 export interface ReadLoop {
   /** Must be called before each read. The result must be called once the keys have been delivered. */
   begin(): () => void;
-  /** Runs the wait between two reads, and aborts it as soon as another read is requested. */
+  /** Runs the wait between two reads, and aborts it if another read is requested, but not before `REREAD_GAP_MS`. */
   idle(wait: (signal: AbortSignal) => Promise<void>): Promise<void>;
 }
 
@@ -14,6 +16,11 @@ export class Rereads {
   readonly #progress = new ChangeSignal();
   /** For each loop, the number of requests that had arrived when its last successful read began. */
   readonly #served = new Map<ReadLoop, number>();
+  readonly #clock: Clock;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
 
   /** Resolves when each loop has delivered a read that began after this call, or when the signal aborts. */
   async request(signal: AbortSignal): Promise<void> {
@@ -40,7 +47,11 @@ export class Rereads {
         const stop = (): void => done.abort();
         signal.addEventListener('abort', stop);
         try {
-          await Promise.race([wait(done.signal), this.#requests.after(seen, done.signal)]);
+          const requested = Promise.all([
+            this.#requests.after(seen, done.signal),
+            sleep(this.#clock, REREAD_GAP_MS, done.signal),
+          ]);
+          await Promise.race([wait(done.signal), requested]);
         } finally {
           signal.removeEventListener('abort', stop);
           stop();

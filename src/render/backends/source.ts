@@ -167,6 +167,9 @@ export interface History {
   deletedAt(key: string, from: number, to: number, signal: AbortSignal): Promise<number | undefined>;
 }
 
+/** The minimum time from the end of a read to one that a caller has requested, so that callers can't overload an input. */
+export const REREAD_GAP_MS = 250;
+
 /** An open backend. */
 export interface Source {
   /** Name for logs and the status, such as `embedded`, `etcdv3`, `env` or `file`. */
@@ -182,6 +185,8 @@ export interface Source {
   load(subtrees: readonly Subtree[], signal: AbortSignal): Promise<Snapshot>;
   /** Has the source remember what it reads from now on, and set {@link SourcePosition.restoredAt}. */
   detectRestores?(deps: RestoreDeps): void;
+  /** Runs a task that keeps loading the subtrees. As with a subscription, they stop counting for restores after its end. */
+  whileReading?(subtrees: readonly Subtree[], task: () => Promise<void>): Promise<void>;
   /** Delivers a snapshot and then every change. While the store can't be reached, it retries with backoff. */
   subscribe(subtrees: readonly Subtree[], listener: SourceListener): SourceSubscription;
   /**

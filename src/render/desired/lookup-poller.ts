@@ -1,4 +1,6 @@
 import { coalesced, mapConcurrently } from '../../lib/index.js';
+import { sleep } from '../../lib/io/index.js';
+import { REREAD_GAP_MS } from '../backends/index.js';
 import { asksDns, fetchLookup, isSameOutcome, type Lookup } from '../template/index.js';
 import type { ManagedFile } from './file/managed-file.js';
 import { type FileRendererDeps, LOOKUP_TIMEOUT_MS } from './file-renderer.js';
@@ -23,6 +25,8 @@ const ANY: Filter = () => true;
  */
 export class LookupPoller {
   readonly #deps: LookupPollerDeps;
+  /** When `pollAll` may ask DNS again, by Clock.monotonicMs(). */
+  #notBeforeMs = 0;
   readonly #share = coalesced((filter: Filter) =>
     this.#poll(filter).catch((error: unknown) => {
       if (!this.#deps.stopping.aborted) throw error;
@@ -45,7 +49,10 @@ export class LookupPoller {
     const { clock, resolver, lastAnswers, stopping: signal, onOutdated } = this.#deps;
     const options = { timeoutMs: LOOKUP_TIMEOUT_MS, clock, lastAnswers, signal };
     const outdated = new Set<ManagedFile>();
-    await mapConcurrently(await this.#usesOf(filter), CONCURRENCY, async ({ lookup, files }) => {
+    const delayMs = this.#notBeforeMs - clock.monotonicMs();
+    if (filter === ANY && delayMs > 0) await sleep(clock, delayMs, signal);
+    const uses = await this.#usesOf(filter);
+    await mapConcurrently(uses, CONCURRENCY, async ({ lookup, files }) => {
       const outcome = await fetchLookup(lookup, resolver, options);
       for (const [index, file] of files.entries()) {
         if (index % SLICE === 0) await clock.yield();
@@ -54,6 +61,8 @@ export class LookupPoller {
         if (isUnawaited || !isSameOutcome(file.renderer.lookups.get(lookup), outcome)) outdated.add(file);
       }
     });
+    if (filter === ANY && uses.some(({ lookup }) => asksDns(lookup)))
+      this.#notBeforeMs = clock.monotonicMs() + REREAD_GAP_MS;
     // All at once, so that a certificate and its key are written together, and a service is reloaded once.
     if (outdated.size > 0) onOutdated([...outdated]);
   }

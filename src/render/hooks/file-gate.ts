@@ -1,7 +1,7 @@
 import { type Backoff, backoffMs } from '../../lib/index.js';
 import { type Clock, type Log, sleep, unlessAborted } from '../../lib/io/index.js';
 import type { Hook } from '../confdir/index.js';
-import { explain } from '../model/index.js';
+import { explain, type Reason } from '../model/index.js';
 import type { Checkpoint } from './checkpoints.js';
 import { coalesceEvents, type HookEvent } from './event.js';
 import { EventQueue } from './event-queue.js';
@@ -51,7 +51,7 @@ export interface FileGateDeps {
   readonly files: HookFiles;
   /** Undefined unless the hook runs once in the cluster. */
   readonly hosts: HostGate | undefined;
-  readonly intake: Pick<Intake, 'checkpoint' | 'hasHistory' | 'catchUp'>;
+  readonly intake: Pick<Intake, 'checkpoint' | 'hasHistory' | 'canResume' | 'catchUp'>;
   readonly clock: Clock;
   readonly log: Log;
   readonly hook: () => Hook;
@@ -204,7 +204,7 @@ export class FileGate {
       const { events = [], gap } = this.#examined ?? {};
       if (events.length === 0 && gap === undefined) break;
       // Without revisions, only the values show whether the files have got as far as the hook, and no further.
-      const hasRevisions = intake.hasHistory && events.every(({ modRevision }) => modRevision > 0);
+      const hasRevisions = intake.canResume && events.every(({ modRevision }) => modRevision > 0);
       const isInStep = (): boolean => hasRevisions || events.every((event) => files.hasReceived(event));
       if (!isInStep()) return this.#setWaiting();
       const keys = events.map(({ key }) => key);
@@ -288,8 +288,11 @@ export class FileGate {
     const earlier = events.filter((event) => before?.rejected.has(event));
     const through = this.#wakeUp.signal.aborted ? -1 : revision;
     this.#state = { is: 'Held', by, through, rejected: new Set(earlier.length > 0 ? earlier : events) };
+    // `render accept` skips what only this host holds, but delivers what waits for all hosts.
+    const reason: Reason =
+      this.hosts === undefined ? { code: 'HookHeld', by } : { code: 'HookAwaitsHosts', hosts: [], count: 0 };
     if (by !== before?.by)
-      log.warn({ hook: hook().name, dest: by }, explain({ code: 'HookHeld', by }, situationOf(hook().name)));
+      log.warn({ hook: hook().name, dest: by }, explain(reason, situationOf(hook().name)));
     if (by !== before?.by || through !== before.through) onChange();
   }
 }

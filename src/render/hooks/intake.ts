@@ -1,6 +1,7 @@
 import type { Clock, Log } from '../../lib/io/index.js';
 import type { Source, SourcePosition, SourceSubscription } from '../backends/index.js';
 import type { Hook } from '../confdir/index.js';
+import { hasHistory } from '../guards/index.js';
 import type { Checkpoint } from './checkpoints.js';
 import { GuardedFeed } from './guarded-feed.js';
 import type { HookBatch } from './input.js';
@@ -24,6 +25,7 @@ export class Intake {
   readonly #deps: IntakeDeps;
   /** The revisions of the batches that had events or a gap, ascending. The first range may stand for many. */
   readonly #eventRanges: { from: number; readonly to: number }[] = [];
+  #lastBatchRevision = 0;
   #feed: GuardedFeed | undefined;
   #subscription: SourceSubscription | undefined;
   #outage: { readonly error: string; readonly since: number } | undefined;
@@ -36,8 +38,13 @@ export class Intake {
     return this.#feed !== undefined;
   }
 
-  /** Whether the source keeps a history. Without one, its revisions are valid only within this process. */
+  /** Whether the revisions are those of a store. Other revisions are valid only within this subscription. */
   get hasHistory(): boolean {
+    return hasHistory(this.received?.origin ?? '');
+  }
+
+  /** See `Source.canResume`. Other sources may skip values, and report a change with a later revision than its own. */
+  get canResume(): boolean {
     return this.#deps.source.canResume === true;
   }
 
@@ -78,12 +85,16 @@ export class Intake {
 
   /** Subscribes to the changes after `start`, or without it, to those from now on. See `HookFeedOptions`. */
   open(start: Checkpoint | undefined, declaredAt: SourcePosition | undefined): void {
-    const { source, hook, onChange } = this.#deps;
+    const { source, hook, onBatch, onChange } = this.#deps;
     const feed = new GuardedFeed({
       ...this.#deps,
       start,
       declaredAt,
       onChanges: (batch) => this.#addRange(batch),
+      onBatch: (batch) => {
+        this.#lastBatchRevision = batch.revision;
+        onBatch(batch);
+      },
       onBlockChange: onChange,
     });
     this.#feed = feed;
@@ -114,8 +125,10 @@ export class Intake {
 
   #addRange({ events, gap, revision }: HookBatch): void {
     const ranges = this.#eventRanges;
+    const first = events[0]?.modRevision ?? 0;
+    const from = this.canResume ? first : Math.min(first, this.#lastBatchRevision + 1);
     if (gap !== undefined) ranges.push({ from: 0, to: revision });
-    else ranges.push({ from: events[0]?.modRevision ?? 0, to: events.at(-1)?.modRevision || revision });
+    else ranges.push({ from, to: events.at(-1)?.modRevision || revision });
     if (ranges.length <= MAX_EVENT_RANGES) return;
     ranges.shift();
     if (ranges[0] !== undefined) ranges[0].from = 0;

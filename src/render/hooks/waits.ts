@@ -15,6 +15,8 @@ export interface WaitedHook {
   /** Set after a failed run: no change up to this revision is a reason to try again early. */
   readonly failedThrough: number | undefined;
   readonly isPaused: boolean;
+  /** Whether the hook runs once in the cluster. */
+  readonly isShared: boolean;
   readonly isClosed: boolean;
 }
 
@@ -72,15 +74,18 @@ export class HookWaits {
 
   #outcomeOfChanges(hook: WaitedHook, revision: number, since: number | undefined): WaitOutcome | undefined {
     const { intake, gate, retry } = this.#deps;
-    const { received, hasHistory, newestEventRevision } = intake;
+    const { received, hasHistory, canResume, newestEventRevision } = intake;
     const { checkpoint: own, activity, failedThrough } = hook;
     // During an outage, the store may have been restored, so that the revisions can't be compared.
     if (received === undefined || (hasHistory && intake.outage !== undefined)) return undefined;
-    const wanted = hasHistory ? revision : received.revision;
+    // A source that can't resume may have merged the change into any later revision.
+    const wanted = Math.max(hasHistory ? revision : 0, canResume ? 0 : received.revision);
     const hasArrived = received.revision >= wanted;
     if (hasHistory && hasArrived && since !== undefined && !intake.hasEventsIn(since, revision))
       return failedThrough === undefined && gate.state.is !== 'Held' ? 'delivered' : 'failedEarlier';
     if (hasArrived && intake.isBlocked) return 'failed';
+    // The result must not depend on whether another host has already run the hook.
+    if (hasArrived && hook.isPaused && hook.isShared) return 'failed';
     const hasPassed = own?.origin === received.origin && own.revision >= wanted;
     if (hasPassed && activity.is !== 'Starting' && !hook.hasWorkWithoutRevision()) return 'delivered';
     if (!hasArrived) return undefined;

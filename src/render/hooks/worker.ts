@@ -109,7 +109,7 @@ export class HookWorker {
     this.#gate = new FileGate({ ...common, intake, hosts, onRelease: (batch) => this.#onReleased(batch) });
     this.#pacer = new Pacer(deps.clock);
     this.#executor = new Executor(deps);
-    this.#split = (delivery) => splitDelivery(delivery, intake.hasHistory, checkpoint?.partial);
+    this.#split = (delivery) => splitDelivery(delivery, intake.canResume, checkpoint?.partial);
     this.#waits = new HookWaits({
       intake,
       gate: this.#gate,
@@ -121,6 +121,7 @@ export class HookWorker {
           this.#backlog.hasWorkWithoutRevision || this.#gate.hasWorkWithoutRevision,
         failedThrough: this.#failure?.through,
         isPaused: this.#pause !== undefined,
+        isShared: id !== undefined,
         isClosed: this.#closing.signal.aborted && this.#cancelRun === undefined,
       }),
     });
@@ -281,7 +282,8 @@ export class HookWorker {
     }
     if (this.#intake.outage !== undefined) return { is: 'Disconnected', ...this.#intake.outage };
     const awaited = this.#gate.hosts?.awaited;
-    if (awaited !== undefined && activity.is !== 'Uncoordinated') return { is: 'AwaitingHosts', awaited };
+    if (awaited !== undefined)
+      return activity.is === 'Uncoordinated' ? activity : { is: 'AwaitingHosts', awaited };
     if (gate.is === 'Held') return { is: 'Held', by: gate.by };
     if (activity.is !== 'Idle') return activity;
     if (this.#backlog.isEmpty) return gate.is === 'Open' ? activity : { is: 'AwaitingFiles' };
@@ -455,7 +457,7 @@ export class HookWorker {
     this.#cancelRun = new AbortController();
     const { signal } = this.#cancelRun;
     const cancelled = lockLost === undefined ? signal : AbortSignal.any([signal, lockLost]);
-    const origin = this.#intake.hasHistory ? checkpoint.origin : undefined;
+    const origin = this.#intake.canResume ? checkpoint.origin : undefined;
     this.#setActivity({ is: 'Running' });
     const run = await this.#executor.execute(this.#hook, delivery.input, origin, cancelled);
     this.#pacer.endRun();

@@ -8,6 +8,8 @@ import { canBecome, type Fingerprint, fingerprintOf, isSameKeys } from './finger
 const FILE_NAME = 'fingerprints.json';
 const SAVE_DELAY_MS = 1_000;
 const MAX_OBSERVATIONS = 256;
+/** Longer than a shutdown, which also closes the subscriptions, but must leave their observations to the next process. */
+const FORGET_DELAY_MS = 600_000;
 
 const FileSchema = v.object({
   restoredAt: v.number(),
@@ -28,6 +30,11 @@ interface Observation extends SourcePosition, Readonly<Fingerprint> {
   readonly subtrees: readonly Subtree[];
 }
 
+interface Reader {
+  readonly id: string;
+  forgetTimer?: Timer;
+}
+
 export interface RestoreDetectorDeps extends RestoreDeps {
   readonly clock: Clock;
   /** Reads the keys at a position, or the newest ones if the history doesn't contain it. */
@@ -46,6 +53,9 @@ export class RestoreDetector {
   readonly #observations = new Map<string, Observation>();
   /** The observations of the previous process that have yet to be checked; undefined until the file has been read. */
   #inherited: readonly Observation[] | undefined;
+  /** The subscriptions. A closed one stays until its timer fires. */
+  readonly #readers = new Set<Reader>();
+  #isClosed = false;
   #restoredAt = 0;
   #saveTimer: Timer | undefined;
   /** Each is called when a restore has been noticed. */
@@ -95,8 +105,27 @@ export class RestoreDetector {
     this.#saveTimer ??= this.#deps.clock.schedule(SAVE_DELAY_MS, () => void this.#save());
   }
 
+  /**
+   * Registers a subscription, which must call the result at its end. The observation of subtrees that nobody reads is
+   * dropped, because only the next process would check it, and might then report a restore of long ago.
+   */
+  retain(subtrees: readonly Subtree[]): () => void {
+    const reader: Reader = { id: idOf(subtrees) };
+    this.#readers.add(reader);
+    return () => {
+      if (this.#isClosed) return;
+      reader.forgetTimer = this.#deps.clock.schedule(FORGET_DELAY_MS, () => {
+        this.#readers.delete(reader);
+        const isRead = [...this.#readers].some(({ id }) => id === reader.id);
+        if (!isRead && this.#observations.delete(reader.id)) void this.#save();
+      });
+    };
+  }
+
   /** Resolves when everything that was recorded has been saved. Never rejects. */
-  flush(): Promise<void> {
+  close(): Promise<void> {
+    this.#isClosed = true;
+    for (const { forgetTimer } of this.#readers) forgetTimer?.cancel();
     return this.#saveTimer === undefined ? this.#saving.run(() => Promise.resolve()) : this.#save();
   }
 

@@ -81,14 +81,21 @@ export class EtcdV3Source implements Source {
     }
   }
 
+  async whileReading(subtrees: readonly Subtree[], task: () => Promise<void>): Promise<void> {
+    const release = (await this.#restores)?.retain(subtrees);
+    await task().finally(release);
+  }
+
   subscribe(subtrees: readonly Subtree[], listener: SourceListener): SourceSubscription {
     let position: WatchPosition | undefined;
     const onWatch = (current: WatchPosition | undefined): void => {
       position = current;
     };
     return {
-      ...this.#subscriptions.start(async (signal) =>
-        listAndWatch(this.#cluster, await this.#restores, subtrees, listener, onWatch, signal),
+      ...this.#subscriptions.start((signal) =>
+        this.whileReading(subtrees, async () =>
+          listAndWatch(this.#cluster, await this.#restores, subtrees, listener, onWatch, signal),
+        ),
       ),
       catchUp: (revision, signal) => catchUp(this.#cluster, () => position, revision, signal),
     };
@@ -137,7 +144,7 @@ export class EtcdV3Source implements Source {
 
   async close(): Promise<void> {
     await this.#subscriptions.close();
-    await (await this.#restores)?.flush();
+    await (await this.#restores)?.close();
     this.#cluster.client.close();
   }
 }

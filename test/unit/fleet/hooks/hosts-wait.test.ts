@@ -146,3 +146,32 @@ test('a single member, which doesn’t report, waits for its own files', async (
   await source.clock.advance(2_000);
   expect(host.attempts).toEqual(['purge: /a/1']);
 });
+
+test('the log doesn’t offer to skip the changes that an operator would release', async () => {
+  const { source, b, runsAfter } = await fleet();
+  b.verdict = REJECTED;
+  await source.put('/a/1');
+  await runsAfter(3_000);
+  expect(b.logged).toEqual([expect.stringContaining('To run it now')]);
+});
+
+test('a member gets time for its first report', async () => {
+  const { source, a, b, c, start, runsAfter } = await fleet();
+  for (const host of [a, b, c]) host.members = ['a', 'b', 'c', 'd'];
+  await source.put('/a/1');
+  expect(await runsAfter(3_000)).toEqual([]);
+  (await start('d')).verdict = REJECTED;
+  expect(await runsAfter(30_000)).toEqual([]);
+  expect(awaitedBy(a)).toEqual(['d']);
+});
+
+test('a cluster without reports isn’t taken for a single member, nor waited for without end', async () => {
+  const source = new HistorySource(await fleetStore());
+  const host = await new Host(source).set(PURGE);
+  host.members = ['host', 'other'];
+  await source.put('/a/1');
+  await source.clock.advance(3_000);
+  expect(host.attempts).toEqual([]);
+  await source.clock.advance(5_000);
+  expect(host.attempts).toEqual(['purge: /a/1']);
+});

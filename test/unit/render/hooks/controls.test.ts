@@ -61,6 +61,37 @@ describe('a pause', () => {
     await source.clock.advance(3_000);
     expect([paused.attempts, other.attempts]).toEqual([[], ['a: /a/1']]);
   });
+
+  test('fails a wait both before and after another host has run the hook', async () => {
+    const source = new HistorySource(await fleetStore());
+    const start = (name: string) => new Host(source, new Map(), name).set({ ...A, once: 'cluster' });
+    const [paused, other] = [await start('a'), await start('b')];
+    const wait = (revision: number) =>
+      source.clock.until(paused.hooks.wait(revision, {}, new AbortController().signal));
+    paused.setPaused(true);
+    const revision = await source.put('/a/1');
+    expect(await wait(revision)).toMatchObject([{ outcome: 'failed' }]);
+    await source.clock.advance(3_000);
+    expect(other.succeeded).toEqual(['a: /a/1']);
+    expect(await wait(revision)).toMatchObject([{ outcome: 'failed' }]);
+    expect(await wait(await source.put('/other'))).toEqual([]);
+    paused.setPaused(false);
+    expect(await wait(revision)).toMatchObject([{ outcome: 'delivered' }]);
+  });
+});
+
+test('a wait fails for a deletion that a later poll reveals to a failing hook', async () => {
+  const source = new HistorySource();
+  source.canResume = false;
+  const deletedAt = (await source.put('/a/1')) + 1;
+  const host = await new Host(source).set({ ...A, minEntries: 0 });
+  host.fails = () => true;
+  const waited = host.hooks.wait(deletedAt, {}, new AbortController().signal);
+  await source.clock.advance(1_000);
+  source.notify((listener) =>
+    listener.snapshot({ origin: source.origin, revision: deletedAt + 5, pairs: [] }),
+  );
+  expect(await source.clock.until(waited)).toMatchObject([{ outcome: 'failed' }]);
 });
 
 describe('loops', () => {

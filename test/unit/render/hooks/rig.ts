@@ -1,9 +1,10 @@
 import { StoreHookCoordinator } from '../../../../src/fleet/hooks/coordinator.js';
 import type { Clock } from '../../../../src/lib/io/clock.js';
 import type { SendHttp } from '../../../../src/lib/io/http.js';
-import { logTo, silentLog } from '../../../../src/lib/io/log.js';
+import { logTo } from '../../../../src/lib/io/log.js';
 import { storeOrigin } from '../../../../src/lib/store-history.js';
 import type { RunCommand } from '../../../../src/lib/subprocess/types.js';
+import { Member } from '../../../../src/proto/generated/etcd_rpc.js';
 import type {
   Change,
   Pair,
@@ -132,6 +133,8 @@ export class Host {
   readonly succeeded: string[] = [];
   readonly runs: HookRun[] = [];
   readonly warnings: string[] = [];
+  /** The log of the hooks. `warnings` are those of the coordinator. */
+  readonly logged: string[] = [];
   readonly hooks: HookSet;
   readonly connection: Connection | undefined;
   readonly name: string;
@@ -143,6 +146,7 @@ export class Host {
   send: SendHttp = async () => undefined;
   verdict: HookFiles['verdict'] = async () => ({ is: 'applied', revision: 0 });
   hasReceived: HookFiles['hasReceived'] = () => true;
+  members: readonly string[] = [];
   running = 0;
   commandMs = 100;
   #isDead = false;
@@ -206,7 +210,7 @@ export class Host {
         },
       },
       clock,
-      log: silentLog,
+      log: logTo((_level, _fields, message) => this.logged.push(message)),
       stateFiles: {
         readText: async (name) => disk.get(name),
         saveText: (name, text) => alive(async () => void disk.set(name, text)),
@@ -217,7 +221,7 @@ export class Host {
           : new StoreHookCoordinator(() => name, {
               ...queueDeps(api, clock, processes++),
               log,
-              members: async () => [],
+              members: async () => this.members.map((member) => Member.fromPartial({ name: member })),
             }),
       onChange: (_report, run) => run && this.runs.push(run),
     });

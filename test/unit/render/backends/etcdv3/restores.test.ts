@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { silentLog } from '../../../../../src/lib/io/index.js';
 import { RestoreDetector } from '../../../../../src/render/backends/etcdv3/restores.js';
+import { VirtualClock } from '../../../../sim/clock.js';
 import { ManualClock } from '../../../../support/clocks.js';
 
 /** `a5x` is the key `/a`, put at revision 5 with the value `x`. */
@@ -36,7 +37,7 @@ test.each([
       read: async () => (past === undefined ? snapshot(20, now) : snapshot(10, past)),
     });
     await detector.check([''], snapshot(revision, keys), new AbortController().signal);
-    await detector.flush();
+    await detector.close();
     return detector.restoredAt;
   }
   expect(await runProcess(10, 'a3 b5 c7')).toBe(0);
@@ -44,3 +45,36 @@ test.each([
   expect(restoredAt > 0).toBe(isRestored);
   expect(await runProcess(20, now)).toBe(restoredAt);
 });
+
+test.each([
+  { name: 'closed long before the shutdown', others: 0, afterMs: 3_600_000, isRestored: false },
+  { name: 'closed by the shutdown', others: 0, afterMs: 30_000, isRestored: true },
+  { name: 'closed beside another one', others: 1, afterMs: 3_600_000, isRestored: true },
+])(
+  'lost keys of a subscription that was $name: restored is $isRestored',
+  async ({ others, afterMs, isRestored }) => {
+    const files = new Map<string, string>();
+    const clock = new VirtualClock();
+    const { signal } = new AbortController();
+    const start = () =>
+      new RestoreDetector({
+        clock,
+        log: silentLog,
+        stateFiles: {
+          readText: async (name) => files.get(name),
+          saveText: async (name, text) => void files.set(name, text),
+        },
+        read: async () => snapshot(10, ''),
+      });
+    const first = start();
+    const release = first.retain(['/a']);
+    if (others > 0) first.retain(['/a']);
+    await clock.until(first.check(['/a'], snapshot(10, 'a3'), signal));
+    release();
+    await clock.advance(afterMs);
+    await first.close();
+    await clock.advance(3_600_000);
+    const { restoredAt } = await clock.until(start().check(['/b'], snapshot(20, 'b2'), signal));
+    expect(restoredAt > 0).toBe(isRestored);
+  },
+);

@@ -176,7 +176,12 @@ describe('a name that DNS answers', () => {
     await Promise.all([rig.renderer.repeatLookups(), rig.renderer.repeatLookups()]);
     expect(asked).toEqual(['app']);
     dns.set('app', ['10.0.0.2']);
-    await rig.renderer.repeatLookups();
+    const repeated = rig.renderer.repeatLookups();
+    await rig.advance(200);
+    await rig.clock.yield();
+    expect(asked).toEqual(['app']);
+    await rig.advance(50);
+    await repeated;
     await rig.renderer.wait(revision, 1_000, { includesEarlier: true });
     expect(rig.out('x')).toBe('3: 10.0.0.2');
   });
