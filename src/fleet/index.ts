@@ -70,7 +70,7 @@ export { currentProcess, type ProcessIdentity, ProcessLeases } from './registrat
 export { Registration } from './registration/registration.js';
 export { describeFailedRemoval, describeRegistration, roleAdvice } from './registration/state.js';
 export { registrationStore, remoteKeys } from './registration/store.js';
-export { type AskOptions, askHosts, checkMayAsk, type Replies } from './requests/ask.js';
+export { type AskOptions, askHosts, GRACE_MS, type Replies } from './requests/ask.js';
 export { applyControl, type Control, type Controls } from './requests/control.js';
 export { ControlAnswerSchema } from './requests/control-answer.js';
 export { isHostOf, removedMembers } from './requests/counted.js';

@@ -51,5 +51,11 @@ export {
   warningLabel,
 } from './render-status.js';
 export { varintBytes, writeVarint } from './varint.js';
-export { isWarning, outcomeOfChange, outcomeOfRevision, type WaitOutcome } from './wait-outcome.js';
+export {
+  failsRevision,
+  isWarning,
+  outcomeOfChange,
+  outcomeOfRevision,
+  type WaitOutcome,
+} from './wait-outcome.js';
 export { BinaryReader, type BinaryWriter, EMPTY, takeWriter, WireType } from './wire.js';

@@ -38,7 +38,10 @@ export function outcomeOfRevision(
     (file) =>
       lacksRevision(file, revision) || (awaited.has(file.dest) && stateName(file.status) !== 'up_to_date'),
   );
+  const listed = new Set([...resources.map(({ dest }) => dest), ...hooks.map(({ name }) => name)]);
   const problems = [
+    // The status omits what is hidden from the caller. The response has its problems, but not their codes.
+    ...response.problems.filter(({ dest, reason }) => !listed.has(dest) && reason?.code === ''),
     ...failed.map(
       ({ dest, status }) =>
         (stateName(status) === 'pending' ? awaited.get(dest) : undefined) ?? {
@@ -78,6 +81,11 @@ export function outcomeOfRevision(
 /** Whether a notice is the warning of a file, such as `Unverified`, and not the problem of another one. */
 export function isWarning({ state }: RenderProblem): boolean {
   return state === Status_State.UNSPECIFIED;
+}
+
+/** Whether a notice fails a wait for all files, if no status tells more. A pause that holds a change back is no notice. */
+export function failsRevision(notice: RenderProblem): boolean {
+  return isWarning(notice) ? isUnanswered(notice.reason) : notice.state !== Status_State.PAUSED;
 }
 
 function isUnanswered(reason: RenderProblem['reason']): boolean {

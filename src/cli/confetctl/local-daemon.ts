@@ -33,7 +33,13 @@ export async function localEndpoints(
       );
     if (usable.length === 1) {
       const endpoints = usable.map(endpointOf);
-      return (await needsCertificateUser({ ...globals, endpoints }, deps)) ? globals.endpoints : endpoints;
+      if (await needsCertificateUser({ ...globals, endpoints }, deps)) return globals.endpoints;
+      const denied = sockets.filter(({ isTrusted, isDenied }) => isTrusted && isDenied);
+      if (denied.length > 0)
+        await deps.stderr(
+          `warning: asking the daemon at ${endpoints.join()}. This host has another, whose socket this account may not use:\n${commandList(denied, command)}\n`,
+        );
+      return endpoints;
     }
     if (await deps.isListening(DEFAULT_ADDRESS, timeoutMs)) return globals.endpoints;
     if (clock.monotonicMs() >= deadlineMs)

@@ -8,6 +8,7 @@ import { srvConflicts } from '../srv-discovery.js';
 import { Invocation } from './command.js';
 import type { CliDeps } from './deps.js';
 import { GLOBAL_FLAGS, resolveEndpoints } from './globals.js';
+import { ENDPOINT } from './hosts/endpoint.js';
 import { API_3, COMMANDS } from './registry.js';
 
 /** Environment variables that etcdctl or a command reads and that don't correspond to a global flag. */
@@ -103,7 +104,8 @@ async function run(argv: readonly string[], deps: CliDeps): Promise<void> {
   }
 }
 
-/** With --hosts, a `render` command goes through the store, which a daemon's socket doesn't serve. */
+/** With globs in --hosts, a `render` command goes through the store, which a daemon's socket doesn't serve. */
 function asksDaemonDirectly(name: string, { given }: GivenFlags): boolean {
-  return name.startsWith('render ') && !given.get('hosts');
+  const hosts = given.get('hosts');
+  return name.startsWith('render ') && (!hosts || hosts === ENDPOINT);
 }

@@ -1,7 +1,7 @@
 import { ConfetdError } from '../../lib/index.js';
 import { type Clock, type Random, sleep } from '../../lib/io/index.js';
 import { bytesOf } from '../../lib/text/index.js';
-import { createdAt, deleteOp, modifiedAt, putOp } from '../../proto/index.js';
+import { deleteOp, modifiedAt, putOp } from '../../proto/index.js';
 import { type Host, listHosts } from '../hosts/list.js';
 import { ALIVE_PREFIX, HOSTS_PREFIX } from '../keys.js';
 import { type ByteRange, type Entry, type FleetApi, singleKey, withPrefix } from '../records/api.js';
@@ -55,22 +55,13 @@ export interface Replies<Kind extends RequestKind> {
 }
 
 /** How long a host is waited for that may be starting or restarting, or has just lost its lease. */
-const GRACE_MS = 5_000;
+export const GRACE_MS = 5_000;
 /** Bounds how often the records of a large fleet are evaluated. */
 const COALESCE_MS = 20;
 /** The lease of a request outlasts its timeout by this much, for the requests that set it up. */
 const LEASE_MARGIN_SECONDS = 30;
 /** etcd's limit is higher. A longer wait ends when its request expires. */
 const MAX_LEASE_SECONDS = 365 * 24 * 3_600;
-
-/**
- * Fails as {@link askHosts} would if the user may not write requests of a kind, or the store is full. Writes nothing:
- * the store checks the operations of both branches of a transaction.
- */
-export async function checkMayAsk(api: Pick<FleetApi, 'txn'>, kind: RequestKind): Promise<void> {
-  const key = bytesOf(requestPrefix(kind));
-  await api.txn({ compare: [createdAt(key, 1)], success: [putOp({ key })], failure: [] });
-}
 
 /**
  * Sends a request to the hosts that its pattern selects, and collects their answers until each has answered or is

@@ -83,11 +83,7 @@ export async function awaitAllFiles(
   if (response.timedOut) return undefined;
   const status = await renderer.status();
   if (digest !== undefined && status.configDigest !== digest) return undefined;
-  const outcome = outcomeOfRevision(revision, response, status);
-  // The status that a restricted user gets omits files, whose problems only the wait's response has.
-  const hasHiddenProblems =
-    status.hidden + status.hiddenHooks > 0 && response.problems.length > outcome.problems.length;
-  return toAnswer(hasHiddenProblems ? outcomeOfChange(response) : outcome, response.moreNotices);
+  return toAnswer(outcomeOfRevision(revision, response, status), response.moreNotices);
 }
 
 function toAnswer({ findings, problems, warnings }: WaitOutcome, moreWarnings: number): FleetAnswer<'wait'> {

@@ -15,8 +15,9 @@ import {
   type ResourceStatus,
   type ServiceStatus,
   type Status,
+  Status_State,
 } from '../../proto/generated/render.js';
-import { caveatOf } from '../../proto/index.js';
+import { caveatOf, failsRevision } from '../../proto/index.js';
 import { maySee, type Origin, type Viewer, WHOLE_HOST } from '../authorization/visibility.js';
 import type { Explanation, FileOrigins } from './render-control.js';
 
@@ -85,7 +86,11 @@ export class Redactor {
   }
 
   /** The writer of a key learns which hidden files and hooks have failed or aren't confirmed, but not why. */
-  wait(result: RenderWaitResponse, hooks: RenderStatusResponse['hooks']): RenderWaitResponse {
+  wait(
+    result: RenderWaitResponse,
+    hooks: RenderStatusResponse['hooks'],
+    includesEarlier = false,
+  ): RenderWaitResponse {
     const hookNamed = (dest: string) => hooks.find(({ name }) => name === dest);
     const isShown = ({ dest }: RenderProblem): boolean =>
       this.#shows(hookNamed(dest) ?? this.#originOf(dest));
@@ -94,9 +99,15 @@ export class Redactor {
       state,
       reason: dest === '' || hookNamed(dest) ? reason : reason && this.#reason(reason, dest),
     });
+    // A wait for all files also judges their status, which the caller doesn't get for the hidden ones.
+    const earlier = (includesEarlier ? result.notices : [])
+      .filter(failsRevision)
+      .map((notice) => ({ ...notice, state: notice.state || Status_State.FAILED }));
     // One entry stands for all hidden errors of a file, or of the configuration.
     const hidden = new Map(
-      result.problems.filter((one) => !isShown(one)).map((one) => [one.dest, hideProblem(one)]),
+      [...earlier, ...result.problems]
+        .filter((one) => !isShown(one))
+        .map((one) => [one.dest, hideProblem(one)]),
     );
     return {
       ...result,

@@ -77,7 +77,7 @@ export function renderMethods(
         const change = { keys: names, since: since || revision, includesEarlier };
         const result = await render.wait(revision, limitMs, change, isRevealed);
         if (seesAllQuotes(viewer) || result.problems.length + result.notices.length === 0) return result;
-        return (await redactorFor(viewer)).wait(result, (await render.status()).hooks);
+        return (await redactorFor(viewer)).wait(result, (await render.status()).hooks, includesEarlier);
       },
     }),
     refresh: authorizer.method({

@@ -26,7 +26,7 @@ const READS: readonly { readonly path: string }[] = [
   ...[Lease.leaseTimeToLive, Lease.leaseLeases, Election.leader, Election.observe],
   ...[Cluster.memberList, Maintenance.status, Maintenance.hash, Maintenance.hashKv, Maintenance.snapshot],
   ...[Auth.authenticate, Auth.authStatus, Auth.userGet, Auth.userList, Auth.roleGet, Auth.roleList],
-  ...[Health.check, Health.watch, Render.status, Render.host, Render.wait, Render.why],
+  ...[Health.check, Health.watch, Render.status, Render.host, Render.refresh, Render.wait, Render.why],
 ];
 const REFLECTION = '/grpc.reflection.';
 

@@ -142,7 +142,7 @@ describe.each(eachStore())('a wait for the fleet on $name', { timeout: TEST_TIME
         stdout: 'OK\na  up to date\n',
         stderr: 'hosts not counted because --hosts leaves them out: b\n',
       });
-      expect(await put('/web', '5', '--hosts', 'c*')).toMatchObject({
+      expect(await put('/web', '5', '--hosts', '!*')).toMatchObject({
         exitCode: 1,
         stderr: expect.stringContaining('because none was counted'),
       });

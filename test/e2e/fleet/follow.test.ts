@@ -1,7 +1,13 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { keyLease } from '../../../src/cli/confetctl/keys/apply/follow/key-lease.js';
+import { Client } from '../../../src/client/index.js';
+import { NodeClock } from '../../../src/lib/node/clock.js';
+import { NodeRandom } from '../../../src/lib/node/random.js';
+import { KVService, TxnRequest } from '../../../src/proto/generated/etcd_rpc.js';
 import { type Child, run } from '../../support/child.js';
+import { RunningCommand } from '../../support/confetctl.js';
 import {
   Daemon,
   eventually,
@@ -119,6 +125,53 @@ describe('apply follows a source', () => {
     await shows('new;');
     await child.printed('the store works again');
     expect(child.output).not.toContain('secret');
+  });
+
+  test('says so if somebody else has created its lease, or has attached a key to it', async () => {
+    const daemon = await startDaemon();
+    const client = new Client({
+      endpoints: [daemon.endpoint],
+      clock: new NodeClock(),
+      random: new NodeRandom(),
+    });
+    onTestFinished(() => client.close());
+    const { lease } = keyLease(client, '/web/', 4_000, () => {});
+    await client.leaseGrant({ ID: lease, TTL: 9_999 });
+    const setup = [
+      'role add ci --deploy /web/',
+      'user add ci:pw',
+      'user grant-role ci ci',
+      'user add root:pw',
+      'auth enable',
+    ];
+    for (const line of setup) await daemon.confetctl(...line.split(' '));
+    const child = follower(daemon, '--user=ci:pw', '--ttl=4', ...echo({ '/web/a': '1' }));
+    await child.printed('1 added');
+    await eventually(() => expect(child.stderr).toContain('9999 s instead of 4 s'));
+    await daemon.confetctl('--user=root:pw', 'put', `--lease=${lease.toString(16)}`, '/other', '1');
+    await child.printed(`lease timetolive --keys ${lease.toString(16)}`);
+  });
+
+  test('waits for a write whose response was lost', async () => {
+    const { daemon } = await checkedFile('/web/*');
+    const spy = vi.spyOn(Client.prototype, 'txn');
+    onTestFinished(() => spy.mockRestore());
+    const args = ['apply', '--prefix=/web/', '--prune', '--wait', '--follow', '-'];
+    const command = new RunningCommand(['--endpoints', daemon.endpoint, ...args]);
+    onTestFinished(async () => {
+      command.end();
+      await command.result;
+    });
+    command.write('{}\n');
+    await command.printed('nothing to do');
+    spy.mockImplementation(async function (this: Client, request) {
+      const response = await this.call(KVService.txn, TxnRequest.fromPartial(request), 'write');
+      if (response.responses[0]?.response?.$case === 'responsePut') throw new Error('the response was lost');
+      return response;
+    });
+    command.write('{"/web/a": "1"}\n');
+    await command.printedOnStderr('the response was lost');
+    await eventually(() => expect(command.stdout).toMatch(/^revision \d+: \S*out {2}rev/m));
   });
 
   test.each(['SIGTERM', 'SIGKILL'] as const)('%s also ends the processes of the command', async (signal) => {

@@ -79,6 +79,8 @@ test('a restricted user waits without further permission, and is never told that
   expect((await post('render/host', { records: true }, token)).status).toBe(403);
   expect(await asCi('fleet status')).toMatchObject(fails(/permission to read/));
   expect((await asCi('fleet wait --hosts @endpoint')).stdout).toMatch(/^solo {2}failed/);
+  expect(await asCi('render wait')).toMatchObject(fails(/web.conf: .*may not see/));
+  expect(JSON.parse((await asCi('render status -w json')).stdout)).toMatchObject({ hidden_files: 1 });
   const grants =
     (await asCi('fleet wait')).stderr.match(/role grant-permission ROLE \S+ \S+ --prefix/g) ?? [];
   for (const grant of grants) await ctl(`${grant.replace('ROLE', 'ci')} --user root:secret`);
@@ -97,8 +99,29 @@ test('apply --drain can be repeated, and still waits, but put and del need somet
   for (const line of ['put --drain /web/b 127.0.0.1:1', 'del --drain /web/b'])
     expect(await ctl(line)).toMatchObject(fails(/nothing was stored/));
   expect(await ctl('del --drain=127.0.0.1:1 /web/a')).toMatchObject(
-    fails(/is stored, but.*To wait again, run: .*fleet wait --drain=127.0.0.1:1/s),
+    fails(/is stored, but.*doesn't prove.*To wait again, run: .*fleet wait --drain=127.0.0.1:1/s),
   );
+});
+
+test('apply --drain leaves out a server that stays, and is unverified if a deleted value is no address', async () => {
+  const { ctl } = await start();
+  const apply = (list: string) => ctl('apply - --prefix /web/ --prune --drain --strict', list);
+  await ctl('put /web/old 127.0.0.1:1');
+  expect(await apply('/web/a: 127.0.0.1:1 weight=2')).toMatchObject({
+    exitCode: 0,
+    stderr: expect.stringMatching(/still in the list.*--drain=127.0.0.1:1/s),
+  });
+  await ctl('put /web/a web1');
+  await ctl('put /web/b web2');
+  expect(await apply('/web/a: web3')).toMatchObject(fails(/nothing is drained for "\/web\/b":.*unverified/s));
+});
+
+test('a misspelt name in --hosts is refused before the write', async () => {
+  const { ctl } = await start();
+  const lines = ['put --wait /web/a 1', 'put --drain=127.0.0.1:1 /web/a 1', 'fleet wait'];
+  for (const run of await Promise.all(lines.map((line) => ctl(`${line} --hosts solo,lb-2`))))
+    expect(run).toMatchObject(fails(/no host that reports matches lb-2/));
+  expect((await ctl('get /web/a')).stdout).toBe('');
 });
 
 test('a wait that a shutdown ends does not claim a timeout', async () => {

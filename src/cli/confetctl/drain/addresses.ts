@@ -2,7 +2,8 @@
 
 import { MAX_DRAIN_ADDRESSES } from '../../../fleet/index.js';
 import { formatServerAddress, parseServerAddress, type ServerAddress } from '../../../lib/index.js';
-import { isRecord, parseJson } from '../../../lib/text/index.js';
+import { byteText, isRecord, parseJson } from '../../../lib/text/index.js';
+import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
 import { badArguments } from '../command.js';
 
 const DEFAULT_PORTS: Readonly<Record<string, number>> = { http: 80, ws: 80, https: 443, wss: 443 };
@@ -34,6 +35,23 @@ export function limited(addresses: readonly string[]): readonly string[] {
 export function addressesInValue(value: string): readonly string[] {
   const json = parseJson(value);
   return (json === undefined ? inText(value) : [json].flat().flatMap(inJson)).map(formatServerAddress);
+}
+
+/**
+ * Divides the addresses in the previous values of a list by whether the new list has them. A server whose weight or key
+ * has changed is still in use, so only those that are `gone` can be drained.
+ */
+export function compareAddresses(
+  previous: readonly KeyValue[],
+  list: ReadonlyMap<string, string> = new Map(),
+) {
+  const listed = new Set([...list.values()].flatMap(addressesInValue));
+  const before = [...new Set(previous.flatMap(({ value }) => addressesInValue(byteText(value))))];
+  return {
+    listed,
+    gone: before.filter((address) => !listed.has(address)),
+    kept: before.filter((address) => listed.has(address)),
+  };
 }
 
 function inText(text: string): readonly ServerAddress[] {

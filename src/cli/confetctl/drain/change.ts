@@ -1,21 +1,21 @@
 import { byteText, goQuote } from '../../../lib/text/index.js';
 import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
-import type { Strictness } from '../../../proto/index.js';
+import { isFailure, type Strictness } from '../../../proto/index.js';
 import { failure } from '../../exit-error.js';
 import { abbreviateList } from '../../progress.js';
 import type { Change, ReadPrevious, WaitForChange } from '../change.js';
 import type { Invocation } from '../command.js';
-import { prepareRequest } from '../hosts/request.js';
+import { prepareWaitRequest } from '../hosts/request.js';
 import { requestForChange } from '../hosts/wait.js';
 import { waitCommand } from '../hosts/wait-again.js';
-import { addressesInValue, limited, parseAddressList } from './addresses.js';
+import { addressesInValue, compareAddresses, limited, parseAddressList } from './addresses.js';
 import { awaitDrain } from './wait.js';
 
 export interface DrainSettings {
   /** The value of `--drain=`; undefined if the addresses are those in the previous values. */
   readonly named: string | undefined;
-  /** Whether a change may have no server to drain, as that of a command that is meant to be repeated. */
-  readonly mayBeEmpty: boolean;
+  /** The keys and values of `apply`. That command is meant to be repeated, so it may have no server to drain. */
+  readonly list: ReadonlyMap<string, string> | undefined;
   readonly hosts: string;
   readonly timeoutMs: number;
   readonly strictness: Strictness;
@@ -23,24 +23,47 @@ export interface DrainSettings {
 
 /**
  * Fails, before anything is written, if a change has no server to drain, or if the hosts can't be asked. With
- * `mayBeEmpty`, such a change gets the plain wait of `prepareWait` instead.
+ * a `list`, such a change gets the plain wait of `prepareWait` instead.
  */
 export async function prepareDrain(
   invocation: Invocation,
-  { named, mayBeEmpty, hosts, timeoutMs, strictness }: DrainSettings,
+  { named, list, hosts, timeoutMs, strictness }: DrainSettings,
   readPrevious: ReadPrevious,
   prepareWait: () => Promise<WaitForChange>,
 ): Promise<WaitForChange> {
   const given = named === undefined ? undefined : parseAddressList('--drain', named);
   const expected = await readPrevious(0);
-  const isEmpty = (given ?? addressesIn(expected)).length === 0;
-  if (isEmpty && !mayBeEmpty) throw failure(`${whyEmpty(expected)}: name the server with --drain=HOST:PORT`);
-  const fleet = await prepareRequest(invocation, 'drain', hosts);
+  const addressesIn = (pairs: readonly KeyValue[]) => given ?? limited(compareAddresses(pairs, list).gone);
+  const isEmpty = addressesIn(expected).length === 0;
+  if (isEmpty && list === undefined)
+    throw failure(`${whyEmpty(expected)}: name the server with --drain=HOST:PORT`);
+  const fleet = await prepareWaitRequest(invocation, 'drain', hosts);
+
+  /** Runs a wait, and accounts for the previous values that it doesn't drain. */
+  async function withUndrained(replaced: readonly KeyValue[], change: Change, wait: () => Promise<void>) {
+    if (given !== undefined) return await wait();
+    const { deps } = invocation;
+    const { kept } = compareAddresses(replaced, list);
+    if (kept.length > 0)
+      await deps.stderr(
+        `warning: still in the list, and therefore not drained: ${abbreviateList(kept)}\nIf the new value takes a server out of service, run: ${waitCommand(invocation, { hosts, addresses: kept.length === 1 ? kept : ['HOST:PORT'] })}\n`,
+      );
+    const written = new Set(change.written.map((key) => byteText(key)));
+    const others = replaced.filter((pair) => addressesOf(pair).length === 0);
+    const deleted = others.filter(({ key }) => !written.has(byteText(key)));
+    const warned = isEmpty ? deleted : others;
+    if (warned.length > 0)
+      await deps.stderr(`warning: nothing is drained for ${keysOf(warned)}: the value wasn't an address\n`);
+    await wait();
+    if (deleted.length > 0 && isFailure('unconfirmed', strictness))
+      throw failure(`the drain of ${keysOf(deleted)} is unverified (--strict)`);
+  }
+
   if (isEmpty) {
     const wait = await prepareWait();
     return async (report, change) => {
       await report(`drained nothing: ${whyEmpty(expected)}\n`, { addresses: [] });
-      await wait(report, change);
+      await withUndrained(expected, change, () => wait(report, change));
     };
   }
 
@@ -49,20 +72,17 @@ export async function prepareDrain(
     const previous =
       change.since === undefined ? [] : await readPrevious(change.since - 1).catch(() => expected);
     const replaced = previous.filter(isReplacedBy(change));
-    const addresses = given ?? addressesIn(replaced);
+    const addresses = addressesIn(replaced);
     if (addresses.length === 0)
       throw failure(
         `nothing is drained, because ${whyEmpty(replaced)}: name the server in ${waitCommand(invocation, { hosts, addresses: ['HOST:PORT'] })}`,
       );
-    const others = given === undefined ? replaced.filter((pair) => addressesOf(pair).length === 0) : [];
-    if (others.length > 0)
-      await invocation.deps.stderr(
-        `warning: nothing is drained for ${keysOf(others)}: the value wasn't an address\n`,
-      );
     // The hosts need the keys of a range, to know which of their files the drain concerns.
     const withKeys = { ...change, deleted: change.deleted ?? replaced.map(({ key }) => key) };
     const request = { ...requestForChange(withKeys, hosts), addresses: [...addresses] };
-    await awaitDrain(invocation, report, { fleet, request, change: withKeys, timeoutMs, strictness });
+    await withUndrained(replaced, change, () =>
+      awaitDrain(invocation, report, { fleet, request, change: withKeys, timeoutMs, strictness }),
+    );
   };
 }
 
@@ -71,11 +91,8 @@ function isReplacedBy({ written, deleted }: Change): (pair: KeyValue) => boolean
   return ({ key }) => deleted === undefined || keys.has(byteText(key));
 }
 
-function addressesIn(pairs: readonly KeyValue[]): readonly string[] {
-  return limited(pairs.flatMap(addressesOf));
-}
-
 function whyEmpty(pairs: readonly KeyValue[]): string {
+  if (pairs.some((pair) => addressesOf(pair).length > 0)) return 'no address has left the list';
   return pairs.length === 0
     ? 'no existing key is changed, so there is no previous value with an address'
     : `the previous value of ${keysOf(pairs)} isn't a TCP address`;

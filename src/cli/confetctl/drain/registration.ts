@@ -7,7 +7,7 @@ import { printableLine } from '../../../lib/text/index.js';
 import { ExitError, failure } from '../../exit-error.js';
 import type { Invocation } from '../command.js';
 import { NO_HOSTS } from '../hosts/reports.js';
-import { type KnownFleet, prepareRequest } from '../hosts/request.js';
+import { type KnownFleet, prepareRequest, whyUnmatched } from '../hosts/request.js';
 import { requestDrain } from './request.js';
 import { whyUnverified } from './unverified.js';
 import { whyUndrained } from './wait.js';
@@ -113,6 +113,6 @@ async function tryToDrain(
   const removal = revision > 0 && { revision, change: { keys: [key], since: revision } };
   const request = { hosts, ...removal, addresses: [...addresses], stopsAnyway: true };
   const replies = await requestDrain(invocation, fleet, request, { timeoutMs, signal });
-  const reason = whyUndrained(replies, timeoutMs);
+  const reason = whyUndrained(replies, timeoutMs) ?? whyUnmatched(fleet);
   return reason === undefined ? whyUnverified(replies, request)[0] : notDrained(reason);
 }

@@ -19,6 +19,9 @@ const ADVICE: Readonly<Partial<Record<HostDrain['state'], string>>> = {
   unobservable: `Only the connections of service = "nginx" and service = "haproxy" can be seen. If a host balances no load, leave it out with --hosts '!NAME'. Otherwise use --wait, and allow time for the longest request.`,
 };
 
+const WITHOUT_CHANGE =
+  "The next command doesn't know the changed keys. Its success doesn't prove that a load balancer ever had the address, or that services other than nginx and HAProxy are done with it.";
+
 type Drain = FleetWait & { readonly request: FleetRequest<'drain'> };
 
 /**
@@ -35,8 +38,11 @@ export async function awaitDrain(invocation: Invocation, report: Report, drain: 
     const hosts = (replies && concernedHosts(replies)) || fleet.pattern;
     const again = { ...request, ...strictness, confdir, hosts };
     const advice = replies === undefined ? [] : absentHostsAdvice(invocation, again, replies);
+    const limit = request.change === undefined ? [] : [WITHOUT_CHANGE];
     throw failure(
-      [messageOf(error), ...advice, `To wait again, run: ${waitCommand(invocation, again)}`].join('\n'),
+      [messageOf(error), ...advice, ...limit, `To wait again, run: ${waitCommand(invocation, again)}`].join(
+        '\n',
+      ),
     );
   }
 }

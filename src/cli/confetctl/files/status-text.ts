@@ -166,11 +166,14 @@ export function describeNextStep(
 }
 
 /** Explains why no file is listed, or how many are hidden from this user. Empty if all files are listed. */
-export function unlistedFilesNote({ resources, hidden, hooks, configErrors }: RenderStatusResponse): string {
-  if (hidden === 0)
-    return resources.length + hooks.length + configErrors.length === 0
+export function unlistedFilesNote(response: RenderStatusResponse): string {
+  const { resources, hidden, hooks, configErrors, configErrorCount } = response;
+  if (hidden === 0) {
+    if (resources.length + hooks.length + configErrors.length > 0) return '';
+    return configErrorCount === 0
       ? 'no file to render: conf.d has no resource, or no key matches a for_each'
-      : '';
+      : 'conf.d or a template has an error, which this user may not see';
+  }
   const files = hidden === 1 ? '1 file is' : `${hidden} files are`;
   return `${files} not shown: this user may not read all keys that the templates may see`;
 }

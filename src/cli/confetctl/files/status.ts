@@ -122,6 +122,8 @@ export function responseJson(response: RenderStatusResponse): GoJsonObject {
     registrations: response.registrations.map((registration) =>
       snakeCase(registration, 'key', 'state', 'text'),
     ),
+    hidden_files: response.hidden || undefined,
+    hidden_hooks: response.hiddenHooks || undefined,
     hooks: response.hooks.map(hookJson),
     resources: response.resources.map((resource) => ({
       ...snakeCase(resource, 'name', 'src', 'dest'),

@@ -3,9 +3,10 @@
 import {
   type AskOptions,
   askHosts,
-  checkMayAsk,
   clientApi,
   type FleetRequest,
+  GRACE_MS,
+  hasPermissions,
   hostMatcher,
   isHostOf,
   isHostPattern,
@@ -14,9 +15,11 @@ import {
   type RequestKind,
   removedMembers,
   requestPrefix,
+  unmatchedGlobs,
   withoutHosts,
 } from '../../../fleet/index.js';
 import { codeOf, formatDuration, messageOf, RESERVED_DIRECTORY } from '../../../lib/index.js';
+import { sleep } from '../../../lib/io/index.js';
 import { plural, printableLine, shellQuote, truncatedList } from '../../../lib/text/index.js';
 import { AlarmType } from '../../../proto/generated/etcd_rpc.js';
 import { failure } from '../../exit-error.js';
@@ -32,6 +35,7 @@ import { NO_HOSTS, printIgnored, readStoredHosts } from './reports.js';
 /** With more hosts than this, those with the same result share a line. */
 const MAX_HOST_LINES = 10;
 const MAX_NAMED_HOSTS = 10;
+const POLL_MS = 500;
 
 /** The fleet before a request. */
 export interface KnownFleet
@@ -62,7 +66,8 @@ export async function prepareRequest(
     throw codeOf(error) === 'permission_denied' ? denial(invocation, kind, own !== undefined) : error;
   };
   const { hosts } = await readStoredHosts(client).catch(explainDenial);
-  await checkMayAsk(clientApi(client), kind).catch(explainDenial);
+  if (!(await hasPermissions(client, { read: [], readwrite: [requestPrefix(kind)] })))
+    throw denial(invocation, kind, own !== undefined);
   const { members } = await client.memberList(false);
   // The members of an external etcd are no hosts.
   const areHosts = members.some((one) => one.name === own?.name || hosts.some((host) => isHostOf(one, host)));
@@ -80,6 +85,32 @@ export async function prepareRequest(
     starting: namesOf(running),
     removed: removedMembers(hosts, members),
   };
+}
+
+/** Like {@link prepareRequest}, but also fails for a glob that selects no host, once a new host has had time to report. */
+export async function prepareWaitRequest(
+  invocation: Invocation,
+  kind: 'wait' | 'drain',
+  selection: string,
+): Promise<KnownFleet> {
+  const { clock } = invocation.deps;
+  const deadlineMs = clock.monotonicMs() + GRACE_MS;
+  for (;;) {
+    const fleet = await prepareRequest(invocation, kind, selection);
+    const problem = whyUnmatched(fleet);
+    if (problem === undefined) return fleet;
+    if (clock.monotonicMs() >= deadlineMs) throw failure(problem);
+    await sleep(clock, POLL_MS);
+  }
+}
+
+/** Undefined if each glob of --hosts selects a host. */
+export function whyUnmatched({ pattern, hosts, members }: KnownFleet): string | undefined {
+  const globs = pattern === '' ? [] : unmatchedGlobs(pattern, [...hosts, ...members]);
+  if (globs.length === 0) return undefined;
+  return printableLine(
+    `no host that reports matches ${abbreviateList(globs)}: correct --hosts, or start confetd there`,
+  );
 }
 
 function namesOf(hosts: readonly { readonly name: string }[]): readonly string[] {

@@ -9,7 +9,7 @@ import { awaitDrain } from '../drain/wait.js';
 import { DRAIN_TIMEOUT_MS, HOSTS_FLAG } from '../keys/wait-flags.js';
 import { withReport } from '../report.js';
 import { ENDPOINT, endpointHost } from './endpoint.js';
-import { prepareRequest } from './request.js';
+import { prepareWaitRequest } from './request.js';
 import { awaitHosts, judgeReplies } from './wait.js';
 
 /** How often the endpoint is asked whether it has the configuration of --confdir. */
@@ -45,7 +45,7 @@ export const fleetWait = command({
           wait,
           await askEndpoint(invocation, request, timeoutMs),
         );
-      const fleet = await prepareRequest(invocation, addresses ? 'drain' : 'wait', hosts);
+      const fleet = await prepareWaitRequest(invocation, addresses ? 'drain' : 'wait', hosts);
       if (addresses === undefined) await awaitHosts(invocation, report, { ...wait, fleet });
       else await awaitDrain(invocation, report, { ...wait, fleet, request: { ...request, addresses } });
     });

@@ -32,7 +32,7 @@ export const WAIT_FLAGS = {
   strict: STRICT_FLAG,
 } satisfies FlagSet;
 
-type WaitFlags = FlagValues<typeof WAIT_FLAGS> & Strictness & { readonly mayDrainNothing?: boolean };
+type WaitFlags = FlagValues<typeof WAIT_FLAGS> & Strictness & { readonly list?: ReadonlyMap<string, string> };
 
 type Origins = Readonly<Record<'drain' | 'timeout', Origin>>;
 
@@ -86,7 +86,7 @@ function rethrowAfter(beginning: string): (error: unknown) => never {
 /** Like {@link prepareWait}, but the errors don’t say whether the change is stored. */
 export async function chooseWait(
   invocation: Invocation,
-  { drain, hosts, timeout: givenMs, mayDrainNothing = false, ...strictness }: WaitFlags,
+  { drain, hosts, timeout: givenMs, list, ...strictness }: WaitFlags,
   origins: Origins,
   readPrevious: ReadPrevious,
 ): Promise<WaitForChange> {
@@ -95,7 +95,7 @@ export async function chooseWait(
   if (drain === '') return await plainWait();
   const { prepareDrain } = await import('../drain/change.js');
   const named = drain === PREVIOUS ? undefined : drain;
-  const settings = { named, mayBeEmpty: mayDrainNothing, hosts, timeoutMs, strictness };
+  const settings = { named, list, hosts, timeoutMs, strictness };
   return await prepareDrain(invocation, settings, readPrevious, plainWait);
 }
 
@@ -113,7 +113,7 @@ async function preparePlainWait(
     const { waitForRender } = await import('../files/wait-for-change.js');
     return (report, change) => waitForRender(invocation, nested(report), change, timeoutMs, strictness);
   }
-  const fleet = await (await import('../hosts/request.js')).prepareRequest(invocation, 'wait', hosts);
+  const fleet = await (await import('../hosts/request.js')).prepareWaitRequest(invocation, 'wait', hosts);
   const { awaitHosts, requestForChange } = await import('../hosts/wait.js');
   return (report, change) => {
     const request = requestForChange(change, hosts);

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
+import { DEPLOY_PERMISSIONS, hasPermissions } from '../../../../src/fleet/permissions.js';
 import { ProcessLeases } from '../../../../src/fleet/registration/process-leases.js';
-import { askHosts, checkMayAsk, type Replies } from '../../../../src/fleet/requests/ask.js';
+import { askHosts, type Replies } from '../../../../src/fleet/requests/ask.js';
 import type { FleetAnswer, FleetRequest } from '../../../../src/fleet/requests/records.js';
 import { type Handler, type Handlers, Responder } from '../../../../src/fleet/requests/responder.js';
 import { ConfetdError } from '../../../../src/lib/errors.js';
@@ -262,7 +263,7 @@ test('copied and malformed records are ignored with a warning', async () => {
 test('checking the permission writes nothing', async () => {
   const { clock, member, waiter } = await fleet();
   const { revision } = member;
-  await clock.until(checkMayAsk(waiter.api, 'wait'));
+  await clock.until(hasPermissions(waiter.api, DEPLOY_PERMISSIONS));
   expect(member.revision).toBe(revision);
 });
 

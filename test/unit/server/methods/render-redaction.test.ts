@@ -62,6 +62,20 @@ describe('for a user who may read only /web', () => {
     ]);
   });
 
+  test('in a wait for all files, the earlier failure or unanswered lookup of a hidden one is a problem', () => {
+    const problemsFor = (state: Status_State, code: string, includesEarlier = true) => {
+      const notices = [{ dest: '/etc/db', state, reason: { code, message: 'secret' } }];
+      return redactor.wait(RenderWaitResponse.fromPartial({ notices }), [], includesEarlier).problems;
+    };
+    const hidden = [
+      { state: Status_State.FAILED, reason: { code: '', message: expect.not.stringContaining('secret') } },
+    ];
+    expect(problemsFor(Status_State.FAILED, 'CheckFailed')).toMatchObject(hidden);
+    expect(problemsFor(Status_State.UNSPECIFIED, 'LookupUnanswered')).toMatchObject(hidden);
+    expect(problemsFor(Status_State.PAUSED, 'Paused')).toEqual([]);
+    expect(problemsFor(Status_State.FAILED, 'CheckFailed', false)).toEqual([]);
+  });
+
   test('the status names only those skipped keys and resources that the user may read', () => {
     const status = RenderStatusResponse.fromPartial({
       skippedKeys: ['/web/a', '/db/a'],

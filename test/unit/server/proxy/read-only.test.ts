@@ -17,6 +17,7 @@ test.each([
   RenderService.status.path,
   RenderService.host.path,
   RenderService.wait.path,
+  RenderService.refresh.path,
   RenderService.why.path,
   ServerReflectionService.serverReflectionInfo.path,
   '/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo',

@@ -35,7 +35,6 @@ export const apply = command({
     const waitFlags = {
       ...flags,
       ...strictness,
-      mayDrainNothing: true,
       ...(flags['dry-run'] && { wait: false, drain: '' }),
     };
     // Fails for other formats before anything is written.
@@ -43,7 +42,7 @@ export const apply = command({
     const desired = await readInput(deps, paths, flags.prefix);
     const plan = await planList(invocation, flags, desired);
     const previous = async () => plan.changes.flatMap(({ before }) => before ?? []);
-    const waitFor = await prepareWait(invocation, waitFlags, origins, previous);
+    const waitFor = await prepareWait(invocation, { ...waitFlags, list: desired }, origins, previous);
 
     await withReport(invocation, async (report) => {
       await report('', { keys: [], unchanged: plan.unchanged.length, check: null, revisions: [] });

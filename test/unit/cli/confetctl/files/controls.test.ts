@@ -1,7 +1,7 @@
 import { status as grpcStatus, type sendUnaryData } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
 import { RenderService, RenderStatusResponse } from '../../../../../src/proto/generated/render.js';
-import { confetctl } from '../../../../support/confetctl.js';
+import { confetctl, RunningCommand } from '../../../../support/confetctl.js';
 import { serve, UNREACHABLE } from '../../../client/servers.js';
 
 const LOCAL = `${process.cwd()}/out/lb.cfg`;
@@ -79,4 +79,17 @@ test('a pause reaches every endpoint, names each host, and fails for one that do
     stdout: expect.stringMatching(/^a +paused: .*\nb +paused: .*\nnot asked: any other host/),
     stderr: expect.stringContaining(`${UNREACHABLE}  can't connect`),
   });
+});
+
+test('--hosts @endpoint uses the local socket, and a daemon that denies access is mentioned', async () => {
+  const socket = (path: string, isDenied: boolean) => ({
+    path,
+    isDenied,
+    isTrusted: true,
+    owner: () => 'user a',
+  });
+  const localSockets = async () => [socket('/missing/own', false), socket('/missing/other', true)];
+  const argv = ['render', 'retry', '--hosts=@endpoint', '--dial-timeout=50ms'];
+  const { stderr } = await new RunningCommand(argv, {}, { localSockets }).result;
+  expect(stderr).toMatch(/asking .*missing\/own.*sudo confetctl --endpoints unix:\S+other render retry/s);
 });

@@ -159,6 +159,10 @@ test('counts the files that the user may not see', () => {
   );
 });
 
+test('does not call conf.d empty if its errors are hidden', () => {
+  expect(text([], undefined, { configErrorCount: 1 })).toContain('has an error');
+});
+
 test('explains an empty conf.d, and replaces control characters', () => {
   expect(text([])).toBe('no file to render: conf.d has no resource, or no key matches a for_each\n');
   expect(text([], undefined, { configErrors: ['a.toml: wrong'] })).toBe('config error: a.toml: wrong\n');

@@ -48,7 +48,7 @@ export async function followSource(invocation: Invocation, settings: FollowSetti
     wake();
   };
   const log = followLog(deps);
-  const lease = keyLease(client, prefix, ttl);
+  const lease = keyLease(client, prefix, ttl, log.warn);
   const leases = new ProcessLeases(services.process, deps.random.uint32());
   const claim = new Claim(client, leases, prefix, `${await deps.account()}@${services.hostname}`);
   const ownership = new Ownership(prefix, { claim, lease, clock, log, onAcquired: wake });

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { Client } from '../../../../../client/index.js';
-import { followerKey, remoteKeys } from '../../../../../fleet/index.js';
+import { followerKey } from '../../../../../fleet/index.js';
+import { codeOf, messageOf } from '../../../../../lib/index.js';
 import type { KeyOwner } from '../plan.js';
 
 /** Enough for the seconds of a day. */
@@ -14,17 +15,41 @@ export interface KeyLease extends KeyOwner {
 /**
  * The lease of a follower's keys; none if `ttlMs` is 0. Its ID consists of a hash of the prefix and the TTL. A restarted
  * follower thus renews the same lease without writing a key, and recognizes its keys even if --ttl has changed.
+ * Leases have no owner, so another user can create this one first, or attach a key to it.
  */
-export function keyLease(client: Client, prefix: string, ttlMs: number): KeyLease {
+export function keyLease(
+  client: Client,
+  prefix: string,
+  ttlMs: number,
+  warn: (text: string) => void,
+): KeyLease {
   const ttl = Math.ceil(ttlMs / 1_000);
   const hash = createHash('sha256').update(followerKey(prefix)).digest().readBigUInt64BE() >> (TTL_BITS + 1n);
   const lease = ttl === 0 ? 0n : (hash << TTL_BITS) | BigInt(ttl);
+  const id = lease.toString(16);
+  let knownTtl = ttl;
+  const renewed = ({ TTL }: { readonly TTL: number }): void => {
+    if (TTL > knownTtl)
+      warn(
+        `warning: the keys would outlast this follower by ${TTL} s instead of ${ttl} s. Unless that is the store's minimum, somebody else has created their lease: \`confetctl lease revoke ${id}\` deletes them, and the follower writes them again`,
+      );
+    knownTtl = TTL;
+  };
+  const explainDenial = (error: unknown): never => {
+    if (codeOf(error) !== 'permission_denied') throw error;
+    throw new Error(
+      `${messageOf(error)}: the lease of the keys can't be renewed, because it has a key that this user may not write. An administrator can list them with \`confetctl lease timetolive --keys ${id}\`, and either delete that key or grant the permission`,
+    );
+  };
   return {
     lease,
     owns: (other) => other === 0n || other >> TTL_BITS === hash,
     async renew() {
-      if (lease === 0n || (await remoteKeys(client).leaseKeepAlive(lease)) > 0) return false;
-      await client.leaseGrant({ ID: lease, TTL: ttl });
+      if (lease === 0n) return false;
+      const { signal } = new AbortController();
+      const result = await client.keepAlive({ id: lease, once: true, signal, renewed }).catch(explainDenial);
+      if (result === 'renewed') return false;
+      knownTtl = (await client.leaseGrant({ ID: lease, TTL: ttl })).TTL;
       return true;
     },
   };

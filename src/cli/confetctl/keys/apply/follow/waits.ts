@@ -1,10 +1,9 @@
 import { MAX_DRAIN_ADDRESSES } from '../../../../../fleet/index.js';
 import { messageOf } from '../../../../../lib/index.js';
-import { byteText } from '../../../../../lib/text/index.js';
 import { abbreviateList } from '../../../../progress.js';
 import type { Change } from '../../../change.js';
 import type { Invocation } from '../../../command.js';
-import { addressesInValue } from '../../../drain/addresses.js';
+import { compareAddresses } from '../../../drain/addresses.js';
 import { chooseWait } from '../../wait-flags.js';
 import type { Plan } from '../plan.js';
 import type { List } from './list.js';
@@ -62,15 +61,13 @@ export class Waits {
       this.#warn(change, 'warning: stopped before all hosts had answered');
   }
 
-  /** A server whose weight or key has changed is still in use, so it isn't drained. */
   #removedAddresses(list: List, { changes }: Plan, change: Change): string[] {
-    this.#listed = new Set([...list.values()].flatMap(addressesInValue));
-    const previous = changes.flatMap(({ before }) =>
-      before ? addressesInValue(byteText(before.value)) : [],
-    );
-    if (previous.length === 0 && change.deleted?.length)
+    const previous = changes.flatMap(({ before }) => before ?? []);
+    const { listed, gone, kept } = compareAddresses(previous, list);
+    this.#listed = listed;
+    if (gone.length + kept.length === 0 && change.deleted?.length)
       this.#warn(change, "warning: drained nothing: the deleted values aren't TCP addresses");
-    return [...new Set(previous)].filter((address) => !this.#listed.has(address));
+    return gone;
   }
 
   async #wait(change: Change, addresses: readonly string[]): Promise<void> {

@@ -1,5 +1,5 @@
 import { messageOf } from '../../../../../lib/index.js';
-import { plural, truncatedList } from '../../../../../lib/text/index.js';
+import { byteText, plural, truncatedList } from '../../../../../lib/text/index.js';
 import { quotedIfNeeded } from '../../../../output/value-change.js';
 import type { Invocation } from '../../../command.js';
 import { revisionsText } from '../../bulk.js';
@@ -30,6 +30,8 @@ export class ListWriter {
   readonly #warnings: Problem;
   /** The last list that has been sent to the store, or was found there. */
   #accepted: List | undefined;
+  /** A write that hasn't been confirmed. The store may have all or some of it nevertheless. */
+  #unconfirmed: Plan | undefined;
 
   constructor(settings: FollowSettings, deps: WriterDeps) {
     this.#settings = settings;
@@ -72,6 +74,7 @@ export class ListWriter {
     const { flags, strictness } = this.#settings;
     const task = invocation.redirected((text) => notes.push(text));
     const plan = await planList(task, flags, list, owner);
+    this.#awaitUnconfirmed(plan);
     if (plan.changes.length === 0) {
       this.#accepted = list;
       return false;
@@ -83,10 +86,27 @@ export class ListWriter {
     });
     if (!mayWrite()) throw new Error(`another process may follow ${flags.prefix} by now`);
     this.#accepted = list;
+    this.#unconfirmed = plan;
     const revisions = await writeWithProgress(task, transactions, plan.changes.length, () => '');
+    this.#unconfirmed = undefined;
     log.info(`${revisionsText(revisions)}: ${countsText(plan)} (${keysText(plan)})`);
     waits.start(list, plan, changeOf(plan, revisions));
     return true;
+  }
+
+  /** Starts the wait for those keys of a failed write that have changed, according to the next plan. */
+  #awaitUnconfirmed(next: Plan): void {
+    const [failed, list] = [this.#unconfirmed, this.#accepted];
+    this.#unconfirmed = undefined;
+    if (failed === undefined || list === undefined || next.revision <= failed.revision) return;
+    const pairs = [...next.unchanged, ...next.changes.flatMap(({ before }) => before ?? [])];
+    const current = new Map(pairs.map(({ key, modRevision }) => [byteText(key), modRevision]));
+    const changes = failed.changes.filter(
+      ({ key, before }) => current.get(byteText(key)) !== before?.modRevision,
+    );
+    if (changes.length === 0) return;
+    const stored = { ...failed, changes };
+    this.#deps.waits.start(list, stored, changeOf(stored, [failed.revision + 1, next.revision]));
   }
 }
 
