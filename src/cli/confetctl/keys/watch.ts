@@ -117,6 +117,7 @@ function startWatch(client: Client, spec: WatchSpec, printer: Printer, deps: Cli
           if (!hasFailed) await task();
         } catch (error) {
           hasFailed = true;
+          handle.close();
           reject(error);
         }
       });
