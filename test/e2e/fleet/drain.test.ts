@@ -100,6 +100,21 @@ describe.skipIf(!peers('nginx', 'haproxy'))('--drain', () => {
     expect((await daemon.confetctl('get', '--prefix', '/_confetd/hosts/')).stdout).toBe('');
   });
 
+  test('apply drains a listed server that gets the weight 0, but none that still gets requests', async () => {
+    const { balancer, a, b, daemon, begin } = await singleHost('haproxy');
+    const { result } = await a.hold(balancer);
+    await daemon.confetctl('put', '--wait', '/web/b', server(b));
+    const drain = begin('apply', '-', '--prefix=/web/', '--prune', '--drain');
+    drain.write(JSON.stringify({ '/web/a': server(a, true), '/web/renamed': server(b) }));
+    drain.end();
+    await drain.printedOnStderr('haproxy has 1 connection');
+    a.release();
+    const { exitCode, stderr } = await drain.result;
+    expect([exitCode, await result]).toEqual([0, 'done']);
+    expect(stderr).toContain(`drained ${a.address},`);
+    expect(stderr).toContain(`drained nothing for ${b.address}:`);
+  });
+
   test("counts the requests of HAProxy's current worker, also after their server has moved", async () => {
     const { balancer, a, b, daemon, begin } = await singleHost('haproxy');
     await daemon.confetctl('put', '--wait', '/web/b', server(b, true));

@@ -103,13 +103,13 @@ test('apply --drain can be repeated, and still waits, but put and del need somet
   );
 });
 
-test('apply --drain leaves out a server that stays, and is unverified if a deleted value is no address', async () => {
+test('apply --drain claims nothing for a server that it can’t observe, or a deleted value that is no address', async () => {
   const { ctl } = await start();
   const apply = (list: string) => ctl('apply - --prefix /web/ --prune --drain --strict', list);
   await ctl('put /web/old 127.0.0.1:1');
   expect(await apply('/web/a: 127.0.0.1:1 weight=2')).toMatchObject({
-    exitCode: 0,
-    stderr: expect.stringMatching(/still in the list.*--drain=127.0.0.1:1/s),
+    exitCode: 1,
+    stderr: expect.stringMatching(/may still be in use.*--drain=127.0.0.1:1/s),
   });
   await ctl('put /web/a web1');
   await ctl('put /web/b web2');

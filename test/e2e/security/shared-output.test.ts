@@ -29,7 +29,7 @@ test('no method shows a user the output of a command that also reads a file of o
   };
   for (const command of ['put --wait /a/value bad', 'render status', `render why ${cwd}/a.out -w json`]) {
     const shown = await as('ann:a', command);
-    expect(shown).toContain('check failed: [redacted, because it may quote a file that is hidden');
+    expect(shown).toMatch(/check failed:\s+\[redacted, because it may quote a file that is hidden/);
     expect(shown).not.toContain('hunter2');
   }
   expect(await as('ann:a', 'put --check /a/value bad2')).not.toContain('hunter2');

@@ -85,7 +85,10 @@ test('a change that the service doesn’t take is not in effect until it is rest
 
 test('so is a rollback that it doesn’t take', async () => {
   const { code, stderr } = await put('bob\nbad');
-  expect([code, stderr]).toEqual([1, expect.stringContaining('restored, but is not in effect: app: bad')]);
+  expect([code, stderr]).toEqual([
+    1,
+    expect.stringContaining('rolled back, but that is not in effect: app: bad'),
+  ]);
   // The keys match the file again, but the service still doesn't.
   expect(await put('bob')).toMatchObject({
     code: 1,

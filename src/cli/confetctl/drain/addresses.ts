@@ -39,7 +39,7 @@ export function addressesInValue(value: string): readonly string[] {
 
 /**
  * Divides the addresses in the previous values of a list by whether the new list has them. A server whose weight or key
- * has changed is still in use, so only those that are `gone` can be drained.
+ * has changed is `kept`, and is probably still in use.
  */
 export function compareAddresses(
   previous: readonly KeyValue[],

@@ -9,7 +9,8 @@ import { prepareWaitRequest } from '../hosts/request.js';
 import { requestForChange } from '../hosts/wait.js';
 import { waitCommand } from '../hosts/wait-again.js';
 import { addressesInValue, compareAddresses, limited, parseAddressList } from './addresses.js';
-import { awaitDrain } from './wait.js';
+import { requestDrain } from './request.js';
+import { awaitDrain, whyUndrained } from './wait.js';
 
 export interface DrainSettings {
   /** The value of `--drain=`; undefined if the addresses are those in the previous values. */
@@ -39,15 +40,35 @@ export async function prepareDrain(
     throw failure(`${whyEmpty(expected)}: name the server with --drain=HOST:PORT`);
   const fleet = await prepareWaitRequest(invocation, 'drain', hosts);
 
+  /**
+   * A server that stays in the list with another value may still get requests, or may have got the weight 0. Only the load
+   * balancers know which, so each such server is drained unless they still route to it.
+   */
+  async function drainKept(kept: readonly string[], change: Change, deadlineMs: number): Promise<void> {
+    const { clock, stderr } = invocation.deps;
+    for (const address of kept) {
+      const request = { ...requestForChange(change, hosts), addresses: [address] };
+      const remainingMs = Math.max(1, deadlineMs - clock.monotonicMs());
+      const replies = await requestDrain(invocation, fleet, request, { timeoutMs: remainingMs });
+      const isInService = replies.answered.some(({ answer }) => answer.state === 'routed');
+      const problem = isInService ? undefined : whyUndrained(replies, timeoutMs);
+      if (problem !== undefined)
+        throw failure(
+          `${address} may still be in use: ${problem}\nTo wait again, run: ${waitCommand(invocation, { hosts, addresses: [address] })}`,
+        );
+      await stderr(
+        isInService
+          ? `drained nothing for ${address}: it still gets requests\n`
+          : `drained ${address}, which is listed but gets no requests\n`,
+      );
+    }
+  }
+
   /** Runs a wait, and accounts for the previous values that it doesn't drain. */
   async function withUndrained(replaced: readonly KeyValue[], change: Change, wait: () => Promise<void>) {
     if (given !== undefined) return await wait();
     const { deps } = invocation;
-    const { kept } = compareAddresses(replaced, list);
-    if (kept.length > 0)
-      await deps.stderr(
-        `warning: still in the list, and therefore not drained: ${abbreviateList(kept)}\nIf the new value takes a server out of service, run: ${waitCommand(invocation, { hosts, addresses: kept.length === 1 ? kept : ['HOST:PORT'] })}\n`,
-      );
+    const deadlineMs = deps.clock.monotonicMs() + timeoutMs;
     const written = new Set(change.written.map((key) => byteText(key)));
     const others = replaced.filter((pair) => addressesOf(pair).length === 0);
     const deleted = others.filter(({ key }) => !written.has(byteText(key)));
@@ -55,6 +76,7 @@ export async function prepareDrain(
     if (warned.length > 0)
       await deps.stderr(`warning: nothing is drained for ${keysOf(warned)}: the value wasn't an address\n`);
     await wait();
+    await drainKept(compareAddresses(replaced, list).kept, change, deadlineMs);
     if (deleted.length > 0 && isFailure('unconfirmed', strictness))
       throw failure(`the drain of ${keysOf(deleted)} is unverified (--strict)`);
   }
@@ -62,7 +84,10 @@ export async function prepareDrain(
   if (isEmpty) {
     const wait = await prepareWait();
     return async (report, change) => {
-      await report(`drained nothing: ${whyEmpty(expected)}\n`, { addresses: [] });
+      await report(
+        `${compareAddresses(expected, list).kept.length > 0 ? '' : 'drained nothing: '}${whyEmpty(expected)}\n`,
+        { addresses: [] },
+      );
       await withUndrained(expected, change, () => wait(report, change));
     };
   }
