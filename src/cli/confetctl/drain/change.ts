@@ -45,7 +45,7 @@ export async function prepareDrain(
    * balancers know which, so each such server is drained unless they still route to it.
    */
   async function drainKept(kept: readonly string[], change: Change, deadlineMs: number): Promise<void> {
-    const { clock, stderr } = invocation.deps;
+    const { clock } = invocation.deps;
     for (const address of kept) {
       const request = { ...requestForChange(change, hosts), addresses: [address] };
       const remainingMs = Math.max(1, deadlineMs - clock.monotonicMs());
@@ -56,7 +56,7 @@ export async function prepareDrain(
         throw failure(
           `${address} may still be in use: ${problem}\nTo wait again, run: ${waitCommand(invocation, { hosts, addresses: [address] })}`,
         );
-      await stderr(
+      await invocation.deps.stderr(
         isInService
           ? `drained nothing for ${address}: it still gets requests\n`
           : `drained ${address}, which is listed but gets no requests\n`,
