@@ -10,11 +10,12 @@ import { fleetHostName, type Registrations } from '../../../fleet/index.js';
 import { type Backoff, backoffMs, ConfetdError, messageOf, systemCode } from '../../../lib/index.js';
 import { type LogLevel, type Timer, withTimeout } from '../../../lib/io/index.js';
 import { byteText } from '../../../lib/text/index.js';
-import type {
-  ProposedKey,
-  RenderPreviewRequest,
-  RenderPreviewResponse,
-  RenderStatusResponse,
+import {
+  FileCheck_Result,
+  type ProposedKey,
+  type RenderPreviewRequest,
+  type RenderPreviewResponse,
+  type RenderStatusResponse,
 } from '../../../proto/generated/render.js';
 import type { SourcePosition } from '../../../render/backends/index.js';
 import { formatProblem } from '../../../render/confdir/index.js';
@@ -34,6 +35,9 @@ const RESTART_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 60_000 };
 const STABLE_AFTER_MS = 60_000;
 const MAX_LOGGED_KEYS = 20;
 const MAX_LOGGED_KEY_LENGTH = 256;
+/** How often proposed keys are checked while other files are being rolled back, and how long such a rollback is awaited. */
+const MAX_CHECKS = 3;
+const ROLLBACK_WAIT_MS = 5_000;
 
 export interface RendererClientOptions
   extends Omit<RendererConnectionOptions, 'onRegistrations' | 'onUnquarantined'> {
@@ -196,11 +200,28 @@ export class RendererClient implements RenderControl {
     // No history records these keys, so this entry precedes the commands. The values may be secret.
     const names = proposed.slice(0, MAX_LOGGED_KEYS).map(({ key }) => key.slice(0, MAX_LOGGED_KEY_LENGTH));
     log.info({ ...requester, keys: names, count: keys.length }, 'checking proposed keys');
-    // Keys must remain writable while the renderer is down: they may be the reason.
-    const resources = this.#downReason === undefined ? (await this.status()).resources : [];
-    const outdated = resources.filter(({ status }) => status?.reason?.usesLastValid);
-    const response = await this.#checks.check(proposed, outdated, mayRead);
-    return { ...response, host: reportedAs?.() || fleetHostName(flags.name) };
+    for (let attempt = 1; ; attempt++) {
+      // Keys must remain writable while the renderer is down: they may be the reason.
+      const resources = this.#downReason === undefined ? (await this.status()).resources : [];
+      const outdated = resources.filter(({ status }) => status?.reason?.usesLastValid);
+      const response = await this.#checks.check(proposed, outdated, mayRead);
+      const hasFailed = response.files.some(({ check }) => check?.result === FileCheck_Result.FAILED);
+      if (
+        !hasFailed ||
+        attempt === MAX_CHECKS ||
+        !(await this.#hasRolledBackSince(resources).catch(() => false))
+      )
+        return { ...response, host: reportedAs?.() || fleetHostName(flags.name) };
+    }
+  }
+
+  /** Whether the daemon has had a bad file in place for a moment. A check at that time may have failed because of it. */
+  async #hasRolledBackSince(before: RenderStatusResponse['resources']): Promise<boolean> {
+    await withTimeout(this.#options.clock, ROLLBACK_WAIT_MS, this.endOfReloads());
+    const failures = new Map(before.map((file) => [file.dest, file.failures]));
+    return (await this.status()).resources.some(
+      (file) => file.status?.reason?.rolledBack === true && file.failures !== failures.get(file.dest),
+    );
   }
 
   async close(): Promise<void> {
