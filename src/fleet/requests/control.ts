@@ -61,7 +61,7 @@ export async function applyControl(
     try {
       results.push(await act(control, dest, host));
     } catch (error) {
-      // It is no failure if, for example, only some files of a resource were paused.
+      // The command succeeds even if, for example, only some files of a resource were paused.
       if (codeOf(error) === 'not_found') absence ??= messageOf(error);
       else {
         const before = results.length === 0 ? '' : `; ${describe(control, results.flat())}`;
