@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import * as v from 'valibot';
 import { loadProgram } from '../test/support/peers.js';
 import { trackChild } from './cleanup.js';
-import type { Figure, Report, Target } from './report.js';
+import type { Figure, Report } from './report.js';
 import type { Server } from './servers.js';
 
 /** A load that etcd's Go client makes. The flags in test/support/peers/load/main.go describe the fields. */
@@ -86,22 +86,12 @@ export function describeClients({ clients, connections }: Pick<GoLoad, 'clients'
   return `${count(clients, 'client')} on ${count(connections, 'connection')}`;
 }
 
-/** A rate, and the targets of the figures that are reported with it. */
-export interface Rate extends Figure {
-  readonly cpuTarget?: Target;
-  readonly memoryTarget?: Target;
-}
-
 /** Reports the rate of a load, the servers' processor time for each unit of it, and their peak memory. */
-export function reportRate(report: Report, rate: Rate, kind: string, result: GoResult): void {
+export function reportRate(report: Report, rate: Figure, kind: string, result: GoResult): void {
   const { units, seconds, serverCpuMs, peakBytes } = result;
-  const addCost = (what: string, unit: string, value: number, target: Target | undefined) =>
-    report.add(
-      { name: `${rate.name}: ${what}`, unit, better: 'lower', ...(target && { target }) },
-      kind,
-      value,
-    );
+  const addCost = (what: string, unit: string, value: number) =>
+    report.add({ name: `${rate.name}: ${what}`, unit, better: 'lower' }, kind, value);
   report.add(rate, kind, units / seconds);
-  addCost('processor time', 'µs', (serverCpuMs * 1000) / units, rate.cpuTarget);
-  addCost('peak memory', 'MiB', peakBytes / 2 ** 20, rate.memoryTarget);
+  addCost('processor time', 'µs', (serverCpuMs * 1000) / units);
+  addCost('peak memory', 'MiB', peakBytes / 2 ** 20);
 }

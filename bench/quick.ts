@@ -1,13 +1,13 @@
 import { existsSync, readFileSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from './distributions.js';
-import { figureTable, type Row } from './report.js';
+import { figureTable, formatRatio, type Row } from './report.js';
 
 const TMPFS = '/dev/shm';
 const NEEDED_BYTES = 4 * 2 ** 30;
 const FILE = join(root, 'bench/recorded.json');
 
-/** How many times better confetd was, by figure. */
+/** confetd's cost divided by the other program's, by figure. */
 export type Ratios = Readonly<Record<string, number>>;
 
 export function recordedRatios(): Ratios {
@@ -26,7 +26,7 @@ export async function quick(measure: () => Promise<readonly Row[]>, isRecorded: 
   process.stdout.write(figureTable(rows, recorded));
   if (!isRecorded) return;
   const ratios = rows.flatMap(({ name, ratio }) =>
-    ratio === undefined ? [] : [[name, Number(ratio.toFixed(2))] as const],
+    ratio === undefined ? [] : [[name, Number(formatRatio(ratio))] as const],
   );
   writeFileSync(FILE, `${JSON.stringify({ ...recorded, ...Object.fromEntries(ratios) }, undefined, 2)}\n`);
   process.stdout.write(`${FILE}\n`);

@@ -5,49 +5,17 @@ export interface Row {
   /** The program that confetd is compared with, and its value. */
   readonly baseline: string | undefined;
   readonly baselineValue: number | undefined;
-  /** Median of the ratios of all rounds; above 1, confetd is better. */
+  /** confetd's cost divided by the other program's, as the median of all rounds. The cost of a rate is its inverse. */
   readonly ratio: number | undefined;
-  readonly target: string;
-  /** Undefined if there is no target, or nothing to compare with it. */
-  readonly reached: boolean | undefined;
   readonly isMain: boolean;
-}
-
-/** The target of a figure, checked against its medians. */
-export interface Target {
-  readonly text: string;
-  isReached(confetd: number, ratio: number | undefined): boolean | undefined;
 }
 
 export interface Figure {
   readonly name: string;
   readonly unit: string;
   readonly better: 'higher' | 'lower';
-  readonly target?: Target;
   /** Whether `npm run bench -- quick` measures the figure, and docs/benchmarks.md lists it at the top. */
   readonly isMain?: true;
-}
-
-export function atLeast(ratio: number): Target {
-  return {
-    text: `ratio ≥ ${ratio}`,
-    isReached: (_, measured) => (measured === undefined ? undefined : measured >= ratio),
-  };
-}
-
-export function betterThanEtcd(): Target {
-  return {
-    text: 'better than etcd',
-    isReached: (_, measured) => (measured === undefined ? undefined : measured > 1),
-  };
-}
-
-export function below(limit: number, unit: string): Target {
-  return { text: `< ${limit} ${unit}`, isReached: (confetd) => confetd < limit };
-}
-
-export function atMost(limit: number, unit: string): Target {
-  return { text: `≤ ${limit} ${unit}`, isReached: (confetd) => confetd <= limit };
 }
 
 export interface Failure {
@@ -112,7 +80,7 @@ export class Report {
       const ours = values.get('confetd') ?? new Map<number, number>();
       const [baseline, theirs = new Map<number, number>()] =
         [...values].find(([kind]) => kind !== 'confetd') ?? [];
-      const ratios = figure.better === 'higher' ? pairedRatios(ours, theirs) : pairedRatios(theirs, ours);
+      const ratios = figure.better === 'lower' ? pairedRatios(ours, theirs) : pairedRatios(theirs, ours);
       const ratio = Number.isFinite(median(ratios)) ? median(ratios) : undefined;
       const confetd = ours.size > 0 ? median([...ours.values()]) : undefined;
       return {
@@ -122,8 +90,6 @@ export class Report {
         baseline,
         baselineValue: theirs.size > 0 ? median([...theirs.values()]) : undefined,
         ratio,
-        target: figure.target?.text ?? '',
-        reached: confetd === undefined ? undefined : figure.target?.isReached(confetd, ratio),
         isMain: figure.isMain ?? false,
       };
     });
@@ -155,13 +121,11 @@ export function figureTable(rows: readonly Row[], earlier?: Readonly<Record<stri
     `${row.name} [${row.unit}]`,
     format(row.confetd),
     row.baselineValue === undefined ? '–' : `${row.baseline} ${format(row.baselineValue)}`,
-    row.ratio?.toFixed(2) ?? '–',
-    ...(earlier === undefined ? [] : [earlier[row.name]?.toFixed(2) ?? '–']),
-    row.target,
-    row.reached === undefined ? '' : row.reached ? 'reached' : 'missed',
+    formatRatio(row.ratio),
+    ...(earlier === undefined ? [] : [formatRatio(earlier[row.name])]),
   ]);
   const recorded = earlier === undefined ? [] : ['recorded'];
-  return table(['', 'confetd', 'compared with', 'ratio', ...recorded, 'target', ''], cells);
+  return table(['', 'confetd', 'compared with', 'ratio (less is better)', ...recorded], cells);
 }
 
 /** The ratios of all rounds in which both succeeded. */
@@ -190,10 +154,14 @@ export function format(value: number | undefined): string {
   return value.toPrecision(3);
 }
 
-/**
- * Columns are as wide as their widest cell. Numbers are aligned to the right; the first and the last two columns to the
- * left.
- */
+/** Two significant digits, because more would only show noise. A division by zero gives no ratio. */
+export function formatRatio(ratio: number | undefined): string {
+  if (ratio === undefined || !Number.isFinite(ratio)) return '–';
+  const digits = { minimumSignificantDigits: 2, maximumSignificantDigits: 2 };
+  return ratio.toLocaleString('en', { ...digits, useGrouping: false });
+}
+
+/** Columns are as wide as their widest cell. All but the first are aligned to the right. */
 function table(header: readonly string[], rows: readonly (readonly string[])[]): string {
   const all = [header, ...rows];
   const widths = header.map((_, column) => Math.max(...all.map((row) => row[column]?.length ?? 0)));
@@ -201,8 +169,7 @@ function table(header: readonly string[], rows: readonly (readonly string[])[]):
     row
       .map((cell, column) => {
         const width = widths[column] ?? 0;
-        const left = column === 0 || column >= header.length - 2;
-        return left ? cell.padEnd(width) : cell.padStart(width);
+        return column === 0 ? cell.padEnd(width) : cell.padStart(width);
       })
       .join('  ')
       .trimEnd(),

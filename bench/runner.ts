@@ -1,6 +1,6 @@
 import { messageOf } from '../src/lib/errors.js';
 import { closedLoop, type Load } from './closed-loop.js';
-import { type GoLoad, type Rate, reportRate, runGoLoad } from './go-load.js';
+import { type GoLoad, reportRate, runGoLoad } from './go-load.js';
 import { type Failure, type Figure, Report, type Row, type TextTable } from './report.js';
 import type { Server, ServerKind } from './servers.js';
 
@@ -123,7 +123,7 @@ export class Bench {
   }
 
   /** Reports the requests per second of etcd's Go client, what they cost, and the 99th percentile of their latency. */
-  async goRate(rate: Rate, kind: string, load: Omit<GoLoad, 'length'>): Promise<void> {
+  async goRate(rate: Figure, kind: string, load: Omit<GoLoad, 'length'>): Promise<void> {
     const result = await runGoLoad({ ...load, ...this.timing });
     reportRate(this.report, rate, kind, result);
     this.report.add(p99Of(rate), kind, result.p99Ms);

@@ -1,5 +1,4 @@
 import { LoadClient } from '../grpc-load.js';
-import { below } from '../report.js';
 import type { Bench } from '../runner.js';
 import type { Server, ServerKind } from '../servers.js';
 import { sleep, withTimeout } from '../timeout.js';
@@ -57,7 +56,7 @@ async function run(bench: Bench, kind: ServerKind): Promise<void> {
       report.add({ name: named('put p99 before'), unit: 'ms', better: 'lower' }, kind, before);
       report.add({ name: named('put p99 meanwhile'), unit: 'ms', better: 'lower' }, kind, during);
       report.add(
-        { name: named('put p99 meanwhile, of before'), unit: '×', better: 'lower', target: below(2, '×') },
+        { name: named('put p99 meanwhile, of before'), unit: '×', better: 'lower' },
         kind,
         during / before,
       );

@@ -1,6 +1,6 @@
 import { LoadClient } from '../grpc-load.js';
 import { PATHS, put } from '../messages.js';
-import { atMost, median } from '../report.js';
+import { median } from '../report.js';
 import type { Bench } from '../runner.js';
 import type { Server } from '../servers.js';
 import { sleep, withTimeout } from '../timeout.js';
@@ -23,7 +23,7 @@ export async function failover(bench: Bench): Promise<void> {
       }
       const unit = 'election timeouts';
       const name = `leader killed, next write, median of ${times}`;
-      bench.report.add({ name, unit, better: 'lower', target: atMost(2, unit) }, kind, median(gaps));
+      bench.report.add({ name, unit, better: 'lower' }, kind, median(gaps));
       const longest = `leader killed, next write, longest of ${times}`;
       bench.report.add({ name: longest, unit, better: 'lower' }, kind, Math.max(...gaps));
     } finally {

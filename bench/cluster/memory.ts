@@ -1,7 +1,6 @@
 import { closedLoop } from '../closed-loop.js';
 import { LoadClient } from '../grpc-load.js';
 import { PATHS, put } from '../messages.js';
-import { below } from '../report.js';
 import type { Bench } from '../runner.js';
 import type { Server, ServerKind } from '../servers.js';
 import { sleep } from '../timeout.js';
@@ -44,14 +43,7 @@ async function run(bench: Bench, kind: ServerKind): Promise<void> {
     const figure = (what: string) => ({ name: `${name}: ${what}`, unit: 'MiB', better: 'lower' }) as const;
     report.add(figure('anonymous memory before'), kind, before);
     report.add(figure('anonymous memory after'), kind, after);
-    // Half of the data written: if all of it were kept in memory, the growth would be twice that. The minimum allows
-    // for noise from the garbage collector.
-    const half = (writes * VALUE.length) / 2 / MiB;
-    report.add(
-      { ...figure('anonymous memory grown by'), target: below(Math.max(half, 32), 'MiB') },
-      kind,
-      Math.max(0, after - before),
-    );
+    report.add(figure('anonymous memory grown by'), kind, Math.max(0, after - before));
     report.add(figure('log on disk before'), kind, logBefore);
     report.add(figure('log on disk after'), kind, (await logBytes(leader)) / MiB);
   } finally {

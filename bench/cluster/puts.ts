@@ -1,5 +1,5 @@
-import { describeClients, type Rate } from '../go-load.js';
-import { atLeast } from '../report.js';
+import { describeClients } from '../go-load.js';
+import type { Figure } from '../report.js';
 import type { Bench } from '../runner.js';
 import type { ServerKind } from '../servers.js';
 import { BenchCluster } from './bench-cluster.js';
@@ -12,11 +12,11 @@ export async function puts(bench: Bench): Promise<void> {
       // A single client uses the members in turn.
       const connections = clients > 1 ? 100 : toAll ? 3 : 1;
       const load = { workload: 'put', clients, connections } as const;
-      const figure: Rate = {
+      const figure: Figure = {
         name: `puts to ${toAll ? 'a cluster of three' : 'its leader'}, ${describeClients(load)}`,
         unit: '1/s',
         better: 'higher',
-        ...(toAll ? { target: atLeast(1), isMain: true } : {}),
+        ...(toAll ? { isMain: true } : {}),
       };
       const run = async (cluster: BenchCluster, kind: ServerKind): Promise<void> => {
         const endpoints = toAll ? cluster.endpoints : [(await cluster.leader()).endpoint];

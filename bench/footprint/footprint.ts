@@ -1,6 +1,6 @@
 import { confd, peer } from '../../test/support/peers.js';
 import { type Distribution, executable, npmPackage, selected } from '../distributions.js';
-import { atLeast, type Figure } from '../report.js';
+import type { Figure } from '../report.js';
 import type { Bench } from '../runner.js';
 import { programVersion, Server } from '../servers.js';
 import { IdleHosts } from './idle.js';
@@ -10,7 +10,7 @@ import { shortRuns } from './short-runs.js';
 import { manyResources } from './start.js';
 import { footprintTable, ROWS } from './table.js';
 
-/** The short runs that have a target. */
+/** The short runs that are main figures. */
 const SHORT_RUNS = ['replace', 'create', 'put'] as const;
 
 /** V8 collects the garbage of a program's start up to about 100 s later. That isn't a cost of being idle. */
@@ -59,12 +59,11 @@ export async function shortRunsAgainstNode(bench: Bench): Promise<void> {
   const samples = new Samples();
   await withStore(bench, async (store) => {
     for (const metric of SHORT_RUNS) {
-      const { name, unit, target } = ROWS[metric];
+      const { name, unit } = ROWS[metric];
       const figure: Figure = {
         name: `${name}, ${distribution.name}`,
         unit,
         better: 'lower',
-        target: { ...atLeast(1 / target.limit), text: `≤ ${target.limit} × Node.js` },
         isMain: true,
       };
       if (!bench.wants(figure)) continue;

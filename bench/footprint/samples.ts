@@ -36,17 +36,12 @@ export class Samples {
     return values.length > 0 ? median(values) : undefined;
   }
 
-  /** The median result of combining the values that two subjects had in the same round. */
-  paired(
-    metric: Metric,
-    first: Subject,
-    second: Subject,
-    combine: (first: number, second: number) => number,
-  ): number | undefined {
-    const others = this.of(metric, second);
-    const results = this.of(metric, first).flatMap((value, round) => {
+  /** The subject's value divided by the peer's in the same round, as the median of all rounds. */
+  ratio(metric: Metric, subject: Subject): number | undefined {
+    const others = this.of(metric, 'peer');
+    const results = this.of(metric, subject).flatMap((value, round) => {
       const other = others[round];
-      return other === undefined ? [] : [combine(value, other)];
+      return other === undefined ? [] : [value / other];
     });
     return results.length > 0 ? median(results) : undefined;
   }

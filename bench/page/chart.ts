@@ -1,3 +1,5 @@
+import { formatRatio } from '../report.js';
+
 const WIDTH = 770;
 const NAMES_WIDTH = 400;
 const VALUES_WIDTH = 45;
@@ -11,7 +13,7 @@ const WORSE = '#d9730d';
 
 /**
  * An SVG image with a bar for each ratio: to the right of the line if it is above 1, otherwise to the left. The scale is
- * logarithmic, so that twice as good is as long as half as good.
+ * logarithmic, so that the bars for twice the cost and half the cost are equally long.
  */
 export function ratioChart(title: string, ratios: readonly (readonly [string, number])[]): string {
   const logs = ratios.map(([, ratio]) => Math.log2(ratio));
@@ -21,17 +23,17 @@ export function ratioChart(title: string, ratios: readonly (readonly [string, nu
   const height = TOP + ratios.length * STEP;
   const bars = ratios.flatMap(([name, ratio], at) => {
     const length = Math.round(Math.abs(Math.log2(ratio)) * scale);
-    const isBetter = ratio >= 1;
+    const isWorse = ratio > 1;
     const y = TOP + at * STEP;
     return [
       `<text x="${NAMES_WIDTH - 10}" y="${y + 11}" text-anchor="end">${name}</text>`,
-      `<rect x="${isBetter ? line : line - length}" y="${y}" width="${length}" height="14" fill="${isBetter ? BETTER : WORSE}"/>`,
-      `<text x="${isBetter ? line + length + 5 : line - length - 5}" y="${y + 11}" text-anchor="${isBetter ? 'start' : 'end'}">${ratio.toFixed(2)}</text>`,
+      `<rect x="${isWorse ? line : line - length}" y="${y}" width="${length}" height="14" fill="${isWorse ? WORSE : BETTER}"/>`,
+      `<text x="${isWorse ? line + length + 5 : line - length - 5}" y="${y + 11}" text-anchor="${isWorse ? 'start' : 'end'}">${formatRatio(ratio)}</text>`,
     ];
   });
   return `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${height}" width="${WIDTH}" height="${height}" font-family="sans-serif" font-size="12" fill="${TEXT}" role="img">
 <title>${title}</title>
-<text x="${line}" y="15" text-anchor="middle" font-weight="bold">${title}</text>
+<text x="${WIDTH - 10}" y="15" text-anchor="end" font-weight="bold">${title}</text>
 ${bars.join('\n')}
 <path d="M${line} ${TOP - 5}V${height}" stroke="${TEXT}"/>
 </svg>

@@ -2,20 +2,21 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { root } from '../distributions.js';
 import { type Ratios, recordedRatios } from '../quick.js';
-import { format, type Row, type TextTable } from '../report.js';
+import { format, formatRatio, type Row, type TextTable } from '../report.js';
 import type { Results } from '../results.js';
 import { ratioChart } from './chart.js';
 import { type PartName, SECTIONS } from './sections.js';
 
 const PAGE = join(root, 'docs/benchmarks.md');
 const CHART = join(root, 'docs/images/benchmarks.svg');
-const CHART_LINK = '![How many times better confetd is](images/benchmarks.svg)';
+const CHART_TITLE = 'confetd’s cost ÷ the other program’s: less is better';
+const CHART_LINK = `![${CHART_TITLE}](images/benchmarks.svg)`;
 
 const INTRODUCTION = `# Benchmarks
 confetd compared with etcd, and with confd and consul-template, which also render configuration files, each on the same machine.
 `;
 
-const METHOD = `The columns with the programs' names contain medians over all rounds. “Times better” is the median ratio of both in the same round: with 2.00, confetd handles twice as many requests, or needs half the time or memory; below 1.00, the other program is better. The programs are measured in turn and share the processor with the clients. A difference of a few percent means nothing: the same program varies as much from run to run.
+const METHOD = `The columns with the programs' names contain medians over all rounds. Every ratio is confetd’s cost divided by the other program’s, so less is better. For a rate, the cost is the time per request: 4,000 requests a second against etcd’s 8,000 give 2.0. The programs are measured in turn and share the processor with the clients. A difference of a few percent means nothing: the same program varies as much from run to run.
 
 Figures that name a number of connections, and those of watches, are measured with etcd's Go client, clientv3, which can need more processor time than the server. The others use a client on \`node:http2\`. “Processor time” is the server's, for one request unless the section says otherwise. “Peak memory” is the most resident memory that the server had during the measurement, including the pages of its database file.
 
@@ -48,14 +49,14 @@ export function withSection(page: string, part: PartName, results: Results, reco
   sections.set(SECTIONS[part].title, renderSection(part, results));
   const inOrder = Object.values(SECTIONS).flatMap(({ title }) => sections.get(title) ?? []);
   const rows = mainFigures(inOrder.join('\n'));
-  const header = ['', 'unit', 'confetd', 'compared with', 'times better'];
+  const header = ['', 'unit', 'confetd', 'compared with', 'ratio'];
   const summary = rows.length > 0 ? [CHART_LINK, markdown({ header, rows })] : [];
   return `${[INTRODUCTION, ...summary, METHOD, ...inOrder, ...quickSection(recorded)].map((text) => text.trimEnd()).join('\n\n')}\n`;
 }
 
 function quickSection(recorded: Ratios): readonly string[] {
-  const rows = Object.entries(recorded).map(([name, ratio]) => [name, ratio.toFixed(2)]);
-  return rows.length === 0 ? [] : [QUICK, markdown({ header: ['', 'times better'], rows })];
+  const rows = Object.entries(recorded).map(([name, ratio]) => [name, formatRatio(ratio)]);
+  return rows.length === 0 ? [] : [QUICK, markdown({ header: ['', 'ratio'], rows })];
 }
 
 /** The times until a change reaches the clients, and the rows of all sections whose names are bold. */
@@ -63,10 +64,9 @@ function mainFigures(sections: string): readonly (readonly string[])[] {
   let baseline = '';
   return sections.split('\n').flatMap((line) => {
     const [, change, ours, theirs, share] = UNTIL_CLIENTS.exec(line) ?? [];
-    if (change !== undefined)
-      return [[change, 'ms', `${ours}`, `confd: ${theirs}`, (1 / Number(share)).toFixed(2)]];
+    if (change !== undefined) return [[change, 'ms', `${ours}`, `confd: ${theirs}`, `${share}`]];
     const [title = '', unit = '', confetd = '', baselineValue, ratio = '–'] = line.slice(2, -2).split(' | ');
-    if (ratio === 'times better') baseline = baselineValue ?? '';
+    if (ratio === 'ratio') baseline = baselineValue ?? '';
     const [, name] = /^\*\*(.*)\*\*$/.exec(title) ?? [];
     if (name === undefined) return [];
     if (baselineValue === undefined) return [[name, unit, confetd, '–', ratio]];
@@ -108,12 +108,12 @@ function renderSection(part: PartName, results: Results): string {
 
 function figures(rows: readonly Row[]): TextTable {
   const { baseline } = rows.find((row) => row.baseline !== undefined) ?? {};
-  const header = ['', 'unit', 'confetd', ...(baseline === undefined ? [] : [baseline, 'times better'])];
+  const header = ['', 'unit', 'confetd', ...(baseline === undefined ? [] : [baseline, 'ratio'])];
   const cells = rows.map(({ name, isMain, unit, confetd, baselineValue, ratio }) => [
     isMain ? `**${name}**` : name,
     unit,
     format(confetd),
-    ...(baseline === undefined ? [] : [format(baselineValue), ratio?.toFixed(2) ?? '–']),
+    ...(baseline === undefined ? [] : [format(baselineValue), formatRatio(ratio)]),
   ]);
   return { header, rows: cells };
 }
@@ -128,7 +128,7 @@ function markdown({ header, rows }: TextTable): string {
 function renderChart(page: string): string {
   const ratios = mainFigures(page).map(([name = '', , , , ratio]) => [name, Number(ratio)] as const);
   return ratioChart(
-    'times better than etcd or confd',
+    CHART_TITLE,
     ratios.filter(([, ratio]) => ratio > 0),
   );
 }

@@ -32,7 +32,7 @@ The last two columns are the time from the change of the key until a request rea
     title: 'A rolling deployment',
     about: `Two hosts, one with nginx and one with HAProxy, balance 20 servers that exit at once on SIGTERM. Those are replaced one by one. Clients send 500 requests a second, each over a new connection, and twice a second a request that takes 10 s, an upload that takes 8 s, and a request 3 s after its connection was opened. Others keep their connections, with HTTP/1.1 and HTTP/2. If such a connection is closed without a response, the request is counted as cut by a reload, which [closes idle connections](how-to/deploy.md#what-a-reload-does-to-idle-clients). The load balancers’ retries are off. The store is a third process: confetd, or etcd for confd.
 
-The first two rows [drain each server](how-to/deploy.md). The others stop it 2 s after its key is deleted; with \`--wait\`, that was the best that confetd offered before it could drain. The delay is the time from the last request that could reach a server until it has exited, and \`register\` with it. The target is no failed request, and a delay of at most 2 s. Two rows are measured at a time, so the machine is busy. All programs share one table of connections, which then has about 65,000 lines.
+The first two rows [drain each server](how-to/deploy.md). The others stop it 2 s after its key is deleted; with \`--wait\`, that was the best that confetd offered before it could drain. The delay is the time from the last request that could reach a server until it has exited, and \`register\` with it. Two rows are measured at a time, so the machine is busy. All programs share one table of connections, which then has about 65,000 lines.
 
 In the second table, one load balancer switches four times between two pairs of servers, under the same load. Each switch is a reload. A long request to another server keeps the old worker running, and with it HAProxy’s idle connections to the old servers.`,
   },
@@ -81,7 +81,7 @@ The last column is calculated, not measured: it multiplies by the number of host
   },
   footprint: {
     title: 'Footprint',
-    about: `What confetd costs a host, as the executable and as the npm package, compared with confd 0.16.0, etcd and etcdctl. Node.js has to start before confetd can do anything, and needs memory of its own, so some targets refer to an empty Node.js of the same version: \`node -e 0\`, or one that only waits.
+    about: `What confetd costs a host, as the executable and as the npm package, compared with confd 0.16.0, etcd and etcdctl. Node.js has to start before confetd can do anything, and needs memory of its own, so the last column shows an empty Node.js of the same version: \`node -e 0\`, or one that only waits.
 
 The one-shots and the put are measured from the start of the process to its exit. A one-shot renders a small Go template with two keys, which come from the environment unless its row says otherwise. The start with 1,000 resources, each with its own template, file and keys, is the first one of a daemon with \`--watch\`, and ends when all files exist. confetd and confd use the same etcd and get the same flags, and each result is checked.
 

@@ -1,6 +1,6 @@
 import type { LoadResult } from '../../test/e2e/services/load.js';
 import { percentiles } from '../closed-loop.js';
-import { format, median } from '../report.js';
+import { format, formatRatio, median } from '../report.js';
 import type { BadChangeResult } from './bad-changes.js';
 import type { ReloadResult } from './changes.js';
 import type { RoundResult } from './latency/subject.js';
@@ -30,7 +30,6 @@ export function reloadCells(rounds: readonly ReloadResult[]): readonly string[] 
 export function latencyCells(
   confetd: readonly RoundResult[],
   confd: readonly RoundResult[],
-  target: number,
 ): readonly string[] {
   const both = [confetd, confd];
   const sums = (count: (round: RoundResult) => number): string =>
@@ -40,8 +39,7 @@ export function latencyCells(
   );
   return [
     ...both.map((rounds) => milliseconds(median(rounds.flatMap(({ latenciesMs }) => latenciesMs)))),
-    ratio.toFixed(3),
-    `≤ ${target}: ${ratio <= target ? 'reached' : 'missed'}`,
+    formatRatio(ratio),
     sums(({ reloads }) => reloads),
     sums(({ failures }) => failures.length),
   ];

@@ -6,7 +6,7 @@ import { percentiles } from '../closed-loop.js';
 import { LoadClient } from '../grpc-load.js';
 import { PATHS, put } from '../messages.js';
 import { ProcessGroup } from '../reloads/process-group.js';
-import { atLeast, type Figure } from '../report.js';
+import type { Figure } from '../report.js';
 import type { Bench } from '../runner.js';
 import { Server } from '../servers.js';
 import { sleep } from '../timeout.js';
@@ -17,9 +17,8 @@ const LATENCY: Figure = {
   name: 'from a put to the command: median',
   unit: 'ms',
   better: 'lower',
-  target: atLeast(0.42),
 };
-const RATE: Figure = { name: 'events delivered', unit: '1/s', better: 'higher', target: atLeast(5) };
+const RATE: Figure = { name: 'events delivered', unit: '1/s', better: 'higher' };
 /** Long enough for the previous run to end. */
 const PAUSE_MS = 20;
 const WRITERS = 20;

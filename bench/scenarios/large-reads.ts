@@ -1,17 +1,14 @@
-import { describeClients, fill, type Rate, reportRate, runGoLoad } from '../go-load.js';
-import { atLeast } from '../report.js';
+import { describeClients, fill, reportRate, runGoLoad } from '../go-load.js';
+import type { Figure } from '../report.js';
 import type { Bench } from '../runner.js';
 import { Server, type ServerKind } from '../servers.js';
-import { MEMORY_TARGET } from './kv.js';
 
 const LOAD = { workload: 'range-all', clients: 10, connections: 10, keys: 1000, valueBytes: 5000 } as const;
 
-const RATE: Rate = {
+const RATE: Figure = {
   name: `reads of 5 MB, ${describeClients(LOAD)}`,
   unit: 'MB/s',
   better: 'higher',
-  target: atLeast(1),
-  memoryTarget: MEMORY_TARGET,
   isMain: true,
 };
 

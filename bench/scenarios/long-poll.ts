@@ -2,7 +2,6 @@ import { connect, type Socket } from 'node:net';
 import { closedLoop } from '../closed-loop.js';
 import { LoadClient } from '../grpc-load.js';
 import { PATHS, put } from '../messages.js';
-import { atMost, below } from '../report.js';
 import type { Bench } from '../runner.js';
 import { Server } from '../servers.js';
 import { sleep, withTimeout } from '../timeout.js';
@@ -52,12 +51,12 @@ async function run({ report, quick }: Bench, clients: number): Promise<void> {
     await sleep(1_000);
     const name = (what: string) => `${clients.toLocaleString('en')} waiting v2 clients: ${what}`;
     report.add(
-      { name: name('memory of each'), unit: 'KB', better: 'lower', target: below(20, 'KB') },
+      { name: name('memory of each'), unit: 'KB', better: 'lower' },
       'confetd',
       (server.anonymousBytes() - before) / clients / 1_000,
     );
     report.add(
-      { name: name('processor time of a put'), unit: '×', better: 'lower', target: atMost(1.05, '×') },
+      { name: name('processor time of a put'), unit: '×', better: 'lower' },
       'confetd',
       together / alone,
     );

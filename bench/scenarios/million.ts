@@ -3,7 +3,7 @@ import { closedLoop } from '../closed-loop.js';
 import { fill, reportRate } from '../go-load.js';
 import { LoadClient } from '../grpc-load.js';
 import { countAll, PATHS, put } from '../messages.js';
-import { atLeast, below, betterThanEtcd, type Figure, median } from '../report.js';
+import { type Figure, median } from '../report.js';
 import type { Bench } from '../runner.js';
 import { Server } from '../servers.js';
 import { sleep, withTimeout } from '../timeout.js';
@@ -33,20 +33,17 @@ export async function million(bench: Bench): Promise<void> {
     name: named(what),
     unit: 'MiB',
     better: 'lower',
-    target: betterThanEtcd(),
   });
   const start = (what: string): Figure => ({
     name: named(what),
     unit: 'ms',
     better: 'lower',
-    target: below(1000, 'ms'),
   });
   const figures: Figures = {
     loading: {
       name: named('loaded, 100 a txn, on 4 connections'),
       unit: '1/s',
       better: 'higher',
-      target: atLeast(1.2),
     },
     memoryAfterLoad: { ...memory('anonymous memory after the load'), isMain: true },
     memoryAfterStart: memory('anonymous memory after a start'),

@@ -3,7 +3,7 @@ import { AuthService } from '../../src/proto/generated/etcd_rpc.js';
 import { closedLoop } from '../closed-loop.js';
 import { LoadClient } from '../grpc-load.js';
 import { PATHS, put } from '../messages.js';
-import { atLeast, atMost, median } from '../report.js';
+import { median } from '../report.js';
 import type { Bench } from '../runner.js';
 import { Server } from '../servers.js';
 
@@ -50,7 +50,7 @@ async function measure(bench: Bench, server: Server, clients: number): Promise<v
     unit: '× open',
     better: 'lower',
   } as const;
-  bench.report.add({ ...cost, target: atMost(1.05, '×') }, server.kind, median(ratios));
+  bench.report.add(cost, server.kind, median(ratios));
   // etcd's puts time out during the attack, and so does whatever follows it.
   if (server.kind === 'etcd') return;
 
@@ -68,7 +68,7 @@ async function measure(bench: Bench, server: Server, clients: number): Promise<v
     unit: '× without',
     better: 'higher',
   } as const;
-  bench.report.add({ ...throughput, target: atLeast(0.9) }, server.kind, median(shares));
+  bench.report.add(throughput, server.kind, median(shares));
   await disable(server);
 }
 

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { etcdWithV2 } from '../../test/support/peers.js';
-import { atLeast, type Figure } from '../report.js';
+import type { Figure } from '../report.js';
 import type { Bench } from '../runner.js';
 import { programVersion, Server } from '../servers.js';
 
@@ -37,7 +37,7 @@ export async function v2(bench: Bench): Promise<void> {
   const etcd = bench.kinds.includes('etcd') ? etcdWithV2() : undefined;
   const measurements = (['puts', 'gets'] as const).map((what) => {
     const name = `v2 ${what}, ${CLIENTS} clients`;
-    const figure: Figure = { name, unit: '1/s', better: 'higher', target: atLeast(1), isMain: true };
+    const figure: Figure = { name, unit: '1/s', better: 'higher', isMain: true };
     const run = async ({ endpoint }: Server, kind: string): Promise<void> => {
       const client = await HttpClients.connect(endpoint, CLIENTS);
       const load = {

@@ -1,18 +1,14 @@
-import { type Rate, reportRate, runGoLoad } from '../go-load.js';
-import { atLeast, type Figure } from '../report.js';
+import { reportRate, runGoLoad } from '../go-load.js';
+import type { Figure } from '../report.js';
 import type { Bench } from '../runner.js';
 import { Server, type ServerKind } from '../servers.js';
-import { MEMORY_TARGET } from './kv.js';
 
 const LOAD = { clients: 1, watchers: 500, connections: 100 };
 
-const EVENTS: Rate = {
+const EVENTS: Figure = {
   name: `events, ${LOAD.watchers} watchers on ${LOAD.connections} connections`,
   unit: '1/s',
   better: 'higher',
-  target: atLeast(1.2),
-  cpuTarget: atLeast(1.43),
-  memoryTarget: MEMORY_TARGET,
   isMain: true,
 };
 const LATENCY = `one put seen by ${LOAD.watchers} watchers`;

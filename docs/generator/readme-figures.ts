@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 
 const benchmarks = readFileSync('docs/benchmarks.md', 'utf8');
+const COMPARISON = ['confetd', 'confd 0.16', 'ratio'];
 const NO_RATIO = '–';
 
 /** A row of a table. Its first cell is the name. */
@@ -36,26 +37,17 @@ function rows(section: string, name = ''): readonly [Row, ...Row[]] {
 
 function measured(section: string, name: string, confdColumn: string): readonly string[] {
   const [row] = rows(section, name);
-  return withRatio(
-    `${row('confetd')} ${row('unit')}`,
-    `${row(confdColumn).replace(/^confd: /, '')} ${row('unit')}`,
-  );
-}
-
-/** Two figures in the same unit, such as `1,912 ms`, and the first divided by the second. */
-function withRatio(confetd: string, confd: string): readonly string[] {
-  const valueIn = (figure: string) => Number.parseFloat(figure.replaceAll(',', ''));
-  return [confetd, confd, (valueIn(confetd) / valueIn(confd)).toPrecision(2)];
+  const confd = row(confdColumn).replace(/^confd: /, '');
+  return [`${row('confetd')} ${row('unit')}`, `${confd} ${row('unit')}`, row('ratio')];
 }
 
 function untilClients(name: string): readonly string[] {
   const [row] = rows('From a put to the clients', name);
-  return withRatio(row('confetd'), row('confd 0.16'));
+  return COMPARISON.map(row);
 }
 
 function longRequests(column: string): readonly string[] {
-  const figure = (program: string) => rows('Changes of servers during long requests', program)[0](column);
-  return withRatio(figure('confetd'), figure('confd 0.16'));
+  return COMPARISON.map((name) => rows('Changes of servers during long requests', name)[0](column));
 }
 
 function badChanges(): readonly string[] {

@@ -100,7 +100,6 @@ const large: Scenario = {
   rows: [
     {
       name: 'HAProxy, 5,000 servers: one is added',
-      target: 0.08,
       bad: badServer,
       change(step, upstreams) {
         const [backend, upstream] = [3 * step, LARGE.serversEach + 1];
@@ -112,19 +111,16 @@ const large: Scenario = {
     },
     {
       name: 'HAProxy, 5,000 servers: one is drained',
-      target: 0.08,
       bad: badServer,
       change: (step, upstreams) => withoutFirstServer(3 * step + 1, `${upstreams.address(1)} weight 0`),
     },
     {
       name: 'HAProxy, 5,000 servers: one is removed',
-      target: 0.08,
       bad: badServer,
       change: (step) => withoutFirstServer(3 * step + 2, undefined),
     },
     {
       name: 'HAProxy, 5,000 servers: a line of a map of 10,000',
-      target: 0.05,
       bad: badMapLine,
       change(step) {
         const [line, value] = [LARGE.mapLines / 2, String(step + 1)];
@@ -137,7 +133,6 @@ const large: Scenario = {
     },
     {
       name: 'HAProxy, 5,000 servers: one of 300 certificates',
-      target: 0.15,
       bad: wrongKey(LARGE.certificates - 1),
       change: (step) => renewal(1, step),
     },
@@ -180,7 +175,6 @@ export const HAPROXY_SCENARIOS: readonly Scenario[] = [
   large,
   small({
     name: 'HAProxy, 200 servers: all are replaced, 15 a second',
-    target: 0.2,
     roundsFactor: 0.4,
     series: { changes: 200, everyMs: 1000 / 15 },
     change(step, upstreams) {
@@ -196,7 +190,6 @@ export const HAPROXY_SCENARIOS: readonly Scenario[] = [
   }),
   small({
     name: 'HAProxy, 200 servers: one moves every 400 ms',
-    target: 1,
     roundsFactor: 0.4,
     series: { changes: 16, everyMs: 400 },
     change(step, upstreams) {

@@ -29,8 +29,8 @@ export async function latency(bench: Bench): Promise<void> {
         for (const row of wanted) results.push(await compare(bench, row, ours, theirs));
         const outcomes = await tryBadChanges(bench, wanted, ours);
         for (const result of results) {
-          const { name, target, bad } = result.row;
-          rows.push([name, ...latencyCells(result.confetd, result.confd, target), outcomes.get(bad) ?? '']);
+          const { name, bad } = result.row;
+          rows.push([name, ...latencyCells(result.confetd, result.confd), outcomes.get(bad) ?? '']);
           rounds[`${name}, confetd`] = result.confetd;
           rounds[`${name}, ${confd}`] = result.confd;
         }
@@ -38,7 +38,7 @@ export async function latency(bench: Bench): Promise<void> {
     );
   }
   const services = SERVICES.map(nameAndVersion).join(' and ');
-  const header = [services, 'confetd', confd, 'ratio', 'target', 'reloads', 'failed requests', 'bad change'];
+  const header = [services, 'confetd', confd, 'ratio', 'reloads', 'failed requests', 'bad change'];
   if (rows.length > 0) bench.report.addTable({ header, rows, rounds });
 }
 

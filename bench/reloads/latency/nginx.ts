@@ -80,13 +80,12 @@ const ONE_UPSTREAM: Pick<LatencyRow, 'bad' | 'change'> = {
 
 export const NGINX_SCENARIOS: readonly Scenario[] = [
   withSites(300, [
-    { name: 'nginx, 300 sites: one upstream', target: 0.7, ...ONE_UPSTREAM },
+    { name: 'nginx, 300 sites: one upstream', ...ONE_UPSTREAM },
     {
       name: 'nginx, 300 sites: ten certificates, and one with confd',
-      target: 1.2,
       bad: wrongKey(299),
       change: (step, _, program) => renewal(program === 'confd' ? 1 : 10, step),
     },
   ]),
-  withSites(1, [{ name: 'nginx, one site: one upstream', target: 1, roundsFactor: 3, ...ONE_UPSTREAM }]),
+  withSites(1, [{ name: 'nginx, one site: one upstream', roundsFactor: 3, ...ONE_UPSTREAM }]),
 ];

@@ -37,8 +37,6 @@ export interface BadChange {
 /** A kind of change, which is a row of the table. */
 export interface LatencyRow {
   readonly name: string;
-  /** The highest ratio of confetd's time to confd's that is good enough. */
-  readonly target: number;
   /** The number of rounds, as a multiple of `BENCH_ROUNDS`; by default 1. */
   readonly roundsFactor?: number;
   /** The changes of a round, which don't wait for each other; by default one. */

@@ -1,6 +1,6 @@
 import { percentiles } from '../../closed-loop.js';
 import { PATHS, put } from '../../messages.js';
-import { atLeast, type Figure } from '../../report.js';
+import type { Figure } from '../../report.js';
 import type { Bench } from '../../runner.js';
 import { sleep } from '../../timeout.js';
 import { Daemon } from './daemon.js';
@@ -15,10 +15,10 @@ const TEMPLATE = `upstream web {
 const SAMPLE = { name: 'upstream.conf', keys: ['/services'], template: TEMPLATE, engine: 'tmpl' } as const;
 const INSTANCES = 20;
 
-function figure(what: string, more?: Pick<Figure, 'target' | 'isMain'>): Figure {
+function figure(what: string, more?: Pick<Figure, 'isMain'>): Figure {
   return { name: `key change to file swapped: ${what}`, unit: 'ms', better: 'lower', ...more };
 }
-const MEDIAN = figure('median', { target: atLeast(1), isMain: true });
+const MEDIAN = figure('median', { isMain: true });
 
 /**
  * Changes one key and waits for a file with 20 servers. There are no commands, because their duration depends on the

@@ -1,5 +1,5 @@
 import { PATHS, put } from '../../messages.js';
-import { atLeast, type Figure, median } from '../../report.js';
+import { type Figure, median } from '../../report.js';
 import type { Bench } from '../../runner.js';
 import { sleep } from '../../timeout.js';
 import { Daemon } from './daemon.js';
@@ -22,7 +22,6 @@ export async function largeFile(bench: Bench): Promise<void> {
     name: `one key changes in a file of ${count.toLocaleString('en')} keys: median`,
     unit: 'ms',
     better: 'lower',
-    ...(!bench.quick && { target: atLeast(50) }),
   };
   const key = (index: number): string => `/services/web-${Math.floor(index / SERVERS)}/${index % SERVERS}`;
   let sequence = 0;

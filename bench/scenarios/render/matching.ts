@@ -7,7 +7,7 @@ import { GoTemplateEngine } from '../../../src/render/template/engines/gotemplat
 import { HandlebarsEngine } from '../../../src/render/template/engines/handlebars/engine.js';
 import type { Template } from '../../../src/render/template/types.js';
 import { makeDirectory, removeDirectory } from '../../cleanup.js';
-import { below, median } from '../../report.js';
+import { median } from '../../report.js';
 import type { Bench } from '../../runner.js';
 
 const MATCHING = 100;
@@ -49,18 +49,11 @@ export async function matching(bench: Bench): Promise<void> {
       }
       const among = (count: number) =>
         `getvs of ${MATCHING} keys among ${count.toLocaleString('en')} others, .${language}`;
-      const add = (name: string, unit: string, value: number, target?: ReturnType<typeof below>) => {
-        const figure = { name, unit, better: 'lower' } as const;
-        bench.report.add(target === undefined ? figure : { ...figure, target }, 'confetd', value);
-      };
+      const add = (name: string, unit: string, value: number) =>
+        bench.report.add({ name, unit, better: 'lower' }, 'confetd', value);
       add(among(FEW), 'µs', median(times.few));
       add(among(MANY), 'µs', median(times.many));
-      add(
-        `${among(MANY)}, of ${FEW.toLocaleString('en')}`,
-        '×',
-        median(times.many) / median(times.few),
-        below(1.2, '×'),
-      );
+      add(`${among(MANY)}, of ${FEW.toLocaleString('en')}`, '×', median(times.many) / median(times.few));
     }
   } finally {
     await removeDirectory(directory);

@@ -2,7 +2,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { makeDirectory, removeDirectory } from '../../cleanup.js';
 import { LoadClient } from '../../grpc-load.js';
-import { below, type Figure } from '../../report.js';
+import type { Figure } from '../../report.js';
 import type { Bench } from '../../runner.js';
 import { Server } from '../../servers.js';
 import { withTimeout } from '../../timeout.js';
@@ -54,8 +54,7 @@ export async function onetime(bench: Bench): Promise<void> {
   const programs = renderers(bench);
   const measured = (language: keyof typeof TEMPLATES, from: string, source?: string, isMain?: true) => {
     const name = `one-shot of ${keys}, .${language}, from ${from}`;
-    const more = isMain ? { isMain, ...(bench.quick ? {} : { target: below(0.2, 's') }) } : {};
-    const figure: Figure = { name, unit: 's', better: 'lower', ...more };
+    const figure: Figure = { name, unit: 's', better: 'lower', ...(isMain && { isMain }) };
     const run = async ({ endpoint }: Server, program: string): Promise<void> => {
       if (programs.get(program) !== undefined && language === 'hbs') return;
       const flags = source ?? `--backend=etcdv3 --node=http://${endpoint}`;

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { makeDirectory, removeDirectory } from '../../cleanup.js';
 import { LoadClient } from '../../grpc-load.js';
 import { PATHS, put, putAll } from '../../messages.js';
-import { atMost, type Figure, median } from '../../report.js';
+import { type Figure, median } from '../../report.js';
 import type { Bench } from '../../runner.js';
 import { Server } from '../../servers.js';
 import { sleep } from '../../timeout.js';
@@ -46,8 +46,8 @@ interface Costs {
   readonly restart: Restart;
 }
 
-export function figure(name: string, unit: string, limit?: number): Figure {
-  return { name, unit, better: 'lower', ...(limit !== undefined && { target: atMost(limit, unit) }) };
+export function figure(name: string, unit: string): Figure {
+  return { name, unit, better: 'lower' };
 }
 
 /** Compares a `for_each` of 100 files with one of almost 10,000, all with one reload command. */
@@ -60,19 +60,19 @@ export async function scale(bench: Bench): Promise<void> {
     bench.report.round = round;
     const few = await measure(FEW);
     const many = await measure(count);
-    for (const [kind, what, limit] of [
-      ['key', 'changed key', 1.5],
-      ['item', 'new item', 3],
+    for (const [kind, what] of [
+      ['key', 'changed key'],
+      ['item', 'new item'],
     ] as const) {
       add(figure(`${what} to file, median: ${FEW} files`, 'ms'), few[kind].medianMs);
       add(
-        figure(`${what} to file, median: ${files}, of ${FEW}`, '×', limit),
+        figure(`${what} to file, median: ${files}, of ${FEW}`, '×'),
         many[kind].medianMs / few[kind].medianMs,
       );
       add(figure(`${what}, processor time: ${FEW} files`, 'ms'), few[kind].cpuMs);
       add(figure(`${what}, processor time: ${files}, of ${FEW}`, '×'), many[kind].cpuMs / few[kind].cpuMs);
     }
-    add(figure(`restart, processor time: ${files}`, 's', 6.9), many.restart.cpuMs / 1000);
+    add(figure(`restart, processor time: ${files}`, 's'), many.restart.cpuMs / 1000);
     add(figure(`restart, until a changed key is in its file: ${files}`, 's'), many.restart.changeMs / 1000);
     add(figure(`restart, until the daemon is idle: ${files}`, 's'), many.restart.idleMs / 1000);
   }

@@ -16,7 +16,6 @@ const MANY = 5_000;
 const CHANGES = 200;
 const WARM_UP_CHANGES = 50;
 const TIMEOUT_MS = 200_000;
-const MAX_RATIO = 1.5;
 
 const KINDS = [
   ['wait', 'put --wait'],
@@ -31,7 +30,7 @@ export async function waits(bench: Bench): Promise<void> {
   const rows = KINDS.map(([kind, what]) => ({
     kind,
     time: figure(`${what}, processor time: ${FEW} files`, 'ms'),
-    ratio: figure(`${what}, processor time: ${count.toLocaleString('en')} files, of ${FEW}`, '×', MAX_RATIO),
+    ratio: figure(`${what}, processor time: ${count.toLocaleString('en')} files, of ${FEW}`, '×'),
   }));
   if (!bench.kinds.includes('confetd') || !rows.some(({ ratio }) => bench.wants(ratio))) return;
   const changes = bench.quick ? CHANGES / 10 : CHANGES;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { withSection } from '../../../bench/page/page.js';
-import { atLeast, type Figure, Report } from '../../../bench/report.js';
+import { type Figure, Report } from '../../../bench/report.js';
 import type { Results } from '../../../bench/results.js';
 
 const machine = {
@@ -28,7 +28,7 @@ function resultsOf(report: Report): Results {
 
 function measured(confetd: number, etcd: number, more: Partial<Figure> = {}): Results {
   const report = new Report();
-  const figure = { name: 'puts', unit: '1/s', better: 'higher', target: atLeast(0.7), ...more } as const;
+  const figure = { name: 'puts', unit: '1/s', better: 'higher', ...more } as const;
   report.add(figure, 'confetd', confetd);
   report.add(figure, 'etcd', etcd);
   return resultsOf(report);
@@ -38,25 +38,25 @@ test('a part replaces its own section and leaves the others, in the order in whi
   const cluster = withSection('', 'cluster', measured(100, 200));
   const both = withSection(cluster, 'kv', measured(1_000, 4_000));
   expect(both.match(/^## .*/gm)).toEqual(['## Puts, ranges and transactions', '## Clusters of three']);
-  expect(both).toContain('| puts | 1/s | 100 | 200 | 0.50 |');
-  expect(both).toContain('| puts | 1/s | 1,000 | 4,000 | 0.25 |');
+  expect(both).toContain('| puts | 1/s | 100 | 200 | 2.0 |');
+  expect(both).toContain('| puts | 1/s | 1,000 | 4,000 | 4.0 |');
   const again = withSection(both, 'kv', measured(5_000, 4_000));
-  expect(again).toBe(both.replace('| 1,000 | 4,000 | 0.25 |', '| 5,000 | 4,000 | 1.25 |'));
+  expect(again).toBe(both.replace('| 1,000 | 4,000 | 4.0 |', '| 5,000 | 4,000 | 0.80 |'));
 });
 
 test('begins with the main figures of all sections', () => {
   const cluster = withSection('', 'cluster', measured(100, 200, { isMain: true }));
   const both = withSection(cluster, 'kv', measured(1_000, 4_000, { name: 'other puts', isMain: true }));
   expect(both.split('## ')[0]).toContain(
-    `| other puts | 1/s | 1,000 | etcd: 4,000 | 0.25 |
-| puts | 1/s | 100 | etcd: 200 | 0.50 |`,
+    `| other puts | 1/s | 1,000 | etcd: 4,000 | 4.0 |
+| puts | 1/s | 100 | etcd: 200 | 2.0 |`,
   );
 });
 
 test('the time until a change reaches the clients comes first, and the short runs last', () => {
-  const reloads = '\n## From a put to the clients\n| nginx | 50.0 ms | 1,000 ms | 0.050 | ≤ 1: reached |\n';
+  const reloads = '\n## From a put to the clients\n| nginx | 50.0 ms | 1,000 ms | 0.050 | 0 and 3 |\n';
   const page = withSection(reloads, 'kv', measured(1_000, 4_000, { isMain: true }), { puts: 0.5 });
-  expect(page).toContain('| nginx | ms | 50.0 | confd: 1,000 | 20.00 |\n| puts | 1/s |');
+  expect(page).toContain('| nginx | ms | 50.0 | confd: 1,000 | 0.050 |\n| puts | 1/s |');
   expect(page.endsWith('| puts | 0.50 |\n')).toBe(true);
 });
 

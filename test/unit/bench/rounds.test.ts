@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { Samples } from '../../../bench/footprint/samples.js';
 import { footprintTable } from '../../../bench/footprint/table.js';
 import { badChangeCell, latencyCells, reloadCells } from '../../../bench/reloads/cells.js';
-import { Report } from '../../../bench/report.js';
+import { formatRatio, Report } from '../../../bench/report.js';
 
 const harmless = { failedSeconds: 0, restarts: true, reported: true, exited: false };
 
@@ -41,26 +41,37 @@ test('the time to the clients is compared with that of confd in the same round',
   const round = (ms: number, reloads = 0) => ({ latenciesMs: [ms / 2, ms, 9 * ms], reloads, failures: [] });
   const confetd = [round(10), round(60), { ...round(30), failures: ['HTTP/1.1 503'] }];
   const confd = [round(100, 1), round(300, 2), round(50, 3)];
-  expect(latencyCells(confetd, confd, 0.2).slice(2)).toEqual([
-    '0.200',
-    '≤ 0.2: reached',
-    '0 and 6',
-    '1 and 0',
-  ]);
-  expect(latencyCells(confetd, confd, 0.19)).toContain('≤ 0.19: missed');
+  expect(latencyCells(confetd, confd).slice(2)).toEqual(['0.20', '0 and 6', '1 and 0']);
 });
 
-test('a figure that is zero in most rounds has no ratio', () => {
+test.each([
+  ['lower', 0.25],
+  ['higher', 4],
+] as const)(
+  'a quarter of the other program’s figure, where %s is better, is a ratio of %d',
+  (better, ratio) => {
+    const report = new Report();
+    report.add({ name: 'puts', unit: '', better }, 'confetd', 1);
+    report.add({ name: 'puts', unit: '', better }, 'etcd', 4);
+    expect(report.rows()).toMatchObject([{ ratio }]);
+  },
+);
+
+test('ratios have two significant digits and no exponent', () => {
+  expect([0.00678, 1, 113, 1 / 0].map(formatRatio)).toEqual(['0.0068', '1.0', '110', '–']);
+});
+
+test('there is no ratio if the other program’s cost is zero in most rounds', () => {
   const report = new Report();
-  for (const [at, confetd] of [0, 0, 2].entries()) {
+  for (const [at, etcd] of [0, 0, 2].entries()) {
     report.round = at + 1;
-    report.add({ name: 'growth', unit: 'MiB', better: 'lower' }, 'confetd', confetd);
-    report.add({ name: 'growth', unit: 'MiB', better: 'lower' }, 'etcd', 4);
+    report.add({ name: 'growth', unit: 'MiB', better: 'lower' }, 'confetd', 4);
+    report.add({ name: 'growth', unit: 'MiB', better: 'lower' }, 'etcd', etcd);
   }
-  expect(report.rows()).toMatchObject([{ confetd: 0, baselineValue: 4, ratio: undefined }]);
+  expect(report.rows()).toMatchObject([{ confetd: 4, baselineValue: 0, ratio: undefined }]);
 });
 
-test('the footprint compares each figure with what its target names, round by round', () => {
+test('the footprint compares each figure with that of the peer, round by round', () => {
   const samples = new Samples();
   for (const slowdown of [1, 3, 2]) {
     samples.add('replace', 'executable', 80 * slowdown);
@@ -72,8 +83,8 @@ test('the footprint compares each figure with what its target names, round by ro
   const { rows } = footprintTable(samples, { name: 'executable', nodeVersion: '26.0.0' }, false);
   expect(rows.map((row) => row.join(' | '))).toEqual(
     expect.arrayContaining([
-      'one-shot that replaces a file | ms | 160 | confd: 40 | 0.25 | 80 | 2 × Node.js | ≤ 2.3: reached',
-      'idle render-only host: resident memory | MiB | 90 | – | – | 40 | 50 MiB above Node.js | ≤ 48: missed',
+      'one-shot that replaces a file | ms | 160 | confd: 40 | 4.0 | 80',
+      'idle render-only host: resident memory | MiB | 90 | – | – | 40',
     ]),
   );
 });
