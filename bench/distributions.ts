@@ -1,5 +1,4 @@
 import { execFileSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -33,20 +32,29 @@ function executableAt(path: string): Distribution {
   return { name: 'executable', confetd: [path], confetctl: [path, 'ctl'], node };
 }
 
-/** What the parts of the benchmark run that measure only one distribution. */
-export const selected = process.env.TEST_EXECUTABLE
+/** The distribution that is measured. Only {@link selectExecutable} changes it, before the first measurement. */
+export let selected = process.env.TEST_EXECUTABLE
   ? executableAt(resolve(process.env.TEST_EXECUTABLE))
   : npmPackage;
 
-/** The executable that TEST_EXECUTABLE names, or else a new build. Throws if its Node.js isn't there to compare with. */
-export function executable(): Distribution {
-  const distribution = selected.name === 'executable' ? selected : buildExecutable();
-  if (!existsSync(distribution.node))
-    throw new Error('the executable’s Node.js is missing: run npm ci --prefix packaging/runtime');
-  return distribution;
+/** Builds the executable and selects it, unless TEST_EXECUTABLE names one. */
+export function selectExecutable(): void {
+  if (selected.name === 'executable') return;
+  execFileSync('npm', ['run', '--silent', 'executable'], { cwd: root, stdio: 'inherit' });
+  selected = executableAt(join(root, 'out/confetd'));
 }
 
-function buildExecutable(): Distribution {
-  execFileSync('npm', ['run', '--silent', 'executable'], { cwd: root, stdio: 'inherit' });
-  return executableAt(join(root, 'out/confetd'));
+/** Asks the program itself, because an executable may have been built from another checkout. */
+export function versionsOf({ confetd: [program, ...args] }: Distribution): { confetd: string; node: string } {
+  const output = execFileSync(program, [...args, '--version'], { encoding: 'utf8' });
+  const [confetd, node] = output.match(/\d+\.\d+\.[\w.-]+/g) ?? [];
+  if (confetd === undefined || node === undefined)
+    throw new Error(`${program} isn’t confetd: it printed ${output}`);
+  return { confetd, node };
+}
+
+/** For example `0.1.0 (executable on Node.js 26.15.1)`. */
+export function describeDistribution(distribution: Distribution): string {
+  const { confetd, node } = versionsOf(distribution);
+  return `${confetd} (${distribution.name} on Node.js ${node})`;
 }

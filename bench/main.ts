@@ -1,12 +1,10 @@
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { etcdVersion } from '../test/support/peers.js';
 import { failures } from './cluster/failures.js';
 import { puts } from './cluster/puts.js';
 import { deployment } from './deployment/deployment.js';
-import { root, selected } from './distributions.js';
+import { describeDistribution, NODE_FLAGS, selectExecutable, selected } from './distributions.js';
 import { fleet } from './fleet/fleet.js';
-import { footprint, shortRunsAgainstNode } from './footprint/footprint.js';
+import { footprint, footprintDistributions, shortRunsAgainstNode } from './footprint/footprint.js';
 import { writePage } from './page/page.js';
 import type { PartName } from './page/sections.js';
 import { quick } from './quick.js';
@@ -79,9 +77,9 @@ BENCH_ROUNDS=5        pairs of short measurements
 BENCH_LONG_ROUNDS=1   repetitions of measurements that take minutes; some are then shorter
 BENCH_KINDS=confetd,etcd
 BENCH_ONLY=REGEXP     only the measurements whose names match, such as '^puts, 100 '
-BENCH_NODE_FLAGS=…    for the npm package's confetd, such as '--cpu-prof --cpu-prof-dir=/tmp/profiles'
+BENCH_NODE_FLAGS=…    runs the npm package with these flags, such as '--cpu-prof --cpu-prof-dir=/tmp/profiles'
 CONFD=PATH            confd 0.16.0, if it isn't in ~/.cache/confetd-peers/confd-0.16
-TEST_EXECUTABLE=PATH  runs this executable instead of the npm package; footprint runs both, and by default builds one
+TEST_EXECUTABLE=PATH  measures this executable. Otherwise one is built; quick and --quick run the npm package
 `;
 
 function isPart(name: string): name is PartName {
@@ -148,7 +146,8 @@ async function main(args: readonly string[]): Promise<void> {
     }, flag === '--record');
     return;
   }
-  const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+  // The executable takes long to build, and accepts no flags for Node.js.
+  if (!isQuick && NODE_FLAGS.length === 0) selectExecutable();
   const peers = options.kinds.includes('etcd') && etcd !== undefined ? { etcd } : {};
   const only = process.env.BENCH_ONLY;
   const wants = ({ name }: { name: string }) => only === undefined || new RegExp(only).test(name);
@@ -157,12 +156,12 @@ async function main(args: readonly string[]): Promise<void> {
     const bench = await run([PARTS[part]], part, { ...options, wants });
     bench.report.print();
     if (bench.report.isEmpty) continue;
-    // The tables of footprint name their distributions.
-    const confetd = part === 'footprint' ? version : `${version} (${selected.name})`;
+    const measured = part === 'footprint' ? footprintDistributions() : [selected];
+    const confetd = measured.map(describeDistribution).join(' and ');
     const results = { machine, versions: { confetd, ...peers }, ...bench.results() };
     process.stdout.write(`${await save(part, results)}\n`);
-    // Figures from a smoke test, of only some measurements, or without etcd's for comparison, aren't published.
-    if (!isQuick && only === undefined && options.kinds.length === 2)
+    // Figures from a smoke test, of only some measurements, of the npm package, or without etcd's aren't published.
+    if (!isQuick && only === undefined && options.kinds.length === 2 && selected.name === 'executable')
       process.stdout.write(`${await writePage(part, results)}\n`);
     else process.stdout.write('docs/benchmarks.md keeps its figures, which are more exact or complete\n');
   }

@@ -12,7 +12,6 @@ export interface Machine {
   readonly cores: number;
   readonly memoryGiB: number;
   readonly kernel: string;
-  readonly node: string;
   /** Median time of a synced write, which is the lower bound for the latency of a put. */
   readonly fdatasyncMs: number;
   /** A busy machine makes all figures worse, and not all by the same factor. */
@@ -35,7 +34,6 @@ export async function describeMachine(): Promise<Machine> {
     cores: cpus().length,
     memoryGiB: Math.round(totalmem() / 2 ** 30),
     kernel,
-    node: process.version,
     fdatasyncMs: await fdatasyncMs(),
     loadAverageBefore: loadavg(),
   };

@@ -1,5 +1,6 @@
+import { existsSync } from 'node:fs';
 import { confd, peer } from '../../test/support/peers.js';
-import { type Distribution, executable, npmPackage, selected } from '../distributions.js';
+import { type Distribution, npmPackage, selected, versionsOf } from '../distributions.js';
 import type { Figure } from '../report.js';
 import type { Bench } from '../runner.js';
 import { programVersion, Server } from '../servers.js';
@@ -18,10 +19,14 @@ const FULL = { idleRounds: 3, idleAfterMs: 130_000, idleWindowMs: 60_000 };
 const QUICK = { idleRounds: 1, idleAfterMs: 2_000, idleWindowMs: 5_000 };
 const RESOURCES = 1_000;
 
+export function footprintDistributions(): readonly Distribution[] {
+  return selected === npmPackage ? [selected] : [selected, npmPackage];
+}
+
 /** Short runs, idle daemons and a start with many resources, for the executable and the npm package. */
 export async function footprint(bench: Bench): Promise<void> {
-  const distributions: Distribution[] = [npmPackage];
-  await bench.attempt('the executable', 'confetd', async () => void distributions.unshift(executable()));
+  const distributions = footprintDistributions();
+  for (const distribution of distributions) requireNode(distribution);
   const programs = { distributions, peers: findPeers(bench) };
   const { idleRounds, idleAfterMs, idleWindowMs } = bench.quick ? QUICK : FULL;
   const { rounds } = bench;
@@ -54,14 +59,14 @@ export async function footprint(bench: Bench): Promise<void> {
 
 /** For the quick check: compares the short runs with an empty Node.js, whose start is most of their time. */
 export async function shortRunsAgainstNode(bench: Bench): Promise<void> {
-  const distribution = selected.name === 'executable' ? executable() : selected;
-  const programs = { distributions: [distribution], peers: undefined };
+  requireNode(selected);
+  const programs = { distributions: [selected], peers: undefined };
   const samples = new Samples();
   await withStore(bench, async (store) => {
     for (const metric of SHORT_RUNS) {
       const { name, unit } = ROWS[metric];
       const figure: Figure = {
-        name: `${name}, ${distribution.name}`,
+        name: `${name}, ${selected.name}`,
         unit,
         better: 'lower',
         isMain: true,
@@ -69,8 +74,8 @@ export async function shortRunsAgainstNode(bench: Bench): Promise<void> {
       if (!bench.wants(figure)) continue;
       await shortRuns(samples, metric, programs, store, bench.rounds);
       for (const [kind, subject] of [
-        ['confetd', distribution.name],
-        ['node -e 0', `Node.js of the ${distribution.name}`],
+        ['confetd', selected.name],
+        ['node -e 0', `Node.js of the ${selected.name}`],
       ] as const) {
         for (const [at, value] of samples.of(metric, subject).entries()) {
           bench.report.round = at + 1;
@@ -79,6 +84,15 @@ export async function shortRunsAgainstNode(bench: Bench): Promise<void> {
       }
     }
   });
+}
+
+/** Throws unless the empty Node.js that a distribution is compared with has the version that it runs on. */
+function requireNode(distribution: Distribution): void {
+  const { node } = versionsOf(distribution);
+  if (!existsSync(distribution.node) || programVersion(distribution.node) !== node)
+    throw new Error(
+      `Node.js ${node} isn’t at ${distribution.node}: build with npm run executable in this checkout`,
+    );
 }
 
 /** Throws if one is missing, rather than publish a table without it. */

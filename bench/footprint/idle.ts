@@ -101,11 +101,16 @@ export class IdleHosts {
 }
 
 function figures(role: Host['role'], before: Usage, after: Usage): readonly (readonly [Metric, number])[] {
-  if (role === 'render-only') return [['renderOnlyMemory', after.residentBytes / MiB]];
+  if (role === 'render-only')
+    return [
+      ['renderOnlyMemory', after.residentBytes / MiB],
+      ['renderOnlyPrivateMemory', after.privateBytes / MiB],
+    ];
   return [
     ['idleCpu', perSecond(before, after, 'cpuNs') / 1e6],
     ['idleWakeUps', perSecond(before, after, 'wakeUps')],
     ['idleMemory', after.residentBytes / MiB],
+    ['idlePrivateMemory', after.privateBytes / MiB],
     ['idleThreads', after.threads.size],
   ];
 }

@@ -8,8 +8,10 @@ export type Metric =
   | 'idleCpu'
   | 'idleWakeUps'
   | 'idleMemory'
+  | 'idlePrivateMemory'
   | 'idleThreads'
   | 'renderOnlyMemory'
+  | 'renderOnlyPrivateMemory'
   | 'start';
 
 /** A distribution, the empty Node.js of one, or whichever of confd, etcd and etcdctl does the same work. */

@@ -9,6 +9,8 @@ interface ThreadUsage {
 export interface Usage {
   readonly atMs: number;
   readonly residentBytes: number;
+  /** The anonymous part of the resident memory. The rest is pages of files, which the kernel can share and drop. */
+  readonly privateBytes: number;
   /** By the ID of the thread. */
   readonly threads: ReadonlyMap<string, ThreadUsage>;
 }
@@ -17,8 +19,11 @@ export interface Usage {
 export function readUsage(pids: readonly (number | undefined)[]): Usage {
   const threads = new Map<string, ThreadUsage>();
   let residentBytes = 0;
+  let privateBytes = 0;
   const visit = (pid: string): void => {
-    residentBytes += 1024 * field(readFileSync(`/proc/${pid}/status`, 'utf8'), 'VmRSS');
+    const status = readFileSync(`/proc/${pid}/status`, 'utf8');
+    residentBytes += 1024 * field(status, 'VmRSS');
+    privateBytes += 1024 * field(status, 'RssAnon');
     for (const id of readdirSync(`/proc/${pid}/task`)) {
       const read = (file: string): string => readFileSync(`/proc/${pid}/task/${id}/${file}`, 'utf8');
       threads.set(id, {
@@ -29,7 +34,7 @@ export function readUsage(pids: readonly (number | undefined)[]): Usage {
     }
   };
   for (const pid of pids) visit(String(pid));
-  return { atMs: performance.now(), residentBytes, threads };
+  return { atMs: performance.now(), residentBytes, privateBytes, threads };
 }
 
 /** The rate between two readings. Throws if a thread has ended, because its share is unknown. */

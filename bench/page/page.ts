@@ -13,18 +13,42 @@ const CHART_TITLE = 'confetd’s cost ÷ the other program’s: less is better';
 const CHART_LINK = `![${CHART_TITLE}](images/benchmarks.svg)`;
 
 const INTRODUCTION = `# Benchmarks
-confetd compared with etcd, and with confd and consul-template, which also render configuration files, each on the same machine.
+confetd stores keys and renders configuration files from them. This page compares its store with etcd, and its rendering with confd and, in one section, consul-template. The version of confd is 0.16.0 from 2018, its last release.
+
+**Every ratio is confetd’s cost divided by the other program’s, so less is better.** At 0.50, confetd needs half the time or memory; at 2.0, it needs twice as much. For a rate, the cost is the time per request, so the ratio is the other program’s rate divided by confetd’s. For example, if confetd serves 4,000 requests a second and etcd serves 8,000, the ratio is 2.0.
+
+The chart and the first table show the main results. The chart’s scale is logarithmic. The sections below explain each measurement.
 `;
 
-const METHOD = `The columns with the programs' names contain medians over all rounds. Every ratio is confetd’s cost divided by the other program’s, so less is better. For a rate, the cost is the time per request: 4,000 requests a second against etcd’s 8,000 give 2.0. The programs are measured in turn and share the processor with the clients. A difference of a few percent means nothing: the same program varies as much from run to run.
+const METHOD = `## How we measure
+All programs and their clients share one machine. In each *round*, we measure the programs one after the other, so that other activity on the machine affects them alike. The tables show the median of all rounds. A ratio is the median of the rounds’ ratios, so it can differ from the result of dividing the two figures beside it. Differences of about a tenth are within the variation between runs.
 
-Figures that name a number of connections, and those of watches, are measured with etcd's Go client, clientv3, which can need more processor time than the server. The others use a client on \`node:http2\`. “Processor time” is the server's, for one request unless the section says otherwise. “Peak memory” is the most resident memory that the server had during the measurement, including the pages of its database file.
+confetd comes as an executable, which contains Node.js, and as an npm package, which uses the installed Node.js. The last line of each section says which of them was measured, on which Node.js and on which machine. The load average in that line includes the load of the previous measurement.
 
-To repeat the measurements, install Go, build consul-template with \`test/support/peers/consul.sh\`, put confd 0.16.0 into \`~/.cache/confetd-peers/confd-0.16/\` or name it in \`CONFD\`, then run \`BENCH_ROUNDS=3 BENCH_LONG_ROUNDS=3 npm run bench\` on a machine that does nothing else. That takes about 70 minutes and rewrites this page. \`npm run bench -- kv\` measures only one part. All parts but “Footprint” run the npm package, or the executable that \`TEST_EXECUTABLE\` names; the last line of each section says which. The load average there includes that of the previous part. The values of all rounds are written to \`out/bench/\`.
+The tables use these terms:
+- A *put* writes a key, a *range* reads keys, and a *txn* is a transaction.
+- A *member* is one server of the store’s cluster.
+- A *one-shot* is a run with \`--onetime\`, which renders the files once and exits.
+- *p99* is the time within which 99 % of the requests or changes are complete.
+- *Processor time* is the server’s time for one request, unless the section says otherwise.
+- *Resident memory* is all the RAM that a process uses, including the pages of its program and database files. *Peak memory* is its highest value during a measurement.
+- *Private* or *anonymous memory* leaves out the pages of files, which the kernel can share between processes or drop.
+- The unit *×* compares a program with itself under other conditions.
+
+Rows about watches, and rows that name a number of connections, are measured with etcd’s Go client, which can need more processor time than the server. The other rows use small clients written for Node.js.
+
+To repeat the measurements:
+1. On Debian, install Go, nginx, HAProxy, socat and the package \`etcd-server\`. Build consul-template with \`test/support/peers/consul.sh\`.
+2. Set \`CONFD\` to the path of confd 0.16.0.
+3. Run \`BENCH_ROUNDS=3 npm run bench\` on an idle machine, and allow about an hour. To measure one section, name it: \`npm run bench -- kv\`.
+
+The command builds the executable, unless \`TEST_EXECUTABLE\` names one. It rewrites this page, and saves the values of all rounds in \`out/bench/\`.
 `;
 
 const QUICK = `## Short runs, with the data in memory
-These are the ratios of \`npm run bench -- quick\`. Rendering is compared with confd, the rows of the npm package with an empty Node.js, and all others with etcd. The runs are short, the stores are small, and no write waits for a disk. Several are worse for confetd than those above: Node.js needs some seconds to compile the code that it runs most, and a disk hides differences in processor time.`;
+Contributors compare their changes with these ratios, using \`npm run bench -- quick\`. That command measures the npm package, with short runs, small stores and no waiting for a disk. Rows that end in “npm package” are compared with a Node.js that runs no code, the other rows about rendering with confd, and the rest with etcd.
+
+Several ratios are worse than those above, because Node.js needs some seconds to optimize the code that it runs most, and because a disk hides differences in processor time.`;
 
 /** A row of the part `reloads`: the change, both times, and confetd's as a share of confd's. */
 const UNTIL_CLIENTS = /^\| ([^|]+) \| ([\d,.]+) ms \| ([\d,.]+) ms \| ([\d.]+) \|/;
@@ -96,7 +120,6 @@ function renderSection(part: PartName, results: Results): string {
     const rounds = `${min === max ? '' : `${min} to `}${max} round${max === 1 ? '' : 's'}`;
     return [
       `Measured on ${date.format(new Date(machine.at))} in ${rounds}: ${programs.join(', ')}`,
-      `Node.js ${machine.node.slice(1)}`,
       machine.kernel.replace('version ', ''),
       `${machine.cores} cores (${machine.cpu})`,
       `${machine.memoryGiB} GiB of memory`,

@@ -8,19 +8,21 @@ interface Section {
 export const SECTIONS = {
   'bad-changes': {
     title: 'Bad changes',
-    about: `Each program keeps the file of a HAProxy and of an nginx up to date. A key adds something to the file that the service can’t run with: a syntax error, the name of a file that doesn’t exist, or a port on which another process listens.
+    about: `What happens if a key has a value that breaks the service? Each program renders the configuration of HAProxy or nginx. We then write a key that adds a syntax error, the name of a missing file, or a port that another process is using.
 
-“Can’t start again” means that the service still runs with its old configuration, but the file on the disk is the new one. The test stops the service, restarts the program with the bad key still stored, and starts the service, as a reboot would. The service then fails; with a taken port, only if the other process still has it. A program that exits makes no further changes until it is started again. A cell names more than one outcome only if the rounds differ.
+Next we imitate a reboot: we stop the service, restart the program with the bad key still stored, and start the service. “Can’t start again” means that this start fails, because the broken file was left on the disk. With a taken port, the start fails only while the other process still uses the port. “The program exits” means that no further change is applied until somebody restarts it. If the rounds had different outcomes, the cell lists each one.
 
-confetd uses its recipes for \`haproxy\` and \`nginx\`. confd checks the new file with \`haproxy -c\` or \`nginx -t\` and then reloads the service, as in its documentation. consul-template doesn’t check files; it only runs the reload command. The reload commands are those of Debian’s systemd units. The keys are in confetd’s own store, in etcd for confd, and in Consul for consul-template.`,
+confetd uses its built-in support for both services. confd checks the new file with \`haproxy -c\` or \`nginx -t\` and then reloads the service, as its documentation suggests. consul-template has no check, so it only reloads. The reload commands come from Debian’s systemd units. confetd reads the keys from its own store, confd from etcd, and consul-template from Consul.`,
   },
   reloads: {
     title: 'From a put to the clients',
-    about: `The time from the start of a put until a client of HAProxy or nginx gets the change. Both programs have the same templates, and a service of their own. confetd uses its recipes, without systemd, and its own store. confd uses etcd, and runs one \`haproxy -c\` or \`nginx -t\` and then sends the signal. They take turns. The times are medians, and the ratio is confetd’s time divided by confd’s in the same round, so less is better. Reloads and failed requests are sums of all rounds, first with confetd and then with confd.
+    about: `We measure from writing a key until a client of HAProxy or nginx sees the change. confetd and confd have the same templates, and each manages its own instance of the service, without systemd. confetd uses its own store, and [changes HAProxy without a reload](reference/services.md#haproxy-without-a-reload) where it can. confd uses etcd; it runs \`haproxy -c\` or \`nginx -t\` once and then reloads the service: nginx with a signal, and HAProxy through its master socket. The columns “reloads” and “failed requests” show the totals of all rounds, first for confetd and then for confd.
 
-The large HAProxy has 500 backends of ten servers, 300 certificates and a map of 10,000 lines. The small one has 100 backends of two servers; its changes don’t wait for each other. No server has a health check. A server is drained with \`weight 0\`, and replaced by one with another name; one that moves keeps its name, and confetd [reloads HAProxy 2.6 for that](reference/services.md#haproxy-without-a-reload). The sites of nginx are in one included file, and each has an upstream and a certificate. confd would check and reload for each certificate, so it changes only one.
+The large HAProxy has 500 backends of ten servers, 300 certificates and a map of 10,000 lines. Each of its servers has a connection limit (\`maxconn\`), but the load is too light for requests to queue. The small HAProxy has 100 backends of two servers, and its changes arrive at a fixed rate, even if earlier ones are unfinished. No server has a health check. A server is *disabled* with the keyword \`disabled\`; together with \`maxconn\`, a weight of 0 would need a reload. A server is *replaced* by a server with another name, and it *moves* when only its address changes.
 
-Afterwards confetd gets a bad change of the same file. “Not affected” means that it logged the reason, that no request failed, and that the service then started again with the files on the disk.`,
+The sites of nginx are in one included file, and each has an upstream and a certificate. Where confetd renews ten certificates, confd renews only one, because it would check and reload for each of them.
+
+Finally, confetd gets a change that would break the same file. “Not affected” means that confetd logged the reason, no request failed, and the service could be restarted afterwards.`,
   },
   'long-requests': {
     title: 'Changes of servers during long requests',
@@ -30,32 +32,36 @@ The last two columns are the time from the change of the key until a request rea
   },
   deployment: {
     title: 'A rolling deployment',
-    about: `Two hosts, one with nginx and one with HAProxy, balance 20 servers that exit at once on SIGTERM. Those are replaced one by one. Clients send 500 requests a second, each over a new connection, and twice a second a request that takes 10 s, an upload that takes 8 s, and a request 3 s after its connection was opened. Others keep their connections, with HTTP/1.1 and HTTP/2. If such a connection is closed without a response, the request is counted as cut by a reload, which [closes idle connections](how-to/deploy.md#what-a-reload-does-to-idle-clients). The load balancers’ retries are off. The store is a third process: confetd, or etcd for confd.
+    about: `We replace 20 application servers one by one, and count the requests that fail. The servers exit immediately on SIGTERM. They are behind two load balancers, nginx and HAProxy, which don’t retry requests. The store is a separate process: confetd, or etcd for confd.
 
-The first two rows [drain each server](how-to/deploy.md). The others stop it 2 s after its key is deleted; with \`--wait\`, that was the best that confetd offered before it could drain. The delay is the time from the last request that could reach a server until it has exited, and \`register\` with it. Two rows are measured at a time, so the machine is busy. All programs share one table of connections, which then has about 65,000 lines.
+Clients send 500 requests a second, each over a new connection. Twice a second, they also start a request that takes 10 s, an upload that takes 8 s, and a connection that stays silent for 3 s before its request. Other clients reuse their connections, with HTTP/1.1 and HTTP/2. If such a connection is closed without a response, we count the request as cut by a reload, because reloads [close idle connections](how-to/deploy.md#what-a-reload-does-to-idle-clients).
 
-In the second table, one load balancer switches four times between two pairs of servers, under the same load. Each switch is a reload. A long request to another server keeps the old worker running, and with it HAProxy’s idle connections to the old servers.`,
+In the first two rows, confetd [drains each server](how-to/deploy.md): it waits until the server’s requests have ended. In the other rows, the server is stopped 2 s after its key is deleted. The delay is the time from the last request that could reach a server until that server has exited, including \`register\` if it is used. Two rows are measured at a time, so the machine is busy, and the kernel lists about 65,000 connections.
+
+In the second table, one load balancer switches four times between two pairs of servers, under the same load. Each switch needs a reload. A long request to another server keeps the old worker process running, so HAProxy also keeps its idle connections to the old servers.`,
   },
   render: {
     title: 'Rendering',
-    about:
-      'The time from the start of a put until the file is replaced, without a check or reload command, for a file with 20 servers and one with 10,000, and a run with `--onetime` that writes 500 upstreams; confd uses an etcd for all. Then how the store responds while a template is rendered that takes two seconds.',
+    about: `The first rows measure from writing a key until the file is replaced, for a file of 20 keys and one of 10,000. No check or reload runs. The one-shots write a file with 500 upstreams, from a Go template (\`.tmpl\`) or a Handlebars template (\`.hbs\`), which confd doesn’t support.
+
+The remaining rows measure only confetd. They show whether other templates delay a change, whether a slow template delays the store, and whether unrelated keys slow down the template function \`getvs\`. The rows of \`getvs\` call the template engine inside the benchmark’s own process, on the installed Node.js.`,
   },
   scale: {
     title: 'Ten thousand files',
-    about:
-      'A `for_each` with one reload command, with 100 files and with almost 10,000: the time from the start of a put until the file is written, and the processor time of the daemon, which includes its store. After a restart, a key is changed as soon as the store responds, while the daemon still compares its files with the keys. confd has no `for_each`.',
+    about: `With \`for_each\`, confetd renders one template into a file for each item, such as a site; confd can’t do that. We measure from writing a key until its file is written, among 100 files and among almost 10,000 that share one reload command. Rows that end in “of 100” divide the second result by the first. The processor time includes the daemon’s store.
+
+For the last rows, we restart the daemon and change a key as soon as the store responds, while the daemon is still comparing its files with the keys.`,
   },
   waits: {
     title: 'Waiting for one file among thousands',
     about:
-      'The processor time of the daemon, which includes its store, for a change that one file reads, beside 100 unrelated files and beside 5,000. In the first rows, a client waits for the change as `put --wait` does. In the others, a hook runs after the file.',
+      'We measure the processor time of the daemon, including its store, for a change that affects one file. In the first two rows, a client waits until the change is applied, as `confetctl put --wait` does. In the others, a command (a hook) runs after the file is written. Rows that end in “of 100” divide the time with 5,000 unrelated files by the time with 100.',
   },
   hooks: {
     title: 'Hooks',
-    about: `A \`[[hook]]\` on confetd’s own store, compared with \`etcdctl watch -- sh -c …\` on an etcd. First the time from the start of a put until a shell has written the value to a file, with 20 ms between the puts. Then 20 clients put 500 values, until the last one is in a file. etcdctl starts a shell for each event. The hook gets all that are waiting in one run, and saves its position after each run.
+    about: `A hook is a command that confetd runs when keys change. We compare a hook on confetd’s own store with \`etcdctl watch -- sh -c …\` on etcd. The first row measures from writing a key until the command has written the value to a file, with 20 ms between the puts.
 
-The rate includes the time of the puts, which is nearly all of it: the hook ends less than 50 ms after the last one.`,
+For the second row, 20 clients put 500 values, and we measure until the last value is in a file. etcdctl starts a shell for each change. confetd passes all waiting changes to one run, and saves its position after each run. Nearly all of confetd’s time is spent on the puts themselves.`,
   },
   fleet: {
     title: 'A thousand hosts',
@@ -72,54 +78,58 @@ The last column is calculated, not measured: it multiplies by the number of host
   kv: {
     title: 'Puts, ranges and transactions',
     about:
-      'One member with 10,000 keys and values of 256 bytes. Each client sends its next request when it has the response to the previous one. p99 is the time within which 99 % of the requests are answered.',
+      'A single member holds 10,000 keys with values of 256 bytes. Each client sends its next request when it has the response to the previous one. A *linearizable* range, the default, first confirms that the member has the latest data. A *serializable* range skips that step.',
   },
   'large-reads': {
     title: 'Large reads',
     about:
-      'Each client reads all of 1,000 keys with values of 5,000 bytes, again and again. The processor time is that for one MB.',
+      'Each client repeatedly reads 1,000 keys with values of 5,000 bytes in one request. The processor time is given per MB.',
   },
   footprint: {
     title: 'Footprint',
-    about: `What confetd costs a host, as the executable and as the npm package, compared with confd 0.16.0, etcd and etcdctl. Node.js has to start before confetd can do anything, and needs memory of its own, so the last column shows an empty Node.js of the same version: \`node -e 0\`, or one that only waits.
+    about: `This section shows how long confetd takes to start, and what it uses while idle. Part of that cost is Node.js itself, so the last column shows a Node.js of the same version that runs no code.
 
-The one-shots and the put are measured from the start of the process to its exit. A one-shot renders a small Go template with two keys, which come from the environment unless its row says otherwise. The start with 1,000 resources, each with its own template, file and keys, is the first one of a daemon with \`--watch\`, and ends when all files exist. confetd and confd use the same etcd and get the same flags, and each result is checked.
+The one-shots and the put are measured from the start of the process to its exit. A one-shot renders a small Go template with two keys, which come from environment variables unless the row says otherwise. In the last row, a daemon starts for the first time with 1,000 templates, each with its own keys, and we measure until all files exist. confetd and confd use the same etcd and the same flags, and we check each result.
 
-The idle programs have rendered one file. A member is a cluster of one, and is compared with the sum of an etcd and a \`confd -watch\`; a render-only host watches a confetd in another process. They are measured for 60 s, beginning 130 s after their start, because V8 collects the garbage of the start during the first 100 s or so. The programs of three rounds run at the same time, and the other rows are measured while they wait. A wake-up is a voluntary context switch of any thread. Resident memory includes the pages of the program’s file, which several processes can share.`,
+The idle programs have rendered one file. A *member that renders* also runs the store, so we compare it with etcd and confd together. A *render-only host* gets its keys from another process, as confd does. We wait for 130 s, until Node.js has freed the memory that it needed to start, and then measure for 60 s. A wake-up is a voluntary context switch of any thread; wake-ups are a cost, so fewer are better. The idle programs of three rounds run at the same time, and the other rows are measured during the wait.
+
+[A design decision](decisions/0035-optimizations-that-we-rejected.md) lists what we have tried to lower these costs.`,
   },
   tls: {
     title: 'TLS',
-    about: 'The same puts with and without TLS, and the processor time that each costs the server.',
+    about: 'Clients send the same puts over unencrypted (“plain”) connections and over TLS.',
   },
   users: {
     title: 'Users',
     about:
-      'Puts by a user who has logged in, compared with the same puts while authentication is off, and while somebody tries 200 wrong passwords a second from the same host. etcd has no figure for that, because its puts time out.',
+      'These rows show what authentication costs. “× open” divides the processor time of a logged-in user’s put by the time with authentication turned off. “× without” is the share of its usual rate of puts that the server keeps while somebody on the same host tries 200 wrong passwords a second. etcd has no figure there, because its puts time out.',
   },
   watch: {
     title: 'Watches',
     about:
-      'One client puts a key 500 times, and each of 500 watchers receives these events on its own stream; the processor time is that for one event at one watcher. Then the time from a single put until the last watcher has seen it.',
+      'A watcher is a client that receives an event whenever a key changes. One client writes a key 500 times, and 500 watchers receive the events, each on its own stream. The processor time is given per event and watcher. The last two rows measure from a single put until the last watcher has seen it.',
   },
   v2: {
     title: 'Clients of the v2 API',
     about:
-      'Puts and gets, compared with an older etcd that still has this API. Then clients that wait for a change with `?wait=true`: the memory that each needs, and the processor time of a put as a multiple of the time without them.',
+      'confetd also serves etcd’s old HTTP API, v2. We compare it with an older etcd, because etcd 3.6 no longer has that API. In the last two rows, clients wait for a change with `?wait=true`. These rows show the memory for each client, and the processor time of a put divided by the time without waiting clients.',
   },
   million: {
     title: 'A million keys',
     about:
-      'Loading them, the memory that they need, and how long the server needs to start with them. The start of etcd includes a random wait of up to a second for its election.',
+      'We write a million keys to a single member, measure its memory, and restart it. A start ends when the first read succeeds. etcd’s start includes a random wait of up to a second before it elects itself leader.',
   },
   cluster: {
     title: 'Clusters of three',
     about:
-      'All three members and the clients share one machine. The clients are spread over all members, or all use the leader. The processor time is the sum of the three members, and the memory that of the largest.',
+      'Three members and their clients share one machine. The clients are either spread over all members or all connected to the leader, the member that puts the writes in order. The processor time is the total of the three members, and the memory is that of the largest one.',
   },
   failures: {
     title: 'Failures in a cluster of three',
-    about:
-      'How long no write succeeds after the leader was killed, how a member that catches up affects the others, and what a stopped member costs the leader.',
+    about: `We cause three failures:
+- The leader is killed, and we measure until a write succeeds again. The unit is the election timeout: the time that members wait for a silent leader before they elect another.
+- A member returns after it has missed a million keys. We measure how long it needs to catch up, and how that delays other clients’ puts.
+- A member other than the leader (a follower) stays down. We measure how the leader’s memory and its log of writes grow meanwhile.`,
   },
 } as const satisfies Record<string, Section>;
 

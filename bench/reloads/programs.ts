@@ -92,7 +92,7 @@ export async function configureConfetd(service: Service, files?: readonly Render
 
 /**
  * Uses the commands of confd's quick start guide: a check of the new file, then a reload of the service. With `files`
- * confd runs only what is necessary, one check and the signal.
+ * confd runs only what is necessary, one check and the reload.
  */
 export async function configureConfd(service: Service, files?: readonly RenderedFile[]): Promise<void> {
   const { directory, kind } = service;
@@ -101,10 +101,12 @@ export async function configureConfd(service: Service, files?: readonly Rendered
     file === kind.file
       ? [
           `check_cmd = ${inDirectory(kind.check.replace('FILE', '{{.src}}'))}`,
-          `reload_cmd = ${inDirectory(files === undefined ? kind.reload : kind.signal)}`,
+          `reload_cmd = ${inDirectory(files === undefined ? kind.reload : kind.uncheckedReload)}`,
         ]
       : // Another file can't be checked alone, so the whole configuration is checked when it is in place.
-        [`reload_cmd = ${inDirectory(`${kind.check.replace('FILE', kind.file)} && ${kind.signal}`)}`];
+        [
+          `reload_cmd = ${inDirectory(`${kind.check.replace('FILE', kind.file)} && ${kind.uncheckedReload}`)}`,
+        ];
   await writeConfdir(service, settings, files);
 }
 

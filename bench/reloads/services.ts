@@ -24,7 +24,7 @@ export interface ServiceKind {
   /** The command that `systemctl reload` runs with Debian's unit. */
   readonly reload: string;
   /** Reloads the service without a check. */
-  readonly signal: string;
+  readonly uncheckedReload: string;
   text(port: number, syntax: Syntax): string;
   /** Lines for `more` that the service can't run with. */
   badChanges(takenPort: number): Readonly<Record<string, string>>;
@@ -37,7 +37,8 @@ export const haproxy: ServiceKind = {
   args: ['-W', '-S', 'unix@master.sock', '-p', 'haproxy.pid', '-f', 'haproxy.cfg'],
   check: 'haproxy -c -f FILE',
   reload: 'haproxy -c -q -f haproxy.cfg && kill -USR2 $(cat haproxy.pid)',
-  signal: 'kill -USR2 $(cat haproxy.pid)',
+  // Returns when the reload has ended. With a signal, HAProxy 3.2 can miss the last of several quick reloads.
+  uncheckedReload: 'echo reload | socat -t 60 - UNIX-CONNECT:master.sock',
   text: (port, { servers, more }) => `global
     maxconn 2000
 defaults
@@ -66,7 +67,7 @@ export const nginx: ServiceKind = {
   args: ['-p', '.', '-c', 'nginx.conf', '-g', 'daemon off;'],
   check: 'nginx -p . -t -c FILE',
   reload: 'nginx -p . -c nginx.conf -s reload',
-  signal: 'kill -HUP $(cat nginx.pid)',
+  uncheckedReload: 'kill -HUP $(cat nginx.pid)',
   text: (port, { servers, more }) => `worker_processes 1;
 pid nginx.pid;
 error_log error.log;

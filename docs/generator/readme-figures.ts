@@ -73,6 +73,7 @@ function footprint(): readonly (readonly string[])[] {
   return [
     measured('Footprint', 'one-shot that replaces a file', 'compared with'),
     measured('Footprint', 'idle render-only host: resident memory', 'compared with'),
+    measured('Footprint', 'idle render-only host: private memory', 'compared with'),
   ];
 }
 

@@ -1,4 +1,6 @@
-import { haproxy } from '../services.js';
+import { execFileSync } from 'node:child_process';
+import { delimiter, dirname } from 'node:path';
+import { haproxy as installedHaproxy, type ServiceKind } from '../services.js';
 import type { Upstreams } from '../upstreams.js';
 import { certificateFiles, certificateKeys, renewal, wrongKey } from './certificates.js';
 import {
@@ -11,6 +13,23 @@ import {
   siteName,
 } from './scenario.js';
 
+const BRANCH = '3.2';
+
+/** Its program is the one that {@link withHaproxyInPath} provides. */
+export const haproxy: ServiceKind = { ...installedHaproxy, program: 'haproxy' };
+
+/** Puts HAProxy first in PATH, so that the checks of confetd and confd run the same version as the service. */
+export async function withHaproxyInPath(run: () => Promise<void>): Promise<void> {
+  const program = execFileSync('test/support/peers/haproxy.sh', [BRANCH], { encoding: 'utf8' }).trim();
+  const { PATH = '' } = process.env;
+  process.env.PATH = `${dirname(program)}${delimiter}${PATH}`;
+  try {
+    await run();
+  } finally {
+    process.env.PATH = PATH;
+  }
+}
+
 const LARGE = { backends: 500, serversEach: 10, certificates: 300, mapLines: 10_000 };
 const SMALL = { backends: 100, serversEach: 2 };
 /** The other servers have 1. So a server with this weight gets most requests, and a client soon sees its change. */
@@ -20,7 +39,12 @@ const serverKey = (backend: number, name: string): string => `/servers/${siteNam
 const mapKey = (line: number): string => `/hosts/${siteName(line)}`;
 
 /** A request goes to the backend that has the name of its host. */
-function mainFile(backends: number, moreOfFrontend: (tlsPort: number) => string = () => ''): ScenarioFile {
+function mainFile(
+  backends: number,
+  moreOfServer = '',
+  moreOfFrontend: (tlsPort: number) => string = () => '',
+): ScenarioFile {
+  const serverLine = (name: string, value: string): string => `    server ${name} ${value}${moreOfServer}\n`;
   return {
     name: haproxy.file,
     keys: ['/servers'],
@@ -44,10 +68,6 @@ ${numbers(backends)
   };
 }
 
-function serverLine(name: string, value: string): string {
-  return `    server ${name} ${value}\n`;
-}
-
 const badServer: BadChange = {
   name: 'a server with an invalid weight',
   file: haproxy.file,
@@ -62,7 +82,7 @@ const badMapLine: BadChange = {
   value: () => 'many',
 };
 
-/** Drains or removes the first server of a backend. */
+/** Disables or removes the first server of a backend. */
 function withoutFirstServer(backend: number, value: string | undefined): Change {
   return {
     writes: [[serverKey(backend, 's0'), value]],
@@ -77,6 +97,7 @@ const large: Scenario = {
   files: [
     mainFile(
       LARGE.backends,
+      ' maxconn 100',
       (tlsPort) => `    bind 127.0.0.1:${tlsPort} ssl crt certs/
     http-request return status 200 content-type text/plain lf-string "value %[req.hdr(host),map_str_int(hosts.map)]" if { path /map }`,
     ),
@@ -110,9 +131,10 @@ const large: Scenario = {
       },
     },
     {
-      name: 'HAProxy, 5,000 servers: one is drained',
+      name: 'HAProxy, 5,000 servers: one is disabled',
       bad: badServer,
-      change: (step, upstreams) => withoutFirstServer(3 * step + 1, `${upstreams.address(1)} weight 0`),
+      change: (step, upstreams) =>
+        withoutFirstServer(3 * step + 1, `${upstreams.address(1)} weight ${HIGH_WEIGHT} disabled`),
     },
     {
       name: 'HAProxy, 5,000 servers: one is removed',

@@ -1,10 +1,11 @@
+import { spawnSync } from 'node:child_process';
 import { messageOf } from '../../../src/lib/errors.js';
 import type { Bench } from '../../runner.js';
 import { latencyCells } from '../cells.js';
 import { confetdAndConfd } from '../programs.js';
-import { nameAndVersion, SERVICES } from '../services.js';
+import { nameAndVersion, nginx } from '../services.js';
 import { Upstreams } from '../upstreams.js';
-import { HAPROXY_SCENARIOS } from './haproxy.js';
+import { HAPROXY_SCENARIOS, haproxy, withHaproxyInPath } from './haproxy.js';
 import { NGINX_SCENARIOS } from './nginx.js';
 import { type BadChange, type LatencyRow, type Scenario, UPSTREAMS } from './scenario.js';
 import { type RoundResult, Subject } from './subject.js';
@@ -16,7 +17,13 @@ interface RowResult {
 }
 
 /** Measures the time from a put until the clients of HAProxy or nginx get the change, with confetd and confd. */
-export async function latency(bench: Bench): Promise<void> {
+export function latency(bench: Bench): Promise<void> {
+  if (spawnSync('socat', ['-V']).status !== 0)
+    throw new Error('confd needs socat to reload HAProxy: apt-get install socat');
+  return withHaproxyInPath(() => measureScenarios(bench));
+}
+
+async function measureScenarios(bench: Bench): Promise<void> {
   const [, { name: confd }] = confetdAndConfd();
   const rows: string[][] = [];
   const rounds: Record<string, readonly RoundResult[]> = {};
@@ -37,7 +44,7 @@ export async function latency(bench: Bench): Promise<void> {
       }),
     );
   }
-  const services = SERVICES.map(nameAndVersion).join(' and ');
+  const services = [haproxy, nginx].map(nameAndVersion).join(' and ');
   const header = [services, 'confetd', confd, 'ratio', 'reloads', 'failed requests', 'bad change'];
   if (rows.length > 0) bench.report.addTable({ header, rows, rounds });
 }

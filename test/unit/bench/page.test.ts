@@ -9,7 +9,6 @@ const machine = {
   cores: 2,
   memoryGiB: 24,
   kernel: 'Linux version 6.1',
-  node: 'v20.0.0',
   fdatasyncMs: 0.3,
   loadAverageBefore: [0, 0, 0],
 };
@@ -37,7 +36,11 @@ function measured(confetd: number, etcd: number, more: Partial<Figure> = {}): Re
 test('a part replaces its own section and leaves the others, in the order in which they run', () => {
   const cluster = withSection('', 'cluster', measured(100, 200));
   const both = withSection(cluster, 'kv', measured(1_000, 4_000));
-  expect(both.match(/^## .*/gm)).toEqual(['## Puts, ranges and transactions', '## Clusters of three']);
+  expect(both.match(/^## .*/gm)).toEqual([
+    '## How we measure',
+    '## Puts, ranges and transactions',
+    '## Clusters of three',
+  ]);
   expect(both).toContain('| puts | 1/s | 100 | 200 | 2.0 |');
   expect(both).toContain('| puts | 1/s | 1,000 | 4,000 | 4.0 |');
   const again = withSection(both, 'kv', measured(5_000, 4_000));
@@ -66,5 +69,5 @@ test('says what could not be measured, and where and how the rest was', () => {
   report.failed('txns', 'etcd', 'it exited');
   const page = withSection('', 'kv', resultsOf(report));
   expect(page).toContain('Not measured: txns (etcd): it exited.');
-  expect(page).toContain('Measured on 1 December 2026 in 1 round: confetd 1.0.0, etcd 3.6.0, Node.js 20.0.0');
+  expect(page).toContain('Measured on 1 December 2026 in 1 round: confetd 1.0.0, etcd 3.6.0, Linux 6.1');
 });
