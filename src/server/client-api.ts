@@ -15,6 +15,7 @@ import type { ServeStream } from './http2/stream.js';
 import { gatewayRoutes } from './json-gateway/routes.js';
 import { Listener, type ListenerLimits } from './listener/listener.js';
 import { RequestBudget } from './listener/request-budget.js';
+import { queueHttp, RequestQueue } from './listener/request-queue.js';
 import type { ListenerTls } from './listener/tls-files.js';
 import { maxReceiveBytes } from './methods/limits.js';
 import { createMethodTable, type MethodTable, type MethodTableDeps } from './methods/table.js';
@@ -58,7 +59,8 @@ export class ClientApi extends Listener {
     const services = grpcServices(methods, context, options);
     const served = Object.values(services).filter((service) => service !== undefined);
     const counts = registry === undefined ? undefined : new CallCounts(registry, clock);
-    const deps = { clock, log, maxReceiveBytes: maxReceiveBytes(methods.limits) };
+    const queue = new RequestQueue(clock);
+    const deps = { clock, log, queue, maxReceiveBytes: maxReceiveBytes(methods.limits) };
     const gate = new AdminGroupGate(options.adminGroup, options.member.authRules);
     const requestBudget = new RequestBudget(options.requestBudgetBytes);
     const serve = grpcServer([...served, reflection(served)], deps, counts);
@@ -80,7 +82,8 @@ export class ClientApi extends Listener {
     });
     super({
       grpc,
-      http: enforceBrowserPolicy(gate.http(http), options.browsers),
+      http: queueHttp(queue, enforceBrowserPolicy(gate.http(http), options.browsers)),
+      onAccepted: () => queue.onAccepted(),
       admit: gate.admit,
       clock,
       log,

@@ -3,6 +3,7 @@ import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
 import type { Clock, Log, Timer } from '../../lib/io/index.js';
 import { framedParts, MessageReader, tooLarge } from '../../proto/index.js';
 import type { Http2Stream, StreamReceiver } from '../http2/stream.js';
+import type { RequestQueue } from '../listener/request-queue.js';
 import type { MethodCounts } from '../metrics/grpc-calls.js';
 import {
   type Definition,
@@ -23,6 +24,8 @@ export interface CallDeps {
   readonly maxReceiveBytes: number;
   /** How long the first request of a call may take to arrive; unlimited by default. */
   readonly firstRequestMs?: number;
+  /** Where calls wait before their first request is read. Without it, they start at once. */
+  readonly queue?: Pick<RequestQueue, 'add'>;
 }
 
 export interface ServedMethod {
@@ -49,6 +52,8 @@ export class IncomingCall implements StreamReceiver, StreamCall<unknown> {
   readonly #startMs: number;
   #deadline: Timer | undefined;
   #firstRequestTimer: Timer | undefined;
+  /** A call joins the queue when its first data arrives. */
+  #phase: 'new' | 'queued' | 'started' = 'new';
   #hasFirstRequest = false;
   #isPaused = false;
   #isUnzipping = false;
@@ -92,6 +97,18 @@ export class IncomingCall implements StreamReceiver, StreamCall<unknown> {
 
   onData(bytes: Buffer): void {
     if (bytes.length > 0) this.#reader.add(bytes);
+    const { queue } = this.#deps;
+    if (this.#phase === 'new' && queue !== undefined) {
+      this.#phase = 'queued';
+      queue.add(() => this.#start());
+    }
+    this.#read();
+  }
+
+  #start(): void {
+    // A connection that has lost its authorization is destroyed, and its streams are closed only a moment later.
+    if (this.#isEnded || this.#stream.socket.destroyed) return;
+    this.#phase = 'started';
     this.#read();
   }
 
@@ -139,6 +156,7 @@ export class IncomingCall implements StreamReceiver, StreamCall<unknown> {
 
   get #isReadBlocked(): boolean {
     return (
+      this.#phase === 'queued' ||
       this.#isPaused ||
       this.#isUnzipping ||
       this.#stream.unsentBytes > MAX_UNSENT_BYTES ||

@@ -68,6 +68,8 @@ export interface ListenerDeps {
   readonly http: HttpHandler;
   /** Without it, requests to upgrade a connection are served like others. */
   readonly upgrade?: Upgrade;
+  /** Called for each new connection, before anything is read from it. */
+  readonly onAccepted?: () => void;
   /** A new connection isn't served until this resolves, and is closed if the result is false. Must not reject. */
   readonly admit?: ((socket: Socket) => Promise<boolean>) | undefined;
   readonly clock: Clock;
@@ -262,6 +264,7 @@ export class Listener {
 
   /** Takes a new connection through its TLS handshake, if it has one. */
   #accept(socket: Socket, port: Port): void {
+    this.#deps.onAccepted?.();
     this.#sockets.add(socket);
     socket.on('close', () => this.#sockets.delete(socket));
     const { handshaker, allowsPlaintext } = port;

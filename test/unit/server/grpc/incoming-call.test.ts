@@ -1,9 +1,10 @@
 import { once } from 'node:events';
 import { constants } from 'node:http2';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { silentLog } from '../../../../src/lib/io/log.js';
 import { framed } from '../../../../src/proto/grpc-framing.js';
 import type { GrpcService, OpenStream, UnaryHandler } from '../../../../src/server/grpc/call.js';
+import type { CallDeps } from '../../../../src/server/grpc/incoming-call.js';
 import { grpcServer } from '../../../../src/server/grpc/server.js';
 import { ManualClock } from '../../../support/clocks.js';
 import { post, resetCode, roundTrips, startServer } from '../http2/rig.js';
@@ -21,17 +22,18 @@ const DEFINITION = {
 };
 
 /** Starts a server that allows one call at a time. */
-async function start(handlers: GrpcService['handlers']) {
+async function start(handlers: GrpcService['handlers'], queueing: Pick<CallDeps, 'queue'> = {}) {
   const clock = new ManualClock();
-  const deps = { clock, log: silentLog, maxReceiveBytes: 1_000 };
+  const deps = { clock, log: silentLog, maxReceiveBytes: 1_000, ...queueing };
   const serve = grpcServer([{ definition: DEFINITION, handlers }], deps);
-  const session = await (await startServer(serve, { maxConcurrentStreams: 1 }, clock)).connect();
+  const { connect, sockets } = await startServer(serve, { maxConcurrentStreams: 1 }, clock);
+  const session = await connect();
   const call = (path: string, more = {}) => {
     const request = post(session, { ':path': path, 'content-type': 'application/grpc', ...more });
     request.write(framed(Buffer.from('hello')));
     return request.resume();
   };
-  return { clock, session, call };
+  return { clock, session, sockets, call };
 }
 
 describe('a gRPC call', () => {
@@ -66,5 +68,38 @@ describe('a gRPC call', () => {
     puts[0]?.(Buffer.alloc(0));
     callPut();
     await expect.poll(() => puts).toHaveLength(2);
+  });
+});
+
+describe('a gRPC call that waits in the queue', () => {
+  async function queued() {
+    const put = vi.fn(async (request: Buffer) => request);
+    const add = vi.fn<(start: () => void) => void>();
+    const server = await start({ put }, { queue: { add } });
+    const request = server.call(DEFINITION.put.path, { 'grpc-timeout': '1S' }).end();
+    await roundTrips(server.session);
+    expect(add).toHaveBeenCalledOnce();
+    return { ...server, put, request, dequeue: () => add.mock.lastCall?.[0]() };
+  }
+
+  it('runs when it is its turn', async () => {
+    const { put, request, dequeue } = await queued();
+    expect(put).not.toHaveBeenCalled();
+    dequeue();
+    expect((await once(request, 'trailers'))[0]['grpc-status']).toBe('0');
+  });
+
+  it('does not run after its deadline', async () => {
+    const { put, clock, dequeue } = await queued();
+    clock.advance(1_000);
+    dequeue();
+    expect(put).not.toHaveBeenCalled();
+  });
+
+  it('does not run if the server has just closed its connection', async () => {
+    const { put, sockets, dequeue } = await queued();
+    sockets[0]?.destroy();
+    dequeue();
+    expect(put).not.toHaveBeenCalled();
   });
 });
