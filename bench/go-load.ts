@@ -13,6 +13,7 @@ export interface GoLoad {
     | 'range'
     | 'serializable-range'
     | 'range-all'
+    | 'json-range'
     | 'fill'
     | 'watch-events'
     | 'watch-latency';
@@ -25,7 +26,8 @@ export interface GoLoad {
   readonly watchers?: number;
   readonly keys?: number;
   readonly valueBytes?: number;
-  readonly length: { readonly ms: number } | { readonly requests: number };
+  /** With `newClients`, the load lasts until that many further clients have connected and had a response. */
+  readonly length: { readonly ms: number } | { readonly requests: number } | { readonly newClients: number };
   readonly warmUpMs?: number;
 }
 
@@ -56,7 +58,9 @@ export async function runGoLoad(load: GoLoad): Promise<GoResult> {
     keys: load.keys,
     'value-bytes': load.valueBytes,
     'warm-up': `${load.warmUpMs ?? 0}ms`,
-    ...('ms' in length ? { duration: `${length.ms}ms` } : length),
+    ...('ms' in length && { duration: `${length.ms}ms` }),
+    ...('requests' in length && { requests: length.requests }),
+    ...('newClients' in length && { 'new-clients': length.newClients }),
   };
   const args = Object.entries(flags).flatMap(([name, value]) =>
     value === undefined ? [] : [`-${name}=${value}`],

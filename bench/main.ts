@@ -17,6 +17,7 @@ import { kv } from './scenarios/kv.js';
 import { largeReads } from './scenarios/large-reads.js';
 import { longPoll } from './scenarios/long-poll.js';
 import { million } from './scenarios/million.js';
+import { newClients } from './scenarios/new-clients.js';
 import { change } from './scenarios/render/change.js';
 import { onetime } from './scenarios/render/onetime.js';
 import { render } from './scenarios/render/render.js';
@@ -41,6 +42,7 @@ const PARTS: Readonly<Record<PartName, Scenario>> = {
   hooks,
   fleet,
   kv,
+  'new-clients': newClients,
   'large-reads': largeReads,
   footprint,
   tls,

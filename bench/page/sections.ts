@@ -80,6 +80,11 @@ The last column is calculated, not measured: it multiplies by the number of host
     about:
       'A single member holds 10,000 keys with values of 256 bytes. Each client sends its next request when it has the response to the previous one. A *linearizable* range, the default, first confirms that the member has the latest data. A *serializable* range skips that step.',
   },
+  'new-clients': {
+    title: 'New clients of a busy member',
+    about:
+      'When a member fails, all its clients move to another one at once. Here other clients keep a member as busy as they can, and then 100 new ones connect to it and read a key. The time ends when the last of them has its answer. Finally, the member gets a put that is too large. It must refuse the put and keep serving the old value, also after it has been killed and started again.',
+  },
   'large-reads': {
     title: 'Large reads',
     about:

@@ -23,7 +23,7 @@ import (
 )
 
 var (
-	workloadName = flag.String("workload", "put", "put, txn, range, serializable-range, range-all, fill, watch-events or watch-latency")
+	workloadName = flag.String("workload", "put", "put, txn, range, serializable-range, range-all, json-range, fill, watch-events or watch-latency")
 	endpoints    = flag.String("endpoints", "127.0.0.1:2379", "comma-separated; the connections are spread over them")
 	connections  = flag.Int("connections", 1, "connections, in total")
 	clients      = flag.Int("clients", 1, "loops that send a request when they have the response to the previous one")
@@ -33,6 +33,7 @@ var (
 	warmUp       = flag.Duration("warm-up", 0, "how long to send requests before the measurement")
 	duration     = flag.Duration("duration", time.Second, "how long to measure")
 	requests     = flag.Int("requests", 0, "measure this many requests instead of a duration")
+	newClients   = flag.Int("new-clients", 0, "after the warm-up, connect this many clients at once, and measure until all have had a response")
 	pids         = flag.String("pids", "", "comma-separated processes whose processor time is measured")
 )
 
@@ -53,10 +54,19 @@ func main() {
 	// The client retries for ever if a server is down.
 	time.AfterFunc(*warmUp+*duration+timeout, func() { log.Fatalf("not finished after %v", timeout) })
 	ctx := context.Background()
-	pool := connect(ctx)
+	pool := connect(ctx, *connections)
 	work, err := newWorkload(ctx, *workloadName, pool)
 	check(err)
 
+	if *newClients > 0 {
+		// The load continues until the program exits.
+		go run(ctx, work, pool, func(int) bool { return true })
+		time.Sleep(*warmUp)
+		began := time.Now()
+		connect(ctx, *newClients)
+		check(json.NewEncoder(os.Stdout).Encode(result{Units: *newClients, Seconds: time.Since(began).Seconds()}))
+		return
+	}
 	if *warmUp > 0 {
 		run(ctx, work, pool, during(*warmUp))
 	}
@@ -79,9 +89,9 @@ func main() {
 }
 
 // connect returns a client for each connection, after it has had a response.
-func connect(ctx context.Context) []*clientv3.Client {
+func connect(ctx context.Context, count int) []*clientv3.Client {
 	urls := strings.Split(*endpoints, ",")
-	pool := make([]*clientv3.Client, *connections)
+	pool := make([]*clientv3.Client, count)
 	var group sync.WaitGroup
 	for index := range pool {
 		group.Go(func() {

@@ -2,8 +2,11 @@ package main
 
 import (
 	"context"
+	"encoding/base64"
 	"fmt"
+	"io"
 	"log"
+	"net/http"
 	"strconv"
 	"strings"
 	"sync"
@@ -37,6 +40,8 @@ func newWorkload(ctx context.Context, name string, pool []*clientv3.Client) (wor
 		return workload{request: get(1, clientv3.WithSerializable()), unitsPerRequest: 1}, nil
 	case "range-all":
 		return workload{request: getAll(), unitsPerRequest: *keys * *valueBytes}, nil
+	case "json-range":
+		return workload{request: getAsJSON(), unitsPerRequest: 1}, nil
 	case "fill":
 		return workload{request: fill(value), unitsPerRequest: putsPerTxn}, nil
 	case "watch-events", "watch-latency":
@@ -78,6 +83,25 @@ func get(count int, options ...clientv3.OpOption) request {
 		if err == nil && len(response.Kvs) != count {
 			return fmt.Errorf("read %d keys instead of %d", len(response.Kvs), count)
 		}
+		return err
+	}
+}
+
+// getAsJSON makes a serializable read over HTTP/1.1, where each request in progress needs its own connection.
+func getAsJSON() request {
+	httpClient := http.Client{Transport: &http.Transport{MaxConnsPerHost: *clients, MaxIdleConnsPerHost: *clients}}
+	return func(_ context.Context, client *clientv3.Client, sequence int) error {
+		url := "http://" + client.Endpoints()[0] + "/v3/kv/range"
+		body := fmt.Sprintf(`{"key":%q,"serializable":true}`, base64.StdEncoding.EncodeToString([]byte(key(sequence))))
+		response, err := httpClient.Post(url, "application/json", strings.NewReader(body))
+		if err != nil {
+			return err
+		}
+		defer response.Body.Close()
+		if response.StatusCode != http.StatusOK {
+			return fmt.Errorf("%s: %s", url, response.Status)
+		}
+		_, err = io.Copy(io.Discard, response.Body)
 		return err
 	}
 }
