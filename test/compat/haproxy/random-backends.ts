@@ -31,18 +31,15 @@ const OPTIONS = [
   'ssl verify none sni str(example.com)',
   'ssl verify none alpn h2',
 ];
-const OTHER_OPTIONS = [
-  'backup',
-  'check on-marked-down shutdown-sessions',
-  'maxconn 2',
-  'maxconn 20 maxqueue 9',
-  'minconn 20',
-  'slowstart 1h',
-];
+const OTHER_OPTIONS = ['backup', 'maxconn 2', 'check on-marked-down shutdown-sessions', 'slowstart 1h'];
+const LIMITS = ['maxconn 2', 'maxconn 2', 'maxconn 20 maxqueue 9', 'minconn 20', 'minconn 9 maxconn 20'];
 const NAMES = ['a', 'b', 'c', 'd', 'e'];
 
-/** Returns versions of a backend's lines, for `serverScenario`. Each differs from the last in a few servers. */
-export function randomBackends(prng: Prng, changes: number): readonly string[] {
+/**
+ * Returns versions of a backend's lines, for `serverScenario`. Each differs from the last in a few servers. With
+ * `hasQueues`, limits and backup servers are frequent.
+ */
+export function randomBackends(prng: Prng, changes: number, hasQueues: boolean): readonly string[] {
   const pick = <T>(items: readonly T[]): T => items[prng.below(items.length)] as T;
   // Most backends keep to the allowlist: a reload tests nothing of the runtime API.
   const isPlain = prng.chance(0.8);
@@ -51,11 +48,13 @@ export function randomBackends(prng: Prng, changes: number): readonly string[] {
   const options = (): string => (prng.chance(0.5) ? draw(OPTIONS, OTHER_OPTIONS) : '');
   const defaults = options();
   const hasCookies = prng.chance(0.25);
+  const hasBackups = hasQueues && prng.chance(0.4);
   const head = [
     draw(BALANCE, OTHER_BALANCE),
     'http-reuse always',
     prng.chance(0.4) && draw(DIRECTIVES, OTHER_DIRECTIVES),
     hasCookies && 'cookie S insert indirect',
+    hasQueues && prng.chance(0.6) && `default-server ${pick(LIMITS)}`,
     defaults && `default-server ${defaults}`,
   ];
   const create = (name: string): Server => ({
@@ -63,7 +62,13 @@ export function randomBackends(prng: Prng, changes: number): readonly string[] {
     upstream: prng.below(4),
     weight: 1 + prng.below(3),
     disabled: prng.chance(0.1),
-    options: [defaults === '' && options(), hasCookies && `cookie ${name}`].filter(Boolean).join(' '),
+    options: [
+      defaults === '' && options(),
+      hasBackups && prng.chance(0.4) && 'backup',
+      hasCookies && `cookie ${name}`,
+    ]
+      .filter(Boolean)
+      .join(' '),
   });
   const servers = NAMES.slice(0, 3).map(create);
   const insert = (server: Server): unknown => servers.splice(prng.below(servers.length + 1), 0, server);

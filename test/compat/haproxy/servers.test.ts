@@ -24,6 +24,10 @@ const LISTED_OPTIONS = [
   'check inter 1h fastinter 1h downinter 1h rise 3 fall 4 observe layer7 error-limit 5 on-error mark-down send-proxy-v2',
   'check ssl verify none ca-file tls.pem sni str(example.com) check-ssl check-sni example.com',
   'port 1',
+  'maxconn 9',
+  'minconn 9',
+  'minconn 5 maxconn 9 maxqueue 7',
+  'backup',
   'cookie NAME',
   'guid web.NAME',
   'ssl verify none verifyhost example.com crt tls.pem alpn h2',
@@ -44,6 +48,9 @@ const DOUBTFUL_LINES = [
   'server b @1 observe layer9',
   'server b @1 pool-max-conn -2',
   'server b @1 weight 257',
+  'server b @1 maxconn',
+  'server b @1 init-addr never',
+  'server b @1 maxqueue x',
   'server b @1 guid web',
   'server b [127.0.0.1]:1',
   'server b/c @1',
@@ -57,6 +64,11 @@ const KNOWN_TRAPS: Readonly<Record<string, readonly string[]>> = {
     'server c @2 backup\nserver b @1 backup\nserver a @0 backup weight 2',
     'server b @1 backup\nserver a @0 backup weight 2',
     'server b @1 backup\nserver a @0 backup weight 2\nserver c @2 backup',
+  ],
+  'a backup server that returns at another position': [
+    'server a @0 backup\nserver b @1 backup',
+    'server b @1 backup',
+    'server b @1 backup\nserver a @0 backup',
   ],
   'an added HTTP/2 server': [
     reuse('server a @0 proto h2'),
@@ -133,9 +145,9 @@ describe.each(await haproxyPrograms())('HAProxy $version behaves as after a relo
 
   const { addKeywords = new Set() } = allowlistOf(parseVersion(program.version)) ?? {};
   const listed = LISTED_OPTIONS.filter(
-    (options) => !(options.startsWith('guid') && program.version.startsWith('2.')),
+    (options) => !(/^(guid|m..conn|backup)/.test(options) && program.version.startsWith('2.')),
   );
-  test.each(listed)('servers with %s are drained, disabled and removed without a reload', async (options) => {
+  test.each(listed)('servers with %s are changed and removed without a reload', async (options) => {
     const server = (name: string, number: number, more = ''): string =>
       `server ${name} @${number} ${options.replace('NAME', name).replace('NUMBER', `${number}`)} ${more}`;
     const [a, b] = [`balance roundrobin\ncookie S insert indirect\n${server('a', 0)}`, server('b', 1)];
@@ -147,9 +159,20 @@ describe.each(await haproxyPrograms())('HAProxy $version behaves as after a relo
     );
     const canAdd = options.split(' ').every((word) => !SERVER_KEYWORDS.has(word) || addKeywords.has(word));
     expect(await compareWithReload(program, scenario)).toEqual([
-      ...changes.slice(1).map(() => 'runtime'),
+      /m..conn /.test(options) ? 'reload' : 'runtime',
+      ...changes.slice(2).map(() => 'runtime'),
       canAdd ? 'runtime' : 'reload',
     ]);
+  });
+
+  test('options of the TCP stack take no reload', async () => {
+    const options = ['splice-request', 'splice-response', 'tcp-smart-accept', 'tcp-smart-connect'];
+    const head = options.map((option) => `option ${option}\n`).join('');
+    const scenario = serverScenario(['server a @0', 'server b @1'], upstreams);
+    const versions = scenario.versions.map((files) => ({
+      'haproxy.cfg': files['haproxy.cfg']?.replace('defaults\n', `$&${head}`) ?? '',
+    }));
+    expect(await compareWithReload(program, { ...scenario, versions })).toEqual(['runtime']);
   });
 
   test('no change that `haproxy -c` rejects is accepted without that check', async () => {
@@ -195,7 +218,7 @@ describe.each(await haproxyPrograms())('HAProxy $version behaves as after a relo
   const methods: Method[] = [];
   const seeds = Array.from({ length: BACKENDS }, (_, index) => SEED + index);
   test.each(seeds)('random changes of servers, TEST_SEED=%i', async (seed) => {
-    const backends = randomBackends(new Prng(seed), CHANGES_PER_BACKEND);
+    const backends = randomBackends(new Prng(seed), CHANGES_PER_BACKEND, addKeywords.has('maxconn'));
     methods.push(
       ...(await compareWithReload(
         program,

@@ -22,6 +22,8 @@ export interface Gate {
   release(): void;
 }
 
+/** How long a request for `/slow` takes. */
+const SLOW_MS = 10;
 const ADDRESSES = ['127.0.0.1', '127.0.0.1', '127.0.0.2', '127.0.0.3'];
 
 /** The servers behind HAProxy. Each one speaks HTTP/1.1 and HTTP/2, with or without TLS and the PROXY protocol. */
@@ -96,7 +98,7 @@ export class Upstreams {
   #serve(socket: Socket, isHttp2: boolean, route: readonly string[]): void {
     let requests = 0;
     const handle = (
-      { headers, httpVersion }: Pick<http.IncomingMessage, 'headers' | 'httpVersion'>,
+      { headers, httpVersion, url }: Pick<http.IncomingMessage, 'url' | 'headers' | 'httpVersion'>,
       response: { end(body: string): unknown },
     ): void => {
       const answer: Answer = {
@@ -105,7 +107,8 @@ export class Upstreams {
       };
       const respond = (): void => void response.end(JSON.stringify(answer));
       const gate = this.#gates.get(String(headers['x-gate']));
-      if (gate === undefined) respond();
+      if (url === '/slow') setTimeout(respond, SLOW_MS);
+      else if (gate === undefined) respond();
       else gate.waiting.push(respond);
     };
     const server = isHttp2 ? http2.createServer(handle) : http.createServer({ keepAliveTimeout: 0 }, handle);

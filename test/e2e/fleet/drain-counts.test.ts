@@ -118,6 +118,33 @@ async function host(name: Balancer['name'], { hasSocket = true, files }: Options
   };
 }
 
+test.skipIf(!peers('haproxy'))(
+  'a drain waits for the queue of a server that gets no new requests',
+  async () => {
+    const { balancer, blue, green, begin } = await host('haproxy', {
+      files: ({ port }) => ({
+        'templates/web.tmpl': `${HAPROXY_DEFAULTS}
+listen web
+  bind 127.0.0.1:${port}
+  balance leastconn
+  server a {{getv "/web/blue/a"}} maxconn 1 maxqueue 9
+`,
+      }),
+    });
+    const command = (text: string) => responseOf(connect(`${balancer.directory}/socket`).end(`@1 ${text}\n`));
+    await blue.hold(balancer);
+    const queued = balancer.get('/');
+    await eventually(async () => expect(await command('show stat')).toContain('\nweb,a,1,'));
+    // The connection to blue keeps the only slot, so that nothing but the queue leads to green.
+    await command(`set server web/a addr ${green.address.replace(':', ' port ')}`);
+    await command('set server web/a weight 0');
+    const drain = begin('fleet', 'wait', `--drain=${green.address}`);
+    await drain.printedOnStderr(`haproxy has ${WAITING}`);
+    blue.release();
+    expect([await queued, (await drain.result).exitCode]).toEqual(['well', 0]);
+  },
+);
+
 const BALANCERS = [
   ['nginx', {}],
   ['haproxy', {}],

@@ -11,6 +11,8 @@ export interface Allowlist {
    * them: `roundrobin` up to 3.2, and `random` in 3.4.
    */
   readonly algorithms: readonly string[];
+  /** The keywords that the servers of a changed backend may have. */
+  readonly keywords: ReadonlySet<string>;
   /** The keywords of a server that is added. */
   readonly addKeywords: ReadonlySet<string>;
   /**
@@ -32,6 +34,7 @@ const ADD_KEYWORDS = {
   'error-limit': 1,
   fall: 1,
   fastinter: 1,
+  'init-addr': 1,
   inter: 1,
   observe: 1,
   'on-error': 1,
@@ -47,19 +50,22 @@ const ADD_KEYWORDS = {
   weight: 1,
 };
 
+/** The keywords with which requests queue or depend on the order of servers. */
+const BRANCH_3_KEYWORDS = { backup: 0, maxconn: 1, maxqueue: 1, minconn: 1 };
+
 /**
- * The keywords that the servers of a changed backend may have. Left out on purpose are those with which requests queue
- * or depend on the order or history of servers: `maxconn`, `minconn`, `backup`, `slowstart` and `on-marked-down`.
+ * The keywords of all branches. Left out on purpose are `slowstart`, which a reload doesn't apply to a new server, and
+ * `on-marked-down`, which closes the connections of a removed one.
  */
 export const SERVER_KEYWORDS: ReadonlyMap<string, number> = new Map(
   Object.entries({
     ...ADD_KEYWORDS,
+    ...BRANCH_3_KEYWORDS,
     alpn: 1,
     cookie: 1,
     crt: 1,
     guid: 1,
     id: 1,
-    'init-addr': 1,
     'max-reuse': 1,
     'no-check': 0,
     proto: 1,
@@ -70,13 +76,15 @@ export const SERVER_KEYWORDS: ReadonlyMap<string, number> = new Map(
 /** With `balance random`, added servers displace each other (HAProxy issue 3413). */
 const BRANCH_2: Omit<Allowlist, 'branch'> = {
   algorithms: ['roundrobin', 'leastconn'],
+  keywords: new Set([...SERVER_KEYWORDS.keys()].filter((keyword) => !(keyword in BRANCH_3_KEYWORDS))),
   addKeywords: new Set(Object.keys(ADD_KEYWORDS)),
   movesHttpServers: false,
 };
 
 const BRANCH_3: Omit<Allowlist, 'branch'> = {
   algorithms: ['roundrobin', 'leastconn', 'random'],
-  addKeywords: new Set([...BRANCH_2.addKeywords, 'cookie', 'guid']),
+  keywords: new Set(SERVER_KEYWORDS.keys()),
+  addKeywords: new Set([...BRANCH_2.addKeywords, ...Object.keys(BRANCH_3_KEYWORDS), 'cookie', 'guid']),
   movesHttpServers: true,
 };
 
@@ -84,8 +92,11 @@ const BRANCH_3: Omit<Allowlist, 'branch'> = {
 export function allowlistOf({ major, minor, patch }: Version): Allowlist | undefined {
   const branch = `${major}.${minor}`;
   if (branch === '2.6') return { ...BRANCH_2, branch };
-  if (branch === '3.0') return { ...BRANCH_3, branch, movesHttpServers: patch >= 11 };
-  return branch === '3.2' || branch === '3.4' ? { ...BRANCH_3, branch } : undefined;
+  const withoutQueues = { ...BRANCH_3, branch, keywords: BRANCH_2.keywords };
+  if (branch === '3.0' && patch < 11) return { ...withoutQueues, movesHttpServers: false };
+  // These can crash after the deletion of a server that has served a queue (HAProxy issue 3177).
+  if (branch === '3.2' && patch < 9) return withoutQueues;
+  return ['3.0', '3.2', '3.4'].includes(branch) ? { ...BRANCH_3, branch } : undefined;
 }
 
 /**
@@ -167,8 +178,12 @@ const OPTIONS: ReadonlySet<string> = new Set([
   'redispatch',
   'socket-stats',
   'splice-auto',
+  'splice-request',
+  'splice-response',
   'srvtcpka',
   'tcp-check',
+  'tcp-smart-accept',
+  'tcp-smart-connect',
   'tcpka',
   'tcplog',
 ]);

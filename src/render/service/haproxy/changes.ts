@@ -15,7 +15,16 @@ import {
   type Source,
   type Statement,
 } from './document.js';
-import { findOption, formatEndpoint, keywordsOf, NAME, parseServer, type Server } from './server.js';
+import {
+  findOption,
+  formatEndpoint,
+  isBackup,
+  keywordsOf,
+  limitsOf,
+  NAME,
+  parseServer,
+  type Server,
+} from './server.js';
 import { argumentOf, type Line } from './tokenizer.js';
 
 /** The servers of one backend that differ between two versions of the configuration. */
@@ -25,6 +34,10 @@ export interface BackendChange {
   readonly name: string;
   /** Whether its servers can get another address. */
   readonly canMove: boolean;
+  /** Whether a server of either version has a limit of connections. */
+  readonly canQueue: boolean;
+  /** The names of the backup servers in the new file, in order. Empty if their order has no effect. */
+  readonly backups: readonly string[];
   /** All `server` lines. */
   readonly before: readonly Line[];
   readonly after: readonly Line[];
@@ -45,6 +58,8 @@ export interface ChangedBackend {
 interface ServerLine extends Statement {
   /** The `default-server` lines that precede it. */
   readonly defaults: readonly Line[];
+  readonly isBackup: boolean;
+  readonly hasLimit: boolean;
 }
 
 /** With more changes than this, a reload takes less time. */
@@ -148,10 +163,12 @@ function* compareBackend(
   allowlist: Allowlist,
   budget: SliceBudget,
 ): Sliced<BackendChange> {
-  const canMove = readSettings(backend.after, parents, allowlist) === 'tcp' || allowlist.movesHttpServers;
+  const { mode, usesAllBackups } = readSettings(backend.after, parents, allowlist);
+  const canMove = mode === 'tcp' || allowlist.movesHttpServers;
   const inherited = parents.flatMap(({ section }) => section.directives.filter(isDefaultServer));
-  const before = yield* listServers(backend.before, inherited, budget);
-  const after = yield* listServers(backend.after, inherited, budget);
+  const before = yield* listServers(backend.before, inherited, allowlist, budget);
+  const after = yield* listServers(backend.after, inherited, allowlist, budget);
+  const canQueue = [...before.values(), ...after.values()].some(({ hasLimit }) => hasLimit);
   const added: Server[] = [];
   const modified: Server[] = [];
   const removed: Server[] = [];
@@ -160,6 +177,7 @@ function* compareBackend(
     if (previous?.line.text === current.line.text && previous.defaults.length === current.defaults.length)
       continue;
     const server = requireServer(current);
+    if (canQueue) assertNotOnStandby(current, server);
     if (previous === undefined) {
       assertCanAdd(current, server, allowlist, after);
       added.push(server);
@@ -177,6 +195,8 @@ function* compareBackend(
     path: backend.after.source.path,
     name: nameOf(backend.after.section),
     canMove,
+    canQueue,
+    backups: usesAllBackups ? [] : orderOfBackups(before, after),
     before: linesOf(before),
     after: linesOf(after),
     added,
@@ -188,11 +208,23 @@ function* compareBackend(
   };
 }
 
+/** Only the first usable backup server gets requests. Throws unless adding the new ones last gives the file's order. */
+function orderOfBackups(
+  before: ReadonlyMap<string, ServerLine>,
+  after: ReadonlyMap<string, ServerLine>,
+): readonly string[] {
+  const kept = [...before.keys()].filter((name) => after.get(name)?.isBackup);
+  const backups = [...after].filter(([, server]) => server.isBackup);
+  const [, misplaced] = backups.find(([name], at) => name !== (kept[at] ?? name)) ?? [];
+  if (misplaced !== undefined) reloadFor(misplaced, 'servers have another order', 'backup');
+  return backups.map(([name]) => name);
+}
+
 /**
  * The keywords whose arguments the runtime API may accept although a start wouldn't. It takes a CA file from memory even
- * if that is no longer on disk, and doesn't resolve the names in an expression.
+ * if that is no longer on disk, and doesn't resolve the names in an expression. It never gets `init-addr`.
  */
-const UNCHECKED_KEYWORDS = ['ca-file', 'sni'];
+const UNCHECKED_KEYWORDS = ['ca-file', 'sni', 'init-addr'];
 
 function hasNewArgument(
   { options }: Server,
@@ -210,8 +242,8 @@ function hasNewArgument(
 
 const isDefaultServer = ({ words }: Line): boolean => words[0] === 'default-server';
 
-/** Checks the directives of a backend and its defaults, and returns its mode. */
-function readSettings(backend: Place, parents: readonly Place[], allowlist: Allowlist): string {
+/** Checks the directives of a backend and its defaults, and returns those that affect an update. */
+function readSettings(backend: Place, parents: readonly Place[], allowlist: Allowlist) {
   const statements = [...parents, backend].flatMap((place) =>
     place.section.directives.map((line) => ({ ...place, line })),
   );
@@ -219,25 +251,34 @@ function readSettings(backend: Place, parents: readonly Place[], allowlist: Allo
     const { words } = statement.line;
     const keyword = ['option', 'no', 'mode'].includes(words[0] ?? '') ? words.join(' ') : words[0];
     if (!isAllowedDirective(words)) reloadFor(statement, NO_UPDATE, keyword);
-    if (isDefaultServer(statement.line)) assertListed(statement);
+    if (isDefaultServer(statement.line)) assertListed(statement, allowlist);
   }
   const last = (keyword: string) => statements.findLast(({ line }) => line.words[0] === keyword);
   const balance = last('balance');
   const algorithm = balance?.line.words[1]?.split('(')[0] ?? '';
   if (balance !== undefined && !allowlist.algorithms.includes(algorithm))
     reloadFor(balance, `${NO_UPDATE} in HAProxy ${allowlist.branch}`, `balance ${algorithm}`);
-  return last('mode')?.line.words[1] ?? 'tcp';
+  const allBackups = statements.findLast(({ line }) =>
+    /^(no )?option allbackups$/.test(line.words.join(' ')),
+  );
+  return {
+    mode: last('mode')?.line.words[1] ?? 'tcp',
+    usesAllBackups: allBackups?.line.words[0] === 'option',
+  };
 }
 
-function assertListed(statement: Statement): void {
-  const { unlisted } = keywordsOf(statement.line);
+function assertListed(statement: Statement, { keywords }: Allowlist): void {
+  const { options, unlisted } = keywordsOf(statement.line);
   if (unlisted !== undefined) reloadFor(statement, NO_UPDATE, unlisted);
+  for (const [keyword] of options)
+    if (!keywords.has(keyword)) reloadFor(statement, `${NO_UPDATE} in this version of HAProxy`, keyword);
 }
 
 /** The servers of a backend by their names. Unchanged servers count too, because they share its queue. */
 function* listServers(
   { source, section }: Place,
   inherited: readonly Line[],
+  allowlist: Allowlist,
   budget: SliceBudget,
 ): Sliced<ReadonlyMap<string, ServerLine>> {
   const servers = new Map<string, ServerLine>();
@@ -245,9 +286,11 @@ function* listServers(
   for (const line of section.lines) {
     if (isDefaultServer(line)) defaults = [...defaults, line];
     if (!isBackendServer(section, line)) continue;
-    const server = { source, section, line, defaults };
+    const options = [...defaults, line].flatMap((one) => keywordsOf(one).options);
+    const hasLimit = limitsOf({ options }).maxconn > 0;
+    const server = { source, section, line, defaults, hasLimit, isBackup: isBackup({ options }) };
     const name = line.words[1] ?? '';
-    assertListed(server);
+    assertListed(server, allowlist);
     if (servers.has(name)) reloadFor(server, 'repeats a name');
     servers.set(name, server);
     if (budget.consume(1)) yield;
@@ -279,6 +322,15 @@ function assertCanAdd(
     line.words[1] !== name && [line, ...defaults].some(({ words }) => argumentOf(words, 'cookie') === cookie);
   if (cookie !== undefined && [...servers.values()].some(hasCookie))
     reloadFor(statement, 'is that of another server too', 'cookie');
+}
+
+/**
+ * From 3.2 on, HAProxy remembers a server that became ready in an idle backend, and gives it the next request that has
+ * to wait, even if the server is a backup or has lost its weight. Only maintenance makes HAProxy forget it.
+ */
+function assertNotOnStandby(statement: ServerLine, { disabled, weight }: Server): void {
+  if (!disabled && (weight === 0 || statement.isBackup))
+    reloadFor(statement, 'takes a reload in a backend with `maxconn`', weight === 0 ? 'weight 0' : 'backup');
 }
 
 /** `fixedIn` is the branch of HAProxy if it can't move this server. */

@@ -22,6 +22,7 @@ export interface ProcessList {
 /** The state of a server in the running process. */
 export interface RunningServer {
   readonly backend: string;
+  readonly backendId: number;
   readonly name: string;
   readonly address: string;
   /** The host name that `address` was resolved from; `-` if there is none. */
@@ -197,6 +198,7 @@ export function* parseServerStates(text: string): Sliced<readonly RunningServer[
     const hasBits = (column: string, bits: number): boolean => (Number(field(column)) & bits) !== 0;
     servers.push({
       backend: field('be_name'),
+      backendId: Number(field('be_id')),
       name: field('srv_name'),
       address: field('srv_addr'),
       hostName: field('srv_fqdn'),

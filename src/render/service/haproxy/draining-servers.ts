@@ -1,7 +1,7 @@
 import { type Backoff, backoffMs } from '../../../lib/index.js';
 import { type Clock, sleep } from '../../../lib/io/index.js';
 import type { CommandSocket } from './command-socket.js';
-import type { Server } from './server.js';
+import { limitsOf, type Server } from './server.js';
 
 const DELETE_BACKOFF: Backoff = { initialMs: 50, maxMs: 10_000 };
 
@@ -48,8 +48,9 @@ export class DrainingServers {
     for (const [name, server] of this.#servers) {
       const response = await socket.run([`del server ${name}`], signal);
       if (!response.includes('still has connections')) this.#servers.delete(name);
-      else {
+      else if (limitsOf(server).maxconn === 0) {
         // Idle connections count too, and HAProxy keeps them for seconds. It closes them when the address changes.
+        // A server with a limit keeps its address, because a request from its queue may connect at any moment.
         const address = `set server ${name} addr ${server.address} port`;
         await socket.run([`${address} ${server.port === 1 ? 2 : 1}`, `${address} ${server.port}`], signal);
       }

@@ -134,7 +134,7 @@ export class UpdatePlanner {
         done.push(...(await updateDataFiles(data, { socket, recipient, host, signal })));
         if (servers.length === 0) continue;
         await this.#draining.pause();
-        const result = await new ServerUpdate(socket, this.#draining, signal).run(servers);
+        const result = await new ServerUpdate(socket, this.#draining, host.clock, signal).run(servers);
         this.#draining.deleteInBackground(socket);
         if (!result.ok) return result;
         done.push(result.text);

@@ -52,8 +52,9 @@ export const keywordsOf = memoize(({ words, isWellFormed }: Line): Keywords => {
   return { options, unlisted: undefined };
 });
 
-/** HAProxy itself judges the others, but gets only the last weight. */
+/** HAProxy itself judges the others, but gets only the last weight, and reads any text as a limit. */
 function isValidArgument(keyword: string, word: string): boolean {
+  if (keyword === 'maxconn' || keyword === 'minconn') return /^\d{1,9}$/.test(word);
   return keyword === 'weight' ? /^\d+$/.test(word) && Number(word) <= MAX_WEIGHT : SAFE_WORD.test(word);
 }
 
@@ -88,6 +89,19 @@ export function parseServer(line: Line, defaults: readonly Line[]): Server | und
 
 export function findOption(options: readonly Option[], keyword: string): Option | undefined {
   return options.findLast(([name]) => name === keyword);
+}
+
+export function isBackup({ options }: Pick<Server, 'options'>): boolean {
+  return findOption(options, 'backup') !== undefined;
+}
+
+/** The limits of a server's connections, as HAProxy completes them when it reads a file. Both are 0 if it has none. */
+export function limitsOf({
+  options,
+}: Pick<Server, 'options'>): Readonly<Record<'minconn' | 'maxconn', number>> {
+  const minconn = Number(findOption(options, 'minconn')?.[1] ?? 0);
+  const maxconn = Number(findOption(options, 'maxconn')?.[1] ?? 0);
+  return { minconn: minconn || maxconn, maxconn: Math.max(minconn, maxconn) };
 }
 
 export function formatEndpoint({ address, port }: Endpoint): string {

@@ -1,18 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '../../../lib/index.js';
+import type { Clock } from '../../../lib/io/index.js';
 import type { StepResult } from '../steps.js';
 import type { BackendChange } from './changes.js';
 import type { CommandSocket, RunningServer } from './command-socket.js';
 import type { DrainingServers } from './draining-servers.js';
-import { endpointOf, findOption, formatEndpoint, type Server } from './server.js';
+import { type BackendPlan, Queues } from './queues.js';
+import { endpointOf, findOption, formatEndpoint, limitsOf, type Server } from './server.js';
 import type { Line } from './tokenizer.js';
-
-/** What has to be done in a backend. A server that returns while it is still draining counts as modified. */
-interface Plan {
-  readonly name: string;
-  readonly added: readonly Server[];
-  readonly modified: readonly { readonly server: Server; readonly running: RunningServer }[];
-}
 
 /** With more draining servers than this, HAProxy is reloaded instead. */
 const MAX_DRAINING = 200;
@@ -27,11 +22,13 @@ const FILE_DEFAULTS = ['pool-purge-delay 5s', 'pool-max-conn -1', 'on-error fail
 export class ServerUpdate {
   readonly #socket: CommandSocket;
   readonly #draining: DrainingServers;
+  readonly #queues: Queues;
   readonly #signal: AbortSignal;
 
-  constructor(socket: CommandSocket, draining: DrainingServers, signal: AbortSignal) {
+  constructor(socket: CommandSocket, draining: DrainingServers, clock: Clock, signal: AbortSignal) {
     this.#socket = socket;
     this.#draining = draining;
+    this.#queues = new Queues(socket, clock, signal);
     this.#signal = signal;
   }
 
@@ -42,6 +39,7 @@ export class ServerUpdate {
       await this.#draining.delete(this.#socket, this.#signal);
       const plans = [];
       for (const change of changes) plans.push(await this.#plan(change));
+      await this.#queues.prepare(plans);
       for (const { name, added } of plans) for (const server of added) await this.#add(name, server);
       // Servers are taken out of service last, so that a backend never has too few.
       for (const isLeaving of [false, true]) {
@@ -51,6 +49,8 @@ export class ServerUpdate {
               await this.#modify(name, server, running);
       }
       for (const { name, removed } of changes) for (const server of removed) await this.#remove(name, server);
+      for (const plan of plans)
+        for (const command of await this.#queues.dispatchCommands(plan)) await this.#command(command);
       await this.#draining.delete(this.#socket, this.#signal);
       for (const change of changes) await this.#verify(change);
       return { ok: true, text: this.#describe(changes) };
@@ -60,7 +60,7 @@ export class ServerUpdate {
   }
 
   /** Compares a change with the running process. Throws if the result could differ from that of a reload. */
-  async #plan(change: BackendChange): Promise<Plan> {
+  async #plan(change: BackendChange): Promise<BackendPlan> {
     const { name: backend } = change;
     const servers = await this.#readServers(backend, change.before);
     const added: Server[] = [];
@@ -84,15 +84,24 @@ export class ServerUpdate {
         throw new Error(`this version of HAProxy would reuse connections to the previous address of ${name}`);
       modified.push({ server, running });
     }
-    return { name: backend, added, modified };
+    // A server that returns while it is still draining has kept its position.
+    const backups = new Set(change.backups);
+    const order = [...servers.keys(), ...added.map(({ name }) => name)].filter((name) => backups.has(name));
+    if (!isDeepStrictEqual(order, change.backups))
+      throw new Error(`the backup servers of ${backend} would have another order than in the file`);
+    const [first] = servers.values();
+    const queueId = change.canQueue ? first?.backendId : undefined;
+    return { name: backend, queueId, added, modified, removed: change.removed };
   }
 
   async #add(backend: string, server: Server): Promise<void> {
     const name = `${backend}/${server.name}`;
     const options = [
       ...FILE_DEFAULTS,
-      ...server.options.flat(),
+      // The runtime API refuses `init-addr`, which has no effect on a server with an IP address.
+      ...server.options.filter(([keyword]) => keyword !== 'init-addr').flat(),
       ...checkOptions(server),
+      ...limitOptions(server),
       'weight',
       server.weight,
     ];
@@ -190,6 +199,12 @@ function checkOptions({ options }: Server): readonly string[] {
     ...(has('ssl') ? ['check-ssl'] : []),
     ...(has('send-proxy') || has('send-proxy-v2') ? ['check-send-proxy'] : []),
   ];
+}
+
+/** HAProxy 3.0 doesn't derive one limit from the other at runtime: with `maxconn` alone, a server would have no slots. */
+function limitOptions(server: Server): readonly string[] {
+  const { minconn, maxconn } = limitsOf(server);
+  return maxconn === 0 ? [] : [`minconn ${minconn}`, `maxconn ${maxconn}`];
 }
 
 function hasState(running: RunningServer, { disabled }: Server): boolean {

@@ -5,20 +5,19 @@ import { withDeadline } from '../../../lib/io/index.js';
 import type { Targets } from '../drain/targets.js';
 import type { Accepted, WorkerReports } from '../drain/types.js';
 import type { Host, ProcessInfo } from '../host.js';
-import { type CommandSocket, parseServerStates } from './command-socket.js';
+import { type CommandSocket, parseServerStates, type RunningServer } from './command-socket.js';
+import { parseStream } from './streams.js';
 
 /** A worker that exits may never answer, so each is first asked for something short. */
 const GREETING_TIMEOUT_MS = 1_000;
 const LIST_TIMEOUT_MS = 5_000;
 const LINES_PER_SLICE = 1_000;
-/** The state of a stream's server side from which on it is, or was, connected to a server or an applet. */
-const ESTABLISHED = 8;
 const NO_BACKEND = '<NONE>';
 
 export interface Activity {
   /** The local ports of the connections to servers that no stream uses: pooled ones, and health checks. */
   readonly idlePorts: ReadonlySet<number>;
-  /** By backend, the streams that have no connection to a server yet. */
+  /** By `BACKEND`, and again by `BACKEND/SERVER`, the streams that have no connection to a server yet. */
   readonly waiting: ReadonlyMap<string, number>;
   /** The streams without a backend, and the clients without a stream that may still begin one. */
   readonly undecided: number;
@@ -58,17 +57,28 @@ export class SocketReports implements WorkerReports {
     const servers = await this.#list(pid, ['show servers state'], parseServerStates);
     if (servers === undefined) return undefined;
     const backends = new Set<string>();
+    const retired: RunningServer[] = [];
     const budget = new SliceBudget(LINES_PER_SLICE);
-    for (const { backend, address, port, weight, disabled, isDrained } of servers) {
+    for (const server of servers) {
+      const { backend, address, port, weight, disabled, isDrained } = server;
       if (budget.consume(1)) await this.#host.clock.yield();
+      if (address === '-' || !(await this.#targets.includes({ host: address, port }))) continue;
       // In an old worker, persistence may still lead to a server without weight.
-      if (disabled || address === '-' || (!isOld && (weight === 0 || isDrained))) continue;
-      if (await this.#targets.includes({ host: address, port })) backends.add(backend);
+      if (disabled || (!isOld && (weight === 0 || isDrained))) retired.push(server);
+      else backends.add(backend);
     }
-    if (backends.size === 0) return { requests: 0, hasClients: false };
+    // A server that gets no new requests still serves its own queue, even in maintenance.
+    const queues = [
+      ...backends,
+      ...retired
+        .filter(({ backend }) => !backends.has(backend))
+        .map(({ backend, name }) => `${backend}/${name}`),
+    ];
+    if (queues.length === 0) return { requests: 0, hasClients: false };
     const activity = await this.#activity(pid);
     if (activity === undefined) return undefined;
-    const waiting = [...backends].reduce((sum, name) => sum + (activity.waiting.get(name) ?? 0), 0);
+    const waiting = queues.reduce((sum, name) => sum + (activity.waiting.get(name) ?? 0), 0);
+    if (backends.size === 0) return { requests: waiting, hasClients: false };
     // The current worker no longer selects these backends.
     return { requests: waiting + (isOld ? activity.undecided : 0), hasClients: activity.hasClients };
   }
@@ -119,13 +129,12 @@ export function* parseActivity(text: string): Sliced<Activity> {
   for (const [line] of text.matchAll(/.+/g)) {
     if (budget.consume(1)) yield;
     if (line.startsWith('0x')) {
-      const [, backend = '', front = '', state, back] =
-        / be=(\S+) .* scf=\[\d+,\w+,fd=(-?\d+).* scb=\[(\d+),\w+,fd=(-?\d+)/.exec(line) ?? [];
-      if (back === undefined) throw new Error('unexpected response from HAProxy');
-      used.add(front).add(back);
-      if (Number(state) >= ESTABLISHED || back !== '-1') continue;
+      const { backend, server, descriptors, isWaiting } = parseStream(line);
+      for (const descriptor of descriptors) used.add(descriptor);
+      if (!isWaiting) continue;
       if (backend === NO_BACKEND) undecided++;
-      else waiting.set(backend, (waiting.get(backend) ?? 0) + 1);
+      else
+        for (const name of [backend, `${backend}/${server}`]) waiting.set(name, (waiting.get(name) ?? 0) + 1);
       continue;
     }
     const [, fd = '', side] = /^ *(\d+) : .* back=([01]) /.exec(line) ?? [];

@@ -46,6 +46,10 @@ test.each([
 
 test.each([
   [a, `${a} inter 5s`, 'f:8: `inter` of a server was changed'],
+  [`${a} backup`, `${b} backup\n ${a} backup`, 'f:8: `backup` servers have another order'],
+  [`${a} backup\n ${b} backup`, `${b} backup\n ${a} backup`, 'f:8: `backup` servers have another order'],
+  [`${a} maxconn 9`, `${a} maxconn 9 weight 0`, 'f:8: `weight 0` takes a reload in a backend with'],
+  [`${a} maxconn 9`, `${a} maxconn 9\n ${b} backup`, 'f:9: `backup` takes a reload in a backend with'],
   [a, `${a}\n server b example.com:80`, 'f:9: `server` has no plain name'],
   [a, `${a}\n server b 10.0.0.2`, 'f:9: `server`'],
   [a, `${a}\n server b 10.0.0.2:65536`, 'f:9: `server`'],
@@ -94,9 +98,7 @@ test.each([
   ['cookie S insert dynamic', 'cookie'],
   ['option persist', 'option persist'],
   ['a-future-directive on', 'a-future-directive'],
-  ['default-server maxconn 9', 'maxconn'],
-  [`${b} minconn 9`, 'minconn'],
-  [`${b} backup`, 'backup'],
+  [`${b} maxconn 9k`, 'maxconn'],
   [`${b} slowstart 9s`, 'slowstart'],
   [`${b} on-marked-down shutdown-sessions`, 'on-marked-down'],
   [`${b} track a`, 'track'],
@@ -178,10 +180,17 @@ test.each([
     `mode tcp\n server a 10.0.0.9:80 check`,
     '2.6.12 3.0.9 3.0.11 3.2.26 3.4.7',
   ],
+  ['maxconn', `default-server maxconn 9\n ${a}`, `default-server maxconn 9\n ${b}`, '3.0.11 3.2.26 3.4.7'],
+  ['a server beside a backup', `${a} backup`, `${b}\n ${a} backup`, '3.0.11 3.2.26 3.4.7'],
   ['an added cookie', a, `${a}\n ${b} cookie b`, '3.0.9 3.0.11 3.2.26 3.4.7'],
   ['balance random', `balance random(3)\n ${a}`, `balance random(3)\n ${b}`, '3.0.9 3.0.11 3.2.26 3.4.7'],
 ])('the versions that take %s without a reload', (_what, before, after, expected) => {
   const versions = ['2.6.12', '2.8.5', '3.0.9', '3.0.11', '3.2.26', '3.4.7', '3.6.0', '3.5-dev2'];
   const allowed = versions.filter((version) => /^[+~]/.test(changes(file(before), file(after), { version })));
   expect(allowed.join(' ')).toBe(expected);
+});
+
+test('maxconn takes a reload in the versions of 3.2 that can crash after a deletion', () => {
+  const remove = (version: string) => changes(file(`${a} maxconn 9`), file(''), { version });
+  expect([remove('3.2.8'), remove('3.2.9')]).toEqual([expect.stringContaining('`maxconn`'), '-a']);
 });

@@ -65,7 +65,8 @@ class Rig {
     const changes = this.#plan(lines);
     this.#lines = lines;
     await this.draining.pause();
-    const update = changes && (await new ServerUpdate(this.socket, this.draining, signal).run(changes));
+    const update =
+      changes && (await new ServerUpdate(this.socket, this.draining, this.clock, signal).run(changes));
     if (update?.ok !== true) {
       this.draining.clear();
       this.#start(lines);
@@ -160,6 +161,23 @@ test('a server that returns while it still has connections is used again', async
   expect(rig.haproxy.servers.get('b')).toMatchObject({ address: '10.0.0.1:7', maintenance: false });
   await rig.clock.advance(60_000);
   expect(rig.haproxy.servers.size).toBe(2);
+});
+
+test('a backup server that returns behind another one while it has connections takes a reload', async () => {
+  const backup = { ...a, options: 'backup' };
+  const rig = new Rig({ a: backup, b: backup });
+  for (const server of rig.haproxy.servers.values()) server.connections = 1;
+  expect(await rig.change({ b: backup })).toMatchObject({ ok: true });
+  expect((await rig.change({ b: backup, a: backup }))?.text).toContain('another order');
+});
+
+test('a removed server with maxconn keeps its address, which its queued requests need', async () => {
+  const rig = new Rig({ a });
+  for (const server of rig.haproxy.servers.values())
+    Object.assign(server, { connections: 1, maintenance: true });
+  rig.draining.add('web/a', { ...a, name: 'a', address: '10.0.0.1', weight: 1, options: [['maxconn', '1']] });
+  await rig.draining.delete(rig.socket, signal);
+  expect(rig.haproxy.commands).toEqual(['del server web/a']);
 });
 
 test('servers are added before others are removed', async () => {

@@ -29,7 +29,14 @@ test('streams wait in their backend, and clients without a stream are undecided 
     client(15, 'H2 .maxid=0 .lastid=-1'),
     client(16, 'H2 .maxid=1 .lastid=2147483647'),
   );
-  expect(activity).toMatchObject({ waiting: new Map([['b', 2]]), undecided: 3, hasClients: true });
+  expect(activity).toMatchObject({
+    waiting: new Map([
+      ['b', 2],
+      ['b/s', 2],
+    ]),
+    undecided: 3,
+    hasClients: true,
+  });
 });
 
 test("the socket of the command isn't a client", () => {
