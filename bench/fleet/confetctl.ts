@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { promisify } from 'node:util';
 import { selected } from '../distributions.js';
+import { TIMEOUT_MS } from './etcd.js';
 
 /** Runs confetctl through a relay, and returns the bytes that it has received. Fails if the command does. */
 export async function confetctl(endpoint: string, ...args: readonly string[]): Promise<number> {
@@ -29,5 +30,5 @@ export async function confetctl(endpoint: string, ...args: readonly string[]): P
 }
 
 export function putAndWait(endpoint: string, key: string, value: string): Promise<number> {
-  return confetctl(endpoint, 'put', '--wait', '--timeout=5m', key, value);
+  return confetctl(endpoint, 'put', '--wait', `--timeout=${TIMEOUT_MS}ms`, key, value);
 }

@@ -1,4 +1,5 @@
 import { Client } from '../../src/client/client.js';
+import type { ClientOptions } from '../../src/client/pool.js';
 import { NodeClock } from '../../src/lib/node/clock.js';
 import { NodeRandom } from '../../src/lib/node/index.js';
 import { Server } from '../servers.js';
@@ -6,7 +7,9 @@ import { sleep } from '../timeout.js';
 
 /** Longer than a host delays a report of a finished change. */
 const QUIET_MS = 3_000;
-const TIMEOUT_MS = 15 * 60_000;
+const POLL_MS = 100;
+/** The limit for every step. Hundreds of hosts share an event loop, so any answer may be many seconds late. */
+export const TIMEOUT_MS = 15 * 60_000;
 
 /** What etcd has counted since its start. */
 export interface Traffic {
@@ -16,19 +19,20 @@ export interface Traffic {
   readonly events: number;
 }
 
-export function connect(endpoint: string): Client {
-  return new Client({
+export function clientOptions(endpoint: string): ClientOptions {
+  return {
     endpoints: [endpoint],
     clock: new NodeClock(),
     random: new NodeRandom(),
-    dialTimeoutMs: 30_000,
-    requestTimeoutMs: 30_000,
-  });
+    dialTimeoutMs: TIMEOUT_MS,
+    requestTimeoutMs: TIMEOUT_MS,
+    pingTimeoutMs: TIMEOUT_MS,
+  };
 }
 
 /** Polls a condition. */
 export async function until(what: string, isMet: () => boolean | Promise<boolean>): Promise<void> {
-  for (const deadline = performance.now() + TIMEOUT_MS; !(await isMet()); await sleep(500))
+  for (const deadline = performance.now() + TIMEOUT_MS; !(await isMet()); await sleep(POLL_MS))
     if (performance.now() > deadline) throw new Error(`${what}: not within ${TIMEOUT_MS / 1_000} s`);
 }
 
@@ -39,7 +43,7 @@ export class MeasuredEtcd {
 
   private constructor(server: Server) {
     this.server = server;
-    this.client = connect(server.endpoint);
+    this.client = new Client(clientOptions(server.endpoint));
   }
 
   static async start(): Promise<MeasuredEtcd> {
@@ -70,10 +74,13 @@ export class MeasuredEtcd {
     return (await this.#metrics('etcd_mvcc_db_total_size_in_use_in_bytes'))[0] ?? 0;
   }
 
-  /** Resolves when nobody has written for a while. */
-  async quiet(): Promise<void> {
+  /** Resolves when nobody has written for a while. The time that `hostsRespond` takes doesn't count: hosts are busy then. */
+  async quiet(hostsRespond?: () => Promise<unknown>): Promise<void> {
     let last = { revision: -1, atMs: 0 };
     await until('the end of all writes', async () => {
+      const askedAtMs = performance.now();
+      await hostsRespond?.();
+      last.atMs += performance.now() - askedAtMs;
       const [revision = 0] = await this.#metrics('etcd_debugging_mvcc_current_revision');
       if (revision !== last.revision) last = { revision, atMs: performance.now() };
       return performance.now() - last.atMs > QUIET_MS;

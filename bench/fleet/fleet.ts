@@ -8,52 +8,45 @@ const QUICK = { processes: 2, files: 5, sites: 20, hosts: 20, puts: 1 };
 const CALCULATED_HOSTS = 10_000;
 const KB = 1_000;
 
-/** In bytes, at the full sizes. The section's text in `../page/sections.ts` says how they were measured. */
-const BEFORE = { put: 121_242, site: 3_100_000, status: 80_262_400 };
-
 interface Line {
   readonly name: string;
-  readonly before?: number | undefined;
-  readonly now: number;
+  readonly measured: number;
   /** The unit in which the values are shown, and its size. */
   readonly unit?: readonly [string, number];
-  /** The highest value that meets the target. */
-  readonly limit?: number | undefined;
   /** The number of hosts that the value is proportional to. */
   readonly hosts?: number;
 }
 
-/** What a fleet costs etcd, beside what it cost before its records were designed anew. */
+/** What a fleet costs etcd. */
 export async function fleet(bench: Bench): Promise<void> {
   if (!bench.kinds.includes('etcd')) return;
   const { processes, files, sites, hosts, puts } = bench.quick ? QUICK : FULL;
-  const before = bench.quick ? undefined : BEFORE;
   const unit = ['KB', KB] as const;
   const lines: Line[] = [];
 
-  for (const [name, count, adds, earlier, factor] of [
-    [`growth for one put, ${processes} hosts with ${files} files`, files, false, before?.put, 10],
-    [`growth for one new site among ${format(sites)}, ${processes} hosts`, sites, true, before?.site, 100],
+  for (const [name, count, adds] of [
+    [`growth for one put, ${processes} hosts with ${files} files`, files, false],
+    [`growth for one new site among ${format(sites)}, ${processes} hosts`, sites, true],
   ] as const) {
     if (!bench.wants({ name })) continue;
     await bench.attempt(name, 'confetd', async () => {
       const { plain, waited } = await growth({ hosts: processes, sites: count, adds, puts });
       const common = { unit, hosts: processes };
-      lines.push({ ...common, name, before: earlier, now: plain, limit: earlier && earlier / factor });
-      lines.push({ ...common, name: 'the same with `--wait`', now: waited });
+      lines.push({ ...common, name, measured: plain });
+      lines.push({ ...common, name: 'the same with `--wait`', measured: waited });
     });
   }
 
   if (bench.wants({ name: 'requests and events' }))
     await bench.attempt('requests and events', 'confetd', async () => {
       const [few, many] = [await traffic(hosts / 10, sites), await traffic(hosts, sites)];
-      const ofMany = (name: string, now: number): Line => ({
+      const ofMany = (name: string, measured: number): Line => ({
         name: `${name}, ${format(hosts)} hosts`,
-        now,
+        measured,
         hosts,
       });
       const status = ofMany(`read by \`fleet status\`, ${format(sites)} files`, many.statusBytes);
-      lines.push({ ...status, unit, before: before?.status, limit: before && before.status / 100 });
+      lines.push({ ...status, unit });
       lines.push({ ...ofMany('read by `put --wait`', many.waitBytes), unit });
       for (const [what, field] of [
         ['a put with a wait', 'wait'],
@@ -62,20 +55,19 @@ export async function fleet(bench: Bench): Promise<void> {
         ['a later run', 'nextHook'],
       ] as const)
         lines.push(
-          { name: `requests and events of ${what}, ${hosts / 10} hosts`, now: few[field] },
+          { name: `requests and events of ${what}, ${hosts / 10} hosts`, measured: few[field] },
           ofMany('the same', many[field]),
-          { name: 'their ratio', unit: ['×', 1], now: many[field] / few[field], limit: 12 },
+          { name: 'their ratio', unit: ['×', 1], measured: many[field] / few[field] },
         );
       lines.push({ ...ofMany('heartbeats', many.heartbeatsPerSecond * hosts), unit: ['1/s', 1] });
     });
 
-  const header = ['', 'unit', 'before', 'now', 'target', `${format(CALCULATED_HOSTS)} hosts`];
+  const header = ['', 'unit', 'measured', `${format(CALCULATED_HOSTS)} hosts`];
   bench.report.addTable({ header, rows: lines.map(toRow) });
 }
 
-function toRow({ name, unit: [unit, size] = ['', 1], before, now, limit, hosts }: Line): readonly string[] {
+function toRow({ name, unit: [unit, size] = ['', 1], measured, hosts }: Line): readonly string[] {
   const show = (value: number | undefined): string => format(value && value / size);
-  const target = limit === undefined ? '' : `≤ ${show(limit)}: ${now <= limit ? 'reached' : 'missed'}`;
-  const calculated = hosts && Number(((now * CALCULATED_HOSTS) / hosts).toPrecision(2));
-  return [name, unit, show(before), show(now), target, show(calculated)];
+  const calculated = hosts && Number(((measured * CALCULATED_HOSTS) / hosts).toPrecision(2));
+  return [name, unit, show(measured), show(calculated)];
 }

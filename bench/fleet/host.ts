@@ -8,10 +8,12 @@ import { Session } from '../../src/fleet/queue/session.js';
 import { clientApi, type FleetApi } from '../../src/fleet/records/api.js';
 import { ProcessLeases } from '../../src/fleet/registration/process-leases.js';
 import { registrationStore } from '../../src/fleet/registration/store.js';
+import type { Clock } from '../../src/lib/io/index.js';
 import { silentLog as log } from '../../src/lib/io/log.js';
 import { NodeClock, NodeRandom } from '../../src/lib/node/index.js';
 import type { RangeResponse } from '../../src/proto/generated/etcd_rpc.js';
 import type { RenderStatusResponse } from '../../src/proto/generated/render.js';
+import { stateName } from '../../src/proto/index.js';
 import { EtcdV3Source } from '../../src/render/backends/etcdv3/source.js';
 import { Renderer } from '../../src/render/daemon.js';
 import { HookSet } from '../../src/render/hooks/hook-set.js';
@@ -19,12 +21,21 @@ import { hook } from '../../test/unit/render/hooks/rig.js';
 import { Rig, resource } from '../../test/unit/render/scenarios/support/rig.js';
 import { SPEC } from '../../test/unit/render/scenarios/support/simulated-service.js';
 import { sleep } from '../timeout.js';
-import { connect } from './etcd.js';
+import { HostClient } from './host-client.js';
 
 const HOOK_MS = 50;
 const LEASE_SECONDS = 86_400;
 const clock = new NodeClock();
 const random = new NodeRandom();
+
+const LOCK_SLOWDOWN = 10;
+/** The clock of a hook's lock. In real time, the other hosts of the process could delay the holder until it gives up. */
+const lockClock: Clock = {
+  monotonicMs: () => clock.monotonicMs() / LOCK_SLOWDOWN,
+  wallMs: () => clock.wallMs(),
+  schedule: (delayMs, task) => clock.schedule(delayMs * LOCK_SLOWDOWN, task),
+  yield: () => clock.yield(),
+};
 
 /** Gives a part of the fleet the API and the leases of one host, instead of those of the process. */
 class HostStore extends FleetStore {
@@ -50,11 +61,12 @@ class HostStore extends FleetStore {
  */
 export class SimulatedHost {
   /**
-   * The requests that a host also sends while nothing changes: it renews its leases, and checks that its keys exist.
-   * They are counted but not sent, because those of 1,000 hosts would expire leases on a busy machine.
+   * The requests that a host also sends while nothing changes: it renews its leases, probes its watches, and checks that
+   * its keys exist. They are counted but not sent, because their number depends on the time that a change takes.
    */
   heartbeats = 0;
   hookRuns = 0;
+  readonly client: HostClient;
   readonly #rig: Rig;
   readonly #renderer: Renderer;
   readonly #hooks: HookSet;
@@ -64,7 +76,8 @@ export class SimulatedHost {
 
   constructor(index: number, endpoint: string) {
     const name = `web${index + 1}`;
-    const client = connect(endpoint);
+    const client = new HostClient(endpoint, () => this.heartbeats++);
+    this.client = client;
     const api = this.#withoutRenewals(clientApi(client));
     const leases = new ProcessLeases({ pid: 1, host: index + 1, isRunning: () => true }, 0);
     const base = { api, leases, clock, random };
@@ -93,7 +106,7 @@ export class SimulatedHost {
     this.#hooks = new HookSet({
       ...common,
       source,
-      coordinator: new FleetHooks(common),
+      coordinator: new FleetHooks({ ...common, store: new HostStore({ ...deps, clock: lockClock }) }),
       files: this.#renderer.forHooks,
       pauses: this.#renderer.pauses,
       send: async () => undefined,
@@ -129,14 +142,29 @@ export class SimulatedHost {
     return this.#rig.out(file) === content;
   }
 
+  /** Whether `web` has failed or is blocked, while the disk and the service have the good content. */
+  hasKept(good: string): boolean {
+    const state = stateName(this.#renderer.status().resources.find(({ name }) => name === 'web')?.status);
+    return (
+      (state === 'failed' || state === 'blocked') &&
+      this.has('web', good) &&
+      this.#rig.service.running?.web === good
+    );
+  }
+
+  /** Whether the service was ever asked to load this content of `web`. */
+  hasTried(content: string): boolean {
+    return this.#rig.service.applied.some((attempt) => attempt.includes(`web=${content}`));
+  }
+
   hasDelivered(revision: number): boolean {
     return this.#hooks.reports().every(({ deliveredRevision }) => deliveredRevision >= revision);
   }
 
-  /** Adds the items of a `for_each` to the status that is reported. They aren't rendered. */
+  /** Adds the items of a `for_each` to the status that is reported, or with 0 removes them. They aren't rendered. */
   reportFiles(count: number): void {
     const { resources } = this.#renderer.status();
-    this.#sites = sites(resources, count - resources.length);
+    this.#sites = count === 0 ? [] : sites(resources, count - resources.length);
     this.#reports.changed();
   }
 

@@ -1,14 +1,12 @@
 import { type ChildProcess, fork } from 'node:child_process';
-import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { trackChild } from '../cleanup.js';
 import { withTimeout } from '../timeout.js';
 import { confetctl, putAndWait } from './confetctl.js';
-import { MeasuredEtcd, until } from './etcd.js';
-import type { WorkerMethods } from './worker.js';
+import { MeasuredEtcd, TIMEOUT_MS, until } from './etcd.js';
+import type { WorkerMethods, WorkerReply } from './worker.js';
 
 const HOSTS_PER_PROCESS = 500;
-const CALL_TIMEOUT_MS = 300_000;
 
 /** Requests and events, without heartbeats, unless the name says otherwise. */
 interface FleetTraffic {
@@ -37,6 +35,7 @@ export async function traffic(hosts: number, files: number): Promise<FleetTraffi
   ) => (await Promise.all(workers.map((worker) => call(worker, name, ...args)))).reduce((a, b) => a + b, 0);
   const allHave = (file: string, content: string) =>
     until(`${file} on all hosts`, async () => (await sum('have', file, content)) === hosts);
+  const quiet = () => etcd.quiet(() => sum('heartbeats'));
   const total = async (): Promise<number> => {
     const { requests, events } = await etcd.traffic();
     return requests + events;
@@ -44,7 +43,7 @@ export async function traffic(hosts: number, files: number): Promise<FleetTraffi
   const costOf = async (change: () => Promise<void>): Promise<number> => {
     const before = await total();
     await change();
-    await etcd.quiet();
+    await quiet();
     return (await total()) - before;
   };
   const runHook = async (run: number): Promise<void> => {
@@ -52,6 +51,20 @@ export async function traffic(hosts: number, files: number): Promise<FleetTraffi
     await until('the hook', async () => (await sum('haveDelivered', revision)) === hosts);
     const runs = await sum('hookRuns');
     if (runs !== run) throw new Error(`the hook has run ${runs} times for ${run} changes`);
+  };
+  const makeBadChange = async (good: string): Promise<void> => {
+    const isAccepted = await putAndWait(endpoint, '/web', 'bad').then(
+      () => true,
+      () => false,
+    );
+    if (isAccepted) throw new Error('put --wait has succeeded for a bad change');
+    // The host that has rejected the change retries it, and has the bad file for a moment each time.
+    await until(
+      'the good file on all hosts after a bad change',
+      async () => (await sum('haveKept', good)) === hosts,
+    );
+    const tried = await sum('haveTried', 'bad');
+    if (tried !== 1) throw new Error(`a bad change has reached ${tried} services instead of one`);
   };
   try {
     await Promise.all([etcd.put('/app', 'old'), etcd.put('/web', 'old')]);
@@ -63,7 +76,7 @@ export async function traffic(hosts: number, files: number): Promise<FleetTraffi
     );
     await allHave('web', 'old');
     await until('the reports', async () => (await etcd.count('/_confetd/hosts/')) === hosts);
-    await etcd.quiet();
+    await quiet();
 
     let waitBytes = 0;
     const wait = await costOf(async () => {
@@ -77,10 +90,12 @@ export async function traffic(hosts: number, files: number): Promise<FleetTraffi
       await allHave('web', 'new');
     });
     await sum('reportFiles', files);
-    await etcd.quiet();
+    await quiet();
     const statusBytes = await confetctl(endpoint, 'fleet', 'status');
     const heartbeats = (await sum('heartbeats')) - start.heartbeats;
     const heartbeatsPerSecond = heartbeats / hosts / ((performance.now() - start.atMs) / 1_000);
+    await sum('reportFiles', 0);
+    await makeBadChange('new');
     return { wait, rollout, firstHook, nextHook, statusBytes, waitBytes, heartbeatsPerSecond };
   } finally {
     for (const worker of workers) worker.kill('SIGKILL');
@@ -93,11 +108,18 @@ async function call<Name extends keyof WorkerMethods>(
   name: Name,
   ...args: Parameters<WorkerMethods[Name]>
 ): Promise<number> {
-  worker.send([name, ...args]);
-  const [count] = await withTimeout(
-    CALL_TIMEOUT_MS,
-    `${name} in a process of hosts`,
-    once(worker, 'message'),
-  );
-  return Number(count);
+  const reply = new Promise<WorkerReply>((resolve, reject) => {
+    const onExit = (): void => reject(new Error('a process of hosts has exited'));
+    worker.once('exit', onExit).once('message', (message: WorkerReply) => {
+      worker.off('exit', onExit);
+      resolve(message);
+    });
+    worker.send([name, ...args], (error) => error && onExit());
+  });
+  const { count, breakage } = await withTimeout(TIMEOUT_MS, `${name} in a process of hosts`, reply);
+  if (breakage !== undefined)
+    throw new Error(
+      `the connection of a host broke, so the counts would include its reconnection: ${breakage}`,
+    );
+  return count;
 }

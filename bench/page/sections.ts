@@ -65,13 +65,15 @@ For the second row, 20 clients put 500 values, and we measure until the last val
   },
   fleet: {
     title: 'A thousand hosts',
-    about: `What hosts cost an etcd on loopback. The figures are counts and bytes. On a busy machine some counts are higher, because hosts report changes that stay pending, and queue for a hook whose last host is late.
-
-“Before” is from builds before [the records of the fleet](decisions/0032-the-records-of-the-fleet.md) were designed anew, and isn't measured again. The first figure was measured in the same way with commit b251c41e, and that of \`fleet status\` is scaled from what it read for 10 hosts. That of a new site is from a trial by hand with commit e3631bec. Those builds couldn't wait for the fleet on etcd, and their rollouts and hooks weren't measured at these sizes.
+    about: `What hosts cost an etcd on loopback. The figures are counts and bytes. On a busy machine some counts are higher, because hosts report changes that stay pending.
 
 The growth of etcd is that of the pages in use, without compaction, as the mean of several puts. Each of these hosts is a process of confetd, with one file for each site.
 
-The other hosts run 500 to a process. Each has its own connection, and the real renderer, hooks, reports, answers and queues; its disk, its service and its commands are simulated. Of the 2,000 files that it reports, two are rendered. The commands are the real confetctl. The rollout has \`parallel = 1\`. Requests are the gRPC messages that etcd has received, including the reports that a change causes, and events are the changes that it has sent to watchers. Heartbeats, which a host sends whether or not anything changes, are counted separately. They aren't sent to etcd, and leases last a day instead, so that none expires on a busy machine.
+The other hosts run 500 to a process. Each has its own connection, and the real renderer, hooks, reports, answers and queues; its disk, its service and its commands are simulated. Of the 2,000 files that it reports, two are rendered. The commands are the real confetctl. The rollout has \`parallel = 1\`. Requests are the gRPC messages that etcd has received, including the reports that a change causes, and events are the changes that it has sent to watchers. Heartbeats, which a host sends whether or not anything changes, are counted separately, and aren't sent to etcd. They renew leases, check the host's records, and probe its watches.
+
+Hosts that share a process delay each other, so they get more time than real ones: leases last a day, pings and requests may take 15 minutes, and the timers of a hook's lock are ten times as long. The hook takes 50 ms. With the real timers, a later run that takes over a second costs about 17 requests and events for each host instead of 10.
+
+The measurement fails if the connection of a host breaks. It ends with a change that the service rejects: \`put --wait\` must fail, only one host may try the change, and every host must keep its good file, on disk and in its service.
 
 The last column is calculated, not measured: it multiplies by the number of hosts. It leaves out etcd's processor time. One part of that grows with the square of the hosts: to find a host's predecessor in a queue, etcd counts the entries ahead of it, which is 50 million steps through its index when 10,000 hosts join. A rollout of one host at a time also takes ten times as long, so such a fleet needs a higher \`parallel\`.`,
   },

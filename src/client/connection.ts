@@ -39,6 +39,10 @@ export interface ConnectionOptions {
   readonly maxSendBytes?: number | undefined;
   /** Maximum size of a response, in bytes. */
   readonly maxReceiveBytes?: number | undefined;
+  /** How long the answer to a ping may take before the connection is dropped. */
+  readonly pingTimeoutMs?: number;
+  /** Replaces the monitor that probes the watches of a connection. */
+  readonly createWatchMonitor?: () => WatchMonitor;
   readonly tls?: TlsOptions | undefined;
   readonly clock: Clock;
   readonly credentials?: UserCredentials | undefined;
@@ -66,15 +70,17 @@ export class Connection {
       credentials,
       maxSendBytes = MAX_MESSAGE_BYTES,
       maxReceiveBytes = MAX_MESSAGE_BYTES,
+      pingTimeoutMs = PING_TIMEOUT_MS,
     } = options;
     this.endpoint = endpoint;
     this.tls = tls;
-    this.watches = new WatchMonitor(clock);
+    this.watches = options.createWatchMonitor?.() ?? new WatchMonitor(clock);
     this.#grpc = grpc;
     this.#clock = clock;
     this.#credentials = credentials;
     this.#client = new grpc.Client(endpoint.target, channelCredentials(grpc, endpoint, tls), {
       ...CHANNEL_OPTIONS,
+      'grpc.keepalive_timeout_ms': pingTimeoutMs,
       'grpc.max_receive_message_length': maxReceiveBytes,
       'grpc.max_send_message_length': maxSendBytes,
       ...(ipAddress(endpoint) === undefined ? {} : { 'grpc.ssl_target_name_override': SNI_FOR_IP_ADDRESSES }),
@@ -288,6 +294,9 @@ const MAX_STALL_MS = 6_000;
 /** The largest message size that gRPC can be configured with. */
 const MAX_MESSAGE_BYTES = 2 ** 31 - 1;
 
+/** With a ping every 6 s, a hung peer is detected within 9 s. */
+const PING_TIMEOUT_MS = 3_000;
+
 const CHANNEL_OPTIONS = {
   'grpc.enable_channelz': 0,
   'grpc.service_config_disable_resolution': 1,
@@ -297,9 +306,8 @@ const CHANNEL_OPTIONS = {
   'grpc.service_config': JSON.stringify({
     loadBalancingConfig: [{ pick_first: { shuffleAddressList: true } }],
   }),
-  // Detects a hung peer within 9 s. etcd closes connections that are pinged more often than every 5 s.
+  // etcd closes connections that are pinged more often than every 5 s.
   'grpc.keepalive_time_ms': 6_000,
-  'grpc.keepalive_timeout_ms': 3_000,
   // The default would keep the dead address of a host name for 30 s.
   'grpc.dns_min_time_between_resolutions_ms': 1_000,
   'grpc.initial_reconnect_backoff_ms': 50,

@@ -12,7 +12,11 @@ import { type Endpoint, parseEndpoint } from './endpoint.js';
 import { callError } from './errors.js';
 import type { TlsOptions } from './tls-options.js';
 
-export interface ClientOptions extends Pick<ConnectionOptions, 'maxSendBytes' | 'maxReceiveBytes'> {
+export interface ClientOptions
+  extends Pick<
+    ConnectionOptions,
+    'maxSendBytes' | 'maxReceiveBytes' | 'pingTimeoutMs' | 'createWatchMonitor'
+  > {
   /** Members of one cluster: `host:port`, `http://host:port`, `https://host:port` or `unix://path`. */
   readonly endpoints: readonly string[];
   /** Called when an endpoint has failed. A result, which must be valid, replaces the endpoints. Must not reject. */
