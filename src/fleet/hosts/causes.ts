@@ -90,19 +90,21 @@ function rootFinder<One extends Occurrence>(all: readonly One[]): (one: One) => 
   const problems = all.filter(({ state }) => state !== 'warning' && state !== 'pending');
   const files = new Map(problems.map((one) => [`${one.host}\n${one.dest}`, one]));
   const failures = problems.filter(({ state }) => state === 'failed');
+  const failuresByHost = new Map(groupBy(failures, ({ host }) => host).map((own) => [own[0].host, own]));
   const parentOf = (one: One): One | undefined => {
     const { by, rollout, host } = one.reason;
     if (by) return files.get(`${one.host}\n${by}`);
     if (!rollout || !host) return undefined;
     // The host that has halted a rollout may have unrelated failures too, and other paths for the same files.
     const keys = undoneKeys(one);
-    return failures.find(
-      (failure) =>
-        failure.host === host &&
-        (failure.dest === one.dest ||
+    return failuresByHost
+      .get(host)
+      ?.find(
+        (failure) =>
+          failure.dest === one.dest ||
           (one.name !== undefined && failure.name === one.name) ||
-          undoneKeys(failure).some((key) => keys.includes(key))),
-    );
+          undoneKeys(failure).some((key) => keys.includes(key)),
+      );
   };
   const parents = new Map(all.map((one) => [one, parentOf(one)]));
   return (one) => {

@@ -39,14 +39,28 @@ export const AuthorSchema = v.pipe(
   v.transform((name) => printableLine(truncated(name, MAX_AUTHOR_LENGTH))),
 );
 
+type RecordEntry = Pick<Entry, 'key' | 'value' | 'modRevision'>;
+
+/** A watched range is evaluated again after each change, in which only the changed keys get new entries. */
+const parsedEntries = new WeakMap<RecordEntry, { readonly schema: unknown; readonly record: object }>();
+
 /**
  * Parses the JSON of a record that another process has written. Unknown fields are ignored, since a newer version may add
- * some. A `revision` must be below the record's own, or it is of another history.
+ * some. A `revision` must be below the record's own, or it is of another history. Each entry is parsed once, so callers
+ * must not modify the result.
  */
 export function parseRecord<Schema extends v.GenericSchema<unknown, object>>(
   schema: Schema,
-  { key, value, modRevision }: Pick<Entry, 'key' | 'value' | 'modRevision'>,
+  entry: RecordEntry,
 ): v.InferOutput<Schema> | IgnoredRecord {
+  const known = parsedEntries.get(entry);
+  if (known?.schema === schema) return known.record;
+  const record = parse(schema, entry);
+  parsedEntries.set(entry, { schema, record });
+  return record;
+}
+
+function parse(schema: v.GenericSchema<unknown, object>, { key, value, modRevision }: RecordEntry): object {
   const parsed = v.safeParse(schema, parseJson(value), { abortEarly: true });
   if (!parsed.success) return new IgnoredRecord(key, 'it is malformed, or of a newer version of confetd');
   const { output } = parsed;

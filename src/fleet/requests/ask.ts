@@ -56,8 +56,10 @@ export interface Replies<Kind extends RequestKind> {
 
 /** How long a host is waited for that may be starting or restarting, or has just lost its lease. */
 export const GRACE_MS = 5_000;
-/** Bounds how often the records of a large fleet are evaluated. */
+/** The shortest pause between two evaluations of the records. */
 const COALESCE_MS = 20;
+/** An evaluation visits every host, so the pause grows with the fleet, and the work per second stays the same. */
+const COALESCE_MS_PER_HOST = 0.2;
 /** The lease of a request outlasts its timeout by this much, for the requests that set it up. */
 const LEASE_MARGIN_SECONDS = 30;
 /** etcd's limit is higher. A longer wait ends when its request expires. */
@@ -180,7 +182,7 @@ class Collector<Kind extends RequestKind> {
           if (wakeAtMs <= nowMs) return replies;
         } else if (wakeAtMs <= nowMs) return this.#replies(options);
         await sleep(clock, wakeAtMs - nowMs, this.#changed.signal);
-        await sleep(clock, COALESCE_MS);
+        await sleep(clock, Math.max(COALESCE_MS, COALESCE_MS_PER_HOST * this.#offlineSince.size));
       }
     } finally {
       this.#done.abort();

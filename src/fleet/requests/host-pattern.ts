@@ -13,10 +13,17 @@ export function hostMatcher(pattern: string): (host: string) => boolean {
   const parts = globsOf(pattern);
   const included = parts.filter((part) => !part.startsWith('!')).map(compileGlob);
   const excluded = parts.filter((part) => part.startsWith('!')).map((part) => compileGlob(part.slice(1)));
-  return (host) =>
+  const matches = (host: string): boolean =>
     !excluded.some((glob) => glob.matches(host)) &&
     (included.length === 0 ||
       included.some((glob) => glob.matches(host) || glob.matches(host.replace(NAME_SUFFIX, ''))));
+  // A pattern may list a thousand names, and a wait asks about each host many times.
+  const results = new Map<string, boolean>();
+  return (host) => {
+    const result = results.get(host) ?? matches(host);
+    results.set(host, result);
+    return result;
+  };
 }
 
 export function isHostPattern(pattern: string): boolean {

@@ -323,3 +323,36 @@ test('a host that is known to be starting is waited for, although its records ar
     'new silent, running',
   ]);
 });
+
+test('parses each answer and each summary once', async () => {
+  const { clock, random, start, waiter } = await fleet();
+  for (const index of [1, 2, 3]) await start(`h${index}`, () => sleep(clock, index * 1_000).then(() => DONE));
+  const parsed = new Set<unknown>();
+  const onProgress = ({ answered, silent }: Replies<'wait'>): void => {
+    for (const { answer } of answered) parsed.add(answer);
+    for (const { summary } of silent) parsed.add(summary);
+  };
+  const options = { timeoutMs: TIMEOUT_MS, members: [], onProgress };
+  await clock.until(askHosts('wait', { hosts: '' }, options, { api: waiter.api, clock, random }));
+  expect(parsed.size).toBe(6);
+});
+
+test('visits no more hosts per second in a large fleet than in a small one', async () => {
+  const visitsWith = async (length: number): Promise<number> => {
+    const { clock, random, member, waiter } = await fleet();
+    const starting = Array.from({ length }, (_, index) => `h${index}`);
+    let visits = 0;
+    const onProgress = ({ silent }: Replies<'wait'>): void => {
+      visits += silent.length;
+    };
+    const options = { timeoutMs: 2_000, members: [], starting, onProgress };
+    const asked = askHosts('wait', { hosts: '' }, options, { api: waiter.api, clock, random });
+    for (let change = 0; change < 100; change++) {
+      await clock.until(member.put(put('/_confetd/hosts/h0', '')));
+      await clock.advance(20);
+    }
+    await clock.until(asked);
+    return visits;
+  };
+  expect(await visitsWith(1_000)).toBeLessThan(1.5 * (await visitsWith(200)));
+});
