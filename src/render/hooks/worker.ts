@@ -419,6 +419,11 @@ export class HookWorker {
       this.#sharedStart ??= position.startedAt;
       const { count } = this.#backlog;
       this.#backlog.discardThrough(position.revision);
+      if (this.#failure !== undefined && (this.#backlog.count < count || !this.#backlog.wasAttempted))
+        this.#deps.log.warn(
+          { hook: this.#hook.name, revision: position.revision, count: count - this.#backlog.count },
+          "changes that a hook has failed on aren't retried: its position in the store says that another host has delivered or skipped them",
+        );
       if (!this.#backlog.wasAttempted) this.#failure = undefined;
       const revision = Math.min(position.revision, seen.revision);
       if (revision > own.revision) this.#checkpoint = { ...own, origin: seen.origin, revision };

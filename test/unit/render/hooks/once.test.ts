@@ -222,3 +222,18 @@ test.each([100, 10_000])(
     expect(many.next).toBeLessThan(12 * few.next);
   },
 );
+
+test('a host logs that it drops a failed change because the position has moved', async () => {
+  const { source, clock, hosts, delivered, forge } = await cluster();
+  const drops = () => hosts.map(({ logged }) => logged.filter((line) => line.includes('position')).length);
+  await source.put('/a/1');
+  await clock.advance(3_000);
+  for (const host of hosts) host.fails = () => true;
+  const revision = await source.put('/a/2');
+  await clock.advance(5_000);
+  expect(drops()).toEqual([0, 0, 0]);
+  await forge(POSITION_KEY, JSON.stringify({ origin: source.origin, revision }));
+  await clock.advance(10_000);
+  expect(delivered()).toEqual(['/a/1']);
+  expect(drops()).toEqual([1, 1, 1]);
+});
