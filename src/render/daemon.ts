@@ -1,5 +1,5 @@
 import { ConfetdError, coalesced, mapConcurrently, messageOf } from '../lib/index.js';
-import { withTimeout } from '../lib/io/index.js';
+import { unlessAborted, withDeadline, withTimeout } from '../lib/io/index.js';
 import type { RenderStatusResponse, RenderWaitResponse } from '../proto/generated/render.js';
 import { cleanKey, Mirror, type Source } from './backends/index.js';
 import {
@@ -303,8 +303,8 @@ export class Renderer {
   }
 
   /** Asks all services whether they run, so that later responses report their current health. */
-  checkHealth(): Promise<void> {
-    return this.#checkServices(this.#controller.serviceGroups, (group) => this.#recheckInclusion(group));
+  async checkHealth(): Promise<void> {
+    await this.#checkServices(this.#controller.serviceGroups, (group) => this.#recheckInclusion(group));
   }
 
   status(): RenderStatusResponse {
@@ -374,7 +374,8 @@ export class Renderer {
   ): Promise<RenderWaitResponse> {
     const done = new AbortController();
     void this.#feed.catchUp(revision, done.signal);
-    const examine = (files: readonly ManagedFile[]): Promise<void> => this.#examine(files);
+    const deadlineMs = this.#deps.clock.monotonicMs() + timeoutMs;
+    const examine = (files: readonly ManagedFile[]) => this.#examine(files, deadlineMs);
     // Polled inputs have no revisions, so their changes are pending for whichever revision the keys had at that time.
     const polledAt = Math.min(Math.max(this.#lookupsChangedAt, this.#feed.layersChangedAt), this.revision);
     const last = options.includesEarlier ? Math.max(revision, polledAt) : revision;
@@ -483,8 +484,8 @@ export class Renderer {
     await this.#progress.close();
   }
 
-  /** Like {@link checkDrift} and {@link checkHealth}, but only for some files and their services. */
-  async #examine(files: readonly ManagedFile[]): Promise<void> {
+  /** Like {@link checkDrift} and {@link checkHealth}, but only for some files and their services. Returns whether all services have answered. */
+  async #examine(files: readonly ManagedFile[], deadlineMs: number): Promise<boolean> {
     const byGroup = new Map<ReloadGroup, ManagedFile[]>();
     for (const file of files) {
       const group = file.resource.service && this.#controller.groupOf(file);
@@ -493,23 +494,39 @@ export class Renderer {
       byGroup.set(group, members);
       members.push(file);
     }
-    await Promise.all([
+    const [, haveAnswered] = await Promise.all([
       scan(files, this.#deps),
-      this.#checkServices(byGroup.keys(), (group) => group.recheckInclusion(byGroup.get(group) ?? [])),
+      this.#checkServices(
+        byGroup.keys(),
+        (group) => group.recheckInclusion(byGroup.get(group) ?? []),
+        deadlineMs,
+      ),
     ]);
+    return haveAnswered;
   }
 
+  /** Waits briefly for all checks, and until `deadlineMs` for the services' health. Returns whether that is known. */
   async #checkServices(
     groups: Iterable<ReloadGroup>,
     recheckInclusion: (group: ReloadGroup) => Promise<void>,
-  ): Promise<void> {
-    if (!this.#policy.runsCommands) return;
-    const checks = [...groups].map(async (group) => {
-      await this.#checkService(group);
+    deadlineMs = 0,
+  ): Promise<boolean> {
+    if (!this.#policy.runsCommands) return true;
+    const { clock } = this.#deps;
+    const unanswered = new Map([...groups].map((group) => [group, this.#checkService(group)]));
+    const checks = [...unanswered].map(async ([group, answer]) => {
+      await answer;
+      unanswered.delete(group);
       await recheckInclusion(group);
       await this.#recheckNotInEffect(group);
     });
-    await withTimeout(this.#deps.clock, HEALTH_TIMEOUT_MS, Promise.all(checks));
+    await withTimeout(clock, HEALTH_TIMEOUT_MS, Promise.all(checks));
+    const remainingMs = deadlineMs - clock.monotonicMs();
+    if (unanswered.size > 0 && remainingMs > 0)
+      await withDeadline(clock, remainingMs, this.#stopping.signal, (signal) =>
+        unlessAborted(Promise.all(unanswered.values()), signal),
+      );
+    return unanswered.size === 0;
   }
 
   #onKeyEvent(event: KeyEvent): void {

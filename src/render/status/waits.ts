@@ -35,9 +35,10 @@ export interface WaitRequest extends WaitOptions {
   readonly timeoutMs: number;
   /**
    * Looks for what no event reports about some files, such as an edit by hand, or a reload by somebody else. It must
-   * end soon, since the timeout doesn't interrupt it. Without it, what is known already decides.
+   * end by itself, since the timeout doesn't interrupt it. If it resolves with false, it has run out of time, and so has
+   * the wait. Without it, what is known already decides.
    */
-  readonly examine?: (files: readonly ManagedFile[]) => Promise<void>;
+  readonly examine?: (files: readonly ManagedFile[]) => Promise<boolean>;
 }
 
 /** What has become of the files that a wait concerns. */
@@ -190,9 +191,10 @@ export class Waits {
     waiter.isExamining = true;
     const examination = request
       .examine(unseen)
-      .then(() => {
+      .then((isComplete) => {
         waiter.isExamining = false;
-        this.#advance(waiter);
+        if (isComplete) this.#advance(waiter);
+        else waiter.answer(true);
       })
       .catch((error: unknown) => waiter.fail(error))
       .finally(() => this.#examinations.delete(examination));

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { sleep } from '../../../../../src/lib/io/clock.js';
 import { Status_State as State } from '../../../../../src/proto/generated/render.js';
 import type { Health } from '../../../../../src/render/service/types.js';
 import type { Rig } from '../support/rig.js';
@@ -65,4 +66,20 @@ it('a service that does not answer delays the status by a second at most', async
   const checked = rig.renderer.checkHealth();
   rig.clock.advance(1_000);
   await expect(checked).resolves.toBeUndefined();
+});
+
+it.each([
+  [3_000, { timedOut: false, problems: [{ reason: { code: 'ServiceCrashed' } }] }],
+  [60_000, { timedOut: true }],
+])("a wait doesn't succeed if it takes %i ms to find a crash", async (delayMs, expected) => {
+  const rig = await started();
+  const revision = await rig.put({ '/a': '2' });
+  rig.service.health = () =>
+    sleep(rig.clock, delayMs).then(() => ({ status: 'crashed', reason: 'it has exited' }));
+  const waited = rig.renderer.wait(revision, 4_000);
+  for (let second = 0; second < 5; second++) {
+    await rig.clock.yield();
+    rig.clock.advance(1_000);
+  }
+  expect(await waited).toMatchObject(expected);
 });
