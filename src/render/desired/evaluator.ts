@@ -199,11 +199,10 @@ export class Evaluator {
     found.desired = { content, version, revision };
     found.warnings.set('skipped keys', skippedWarning([...renderer.skipped.values()]));
     found.warnings.set('nondeterminism', renderer.nondeterminism(resource));
-    if (renderer.skipped.size > 0) {
-      // Only the render shows which keys are invalid, and a list of invalid servers is as empty as one without any.
-      const count = countKeys(keys, subtrees, minEntries, (key) => isSkipped(renderer.skipped, key));
-      enforce(tooFewKeys({ count, minEntries, subtrees }));
-    }
+    // Only the render shows which keys are unread or invalid, and a list of such servers is as empty as one without any.
+    const isUnused = (key: string): boolean =>
+      !renderer.dependencies?.isAffectedBy(key) || isSkipped(renderer.skipped, key);
+    enforce(tooFewKeys({ count: countKeys(keys, subtrees, minEntries, isUnused), minEntries, subtrees }));
     enforce(emptyOutput({ refuseEmpty, content }));
     await validate(resource, content, sensitivity);
     return found.desired;

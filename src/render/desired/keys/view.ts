@@ -205,7 +205,10 @@ export class MirrorView implements KeyView {
   /** Finds `APP_MAX_CONNS` for `/app/max_conns`, although the env backend lists it as `/app/max/conns`. */
   #variable(name: string): Pair | undefined {
     const environment = this.#environmentFor(name);
-    return environment && variableFor(environment, name);
+    const pair = environment && variableFor(environment, name);
+    // `min_entries` counts the variable under the name by which it is listed.
+    if (pair !== undefined) this.#lookups.markers.add(keyOfVariable(variableOfKey(name)));
+    return pair;
   }
 
   /** The env backend, if it is in use and the resource may read the key's variable. */

@@ -73,7 +73,7 @@ export const BLOCKED = {
       `${count} of at least ${minimum} entries (min_entries) under ${keys.join(', ') || '/'}: ${missing === undefined ? `${dest} is left as it is` : heldText(missing)}`,
     steps: ({ missing }, situation) =>
       missing === undefined
-        ? [...undoSteps(situation), { text: 'Add valid keys, or lower min_entries' }]
+        ? [...undoSteps(situation), { text: 'Add valid keys that the template reads, or lower min_entries' }]
         : [acceptLoss(situation)],
   }),
 

@@ -166,12 +166,21 @@ describe('guards', () => {
     expect(rig.out('x')).toBe('2,3');
   });
 
+  it("doesn't count keys for min_entries that the template doesn't read", async () => {
+    const rig = new Rig({ source: sourceOf({ '/s/a': '1' }) }).template('x', '*/s/*');
+    await rig.start(resource('x', { minEntries: 1, subtrees: ['/s'] }));
+    await rig.put({ '/s/a': null, '/s/pod/b': '2' });
+    expect([rig.out('x'), rig.status('x').state]).toEqual(['1', 'blocked']);
+    await rig.put({ '/s/b': '2' });
+    expect(rig.out('x')).toBe('2');
+  });
+
   it('counts each key once for min_entries if keys selects by text, as with the file, env and consul backends', async () => {
-    const rig = new Rig({ source: sourceOf({ '/s/a': '1', '/s-b': '2' }) }).template('x', '*/s/*');
+    const rig = new Rig({ source: sourceOf({ '/s/a': '1', '/s-b': '2' }) }).template('x', '*/s/* $/s-b');
     await rig.start(resource('x', { minEntries: 3, subtrees: ['/s//', '/s-b//'] }));
     expect(rig.status('x').lastError).toContain('2 of at least 3 entries');
     await rig.put({ '/s/c': '3' });
-    expect(rig.out('x')).toBe('1,3');
+    expect(rig.out('x')).toBe('1,3 2');
   });
 
   it('puts a hand-edited file back, reloads, and counts it', async () => {
