@@ -1,6 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
+import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { mapConcurrently } from '../../src/lib/index.js';
 import { makeDirectory, removeDirectory, trackChild } from '../cleanup.js';
@@ -52,10 +53,10 @@ export async function growth(options: GrowthOptions): Promise<{ plain: number; w
   try {
     const all = Array.from({ length: sites }, (_, index) => siteName(index));
     await mapConcurrently(all, 50, (site) => etcd.put(`/sites/${site}`, '80'));
-    for (const host of names) {
+    await mapConcurrently(names, availableParallelism(), async (host) => {
       daemons.push(await startHost(host, join(root, host), etcd.server.endpoint));
       for (const site of all) await until(`the files of ${host}`, () => hasSite(host, site, '80'));
-    }
+    });
     await until('the reports', async () => (await etcd.count('/_confetd/hosts/')) === names.length);
     // The first report may say that files are pending.
     await putAndWait(etcd.server.endpoint, `/sites/${siteName(0)}`, '81');
