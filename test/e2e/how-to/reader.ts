@@ -1,9 +1,10 @@
 import { chmodSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { onTestFinished } from 'vitest';
+import { expect, onTestFinished } from 'vitest';
 import { Child, type Result, run } from '../../support/child.js';
 import { claimPort, Daemon, scratch, writeFiles } from '../../support/daemon.js';
 import { CONFETCTL, CONFETD, inShell } from '../../support/programs.js';
+import { expectShown } from '../../support/shown-output.js';
 import { fencesOf } from '../docs/resource-page.js';
 import { Page } from '../operations/lan.js';
 
@@ -60,6 +61,20 @@ export class Reader {
   run(commands: string, env: Readonly<Record<string, string>> = {}, timeoutMs?: number): Promise<Result> {
     const options = { cwd: this.directory, env: { ...this.#env, ...env }, ...(timeoutMs && { timeoutMs }) };
     return run('/bin/sh', ['-ec', commands], options);
+  }
+
+  /** Runs a block of the page, and fails unless it exits with `code` and prints what the page shows. */
+  async follow(label: string, code = 0): Promise<string> {
+    const result = await this.run(`exec 2>&1\n${this.block(label)}`);
+    this.expectOutput(label, result.stdout);
+    expect(result.code, result.stdout).toBe(code);
+    return result.stdout;
+  }
+
+  /** Fails unless the page shows this output for the block. On the pages, the reader's directory is /home/you/demo. */
+  expectOutput(label: string, output: string): void {
+    const shown = new Page('the how-to page', this.#text).outputOf(label);
+    expectShown(output.replaceAll(this.directory, '/home/you/demo'), shown);
   }
 
   /** Like {@link run}, for commands that leave jobs in the background. Rejects if one of them fails. */

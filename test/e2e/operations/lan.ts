@@ -33,6 +33,13 @@ export class Page {
     if (fence === undefined) throw new Error(`${this.#name} has no block "${info}"`);
     return fence.text;
   }
+
+  /** What the page says that a block prints: the block `output` that follows it, or nothing if there is none. */
+  outputOf(info: string): string {
+    const fences = fencesOf(this.#text);
+    const next = fences.find((_, index) => fences[index - 1]?.info === info);
+    return next?.info === 'output' ? next.text : '';
+  }
 }
 
 const SETTINGS = new Page('how-to/cluster.md').block('/etc/default/confetd on a');
