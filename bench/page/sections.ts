@@ -28,7 +28,7 @@ Finally, confetd gets a change that would break the same file. “Not affected�
     title: 'Changes of servers during long requests',
     about: `Every 600 ms, one of the four servers of an nginx gets the address of another one. The programs have the same settings as for the bad changes. Clients send 500 requests a second, each over a new connection, and five times a second a request that takes 10 minutes, like a WebSocket or a large download. Those outlast the measurement, so no old worker process can exit, and each reload adds one. Their memory is the proportional set size, which counts shared pages once.
 
-The last two columns are the time from the change of the key until a request reaches the new server, or one that has replaced it in the meantime. Requests and times are those of all rounds together; the other columns are medians of the rounds.`,
+The median and p99 are those of the time from the change of the key until a request reaches the new server, or one that has replaced it in the meantime. Requests and times are those of all rounds together; the other figures are medians of the rounds. Each round ends with a syntax error, while the old workers still run. “Not affected” means that no request failed, and that nginx then started again with the file on the disk.`,
   },
   deployment: {
     title: 'A rolling deployment',

@@ -47,36 +47,46 @@ export async function tryBadChange(
     await renderer.put('/web/a', upstreams.address(2));
     await waitForContent(service, (text) => text.includes(upstreams.address(2)));
     await sleep(3_000);
-
-    const { length } = renderer.output;
-    const load = new Load(service.port, REQUESTS_PER_SECOND);
-    await renderer.put('/more', lines);
-    await sleep(WATCH_MS);
-    const { failures } = await load.stop();
-    const { running, output } = renderer;
-    await service.restart(async () => {
-      await renderer?.restart();
-      await sleep(START_MS);
-      // Otherwise the program might repair a service that has failed to start.
-      await renderer?.remove();
-      renderer = undefined;
-    });
-    await sleep(START_MS);
-    const again = new Load(service.port, REQUESTS_PER_SECOND);
-    await sleep(200);
-    const restarts = (await again.stop()).failures.length === 0;
-    return {
-      failedSeconds: failures.length / REQUESTS_PER_SECOND,
-      restarts,
-      reported: ERROR.test(output.slice(length)),
-      exited: !running,
-    };
+    return await observeBadChange(service, renderer, lines, WATCH_MS);
   } finally {
     await renderer?.remove();
     await service?.remove();
     await upstreams.remove();
     portHolder.close();
   }
+}
+
+/** Adds bad lines to the file, and watches the service. Then stops `background` and the program, and restarts the service. */
+export async function observeBadChange(
+  service: Service,
+  renderer: RunningProgram,
+  lines: string,
+  watchMs: number,
+  background?: Load,
+): Promise<BadChangeResult> {
+  const { length } = renderer.output;
+  const load = new Load(service.port, REQUESTS_PER_SECOND);
+  await renderer.put('/more', lines);
+  await sleep(watchMs);
+  const { failures } = await load.stop();
+  await background?.stop();
+  const { running, output } = renderer;
+  await service.restart(async () => {
+    await renderer.restart();
+    await sleep(START_MS);
+    // Otherwise the program might repair a service that has failed to start.
+    await renderer.stop();
+  });
+  await sleep(START_MS);
+  const again = new Load(service.port, REQUESTS_PER_SECOND);
+  await sleep(200);
+  const restarts = (await again.stop()).failures.length === 0;
+  return {
+    failedSeconds: failures.length / REQUESTS_PER_SECOND,
+    restarts,
+    reported: ERROR.test(output.slice(length)),
+    exited: !running,
+  };
 }
 
 async function waitForContent({ path }: Service, condition: (text: string) => boolean): Promise<void> {

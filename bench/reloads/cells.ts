@@ -12,15 +12,36 @@ export const milliseconds = (ms: number): string => `${format(ms)} ms`;
 /** Requests and times are those of all rounds together; the other figures are medians of the rounds. */
 export function reloadCells(rounds: readonly ReloadResult[]): readonly string[] {
   if (rounds.length === 0) return [NOT_MEASURED];
-  const { p50Ms, p99Ms } = percentiles(rounds.flatMap(({ latenciesMs }) => latenciesMs));
+  const { reloads, workers, workerBytes, p50Ms, p99Ms } = reloadFigures(rounds);
   return [
     failuresCell(rounds),
-    format(median(rounds.map(({ reloads }) => reloads))),
-    format(median(rounds.map(({ workers }) => workers))),
-    `${format(median(rounds.map(({ workerBytes }) => workerBytes)) / 2 ** 20)} MiB`,
+    format(reloads),
+    format(workers),
+    `${format(workerBytes / 2 ** 20)} MiB`,
     milliseconds(p50Ms),
     milliseconds(p99Ms),
   ];
+}
+
+/** The figures of {@link reloadCells} for confetd, divided by those for confd. */
+export function reloadRatioCells(
+  confetd: readonly ReloadResult[],
+  confd: readonly ReloadResult[],
+): readonly string[] {
+  const [ours, theirs] = [confetd, confd].map((rounds) =>
+    rounds.length === 0 ? undefined : reloadFigures(rounds),
+  );
+  const names = ['reloads', 'workers', 'workerBytes', 'p50Ms', 'p99Ms'] as const;
+  return ['–', ...names.map((name) => formatRatio(ours && theirs && ours[name] / theirs[name]))];
+}
+
+function reloadFigures(rounds: readonly ReloadResult[]) {
+  return {
+    reloads: median(rounds.map(({ reloads }) => reloads)),
+    workers: median(rounds.map(({ workers }) => workers)),
+    workerBytes: median(rounds.map(({ workerBytes }) => workerBytes)),
+    ...percentiles(rounds.flatMap(({ latenciesMs }) => latenciesMs)),
+  };
 }
 
 /**

@@ -1,6 +1,7 @@
 import { totalmem } from 'node:os';
 import { Load } from '../../test/e2e/services/load.js';
 import { sleep } from '../timeout.js';
+import { type BadChangeResult, observeBadChange } from './bad-changes.js';
 import type { Program, RunningProgram } from './programs.js';
 import { Service, type ServiceKind } from './services.js';
 import { SLOW_PATH, Upstreams, upstreamNumber } from './upstreams.js';
@@ -14,6 +15,8 @@ const POLL_MS = 20;
 const MEMORY_POLL_MS = 2_000;
 /** A program that reloads without limit must not exhaust the machine's memory. */
 const MAX_WORKER_BYTES = totalmem() / 4;
+/** A check finds a syntax error at once. */
+const BAD_CHANGE_WATCH_MS = 3_000;
 const START_TIMEOUT_MS = 60_000;
 const LAST_CHANGE_TIMEOUT_MS = 30_000;
 
@@ -35,8 +38,12 @@ export interface ReloadResult {
   readonly latenciesMs: readonly number[];
 }
 
-/** Replaces servers one by one under load. */
-export async function changeServers(program: Program, kind: ServiceKind, pace: Pace): Promise<ReloadResult> {
+export interface ChangesResult extends ReloadResult {
+  readonly badChange: BadChangeResult;
+}
+
+/** Replaces servers one by one under load, and then makes a bad change while the old workers still run. */
+export async function changeServers(program: Program, kind: ServiceKind, pace: Pace): Promise<ChangesResult> {
   const last = SERVERS + WARM_UP_CHANGES + pace.changes;
   const upstreams = await Upstreams.start(last);
   const key = (number: number): string => `/web/s${number % SERVERS}`;
@@ -56,7 +63,8 @@ export async function changeServers(program: Program, kind: ServiceKind, pace: P
     await upstreams.remove();
   }
 
-  async function measure({ port, process }: Service, { put }: RunningProgram): Promise<ReloadResult> {
+  async function measure(proxy: Service, running: RunningProgram): Promise<ChangesResult> {
+    const { port, process } = proxy;
     /** The time of each change that no request has reached yet. */
     const pendingChanges = new Map<number, number>();
     const latencies: number[] = [];
@@ -71,12 +79,12 @@ export async function changeServers(program: Program, kind: ServiceKind, pace: P
     };
     const change = async (number: number): Promise<void> => {
       pendingChanges.set(number, performance.now());
-      await put(key(number), upstreams.address(number));
+      await running.put(key(number), upstreams.address(number));
     };
     const waitForChanges = async (timeoutMs: number): Promise<void> => {
       for (const deadline = performance.now() + timeoutMs; pendingChanges.size > 0; await sleep(POLL_MS))
         if (performance.now() > deadline)
-          throw new Error(`no request reached the new server:\n${renderer?.output.slice(-1_000)}`);
+          throw new Error(`no request reached the new server:\n${running.output.slice(-1_000)}`);
     };
 
     const warmUp = new Load(port, 20, { onResponse });
@@ -123,8 +131,13 @@ export async function changeServers(program: Program, kind: ServiceKind, pace: P
       clearInterval(watch);
       clearInterval(watchMemory);
     }
+    const lines = kind.badChanges(0)['a syntax error'] ?? '';
+    const badChange = await observeBadChange(proxy, running, lines, BAD_CHANGE_WATCH_MS, load).finally(() =>
+      load.stop(),
+    );
     const { requests, failures } = await load.stop();
     return {
+      badChange,
       requests,
       failures,
       reloads: seen.size - before.length,

@@ -36,6 +36,7 @@ export interface RunningProgram {
   readonly running: boolean;
   /** Stops the program and starts it again. Its store keeps the keys. */
   restart(): Promise<void>;
+  stop(): Promise<unknown>;
   remove(): Promise<void>;
 }
 
@@ -139,6 +140,10 @@ async function onEtcd(store: Server, launch?: () => ProcessGroup): Promise<Runni
       else renderer = launch();
       client = await LoadClient.connect(store.endpoint);
     },
+    stop() {
+      client.close();
+      return renderer.stop();
+    },
     async remove() {
       client.close();
       await renderer.stop();
@@ -209,6 +214,7 @@ template {
         await renderer.stop();
         renderer = launch();
       },
+      stop: () => renderer.stop(),
       async remove() {
         await renderer.stop();
         await consul.remove();

@@ -1,7 +1,7 @@
 import type { Bench } from '../runner.js';
 import { type BadChangeResult, tryBadChange } from './bad-changes.js';
-import { badChangeCell, reloadCells } from './cells.js';
-import { changeServers, type Pace, type ReloadResult } from './changes.js';
+import { badChangeCell, reloadCells, reloadRatioCells } from './cells.js';
+import { type ChangesResult, changeServers, type Pace } from './changes.js';
 import { confetdAndConfd, programs } from './programs.js';
 import { nameAndVersion, nginx, SERVICES } from './services.js';
 
@@ -13,12 +13,16 @@ export async function longRequests(bench: Bench): Promise<void> {
   const pace = bench.quick ? QUICK : FULL;
   const subjects = confetdAndConfd()
     .filter((program) => bench.wants({ name: `${nginx.name}, ${program.name}` }))
-    .map((program) => ({ program, results: [] as ReloadResult[] }));
+    .map((program) => ({ program, results: [] as ChangesResult[] }));
   for (let round = 1; round <= bench.longRounds; round++) {
     for (const { program, results } of round % 2 === 1 ? subjects : [...subjects].reverse()) {
       process.stderr.write(`${nginx.name}: round ${round} of ${bench.longRounds}, ${program.name}\n`);
       await bench.attempt(nginx.name, program.name, async () => {
-        results.push(await changeServers(program, nginx, pace));
+        const result = await changeServers(program, nginx, pace);
+        results.push(result);
+        const { failedSeconds, restarts, reported, exited } = result.badChange;
+        if (program.name === 'confetd' && (failedSeconds > 0 || !restarts || !reported || exited))
+          throw new Error(`after a bad change: ${badChangeCell([result.badChange])}`);
       });
     }
   }
@@ -31,8 +35,15 @@ export async function longRequests(bench: Bench): Promise<void> {
     'their memory',
     'new server in use, median',
     'p99',
+    'bad change',
   ];
-  const rows = Object.entries(rounds).map(([name, results]) => [name, ...reloadCells(results)]);
+  const rows = Object.entries(rounds).map(([name, results]) => [
+    name,
+    ...reloadCells(results),
+    badChangeCell(results.map(({ badChange }) => badChange)),
+  ]);
+  const [confetd, confd] = subjects;
+  if (confetd && confd) rows.push(['ratio', ...reloadRatioCells(confetd.results, confd.results), '–']);
   if (rows.length > 0) bench.report.addTable({ header, rows, rounds });
 }
 

@@ -375,10 +375,13 @@ export class Renderer {
     const done = new AbortController();
     void this.#feed.catchUp(revision, done.signal);
     const deadlineMs = this.#deps.clock.monotonicMs() + timeoutMs;
-    const examine = (files: readonly ManagedFile[]) => this.#examine(files, deadlineMs);
     // Polled inputs have no revisions, so their changes are pending for whichever revision the keys had at that time.
     const polledAt = Math.min(Math.max(this.#lookupsChangedAt, this.#feed.layersChangedAt), this.revision);
     const last = options.includesEarlier ? Math.max(revision, polledAt) : revision;
+    const examine = (files: readonly ManagedFile[]): Promise<boolean> => {
+      if (options.isForDrain) this.#controller.expedite(files, last, done.signal);
+      return this.#examine(files, deadlineMs);
+    };
     const waited = await this.#progress
       .wait({ since: revision, ...options, revision: last, timeoutMs, examine })
       .finally(() => done.abort());

@@ -815,7 +815,7 @@ export interface RenderProblem {
 export interface RenderedFile {
   dest: string;
   revision: number;
-  /** From the revision's commit to the file's swap. */
+  /** From the revision's commit until the file was in place and its reload had ended. */
   latencyMs: number;
 }
 

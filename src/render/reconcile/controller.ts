@@ -188,6 +188,15 @@ export class Controller {
     this.#start(group);
   }
 
+  /** Tells the services of these files that a drain waits for their changes up to a revision, until the signal aborts. */
+  expedite(files: readonly ManagedFile[], revision: number, signal: AbortSignal): void {
+    const delayed = files.filter(({ deferral }) => deferral?.code === 'RateLimited');
+    const groupsOf = (some: readonly ManagedFile[]): ReadonlySet<ReloadGroup> =>
+      new Set(some.flatMap((file) => (file.resource.service && this.#groupOf.get(file)) ?? []));
+    for (const group of groupsOf(files)) group.expedite(revision, signal);
+    for (const { key } of groupsOf(delayed)) this.wake(key);
+  }
+
   /**
    * Marks the files dirty that may depend on changed keys, and returns those that are known to read them. From a change to
    * its render there is no timer, unless `wait` is set.

@@ -12,6 +12,7 @@ import {
   type ReloadSettings,
   type Result,
 } from '../model/index.js';
+import type { Pressure } from '../service/index.js';
 import type { Batch, BatchFailure } from './batch.js';
 import type { Change } from './change.js';
 import { type BatchKind, type BatchPlan, plan } from './rules/plan.js';
@@ -56,6 +57,8 @@ export class Pacing {
   #splayEndsAtMs: number | undefined;
   /** Consecutive failures to reload the files that are in place, and the time of the next attempt. */
   #backoff = NO_BACKOFF;
+  /** The revisions that drains wait for, by the signal that ends each wait. */
+  readonly #drains = new Map<AbortSignal, number>();
 
   constructor(clock: Clock, random: Pick<Random, 'float'>) {
     this.#clock = clock;
@@ -99,10 +102,22 @@ export class Pacing {
     this.#backoff = NO_BACKOFF;
   }
 
-  /** How long changes that need a reload have to wait; undefined if they needn't. `pressure`: see `Preparation`. */
-  delayOf({ changes, settings }: Batch, pressure: number | undefined): Delay | undefined {
+  /** Gives the changes up to a revision the priority of a drain, until the signal aborts. */
+  expedite(revision: number, signal: AbortSignal): void {
+    for (const other of this.#drains.keys()) if (other.aborted) this.#drains.delete(other);
+    this.#drains.set(signal, revision);
+  }
+
+  /** How long changes that need a reload have to wait; undefined if they needn't. */
+  delayOf({ changes, settings }: Batch, pressure: Pressure | undefined): Delay | undefined {
     const { nowMs, random } = this.#now();
-    const delay = reloadDelay(changes, settings, pressure, this.#loop, nowMs);
+    const awaited = Math.max(
+      ...[...this.#drains].flatMap(([{ aborted }, revision]) => (aborted ? [] : revision)),
+    );
+    const isForDrain = changes.some(
+      ({ file }) => (file.pendingRevision ?? Number.POSITIVE_INFINITY) <= awaited,
+    );
+    const delay = reloadDelay(changes, settings, pressure, this.#loop, nowMs, isForDrain);
     if (delay !== undefined) return delay;
     this.#splayEndsAtMs ??= nowMs + random * settings.splayMs;
     if (this.#splayEndsAtMs <= nowMs) return undefined;

@@ -266,6 +266,11 @@ export class ReloadGroup {
     if (this.#wake === 'no') this.#wake = 'yes';
   }
 
+  /** See `Pacing.expedite`. */
+  expedite(revision: number, signal: AbortSignal): void {
+    this.#pacing.expedite(revision, signal);
+  }
+
   /** Runs a reconcile, or a task between two reconciles. */
   exclusively<T>(task: () => Promise<T>): Promise<T> {
     return this.#mutex.run(task);

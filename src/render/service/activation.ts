@@ -293,6 +293,7 @@ export class RecipeActivation implements Activation {
       preSwapPoll: baseline?.polls.get(loadKey(load.spec)),
       addresses: { before: ofLoad(before), after: ofLoad(after) },
       reloadCause: plan.analysis.reloadCause,
+      workerCount: plan.analysis.workerCount,
       change: { ...change, files: load.files },
       graceMs: driver.listenAddresses && (plan.analysis.graceMs ?? 0),
       lookup: this.#lookup,

@@ -3,7 +3,7 @@ import { unlessAborted, withDeadline } from '../../lib/io/index.js';
 import { addedAddresses } from './addresses.js';
 import type { StartInspector } from './check/inspector.js';
 import { type Action, decideWithoutProcess, isDisabledByOperator } from './decide.js';
-import type { Analysis } from './driver.js';
+import type { Analysis, Driver, WorkerSlots } from './driver.js';
 import { awaitHandover } from './handover.js';
 import { confirmByProbe, type HealthTask } from './health.js';
 import type { LaunchedCommand, ProcessInfo } from './host.js';
@@ -43,6 +43,7 @@ const START_LIMIT_PERIOD_MS = 3_600_000;
 
 export interface AttemptOptions extends HealthTask {
   readonly inspector: StartInspector;
+  readonly driver: Pick<Driver, 'workerSlots'>;
   readonly strategy: ProofStrategy;
   readonly action: Action;
   /** The service as it was last found. */
@@ -50,6 +51,7 @@ export interface AttemptOptions extends HealthTask {
   /** See `Analysis`. The addresses are those of this attempt's files. */
   readonly addresses: Analysis['addresses'];
   readonly reloadCause: string | undefined;
+  readonly workerCount: number | undefined;
   /** `Analysis.graceMs`. Undefined for a service whose listening sockets aren't observed. */
   readonly graceMs: number | undefined;
   readonly isInOtherContainer: boolean;
@@ -349,6 +351,8 @@ export class Attempt {
 
   async #reload(main: ProcessInfo): Promise<Outcome> {
     const { spec, preSwapPoll, signal } = this.#options;
+    const refusal = spec.reload === undefined ? undefined : await this.#requireWorkerSlots(main);
+    if (refusal !== undefined) return refusal;
     // The reset precedes the baseline of the proof, because it also clears the unit's NRestarts.
     await this.#resetStartLimitForCommand(main);
     const poll = preSwapPoll ?? (await this.#captureBaseline(main));
@@ -364,6 +368,24 @@ export class Attempt {
       );
     this.#toProve = { main: this.target ?? main, poll, output: sent.output };
     return 'prove';
+  }
+
+  /** Returns a result if the service has no room for new workers. Waits for that briefly, since idle old workers exit soon. */
+  async #requireWorkerSlots(main: ProcessInfo): Promise<ServiceResult | undefined> {
+    const { driver, workerCount, host, signal } = this.#options;
+    let slots: WorkerSlots | undefined;
+    const hasRoom = async (): Promise<boolean> => {
+      slots = await driver.workerSlots?.(main, workerCount);
+      return slots === undefined || slots.needed <= slots.free;
+    };
+    if ((await pollUntil(hasRoom, this.#timeoutMs, host.clock, signal)) || slots === undefined)
+      return undefined;
+    if (signal.aborted) return this.#notSent();
+    const { free, needed, remedy } = slots;
+    return this.#result(
+      'rejected',
+      `it could start only ${free} of ${needed} new processes, so it wasn't reloaded: ${remedy}`,
+    );
   }
 
   /**
@@ -573,10 +595,12 @@ export class Attempt {
    * undefined if the service doesn't respond in time.
    */
   async #captureBaseline(main: ProcessInfo): Promise<ProofPoll | undefined> {
-    const { spec, strategy, change } = this.#options;
+    const { spec, strategy, change, workerCount } = this.#options;
     if (spec.reload === undefined) return unverifiablePoll('it reads them by itself');
     try {
-      const poll = await this.#withTimeout((deadline) => strategy.captureBaseline(main, deadline, change));
+      const poll = await this.#withTimeout((deadline) =>
+        strategy.captureBaseline(main, deadline, { ...change, workerCount }),
+      );
       if (poll !== undefined || change.purpose === 'change') return poll;
     } catch (error) {
       if (isShortage(error)) throw error;

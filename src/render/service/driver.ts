@@ -26,6 +26,10 @@ export interface Driver {
   readonly rejectsAsWhole?: boolean;
   /** Whether no file makes the main process exit at a reload. A new main process is then somebody else's doing. */
   readonly survivesReloads?: boolean;
+  /** The setting of the service that limits how long old workers run after a reload. */
+  readonly oldWorkersSetting?: string;
+  /** For a service that must not be reloaded without room for its new workers. `count` is `Analysis.workerCount`. */
+  workerSlots?(main: ProcessInfo, count: number | undefined): Promise<WorkerSlots>;
   /**
    * Returns the addresses that the configuration on disk listens on; none if it can't be read. Only for a service with
    * this method does confetd observe who holds the listening sockets: see `process/holders.ts`.
@@ -72,6 +76,18 @@ export interface Driver {
   readWarnings?(output: string, masterPid?: number): readonly ServiceWarning[];
 }
 
+/** Numbers of children of a main process, which can have only so many. */
+export interface WorkerSlots {
+  /** How many more the main process can start. */
+  readonly free: number;
+  /** How many are old workers. */
+  readonly old: number;
+  /** How many a reload starts; at least 1. */
+  readonly needed: number;
+  /** What an operator can do if too few are free. */
+  readonly remedy: string;
+}
+
 export interface AnalyzedChange {
   readonly spec: ServiceSpec;
   readonly files: readonly FileChange[];
@@ -108,6 +124,8 @@ export interface Analysis extends FileUses {
   readonly startupSettings: (file: FileChange, base: 'before' | 'after', loaded: string) => StartupSettings;
   /** For how many milliseconds the configuration has old workers accept connections after a reload. Default: 0. */
   readonly graceMs?: number;
+  /** How many workers the service has to start with the new files, if that is certain. */
+  readonly workerCount?: number | undefined;
   /** Set if the running process can be brought to the new files without a reload. */
   readonly update?: RuntimeUpdate | undefined;
   /** Without an `update`, for a service that has them: the line or the circumstance that makes a reload necessary. */

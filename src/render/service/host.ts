@@ -80,6 +80,8 @@ export interface Processes {
   children(pid: number): Promise<readonly ProcessInfo[]>;
   /** The arguments, joined by spaces; '' if the process has exited. */
   commandLine(pid: number): Promise<string>;
+  /** Like `commandLine`, for so many processes that reading them at once would block the event loop. */
+  commandLines(pids: readonly number[]): Promise<readonly string[]>;
   /** The real user ID of a process. Undefined if that is root or confetd's own user, or if the process has exited. */
   untrustedUid(pid: number): Promise<number | undefined>;
   /** The directory that the relative paths in its command line refer to; `/` for most daemons, or if it is unknown. */
@@ -101,8 +103,10 @@ export interface Processes {
   hasOtherMounts(pid: number): Promise<boolean>;
   /** How long a process has been running. */
   ageMs(process: ProcessInfo): Promise<number>;
-  /** The resident memory of a process, without files and shared memory; 0 if it has exited. */
-  memoryBytes(pid: number): Promise<number>;
+  /** The resident memory of these processes together, without files and shared memory. */
+  memoryBytes(pids: readonly number[]): Promise<number>;
+  /** How many files a process may open, and how many it has open. `open` is undefined if confetd may not count them. */
+  descriptors(pid: number): Promise<{ readonly limit: number; readonly open: number | undefined }>;
   /** The host's RAM, or the limit of a process's control group if that is lower. */
   memoryLimitBytes(pid: number): Promise<number>;
   /** How long the host or container has been running. */

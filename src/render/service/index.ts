@@ -35,7 +35,7 @@ export type { ProcessId } from './process/tree.js';
 export { redactNotInEffect, redactResult } from './quotes.js';
 export { findMatches } from './regex-search.js';
 export { loadingOf } from './roles.js';
-export type { Activation, Preparation, Service, Services } from './service.js';
+export type { Activation, Preparation, Pressure, Service, Services } from './service.js';
 export { createServices } from './services.js';
 export type { SupervisedProgram } from './supervisor/program.js';
 export { EXEC_DEFAULTS, type ExecSettings, supervisedSpec } from './supervisor/settings.js';

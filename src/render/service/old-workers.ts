@@ -1,9 +1,11 @@
+import type { WorkerSlots } from './driver.js';
 import type { Processes, ProcessInfo } from './host.js';
-import { processKey } from './process/tree.js';
+import { processKey, workersOf } from './process/tree.js';
+import type { Pressure } from './service.js';
 
-/** The pressure is 1 at this many generations of old workers, or when they use this share of the memory. */
-const MAX_GENERATIONS = 16;
-const MAX_MEMORY_SHARE = 0.25;
+/** The level of the pressure is 1 when old workers take this share of the memory, or of the slots that they could take. */
+const MEMORY_SHARE = 0.25;
+const SLOT_SHARE = 0.5;
 
 /**
  * The workers that reloads have replaced, but that keep running until their last connection closes. They are remembered
@@ -11,9 +13,7 @@ const MAX_MEMORY_SHARE = 0.25;
  */
 export class OldWorkers {
   readonly #processes: Processes;
-  /** By process, the number of the reload that replaced it. */
-  #generations = new Map<string, number>();
-  #reloads = 0;
+  #replaced: ReadonlySet<string> = new Set();
 
   constructor(processes: Processes) {
     this.#processes = processes;
@@ -21,22 +21,30 @@ export class OldWorkers {
 
   /** Records a verified reload. `replaced` are all children of the main process from before it. */
   recordReload(replaced: readonly ProcessInfo[]): void {
-    const generation = ++this.#reloads;
-    const keys = replaced.map(processKey);
-    this.#generations = new Map(keys.map((key) => [key, this.#generations.get(key) ?? generation]));
+    this.#replaced = new Set(replaced.map(processKey));
   }
 
-  /** See Preparation.pressure. */
-  async pressure(main: ProcessInfo): Promise<number> {
+  /** `slots` is undefined for a service without a known limit of processes. */
+  async pressure(main: ProcessInfo, slots: WorkerSlots | undefined): Promise<Pressure> {
+    const ofMemory = (await this.#memoryShare(main)) / MEMORY_SHARE;
+    // Waiting is of no use for a reload that wouldn't fit even without old workers. Such a reload is refused.
+    if (slots === undefined || slots.old === 0 || slots.needed > slots.free + slots.old)
+      return { level: ofMemory, resource: 'memory' };
+    const { free, old, needed } = slots;
+    const ofSlots = old / (old + Math.max(0, free - needed)) / SLOT_SHARE;
+    return {
+      level: Math.max(ofMemory, ofSlots),
+      resource: ofSlots > ofMemory ? 'processes' : 'memory',
+      reloadsLeft: Math.floor(free / needed),
+    };
+  }
+
+  async #memoryShare(main: ProcessInfo): Promise<number> {
     const processes = this.#processes;
-    // Other programs, such as Apache's piped loggers, aren't workers.
-    const workers = (await processes.children(main.pid)).filter(
-      (child) => child.program === main.program && this.#generations.has(processKey(child)),
+    const old = (await workersOf(main, processes)).filter((one) => this.#replaced.has(processKey(one)));
+    if (old.length === 0) return 0;
+    return (
+      (await processes.memoryBytes(old.map(({ pid }) => pid))) / (await processes.memoryLimitBytes(main.pid))
     );
-    if (workers.length === 0) return 0;
-    const generations = new Set(workers.map((worker) => this.#generations.get(processKey(worker))));
-    const sizes = await Promise.all(workers.map(({ pid }) => processes.memoryBytes(pid)));
-    const share = sizes.reduce((sum, size) => sum + size, 0) / (await processes.memoryLimitBytes(main.pid));
-    return Math.max(generations.size / MAX_GENERATIONS, share / MAX_MEMORY_SHARE);
   }
 }

@@ -119,11 +119,8 @@ export interface Preparation {
   readonly method: 'reload' | 'runtime';
   /** Whether the activation begins with a runtime update. The method is still `reload` if that is likely to fail. */
   readonly triesUpdate?: boolean;
-  /**
-   * The load from workers that earlier reloads have left behind. From 1 on, further reloads should be delayed.
-   * Undefined if the proof of the service sees no workers.
-   */
-  readonly pressure: number | undefined;
+  /** Undefined if the proof of the service sees no workers. */
+  readonly pressure: Pressure | undefined;
   /**
    * By destination: a problem that the service's own check doesn't detect, such as a new port that another process
    * listens on. The caller must redact the descriptions.
@@ -141,6 +138,18 @@ export interface Preparation {
   /** Only `begin` reads `plan` and `baseline`. */
   readonly plan?: Plan;
   readonly baseline?: Baseline;
+}
+
+/** The cost of the workers that earlier reloads have left behind. */
+export interface Pressure {
+  /** From 1 on, further reloads should be delayed. */
+  readonly level: number;
+  /** What the level is about. */
+  readonly resource: 'memory' | 'processes';
+  /** For how many more reloads the service can start workers, unless old ones exit. Undefined if they set no limit. */
+  readonly reloadsLeft?: number;
+  /** See `Driver.oldWorkersSetting`. */
+  readonly setting?: string | undefined;
 }
 
 /** How a service was before the swap. A file can take effect without a reload, so this can't be found out afterwards. */

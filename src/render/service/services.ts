@@ -28,7 +28,7 @@ import { recheck } from './recheck.js';
 import { canRestart } from './reload.js';
 import { ReplacedVersions } from './replaced-versions.js';
 import { loadKey, planLoads } from './roles.js';
-import type { Activation, Preparation, Service, Services } from './service.js';
+import type { Activation, Preparation, Pressure, Service, Services } from './service.js';
 import { singleStep } from './single-step.js';
 import { findSocketUnits, withSocketUnits } from './socket-activation.js';
 import type { ServiceState } from './state.js';
@@ -407,7 +407,7 @@ class ManagedService implements Service {
     // Each of the three queries can fail, as for lack of permission, and must not hide the results of the others.
     const [conflicts, pressure, polls] = await Promise.all([
       findConflicts(spec, lookup, analysis, { host: this.#host, inspector: this.#inspector }),
-      main && this.#pressure(main).catch(() => undefined),
+      main && this.#pressure(main, analysis.workerCount).catch(() => undefined),
       main && this.#captureBaselines(spec, files, main, signal),
     ]);
     return {
@@ -439,10 +439,12 @@ class ManagedService implements Service {
     return polls;
   }
 
-  async #pressure(main: ProcessInfo): Promise<number | undefined> {
+  async #pressure(main: ProcessInfo, workerCount: number | undefined): Promise<Pressure | undefined> {
     const { oldWorkers, reloadsInPlace } = this.#state;
     const isKnown = this.#seesWorkers && this.#spec.reload !== 'restart' && reloadsInPlace;
-    return isKnown ? oldWorkers.pressure(main) : undefined;
+    if (!isKnown) return undefined;
+    const slots = await this.#driver.workerSlots?.(main, workerCount);
+    return { ...(await oldWorkers.pressure(main, slots)), setting: this.#driver.oldWorkersSetting };
   }
 
   /** Waits until nothing else is using the service. Returns the function that releases it again. */

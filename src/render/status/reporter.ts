@@ -36,6 +36,9 @@ import { unifiedDiff } from './diff.js';
 import { Meters } from './meters.js';
 import { missedChange } from './missed-change.js';
 
+/** A delay by old workers is logged again only after this long without one. */
+const DELAY_QUIET_MS = 600_000;
+
 export interface ReporterDeps {
   readonly clock: Clock;
   readonly log: Log;
@@ -57,6 +60,8 @@ export class Reporter implements Listener {
   /** Why the last reload of each group has failed, if it has. */
   readonly #reloadFailures = new WeakMap<ReportedGroup, Reason | undefined>();
   readonly #reportedNotInEffect = new WeakSet<ManagedFile>();
+  /** When old workers have last delayed each group, by the limit that they had reached. */
+  readonly #delayedAtMs = new WeakMap<ReportedGroup, Readonly<Record<string, number>>>();
   #awaitsCommand: boolean;
 
   constructor(deps: ReporterDeps) {
@@ -162,6 +167,7 @@ export class Reporter implements Listener {
     const { sensitivity } = this.#deps;
     const [first] = group.members;
     if (loop !== undefined && first !== undefined) this.#warn(first.resource, loop);
+    for (const file of files) this.#reportDelay(group, file);
     for (const { file, change, revision } of files)
       if (change !== undefined)
         file.history.recordChange(
@@ -198,6 +204,18 @@ export class Reporter implements Listener {
     const isRetry = outcomes.every(({ dirty }) => dirty?.cause === undefined);
     for (const reload of reloads)
       if (!this.#isBeforeStart(reload)) this.#reportReload(group, reload, isRetry);
+  }
+
+  /** Warns when old workers begin to delay a group. Other delays are configured, and need no explanation. */
+  #reportDelay(group: ReportedGroup, { file, result }: FileReport): void {
+    if (result.type !== 'deferred' || result.reason.code !== 'RateLimited') return;
+    const { limit } = result.reason;
+    if (limit === undefined || limit === 'splay') return;
+    const nowMs = this.#deps.clock.monotonicMs();
+    const last = this.#delayedAtMs.get(group);
+    this.#delayedAtMs.set(group, { ...last, [limit]: nowMs });
+    if (nowMs - (last?.[limit] ?? Number.NEGATIVE_INFINITY) >= DELAY_QUIET_MS)
+      this.#warn(file.resource, result.reason);
   }
 
   /** Whether a service was only left alone because the command that may run it has yet to start. */
@@ -263,7 +281,7 @@ export class Reporter implements Listener {
     });
   }
 
-  #warn({ name, dest }: Resource, warning: Warning): void {
+  #warn({ name, dest }: Resource, warning: Reason | Warning): void {
     const message = this.#explain(warning, { dest });
     this.#deps.log.warn({ dest, resource: name }, message);
     this.emit({ type: 'warning', resource: name, dest, message });

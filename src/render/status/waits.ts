@@ -28,6 +28,8 @@ export interface WaitOptions {
   readonly since?: number;
   /** Also waits for files that only earlier revisions have affected. */
   readonly includesEarlier?: boolean;
+  /** Whether a drain waits. The change then goes first if old workers delay reloads. */
+  readonly isForDrain?: boolean;
 }
 
 export interface WaitRequest extends WaitOptions {
@@ -247,7 +249,7 @@ export class Waits {
       files: done.flatMap(({ dest, written }) =>
         written === undefined || written.revision < first
           ? []
-          : { dest, revision: written.revision, latencyMs: since(written.swappedAtMs) },
+          : { dest, revision: written.revision, latencyMs: since(written.endedAtMs) },
       ),
       latencyMs: done.reduce((longest, { finished }) => Math.max(longest, since(finished?.endedAtMs)), 0),
       timedOut,

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Samples } from '../../../bench/footprint/samples.js';
 import { footprintTable } from '../../../bench/footprint/table.js';
-import { badChangeCell, latencyCells, reloadCells } from '../../../bench/reloads/cells.js';
+import { badChangeCell, latencyCells, reloadCells, reloadRatioCells } from '../../../bench/reloads/cells.js';
 import { formatRatio, Report } from '../../../bench/report.js';
 
 const harmless = { failedSeconds: 0, restarts: true, reported: true, exited: false };
@@ -35,6 +35,7 @@ test('a failed request or a slow change of one round is not hidden by the others
     '10 ms',
     '900 ms',
   ]);
+  expect(reloadRatioCells([round, bad, round], [round])).toEqual(['–', '1.0', '1.0', '1.0', '1.0', '90']);
 });
 
 test('the time to the clients is compared with that of confd in the same round', () => {

@@ -28,7 +28,7 @@ export function callRenderer<T>(call: Promise<T>): Promise<T> {
 export interface ChangedFile {
   readonly dest: string;
   readonly revision: number;
-  /** Time from the revision's commit until the file was installed; undefined if another revision caused the change. */
+  /** Time from the revision's commit until the file was installed and reloaded; undefined if another revision caused the change. */
   readonly latencyMs: number | undefined;
 }
 

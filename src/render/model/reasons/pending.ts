@@ -1,20 +1,33 @@
 import { truncatedList } from '../../../lib/text/index.js';
 import { detailOf, entry, run, type Variants } from './entry.js';
 
+const OLD_WORKERS = {
+  memory: "reloads are delayed, because old workers use over a quarter of the service's memory",
+  processes:
+    'reloads are delayed, because old workers take over half of the processes that the service can start',
+  noRoom: 'reloads wait until old workers exit, because the service is close to its limit of processes',
+};
+
 /** The change will be applied without help. */
 export const PENDING = {
   Applying: entry({ summary: 'is being rendered, checked or reloaded', quotes: 'nothing' }),
 
   Debouncing: entry({ summary: 'waits until its keys are quiet (wait)', quotes: 'nothing' }),
 
-  /** Without a `limit`, the file waits for `min_reload_interval` or its default. */
-  RateLimited: entry<{ limit?: 'splay' | 'oldWorkers' | undefined }>({
+  /**
+   * Without a `limit`, the file waits for `min_reload_interval` or its default. `setting` is the one with which its service
+   * ends old workers.
+   */
+  RateLimited: entry<{
+    limit?: 'splay' | keyof typeof OLD_WORKERS | undefined;
+    setting?: string | undefined;
+  }>({
     summary: 'waits for the next reload',
     quotes: 'nothing',
-    message: ({ limit }) =>
-      limit === 'oldWorkers'
-        ? 'waits, because earlier reloads have left many old workers behind'
-        : `waits for ${limit === 'splay' ? 'reload_splay' : 'min_reload_interval'}`,
+    message: ({ limit, setting }) =>
+      limit === undefined || limit === 'splay'
+        ? `waits for ${limit === 'splay' ? 'reload_splay' : 'min_reload_interval'}`
+        : `${OLD_WORKERS[limit]}. To end them sooner, ${setting ? `set or shorten ${setting}` : 'shorten the timeouts of connections'} in the service's configuration`,
   }),
 
   /** Each reload changes `keys`, which causes the next one. Without a `service`, it is `reload_cmd` that does. */

@@ -8,11 +8,14 @@ import {
   nextLoopCount,
 } from '../../guards/index.js';
 import type { ChangeFacts, PendingReason, ReloadLoop, ReloadSettings } from '../../model/index.js';
+import type { Pressure } from '../../service/index.js';
 
 /** Applies where nothing shows what a reload costs. The reload may be a restart, and systemd limits those. */
 const DEFAULT_INTERVAL_MS = 1_000;
 /** The interval at a pressure of 1, its maximum, and how often the pressure is measured meanwhile. */
 const PRESSURE = { baseMs: 1_000, maxMs: 10_000, pollMs: 1_000 };
+/** From this pressure on, drains wait like other changes, because a series of them would soon exhaust the memory. */
+const MAX_LEVEL_FOR_DRAINS = 3;
 const LOOP_BACKOFF = { initialMs: 2_000, maxMs: 60_000 };
 
 /** Detects a reload that triggers itself. A reload counts as running until its reconcile has ended. */
@@ -33,32 +36,38 @@ export interface Delay {
   readonly reason: PendingReason;
 }
 
-/** Returns undefined if a reload for these changes may begin now. `pressure`: see `Preparation` in service/. */
+/** Returns undefined if a reload for these changes may begin now. `isForDrain`: a drain waits for one of them. */
 export function reloadDelay(
   changes: readonly ChangeFacts[],
   { minIntervalMs, reloadedAtMs }: ReloadSettings,
-  pressure: number | undefined,
+  pressure: Pressure | undefined,
   loop: LoopDetector,
   nowMs: number,
+  isForDrain = false,
 ): Delay | undefined {
+  const pollAtMs = nowMs + PRESSURE.pollMs;
+  if (pressure !== undefined && !hasRoom(pressure, isForDrain))
+    return { untilMs: pollAtMs, reason: { code: 'RateLimited', limit: 'noRoom', setting: pressure.setting } };
   const isAdaptive = minIntervalMs === undefined && pressure !== undefined;
-  const allowedAtMs =
-    reloadedAtMs + (isAdaptive ? intervalAt(pressure) : (minIntervalMs ?? DEFAULT_INTERVAL_MS));
-  const untilMs = Math.max(
-    isAdaptive ? Math.min(allowedAtMs, nowMs + PRESSURE.pollMs) : allowedAtMs,
-    loopEndsAtMs(loop, causesOf(changes), LOOP_BACKOFF),
-  );
-  return untilMs > nowMs
-    ? {
-        untilMs,
-        reason: loop.warning ?? { code: 'RateLimited', limit: isAdaptive ? 'oldWorkers' : undefined },
-      }
-    : undefined;
+  const allowedAtMs = isAdaptive
+    ? Math.min(reloadedAtMs + intervalAt(pressure, isForDrain), pollAtMs)
+    : reloadedAtMs + (minIntervalMs ?? DEFAULT_INTERVAL_MS);
+  const untilMs = Math.max(allowedAtMs, loopEndsAtMs(loop, causesOf(changes), LOOP_BACKOFF));
+  if (untilMs <= nowMs) return undefined;
+  const cause = isAdaptive && pressure.level >= 1 && { limit: pressure.resource, setting: pressure.setting };
+  return { untilMs, reason: loop.warning ?? { code: 'RateLimited', ...cause } };
+}
+
+/** Under pressure, the last reload that fits is kept for a rollback, and the one before it for a drain. */
+function hasRoom({ level, reloadsLeft = Number.POSITIVE_INFINITY }: Pressure, isForDrain: boolean): boolean {
+  return level < 1 || reloadsLeft > (isForDrain ? 1 : 2);
 }
 
 /** Reloads are free until old workers pile up. Then the interval grows steeply, so that their number levels off. */
-function intervalAt(pressure: number): number {
-  return pressure < 1 ? 0 : Math.min(PRESSURE.maxMs, PRESSURE.baseMs * pressure ** 4);
+function intervalAt({ level }: Pressure, isForDrain: boolean): number {
+  if (level < 1) return 0;
+  if (isForDrain && level < MAX_LEVEL_FOR_DRAINS) return PRESSURE.baseMs;
+  return Math.min(PRESSURE.maxMs, PRESSURE.baseMs * level ** 4);
 }
 
 /** Sets the warning if a delay hasn't ended the loop. Under constant changes, another one arrives meanwhile. */

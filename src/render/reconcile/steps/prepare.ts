@@ -25,9 +25,9 @@ export interface Prepared extends Preparation {
  */
 export async function prepare(
   batch: Batch,
-  group: Pick<GroupParts, 'service' | 'pacing' | 'disk' | 'stopping'>,
+  group: Pick<GroupParts, 'service' | 'pacing' | 'disk' | 'policy' | 'stopping'>,
 ): Promise<Prepared | undefined> {
-  const { service, pacing, stopping } = group;
+  const { service, pacing, policy, stopping } = group;
   throwIfStopping(stopping);
   if (batch.settings.reload !== 'now') return undefined;
   const prepared = await askService(batch.changes, group);
@@ -44,7 +44,9 @@ export async function prepare(
 
   // A runtime update isn't rate-limited, unless a reload is due for other files anyway.
   const needsReload = prepared.method === 'reload' || service.hasDueReload;
-  const delay = needsReload ? pacing.delayOf(batch, prepared.pressure) : undefined;
+  // A one-shot run can't wait for old workers to exit.
+  const pressure = policy.retries ? prepared.pressure : undefined;
+  const delay = needsReload ? pacing.delayOf(batch, pressure) : undefined;
   if (delay === undefined) return prepared;
   throw new BatchError({
     reason: delay.reason,

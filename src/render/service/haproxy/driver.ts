@@ -151,6 +151,7 @@ export function haproxyDriver(socket: string, host: Host, inspector: StartInspec
 
   return {
     survivesReloads: true,
+    oldWorkersSetting: 'hard-stop-after',
     readWarnings: readHaproxyWarnings,
 
     async listenAddresses(spec) {

@@ -39,7 +39,9 @@ export const linuxProcesses: Processes = {
     return candidates.filter(({ parent }) => parent === pid);
   },
 
-  commandLine: (pid) => Promise.resolve(parseCommandLine(read(`/proc/${pid}/cmdline`))),
+  commandLine: (pid) => Promise.resolve(commandLine(pid)),
+
+  commandLines: (pids) => mapInBatches(pids, commandLine),
 
   untrustedUid(pid) {
     // The owner of /proc/PID isn't reliable: a process can make it root.
@@ -75,9 +77,21 @@ export const linuxProcesses: Processes = {
 
   ageMs: ({ started }) => Promise.resolve(Math.max(0, sinceBootMs() - started * TICK_MS)),
 
-  memoryBytes(pid) {
-    const [, kibibytes = 0] = /^RssAnon:\s*(\d+)/m.exec(read(`/proc/${pid}/status`)) ?? [];
-    return Promise.resolve(Number(kibibytes) * 1024);
+  async memoryBytes(pids) {
+    const sizes = await mapInBatches(
+      pids,
+      (pid) => /^RssAnon:\s*(\d+)/m.exec(read(`/proc/${pid}/status`))?.[1],
+    );
+    return sizes.reduce((sum, kibibytes) => sum + Number(kibibytes) * 1024, 0);
+  },
+
+  descriptors(pid) {
+    const [, limit = Number.POSITIVE_INFINITY] =
+      /^Max open files\s+(\d+)/m.exec(read(`/proc/${pid}/limits`)) ?? [];
+    const directory = `/proc/${pid}/fd`;
+    // From Linux 6.2 on, the size of the directory is the number of its entries, and every account may read that.
+    const open = orElse(() => statSync(directory).size || readdirSync(directory).length, undefined);
+    return Promise.resolve({ limit: Number(limit), open });
   },
 
   memoryLimitBytes: (pid) => Promise.resolve(memoryLimit(read(`/proc/${pid}/cgroup`))),
@@ -121,6 +135,10 @@ function masksWith(signal: NodeJS.Signals, status: string): readonly string[] {
   return [...status.matchAll(/^Sig(Cgt|Ign|Blk):\s*(\w+)$/gm)]
     .filter(([, , mask]) => (BigInt(`0x${mask}`) & bit) !== 0n)
     .map(([, name = '']) => name);
+}
+
+function commandLine(pid: number): string {
+  return parseCommandLine(read(`/proc/${pid}/cmdline`));
 }
 
 function sinceBootMs(): number {

@@ -12,7 +12,7 @@ import { FileCache, Snapshot } from './files.js';
 import { Instance, type Invocation, pidFileOf } from './instance.js';
 import { findKeyPairs } from './key-pairs.js';
 import { findListens, socketKey, socketsOf } from './listeners.js';
-import { findTransition } from './processes.js';
+import { findTransition, isRetiredTitle } from './processes.js';
 import { nginxStrategy } from './proof.js';
 import { findRoutes, listServers } from './routing.js';
 import {
@@ -24,6 +24,7 @@ import {
 } from './startup-settings.js';
 import { findUses } from './uses.js';
 import { readNginxWarnings } from './warnings.js';
+import { configuredWorkers, findWorkerSlots } from './worker-slots.js';
 
 const SAME: StartupSettings = { state: 'same', loaded: '', example: '' };
 const NO_ANALYSIS: Analysis = {
@@ -67,6 +68,7 @@ export function nginxDriver(host: Host, inspector: StartInspector): Driver {
       pidFile: findMovedPidFile(versions, invocation),
       ...(await findUses(files, after, snapshot, invocation.isCertain && after.isComplete)),
       startupSettings,
+      workerCount: invocation.isCertain ? configuredWorkers(after) : undefined,
       isReloadSafe: main !== undefined && files.every(isHarmless) && (await canReadLog(spec, main, host)),
     };
   }
@@ -117,8 +119,8 @@ export function nginxDriver(host: Host, inspector: StartInspector): Driver {
 
   const workers: Workers = {
     async current(children) {
-      const titles = await Promise.all(children.map(({ pid }) => host.processes.commandLine(pid)));
-      return children.filter((_child, at) => !titles[at]?.includes('is shutting down'));
+      const titles = await host.processes.commandLines(children.map(({ pid }) => pid));
+      return children.filter((_child, at) => !isRetiredTitle(titles[at] ?? ''));
     },
     async routesWith(files, { spec, main, targets }, signal) {
       const { config } = await instance.invocation(spec, main);
@@ -133,6 +135,8 @@ export function nginxDriver(host: Host, inspector: StartInspector): Driver {
   return {
     rejectsAsWhole: true,
     survivesReloads: true,
+    oldWorkersSetting: 'worker_shutdown_timeout',
+    workerSlots: (main, count) => findWorkerSlots(main, count, host.processes),
     transition: (lookup) => findTransition(lookup, host),
     listenAddresses: (spec) => listenAddresses(spec).catch(() => []),
     routing,

@@ -8,6 +8,11 @@ export function isMasterTitle(title: string): boolean {
   return /^(?:nginx|angie): master process /.test(title);
 }
 
+/** Whether a worker only finishes the connections that it has. */
+export function isRetiredTitle(title: string): boolean {
+  return title.includes('is shutting down');
+}
+
 /** See `Driver.transition`. */
 export async function findTransition({ main, hasPidFile }: Running, host: Host): Promise<string | undefined> {
   const { processes } = host;
@@ -15,14 +20,14 @@ export async function findTransition({ main, hasPidFile }: Running, host: Host):
   if (!hasPidFile && !isMasterTitle(await processes.commandLine(main.pid)))
     return `its process ${main.pid} is starting`;
   const children = await workersOf(main, processes);
-  const titles = await Promise.all(children.map(({ pid }) => processes.commandLine(pid)));
+  const titles = await processes.commandLines(children.map(({ pid }) => pid));
   // The new binary of an upgrade is a child of the master, which has renamed its PID file to make room for the child's.
   const successor = children.find(
     (_child, index) => !/^(?:nginx|angie): (?!master)|^$/.test(titles[index] ?? ''),
   );
   if (successor !== undefined && !hasPidFile)
     return `its binary is being upgraded, by process ${successor.pid}`;
-  const isRetiring = titles.length > 0 && titles.every((title) => title.includes('is shutting down'));
+  const isRetiring = titles.length > 0 && titles.every(isRetiredTitle);
   return isRetiring && !(await isListening(main.pid, host))
     ? `its master process ${main.pid} is stopping, and waits for open connections`
     : undefined;

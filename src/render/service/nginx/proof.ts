@@ -5,6 +5,10 @@ import type { ServiceSpec } from '../types.js';
 
 /** After the master has loaded the files, the old workers need a moment to stop listening. */
 const HANDOVER_MS = 1_000;
+/** Lines of the log. The first group is the PID of the process that has written them. */
+const ERROR = /^[\d/]+ [\d:]+ \[(?:emerg|crit|error)\] (\d+)#/gm;
+const SPAWN_FAILURE =
+  /^[\d/]+ [\d:]+ \[alert\] (\d+)#\d+: (?:no more than \d+ processes|.* failed while spawning)/gm;
 
 /**
  * Adds what the master process shows to the proof by new `workers`. It blocks its signals until it has loaded the files
@@ -29,21 +33,23 @@ export function nginxStrategy(workers: ProofStrategy, spec: ServiceSpec, host: H
       // A worker that was just started has no title yet.
       const hasNewChild = async ({ pid }: ProcessInfo): Promise<boolean> =>
         (await processes.children(pid)).some((child) => !old.has(processKey(child)));
-      const hasLoggedError = async ({ pid }: ProcessInfo): Promise<boolean> => {
+      const hasLogged = async ({ pid }: ProcessInfo, line: RegExp): Promise<boolean> => {
         const ownPid = (await processes.namespacePids(pid)).at(-1);
-        return new RegExp(`^[\\d/]+ [\\d:]+ \\[(?:emerg|crit|error)\\] ${ownPid}#`, 'm').test(
-          await files.tail(logFile, logEnd),
+        return [...(await files.tail(logFile, logEnd)).matchAll(line)].some(
+          ([, by]) => Number(by) === ownPid,
         );
       };
       return async (main, deadline) => {
         const result = await poll(main, deadline);
+        if (await hasLogged(main, SPAWN_FAILURE))
+          return { state: 'rejected', reason: "it couldn't start all of its new workers" };
         if (result.state !== 'pending') return result;
         const isBusy = await isLoading(main);
         if (isBusy) loadingUntilMs = Math.min(clock.monotonicMs() + HANDOVER_MS, limitMs);
-        const [hasForked, hasFailed] = [await hasNewChild(main), await hasLoggedError(main)];
+        const [hasForked, hasFailed] = [await hasNewChild(main), await hasLogged(main, ERROR)];
         if (!isBusy && !hasForked && hasFailed) return { state: 'rejected', reason: 'its reload failed' };
         // An old worker that hangs is no reason for a rollback. It keeps the files from being in effect.
-        const isInconclusive = result.isInconclusive === true || (hasForked && !hasFailed);
+        const isInconclusive = result.isInconclusive ?? (hasForked && !hasFailed);
         return { ...result, isInconclusive, isLoading: clock.monotonicMs() < loadingUntilMs };
       };
     },

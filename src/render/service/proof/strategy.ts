@@ -15,12 +15,13 @@ export interface ProofStrategy {
   readonly seesEveryReload?: boolean;
   /**
    * Called immediately before the reload. Records the state that the returned poll compares with, after waiting until
-   * the service is ready for a reload. `main` is undefined if the service is about to be started.
+   * the service is ready for a reload. `main` is undefined if the service is about to be started. `workerCount` is that
+   * of `Analysis`.
    */
   captureBaseline(
     main: ProcessInfo | undefined,
     signal: AbortSignal,
-    change?: Pick<ServiceChange, 'purpose' | 'isResumed'>,
+    change?: Pick<ServiceChange, 'purpose' | 'isResumed'> & { readonly workerCount?: number | undefined },
   ): Promise<ProofPoll>;
   /** Whether a reload is under way, by anyone. It may have read the previous files, so a change waits for its end. */
   isReloading?(main: ProcessInfo): Promise<boolean>;

@@ -9,7 +9,7 @@ export function workersStrategy(title: string, host: Host): ProofStrategy {
   const pattern = new RegExp(title);
   const listWorkers = async (main: ProcessInfo): Promise<readonly ProcessInfo[]> => {
     const children = await host.processes.children(main.pid);
-    const titles = await Promise.all(children.map(({ pid }) => host.processes.commandLine(pid)));
+    const titles = await host.processes.commandLines(children.map(({ pid }) => pid));
     return children.filter((_child, index) => pattern.test(titles[index] ?? ''));
   };
   return {
@@ -18,7 +18,7 @@ export function workersStrategy(title: string, host: Host): ProofStrategy {
     // nginx blocks its signals except while it waits for them, so also while a reload waits for a port or for DNS.
     isReloading: (main) => host.processes.defers(main.pid, 'SIGHUP'),
 
-    async captureBaseline(before) {
+    async captureBaseline(before, _signal, change) {
       // All children count as old: one that was just forked doesn't have a worker's title yet.
       const old = new Set(
         before === undefined ? [] : (await host.processes.children(before.pid)).map(processKey),
@@ -35,6 +35,13 @@ export function workersStrategy(title: string, host: Host): ProofStrategy {
         const remaining = workers.filter((worker) => old.has(processKey(worker)));
         const newCount = workers.length - remaining.length;
         if (newCount === 0) return { state: 'pending', reason: 'no new workers' };
+        const { workerCount = 1 } = change ?? {};
+        if (newCount < workerCount)
+          return {
+            state: 'pending',
+            reason: `only ${newCount} of ${workerCount} new workers`,
+            isInconclusive: false,
+          };
         const reason = `${newCount} new worker${newCount === 1 ? '' : 's'}`;
         // A crashed worker is replaced too, but then the others keep listening. After a reload, old workers may remain
         // until their last connection closes, but without listeners.

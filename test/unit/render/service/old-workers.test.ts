@@ -5,26 +5,45 @@ import { apply, host, newHost, services, setSpec, spec, web } from './service-fi
 
 beforeEach(newHost);
 
-test('the pressure is the larger of old generations in 16, and their share of a quarter of the memory', async () => {
+test('the pressure is the share of old workers in a quarter of the memory, however many reloads there were', async () => {
   const main = host.start('proxy');
   const oldWorkers = new OldWorkers(host.processes);
+  const level = async () => (await oldWorkers.pressure(main, undefined)).level;
   const startWorkers = () => [1, 2].map(() => host.start('proxy', { parent: main.pid }));
   host.start('rotatelogs', { parent: main.pid, memoryBytes: 2 ** 30 });
   const first = startWorkers();
-  expect(await oldWorkers.pressure(main)).toBe(0);
-  for (let reload = 0; reload < 4; reload++) {
+  expect(await level()).toBe(0);
+  for (let reload = 0; reload < 40; reload++) {
     oldWorkers.recordReload(await host.processes.children(main.pid));
     startWorkers();
   }
-  expect(await oldWorkers.pressure(main)).toBe(4 / 16);
+  expect(await level()).toBe(0);
   for (const worker of first) worker.memoryBytes = 2 ** 28;
-  expect(await oldWorkers.pressure(main)).toBe(2);
+  expect(await level()).toBe(2);
   for (const { pid } of first) host.kill(pid);
-  expect(await oldWorkers.pressure(main)).toBe(3 / 16);
+  expect(await level()).toBe(0);
+});
+
+test.each([
+  [
+    { old: 448, free: 512, needed: 64 },
+    { level: 1, resource: 'processes', reloadsLeft: 8 },
+  ],
+  [
+    { old: 900, free: 60, needed: 64 },
+    { level: 2, resource: 'processes', reloadsLeft: 0 },
+  ],
+  [
+    { old: 1, free: 423, needed: 600 },
+    { level: 0, resource: 'memory' },
+  ],
+])('the slots %j are a pressure of %j', async (slots, expected) => {
+  const oldWorkers = new OldWorkers(host.processes);
+  expect(await oldWorkers.pressure(host.start('proxy'), { ...slots, remedy: '' })).toEqual(expected);
 });
 
 test('there is no pressure to go by if the proof sees no workers, or the reload command restarts', async () => {
-  const pressure = async () => (await host.finish(services(spec).prepare([]))).pressure;
+  const pressure = async () => (await host.finish(services(spec).prepare([]))).pressure?.level;
   await apply('second');
   expect(await pressure()).toBe(0);
   setSpec({ ...webSpec, proof: { type: 'sockets' } });

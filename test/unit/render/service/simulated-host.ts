@@ -178,7 +178,10 @@ export class SimulatedHost implements Host {
     isContained: () => Promise.resolve(this.isContained),
     hasOtherMounts: (pid) => Promise.resolve(this.running.get(pid)?.hasOtherMounts === true),
     ageMs: ({ pid }) => Promise.resolve(this.clock.monotonicMs() - (this.running.get(pid)?.startedAtMs ?? 0)),
-    memoryBytes: (pid) => Promise.resolve(this.running.get(pid)?.memoryBytes ?? 0),
+    commandLines: (pids) => Promise.all(pids.map((pid) => this.processes.commandLine(pid))),
+    memoryBytes: (pids) =>
+      Promise.resolve(pids.reduce((sum, pid) => sum + (this.running.get(pid)?.memoryBytes ?? 0), 0)),
+    descriptors: () => Promise.resolve({ limit: 65_536, open: undefined }),
     memoryLimitBytes: () => Promise.resolve(2 ** 30),
     uptimeMs: () => Promise.resolve(3_600_000),
     handles: (pid) =>

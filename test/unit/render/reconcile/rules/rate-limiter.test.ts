@@ -18,10 +18,38 @@ describe('reloadDelay', () => {
     ['under any pressure, at most ten seconds', undefined, 100, 10_000, 0],
     ['min_reload_interval instead of no pressure', 5_000, 0, 100, 4_900],
     ['min_reload_interval instead of much pressure', 0, 100, 0, 0],
-  ])('waits for: %s', (_what, minIntervalMs, pressure, sinceMs, expected) => {
+  ])('waits for: %s', (_what, minIntervalMs, level, sinceMs, expected) => {
+    const pressure = level === undefined ? undefined : ({ level, resource: 'memory' } as const);
     const policy = { ...SETTINGS, minIntervalMs, reloadedAtMs: NOW - sinceMs };
     const delay = reloadDelay([change('a')], policy, pressure, NO_LOOP, NOW);
     expect((delay?.untilMs ?? NOW) - NOW).toBe(expected);
+  });
+
+  it.each([
+    ['a drain goes first', { level: 2 }, true, 1_000, undefined],
+    ['but at most once a second', { level: 2 }, true, 999, 'memory'],
+    ['and not when the memory is nearly full', { level: 3 }, true, 9_000, 'memory'],
+    ['a change leaves room for a drain', { level: 1, reloadsLeft: 2 }, false, 1e9, 'noRoom'],
+    ['a drain takes that room', { level: 1, reloadsLeft: 2 }, true, 1e9, undefined],
+    ['a drain leaves room for a rollback', { level: 1, reloadsLeft: 1 }, true, 1e9, 'noRoom'],
+    ['a few old workers stop no large service', { level: 0.1, reloadsLeft: 1 }, false, 0, undefined],
+  ])('%s', (_what, pressure, isForDrain, sinceMs, limit) => {
+    const policy = { ...SETTINGS, minIntervalMs: undefined, reloadedAtMs: NOW - sinceMs };
+    const delay = reloadDelay(
+      [change('a')],
+      policy,
+      { ...pressure, resource: 'memory' },
+      NO_LOOP,
+      NOW,
+      isForDrain,
+    );
+    expect(delay?.reason).toEqual(limit && { code: 'RateLimited', limit });
+  });
+
+  it('min_reload_interval does not lift the limit of processes', () => {
+    const pressure = { level: 2, resource: 'processes', reloadsLeft: 0 } as const;
+    const delay = reloadDelay([change('a')], { ...SETTINGS, minIntervalMs: 0 }, pressure, NO_LOOP, NOW);
+    expect(delay?.reason).toMatchObject({ limit: 'noRoom' });
   });
 });
 

@@ -74,7 +74,7 @@ export class SimulatedService implements Service {
   needsReload?: (files: readonly FileChange[]) => Promise<boolean>;
   /** Whether confetd has to stop and start it for a change. */
   isRestartedFor: (change: ServiceChange) => boolean = () => false;
-  pressure: number | undefined;
+  pressure: Preparation['pressure'];
   /** When it runs a deferred check. With `never`, its runtime updates succeed. */
   checks: 'first' | 'beside' | 'never' = 'first';
   /** The files of the last call of `prepare`. */

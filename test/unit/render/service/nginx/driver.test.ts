@@ -229,10 +229,17 @@ describe('startup settings', () => {
 
 describe('the proof', () => {
   /** The master loads its files for `loadingMs`. It logs `line` at once, and then starts a worker if `loads`. */
-  async function reload(loadingMs: number, line: (pid: number) => string, loads: boolean) {
+  async function reload(
+    loadingMs: number,
+    line: (pid: number) => string,
+    loads: boolean,
+    workerCount?: number,
+  ) {
     const master = startMaster();
     host.texts.set(LOG, `2026/01/01 00:00:00 [emerg] ${master.pid}#0: earlier\n`);
-    const poll = await driver.proofStrategy(SPEC).captureBaseline(master, forever);
+    const poll = await driver
+      .proofStrategy(SPEC)
+      .captureBaseline(master, forever, { purpose: 'change', workerCount });
     const endMs = host.clock.monotonicMs() + loadingMs;
     host.processes.defers = async () => host.clock.monotonicMs() < endMs;
     host.texts.set(LOG, `${host.texts.get(LOG)}2026/01/01 00:00:01 ${line(master.pid)}\n`);
@@ -259,4 +266,30 @@ describe('the proof', () => {
   ])('%s', async (_title, loadingMs, line, loads, expected) => {
     expect(await reload(loadingMs, line, loads)).toMatch(expected);
   });
+
+  test.each([
+    'no more than 1024 processes can be spawned',
+    'fork() failed while spawning "worker process" (11: Resource temporarily unavailable)',
+  ])('fails despite a new worker after: %s', async (alert) => {
+    expect(await reload(0, (pid) => `[alert] ${pid}#0: ${alert}`, true)).toMatch(
+      /^rejected: it couldn't start/,
+    );
+  });
+
+  test('fails if workers are missing, although the log says nothing', async () => {
+    expect(await reload(20, foreign, true, 2)).toBe('rejected: only 1 of 2 new workers within 3 s');
+  });
+});
+
+test('the slots for workers are limited by the table of processes, and by open files', async () => {
+  const master = startMaster();
+  for (const title of ['worker process', 'worker process', 'worker process is shutting down'])
+    host.start('nginx', { parent: master.pid, title: `nginx: ${title}` });
+  const slots = async (count: string) => {
+    const { workerCount } = await analyze([change(MAIN, '', `worker_processes ${count};`, 'main')], master);
+    return driver.workerSlots?.(master, workerCount);
+  };
+  expect(await slots('auto')).toMatchObject({ free: 1_021, old: 1, needed: 2 });
+  host.processes.descriptors = async () => ({ limit: 1_024, open: 14 });
+  expect(await slots('64')).toMatchObject({ free: 497, old: 1, needed: 64 });
 });

@@ -1,0 +1,47 @@
+/**
+ * How many more processes nginx's master can start. A master that can't start new workers at a reload still retires the
+ * old ones, and nothing then serves its clients.
+ */
+import type { WorkerSlots } from '../driver.js';
+import type { Processes, ProcessInfo } from '../host.js';
+import type { Configuration } from './configuration.js';
+import { isRetiredTitle } from './processes.js';
+
+/** The size of the master's table of children, NGX_MAX_PROCESSES. */
+const MAX_PROCESSES = 1_024;
+/** The master keeps both ends of a socket pair for each child. */
+const DESCRIPTORS_PER_CHILD = 2;
+/** A worker inherits the master's descriptors, and exits unless it can open a few more. */
+const SPARE_DESCRIPTORS = 16;
+/** The assumed number of logs and listeners, if confetd may not count the master's descriptors. */
+const ASSUMED_DESCRIPTORS = 64;
+
+/** The value of `worker_processes`; undefined if that is `auto`, or isn't in the files. */
+export function configuredWorkers({ statements }: Configuration): number | undefined {
+  return Number(statements.find(({ name }) => name === 'worker_processes')?.args[0]) || undefined;
+}
+
+/** Without a `configured` number, a reload is assumed to start as many processes as it replaces. */
+export async function findWorkerSlots(
+  { pid }: ProcessInfo,
+  configured: number | undefined,
+  processes: Processes,
+): Promise<WorkerSlots> {
+  const children = await processes.children(pid);
+  const titles = await processes.commandLines(children.map((child) => child.pid));
+  const old = titles.filter(isRetiredTitle).length;
+  const { limit, open = ASSUMED_DESCRIPTORS + DESCRIPTORS_PER_CHILD * children.length } =
+    await processes.descriptors(pid);
+  const byDescriptors = Math.floor((limit - open - SPARE_DESCRIPTORS) / DESCRIPTORS_PER_CHILD);
+  const byTable = MAX_PROCESSES - children.length;
+  // With a cache, each reload also starts a manager and a loader.
+  const helpers = titles.some((title) => title.includes('cache manager')) ? 2 : 0;
+  return {
+    free: Math.max(0, Math.min(byTable, byDescriptors)),
+    old,
+    needed: (configured ?? Math.max(1, children.length - old)) + helpers,
+    remedy: `${old > 0 ? 'end its old workers (worker_shutdown_timeout)' : 'lower worker_processes'}${
+      byDescriptors < byTable ? `, or raise its limit of ${limit} open files (LimitNOFILE)` : ''
+    }`,
+  };
+}
