@@ -132,8 +132,8 @@ export async function changeServers(program: Program, kind: ServiceKind, pace: P
       clearInterval(watchMemory);
     }
     const lines = kind.badChanges(0)['a syntax error'] ?? '';
-    const badChange = await observeBadChange(proxy, running, lines, BAD_CHANGE_WATCH_MS, load).finally(() =>
-      load.stop(),
+    const badChange = await observeBadChange(proxy, running, lines, BAD_CHANGE_WATCH_MS, load).finally(
+      () => void load.stop(),
     );
     const { requests, failures } = await load.stop();
     return {

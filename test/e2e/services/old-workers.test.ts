@@ -55,6 +55,13 @@ describe.skipIf(!peers('nginx', 'haproxy'))('old workers', () => {
     expect(host.logged('old workers')).toEqual([]);
   });
 
+  test('are replaced within the time that a wait prints', async () => {
+    const { stdout } = await (await startHost('nginx')).change('--wait', '-w', 'json');
+    const times = stdout.match(/"latency_ms":[\d.]+/g) ?? [];
+    // The time of the only file is that of the whole change.
+    expect(times).toEqual([times[0], times[0]]);
+  });
+
   test.skipIf(!hasNamespaces).each([
     ['nginx', 'worker_shutdown_timeout'],
     ['haproxy', 'hard-stop-after'],

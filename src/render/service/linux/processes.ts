@@ -17,6 +17,11 @@ const TICK_MS = 10;
 /** The PID namespace of the host has a fixed inode, PROC_PID_INIT_INO. */
 const HOST_PID_NAMESPACE = 'pid:[4026531836]';
 
+/** A list with at least this many children is examined once in this time, unless it changes. */
+const LONG_LIST = { length: 16, reuseMs: 200 };
+
+let lastLongList: { pids: string; atMs: number; found: readonly ProcessInfo[] } | undefined;
+
 /** Processes as /proc shows them. */
 export const linuxProcesses: Processes = {
   visible: () => Promise.resolve(read('/proc/self/stat') !== ''),
@@ -35,7 +40,7 @@ export const linuxProcesses: Processes = {
 
   async children(pid) {
     const pids = listChildren(pid);
-    const candidates = await (pids === undefined ? all() : mapInBatches(pids, find));
+    const candidates = await (pids === undefined ? all() : findListed(pids));
     return candidates.filter(({ parent }) => parent === pid);
   },
 
@@ -160,6 +165,18 @@ function listChildren(pid: number): readonly number[] | undefined {
   } catch {
     return undefined;
   }
+}
+
+/**
+ * One reload asks for the children of a master about ten times, and hundreds of them may be old workers. A new or reaped
+ * child changes the list, so a reused result can only miss that a child has just become a zombie or another program.
+ */
+async function findListed(list: readonly number[]): Promise<readonly ProcessInfo[]> {
+  if (list.length < LONG_LIST.length) return mapInBatches(list, find);
+  const [pids, atMs] = [list.join(), sinceBootMs()];
+  if (lastLongList?.pids !== pids || atMs - lastLongList.atMs > LONG_LIST.reuseMs)
+    lastLongList = { pids, atMs, found: await mapInBatches(list, find) };
+  return lastLongList.found;
 }
 
 /**

@@ -24,7 +24,7 @@ import {
 } from './startup-settings.js';
 import { findUses } from './uses.js';
 import { readNginxWarnings } from './warnings.js';
-import { configuredWorkers, findWorkerSlots } from './worker-slots.js';
+import { configuredWorkers, workerSlotCounter } from './worker-slots.js';
 
 const SAME: StartupSettings = { state: 'same', loaded: '', example: '' };
 const NO_ANALYSIS: Analysis = {
@@ -136,7 +136,7 @@ export function nginxDriver(host: Host, inspector: StartInspector): Driver {
     rejectsAsWhole: true,
     survivesReloads: true,
     oldWorkersSetting: 'worker_shutdown_timeout',
-    workerSlots: (main, count) => findWorkerSlots(main, count, host.processes),
+    workerSlots: workerSlotCounter(host.processes),
     transition: (lookup) => findTransition(lookup, host),
     listenAddresses: (spec) => listenAddresses(spec).catch(() => []),
     routing,

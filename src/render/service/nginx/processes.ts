@@ -20,6 +20,10 @@ export async function findTransition({ main, hasPidFile }: Running, host: Host):
   if (!hasPidFile && !isMasterTitle(await processes.commandLine(main.pid)))
     return `its process ${main.pid} is starting`;
   const children = await workersOf(main, processes);
+  const [newest] = children;
+  // In the usual case one title decides, however many old workers there are.
+  if (hasPidFile && newest !== undefined && !isRetiredTitle(await processes.commandLine(newest.pid)))
+    return undefined;
   const titles = await processes.commandLines(children.map(({ pid }) => pid));
   // The new binary of an upgrade is a child of the master, which has renamed its PID file to make room for the child's.
   const successor = children.find(

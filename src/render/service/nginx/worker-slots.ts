@@ -2,8 +2,9 @@
  * How many more processes nginx's master can start. A master that can't start new workers at a reload still retires the
  * old ones, and nothing then serves its clients.
  */
-import type { WorkerSlots } from '../driver.js';
-import type { Processes, ProcessInfo } from '../host.js';
+import type { Driver } from '../driver.js';
+import type { Processes } from '../host.js';
+import { processKey } from '../process/tree.js';
 import type { Configuration } from './configuration.js';
 import { isRetiredTitle } from './processes.js';
 
@@ -22,26 +23,29 @@ export function configuredWorkers({ statements }: Configuration): number | undef
 }
 
 /** Without a `configured` number, a reload is assumed to start as many processes as it replaces. */
-export async function findWorkerSlots(
-  { pid }: ProcessInfo,
-  configured: number | undefined,
-  processes: Processes,
-): Promise<WorkerSlots> {
-  const children = await processes.children(pid);
-  const titles = await processes.commandLines(children.map((child) => child.pid));
-  const old = titles.filter(isRetiredTitle).length;
-  const { limit, open = ASSUMED_DESCRIPTORS + DESCRIPTORS_PER_CHILD * children.length } =
-    await processes.descriptors(pid);
-  const byDescriptors = Math.floor((limit - open - SPARE_DESCRIPTORS) / DESCRIPTORS_PER_CHILD);
-  const byTable = MAX_PROCESSES - children.length;
-  // With a cache, each reload also starts a manager and a loader.
-  const helpers = titles.some((title) => title.includes('cache manager')) ? 2 : 0;
-  return {
-    free: Math.max(0, Math.min(byTable, byDescriptors)),
-    old,
-    needed: (configured ?? Math.max(1, children.length - old)) + helpers,
-    remedy: `${old > 0 ? 'end its old workers (worker_shutdown_timeout)' : 'lower worker_processes'}${
-      byDescriptors < byTable ? `, or raise its limit of ${limit} open files (LimitNOFILE)` : ''
-    }`,
+export function workerSlotCounter(processes: Processes): NonNullable<Driver['workerSlots']> {
+  /** A retired worker stays retired, so its title isn't read again. */
+  let retired = new Set<string>();
+  return async ({ pid }, configured) => {
+    const children = await processes.children(pid);
+    const others = children.filter((child) => !retired.has(processKey(child)));
+    const titles = await processes.commandLines(others.map((child) => child.pid));
+    const current = new Set(others.filter((_child, at) => !isRetiredTitle(titles[at] ?? '')));
+    retired = new Set(children.filter((child) => !current.has(child)).map(processKey));
+    const old = retired.size;
+    const { limit, open = ASSUMED_DESCRIPTORS + DESCRIPTORS_PER_CHILD * children.length } =
+      await processes.descriptors(pid);
+    const byDescriptors = Math.floor((limit - open - SPARE_DESCRIPTORS) / DESCRIPTORS_PER_CHILD);
+    const byTable = MAX_PROCESSES - children.length;
+    // With a cache, each reload also starts a manager and a loader.
+    const helpers = titles.some((title) => title.includes('cache manager')) ? 2 : 0;
+    return {
+      free: Math.max(0, Math.min(byTable, byDescriptors)),
+      old,
+      needed: (configured ?? Math.max(1, current.size)) + helpers,
+      remedy: `${old > 0 ? 'end its old workers (worker_shutdown_timeout)' : 'lower worker_processes'}${
+        byDescriptors < byTable ? `, or raise its limit of ${limit} open files (LimitNOFILE)` : ''
+      }`,
+    };
   };
 }
