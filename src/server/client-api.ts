@@ -15,7 +15,7 @@ import type { ServeStream } from './http2/stream.js';
 import { gatewayRoutes } from './json-gateway/routes.js';
 import { Listener, type ListenerLimits } from './listener/listener.js';
 import { RequestBudget } from './listener/request-budget.js';
-import { queueHttp, RequestQueue } from './listener/request-queue.js';
+import { RequestQueue } from './listener/request-queue.js';
 import type { ListenerTls } from './listener/tls-files.js';
 import { maxReceiveBytes } from './methods/limits.js';
 import { createMethodTable, type MethodTable, type MethodTableDeps } from './methods/table.js';
@@ -82,8 +82,8 @@ export class ClientApi extends Listener {
     });
     super({
       grpc,
-      http: queueHttp(queue, enforceBrowserPolicy(gate.http(http), options.browsers)),
-      onAccepted: () => queue.onAccepted(),
+      http: enforceBrowserPolicy(gate.http(http), options.browsers),
+      queue,
       admit: gate.admit,
       clock,
       log,

@@ -17,6 +17,7 @@ import {
   parseListenUrl,
   unavailableAddressReason,
 } from './listen-url.js';
+import { queueHttp, type RequestQueue } from './request-queue.js';
 import { sniff, sniffTls } from './sniff.js';
 import type { ListenerTls } from './tls-files.js';
 import { createHandshaker, HandshakeErrorLog } from './tls-server.js';
@@ -68,8 +69,8 @@ export interface ListenerDeps {
   readonly http: HttpHandler;
   /** Without it, requests to upgrade a connection are served like others. */
   readonly upgrade?: Upgrade;
-  /** Called for each new connection, before anything is read from it. */
-  readonly onAccepted?: () => void;
+  /** Is told of each new connection, and decides when HTTP/1 requests start. Without it, they start at once. */
+  readonly queue?: RequestQueue;
   /** A new connection isn't served until this resolves, and is closed if the result is false. Must not reject. */
   readonly admit?: ((socket: Socket) => Promise<boolean>) | undefined;
   readonly clock: Clock;
@@ -113,7 +114,8 @@ export class Listener {
   constructor(deps: ListenerDeps) {
     this.#deps = deps;
     this.#limits = { ...DEFAULT_LISTENER_LIMITS, ...deps.limits };
-    this.#http = serializePipelined(deps.http, () => this.#closing !== undefined);
+    const http1 = deps.queue === undefined ? deps.http : queueHttp(deps.queue, deps.http);
+    this.#http = serializePipelined(http1, () => this.#closing !== undefined);
     this.#httpOverHttp2 = httpOverHttp2(deps.http, this.#limits, deps.clock);
     this.#handshakeErrors = new HandshakeErrorLog(deps.clock, deps.log, deps.warnsOfAborts);
   }
@@ -264,7 +266,7 @@ export class Listener {
 
   /** Takes a new connection through its TLS handshake, if it has one. */
   #accept(socket: Socket, port: Port): void {
-    this.#deps.onAccepted?.();
+    this.#deps.queue?.onAccepted();
     this.#sockets.add(socket);
     socket.on('close', () => this.#sockets.delete(socket));
     const { handshaker, allowsPlaintext } = port;

@@ -58,7 +58,7 @@ export class RequestQueue {
 }
 
 /**
- * Lets HTTP requests wait in the queue, and drops those whose client leaves meanwhile. The first request of an HTTP/1
+ * Lets HTTP/1 requests wait in the queue, and drops those whose client leaves meanwhile. The first request of a
  * connection doesn't wait: health checkers may close their side after it, and Node.js then sends no response.
  */
 export function queueHttp(queue: RequestQueue, serve: HttpHandler): HttpHandler {
