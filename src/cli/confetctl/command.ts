@@ -13,7 +13,7 @@ import type { CliDeps } from './deps.js';
 import { type Globals, loadTlsOptions, withHostCertificate } from './globals.js';
 import { lineReader } from './lines.js';
 
-const CONNECT_ADVICE = 'check that the server runs, and --endpoints or ETCDCTL_ENDPOINTS';
+const CONNECT_ADVICE = 'start confetd, or give its address with --endpoints or ETCDCTL_ENDPOINTS';
 
 /** One run of one command. */
 export class Invocation {

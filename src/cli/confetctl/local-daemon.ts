@@ -44,7 +44,7 @@ export async function localEndpoints(
     if (await deps.isListening(DEFAULT_ADDRESS, timeoutMs)) return globals.endpoints;
     if (clock.monotonicMs() >= deadlineMs)
       return failure(
-        `can't connect: found no socket to use, and nothing listens on ${globals.endpoints.join()}\n${localAdvice(sockets, command)}`,
+        `can't connect: found no daemon's socket to use, and nothing listens on ${globals.endpoints.join()}\n${localAdvice(sockets, command)}`,
       );
     await sleep(clock, POLL_INTERVAL_MS);
   }
@@ -56,7 +56,7 @@ export function localAdvice(sockets: readonly LocalSocket[], command: string): s
   if (usable.length > 0) return `To ask the daemon of this host:\n${commandList(usable, command)}`;
   if (sockets.length > 0)
     return `Other accounts have daemons on this host. To ask one whose account you trust:\n${commandList(sockets, command)}`;
-  return 'No confetd that renders was found on this host: start it, or run the command on its host. If it runs here, see whether its log warns about its socket.';
+  return 'Start confetd, or run this command on the host that renders the files. If confetd is already rendering files here, look for a warning about its socket in its log.';
 }
 
 /** The command as shell text, with its own flags, the output format and the user, but without a password. */

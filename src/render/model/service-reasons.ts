@@ -40,7 +40,7 @@ export function serviceWarning(
     case 'running':
       return atChange?.code === 'Unverified' ? atChange : undefined;
     case 'stopped':
-      return { code: 'NotRunning', service, detail: health.reason };
+      return { code: 'NotRunning', service, detail: `it isn't running: ${health.reason}` };
     case 'unknown':
       return atChange ?? { code: 'Unverified', service, detail: health.reason };
     case 'crashed':

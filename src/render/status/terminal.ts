@@ -137,11 +137,11 @@ function withoutHeader(diff: string): string {
   return diff.replace(/^--- .*\n\+\+\+ .*\n/, '');
 }
 
-/** Such as ` · nginx took it after 200 ms`. */
+/** Such as ` · nginx loaded it after 200 ms`. */
 function describeService(service: ServiceSummary | undefined): string {
   if (service === undefined) return '';
   const { name, status, reason, durationMs } = service;
-  if (status === 'active') return ` · ${name} took it after ${duration(durationMs)}`;
+  if (status === 'active') return ` · ${name} loaded it after ${duration(durationMs)}`;
   if (status === 'restartRequired') return ` · not in effect: ${name}: ${reason}`;
   return status === 'stopped' ? ` · ${name} isn't running` : ` · unverified: ${name}: ${reason}`;
 }

@@ -165,12 +165,12 @@ export const BLOCKED = {
     quotes: 'names',
     message({ kind, keys, backend, missing }, dest) {
       const unknown = (what: string, until: string): string =>
-        `${what}, and this daemon has no record of writing the file: it is kept until there is ${until}`;
+        `${what}, so the existing file is kept until there is ${until} (this daemon has no record of having written it)`;
       const kept = (ofFile: string): string =>
         missing === undefined ? `${dest} ${ofFile}` : heldText(missing);
       switch (kind) {
         case 'emptyStore':
-          return unknown('none of the keys that its template reads exists', 'a key');
+          return unknown('none of the keys that its template reads exists', 'such a key');
         case 'onlyOwnKeys':
           return unknown('its template finds only keys that this host registers', 'another key');
         case 'emptyEntry':
@@ -187,7 +187,7 @@ export const BLOCKED = {
       kind === 'expired'
         ? [acceptLoss(situation)]
         : acceptSource(
-            kind === 'vanished' ? 'If they were deleted on purpose' : 'To write it without keys',
+            kind === 'vanished' ? 'If they were deleted on purpose' : 'To write the file without these keys',
             situation,
           ),
   }),
@@ -215,8 +215,12 @@ export const BLOCKED = {
     summary: "the receiver has refused the hook's request",
     message: (response) => `hook refused: ${withOutput(response)}`,
     steps: (_, { dest }) => [
-      run('Later changes wait. After correcting the receiver or the url', 'render retry', dest),
-      run('To skip what was refused', 'render accept', dest),
+      run(
+        'Later changes are queued. After you have fixed the receiver or the url, to try again',
+        'render retry',
+        dest,
+      ),
+      run('To skip the refused changes', 'render accept', dest),
     ],
   }),
 };

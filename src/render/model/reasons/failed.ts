@@ -225,7 +225,7 @@ export const FAILED = {
         ? []
         : [
             retryAfterCorrection(situation),
-            run('To skip the changes that it has failed on', 'render accept', situation.dest),
+            run('To skip the changes that the hook has failed on', 'render accept', situation.dest),
           ],
   }),
 };
@@ -247,7 +247,7 @@ function rejectionSteps({ awaitsStart }: object & AwaitsStart, situation: Situat
 function definitionText({ detail, usesLastValid }: DefinitionError): string {
   return lines(
     detail,
-    usesLastValid ? 'The last valid version stays in use, also for changes of keys' : undefined,
+    usesLastValid ? 'The last valid version stays in use, so changes of keys are still applied' : undefined,
   );
 }
 
@@ -260,7 +260,7 @@ function retryAfterRepair({ dest }: Situation): Step {
 }
 
 function retryAfterCorrection({ dest }: Situation): Step {
-  return run('Correct that first. To try again without waiting', 'render retry', dest);
+  return run('After you have fixed the cause, to try again at once', 'render retry', dest);
 }
 
 function restartSteps({ service }: OfService, { dest }: Situation): readonly Step[] {

@@ -33,7 +33,7 @@ export const WARNINGS = {
     quotes: 'names',
     caveat: 'unconfirmed',
     message: ({ service }) =>
-      `${service} doesn't include this file, so it is neither checked nor loaded: add it to the configuration of ${service}, then reload that`,
+      `${service} doesn't include this file, so it is neither checked nor loaded: include it in the configuration of ${service}, then reload ${service}`,
   }),
 
   /** The service accepts its files, but the change of this file at the revision `since` has brought a warning. */

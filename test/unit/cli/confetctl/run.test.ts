@@ -96,7 +96,7 @@ describe('without a server', () => {
     expect(run.stderr).toMatch(
       /^Error: can't connect: 127\.0\.0\.1:1: connection refused .*ECONNREFUSED.*\n$/,
     );
-    expect(run.stderr).toContain('check that the server runs, and --endpoints or ETCDCTL_ENDPOINTS');
+    expect(run.stderr).toContain('start confetd, or give its address with --endpoints or ETCDCTL_ENDPOINTS');
   });
 
   test('CONFETCTL_ overrides ETCDCTL_, a flag overrides both, and an unknown variable causes a warning', async () => {

@@ -47,7 +47,7 @@ describe('what the terminal shows', () => {
     const service = { name: 'nginx', status: 'active', reason: '2 new workers', durationMs: 212 } as const;
     const brief = { ...written, diff: undefined };
     expect(shown({ ...brief, service })).toBe(
-      'out/nginx.conf  written  rev 2 · nginx took it after 212 ms\n',
+      'out/nginx.conf  written  rev 2 · nginx loaded it after 212 ms\n',
     );
     const stopped = { ...service, status: 'stopped', reason: 'there is no PID file' } as const;
     expect(shown({ ...brief, createdLines: 26, service: stopped })).toBe(
