@@ -31,7 +31,7 @@ export class ManagedFile implements Destination {
   activatedAtMs = Number.NEGATIVE_INFINITY;
   /** What its program runs with. */
   loaded: Text;
-  /** What confetd may take for loaded instead, because of one of the limits in life-of-a-file.md. */
+  /** What confetd may take for loaded instead, because of one of the limits in docs/guarantees.md. */
   readonly believed = new Set<Text>();
   /** Everything that its program has ever run with. */
   readonly everLoaded = new Set<Text>();

@@ -63,7 +63,7 @@ export class OtherAdmin {
     if (text === file.text) this.#world.trace.add('file', `${file.dest} is touched`);
     checks.reloads.onTouched(file, text);
     checks.files.onFailure();
-    // See "Limits" in life-of-a-file.md: a file that is as desired before confetd has applied any counts as loaded.
+    // See docs/guarantees.md: a file that is as desired before confetd has applied any counts as loaded.
     if (parse(text) !== undefined && ![...file.everLoaded].some(parse)) file.believed.add(text);
     disk.edit(file.dest, text);
   }

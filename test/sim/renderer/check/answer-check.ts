@@ -164,7 +164,7 @@ export class AnswerCheck {
       if (program === undefined || !isStable(file)) continue;
       if (!isChanged(key) && !(isChanged(SHARED_KEY) && keys.value(key, revision) !== undefined)) continue;
       if (file.isForeign && keys.value(key, revision) === undefined) continue;
-      // See "Limits" in life-of-a-file.md: the wait doesn't cover a later removal, which a stopped service can't load.
+      // See docs/guarantees.md: the wait doesn't cover a later removal, which a stopped service can't load.
       if (
         text === undefined &&
         keys.value(key, revision) !== undefined &&
@@ -193,7 +193,7 @@ export class AnswerCheck {
     const world = this.#world;
     const { clock, destinations, host, keys } = world;
     const beganAtMs = clock.monotonicMs();
-    // See "Limits" in life-of-a-file.md: without a state directory, nothing is known about earlier reloads.
+    // See docs/guarantees.md: without a state directory, nothing is known about earlier reloads.
     if (!host.hasState) for (const file of destinations) file.believed.add(file.text);
     return ({ revision }) => {
       for (const file of destinations) {

@@ -119,7 +119,7 @@ export class LivenessCheck {
     await this.#converge(invariant, RECOVERY_MS);
   }
 
-  /** See "Limits" in life-of-a-file.md: with `on_drift = "report"`, a broken edit holds up the other files of its program. */
+  /** See docs/guarantees.md: with `on_drift = "report"`, a broken edit holds up the other files of its program. */
   #isBrokenEdit(edited: ResourceStatus, other: ResourceStatus): boolean {
     const { program, text, treatment } = this.#world.file(edited.dest);
     if (treatment?.file.settings.includes('on_drift = "report"') !== true) return false;

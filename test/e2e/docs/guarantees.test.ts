@@ -1,0 +1,74 @@
+// The examples of docs/guarantees.md, and those of the references that use the same host.
+import { chmodSync } from 'node:fs';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { claimPort, writeFiles } from '../../support/daemon.js';
+import { peers } from '../../support/peers.js';
+import { expectShown } from '../../support/shown-output.js';
+import { Reader } from '../how-to/reader.js';
+import { Page } from '../operations/lan.js';
+
+/** Completes the page's part of the template, so that nginx needs nothing outside of its directory. */
+function template(part: string, directory: string, port: number): string {
+  const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
+    (name) => `${name}_temp_path ${directory}/tmp;`,
+  );
+  return `pid ${directory}/nginx.pid;
+error_log ${directory}/error.log;
+events {}
+http {
+access_log off;
+${paths.join('\n')}
+${part}
+server { listen 127.0.0.1:${port}; location / { proxy_pass http://web; } }
+}
+`;
+}
+
+test.skipIf(!peers('nginx'))(
+  'waits, a drain and a bad change print what the pages show',
+  { timeout: 120_000 },
+  async () => {
+    const reader = await Reader.open('../guarantees');
+    const { directory } = reader;
+    // As in /etc. A file that others can't read is sensitive, so its errors would be redacted.
+    chmodSync(directory, 0o755);
+    writeFiles(directory, {
+      'conf.d/nginx.toml': reader.block('conf.d/nginx.toml').replace('/etc/nginx', directory),
+      'templates/nginx.conf.hbs': template(
+        reader.block('part of the template'),
+        directory,
+        await claimPort(),
+      ),
+    });
+    await reader.startDaemon(['--confdir', '.', '--name', 'lb1']);
+    const succeed = async (commands: string) => expect(await reader.run(commands)).toMatchObject({ code: 0 });
+    const follow = async (name: string, label: string, code = 0): Promise<void> => {
+      const page = new Page(name);
+      // Paths below the working directory would be shortened.
+      const result = await reader.run(`exec 2>&1\ncd templates\n${page.block(label)}`);
+      // A daemon at the default address doesn't add its endpoints to the commands that it suggests.
+      const output = result.stdout.replaceAll(directory, '/etc/nginx').replace(/ --endpoints[ =]\S+/g, '');
+      expectShown(output, page.outputOf(label));
+      expect(result.code).toBe(code);
+    };
+
+    onTestFinished(async () => void (await reader.run('kill $(cat nginx.pid)')));
+    await succeed(`confetctl put --wait /web/a 10.0.0.4:8001
+    PATH=$PATH:/usr/sbin nginx -p "$PWD" -c "$PWD/nginx.conf" -e "$PWD/error.log"
+    until [ -s nginx.pid ]; do sleep 0.05; done
+    confetctl put --wait /web/a 10.0.0.5:8001`);
+
+    // A status doesn't wait: it may be asked during a slow lookup of the service, or during a retry.
+    const patiently = { timeout: 30_000 };
+    await vi.waitFor(() => follow('guarantees.md', 'status'), patiently);
+    await follow('guarantees.md', 'wait');
+    await follow('guarantees.md', 'bad', 1);
+    await vi.waitFor(() => follow('reference/states.md', 'failed', 1), patiently);
+    // The same value fails again, and so does a good change of the same file.
+    for (const change of ['/upload-limit huge', '/web/a 10.0.0.4:8001'])
+      expect(await reader.run(`confetctl put --wait ${change}`)).toMatchObject({ code: 1 });
+    await succeed('confetctl del --wait /upload-limit');
+    await follow('guarantees.md', 'drain');
+    await follow('reference/exit-codes.md', 'typo', 1);
+  },
+);
