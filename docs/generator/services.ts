@@ -46,7 +46,7 @@ function describeSettings({ settings }: Recipe): string[] {
     if (help === '' && name in COMMON_SETTINGS) common.push(setting);
     else own.push(`${setting}${fallback === undefined ? ' (required)' : ''}: ${help}`);
   }
-  return common.length === 0 ? own : [common.join(', '), ...own];
+  return common.length === 0 ? own : [`Settings: ${common.join(', ')}`, ...own];
 }
 
 function describeRoles(recipe: Recipe, { roles }: FilledRecipe): string[] {
@@ -58,7 +58,7 @@ function describeRoles(recipe: Recipe, { roles }: FilledRecipe): string[] {
         ...(content === undefined ? [] : ['by content']),
       ];
       const help = recipe.roles.find((role) => role.name === name)?.help ?? '';
-      return `Role \`${name}\` (${selectors.join(', ')}): ${help}`;
+      return `File role \`${name}\` (${selectors.join(', ')}): ${help}`;
     });
 }
 
