@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { BUILD_TIMEOUT_MS } from '../../support/builds.js';
 import { eventually, scratch, writeFiles } from '../../support/daemon.js';
+import { shownFile } from '../how-to/entrypoint-page.js';
 import { Reader } from '../how-to/reader.js';
 import { Page } from '../operations/lan.js';
 import { Container, canRunContainers, initOf } from './container.js';
@@ -17,7 +18,7 @@ describe.skipIf(!canRunContainers())(
       const container = await Container.create();
       await container.sh('! command -v node && ! command -v nodejs');
       const reader = await Reader.open('entrypoint');
-      const stdout = reader.block('output');
+      const stdout = shownFile(reader, 'output');
       await container.copy(reader.directory, '/home/app');
       expect(await container.sh(`cd /home/app\n${reader.block('run')}`)).toBe(stdout);
       expect(await container.sh(`cd /home/app\n${reader.block('template')}`)).toBe(stdout);

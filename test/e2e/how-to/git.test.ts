@@ -13,28 +13,24 @@ test.skipIf(!peers('nginx')).each(eachStore())(
   async ({ etcd }) => {
     const reader = await Reader.open('git', [8080]);
     const read = (name: string) => readFileSync(join(reader.directory, name), 'utf8');
-    const [pullRequest, merge] = [reader.block('pull request'), reader.block('merge')];
-    expect(await reader.run(pullRequest)).toMatchObject({ code: 0 });
+    await reader.follow('pull request');
     const cluster = etcd === undefined ? undefined : await EtcdCluster.start(3, etcd);
     onTestFinished(() => cluster?.stop());
     await reader.startDaemon([
       ...reader.inline('confetd --').split(' ').slice(1),
       ...(cluster?.proxyFlags ?? []),
     ]);
-    expect(await reader.run(merge)).toMatchObject({
-      code: 0,
-      stdout: expect.stringMatching(/checked on \S+: 1 passed/),
-    });
+    const merge = () => reader.run(`exec 2>&1\n${reader.block('merge')}`);
+    const merged = await merge();
+    expect(merged).toMatchObject({ code: 0, stdout: expect.stringMatching(/checked on \S+: 1 passed/) });
+    if (cluster === undefined) reader.expectOutput('merge', merged.stdout);
     expect(read('nginx.conf')).toContain('keepalive_timeout 65s;');
 
-    writeFiles(reader.directory, { 'keys.yaml': read('keys.yaml').replace('65s', 'banana') });
-    for (const commands of [pullRequest, merge]) {
-      const { code, stdout, stderr } = await reader.run(commands);
-      expect([code, stdout + stderr]).toEqual([
-        1,
-        expect.stringContaining('"keepalive_timeout" directive invalid value'),
-      ]);
-    }
+    await reader.follow('bad change', 1);
+    expect(await merge()).toMatchObject({
+      code: 1,
+      stdout: expect.stringContaining('"keepalive_timeout" directive invalid value'),
+    });
     await reader.run(reader.inline('confetctl export'));
     expect(read('keys.yaml')).toContain('keepalive: "65s"');
   },
@@ -45,10 +41,9 @@ test.skipIf(!peers('nginx'))('the command for a container needs no namespaces', 
   writeFiles(reader.directory, { 'bin/unshare': '#!/bin/sh\nexit 1\n' });
   chmodSync(join(reader.directory, 'bin/unshare'), 0o755);
   const commands = `PATH=$PWD/bin:$PATH\n${reader.block('container')}`;
-  expect(await reader.run(commands)).toMatchObject({
-    code: 0,
-    stdout: expect.stringContaining('no problems'),
-  });
+  const { code, stdout } = await reader.run(`exec 2>&1\n${commands}`);
+  reader.expectOutput('container', stdout);
+  expect(code).toBe(0);
   expect(await reader.run(`sed -i s/65s/banana/ keys.yaml\n${commands}`)).toMatchObject({
     code: 1,
     stdout: expect.stringContaining('"keepalive_timeout" directive invalid value'),
@@ -62,7 +57,7 @@ test.skipIf(!peers('nginx'))('sites with TLS are checked with layers of keys, an
     const { code, stdout, stderr } = await reader.run(commands);
     return `${stdout}${stderr}exit ${code}`;
   };
-  expect(await run(reader.block('certificates'))).toMatch(/no problems.*exit 0$/s);
+  await reader.follow('certificates');
   const site = (upstreams: string) => `{domains: [a], upstreams: [${upstreams}], tls: false}`;
   writeFiles(reader.directory, { 'bad.yaml': `/sites/blog: "${site('10.0.0.1:99999')}"` });
   const layers = '--mock edge/keys.yaml --mock bad.yaml';

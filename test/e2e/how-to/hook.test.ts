@@ -8,10 +8,7 @@ test('a hook that fails says why, and gets its change once it is repaired', asyn
   // Keys that were written before the hook has started don't trigger it.
   await expect.poll(async () => (await status()).stdout).toMatch(/^up to date +.*releases#1/m);
 
-  expect(await reader.run(reader.block('fail'))).toMatchObject({
-    code: 1,
-    stderr: expect.stringContaining('log/releases.txt'),
-  });
+  expect(await reader.follow('fail', 1)).toContain('log/releases.txt');
   expect(await status()).toMatchObject({ code: 1 });
   // A change that the hook doesn't read has succeeded nevertheless.
   expect(await reader.run(`echo 'other: 1' | confetctl apply --wait -`)).toMatchObject({
@@ -20,6 +17,5 @@ test('a hook that fails says why, and gets its change once it is repaired', asyn
   });
   expect(await reader.run('confetctl render wait')).toMatchObject({ code: 1 });
 
-  const { code, stdout } = await reader.run(reader.block('repair'));
-  expect([code, stdout.slice(-reader.block('output').length)]).toEqual([0, reader.block('output')]);
+  await reader.follow('repair');
 });

@@ -60,7 +60,10 @@ async function startPod(overrides: Partial<PodSpec> = {}) {
   const [, port] = /listen (\d+)/.exec(reader.block('templates/nginx.conf.hbs')) ?? [];
   const get = async () => await (await fetch(`http://127.0.0.1:${port}`)).text();
   await eventually(async () => expect(await get()).toBe('hello\n'));
-  const put = () => reader.run(reader.inline('confetctl put'), { ETCDCTL_ENDPOINTS: store.endpoint });
+  const put = async () => {
+    const { stdout, stderr } = await reader.run(reader.block('put'), { ETCDCTL_ENDPOINTS: store.endpoint });
+    reader.expectOutput('put', stdout + stderr);
+  };
   return { store, sidecar, get, put, read: (name: string) => readFileSync(join(volume, name), 'utf8') };
 }
 

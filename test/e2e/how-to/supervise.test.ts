@@ -20,7 +20,7 @@ async function server(name: string) {
 }
 
 const haproxyFiles = (port: string) => ({
-  'conf.d/proxy.toml': `[template]\nsrc = "haproxy.cfg.hbs"\ndest = "haproxy.cfg"\nkeys = ["/web"]\n`,
+  'conf.d/web.toml': `[template]\nsrc = "haproxy.cfg.hbs"\ndest = "haproxy.cfg"\nkeys = ["/web"]\n`,
   'templates/haproxy.cfg.hbs': `defaults
   mode http
   timeout connect 5s
@@ -41,7 +41,7 @@ for (const [program, without] of [['nginx'], ['haproxy'], ['haproxy', /-S \S+ /]
     const [, port = ''] = /listen [\d.]+:(\d+)/.exec(reader.block('templates/nginx.conf.hbs')) ?? [];
     if (program === 'haproxy') {
       const files = haproxyFiles(port);
-      files['conf.d/proxy.toml'] += reader.inline('service = { name = "haproxy"');
+      files['conf.d/web.toml'] += reader.inline('service = { name = "haproxy"');
       writeFiles(reader.directory, files);
     }
     const line = reader.block(program).replace(without ?? /^/, '');
@@ -53,7 +53,9 @@ for (const [program, without] of [['nginx'], ['haproxy'], ['haproxy', /-S \S+ /]
     await eventually(() => get('/'), { what: () => daemon.process.output });
 
     const [a, b] = [await server('a'), await server('b')];
-    expect(await put(a.address)).toMatchObject({ code: 0, stderr: '' });
+    const first = await put(a.address);
+    expect(first).toMatchObject({ code: 0, stderr: '' });
+    if (program === 'nginx') reader.expectOutput('put', first.stdout);
     const download = await get('/download');
     expect(await put(b.address)).toMatchObject({ code: 0, stderr: '' });
     expect(await (await get('/')).text()).toBe('b');

@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS, SUITES } from '../../support/booted-host.js';
 import { NIGHTLY } from '../../support/nightly.js';
+import { expectShown } from '../../support/shown-output.js';
 import { Page } from '../operations/lan.js';
 
 const page = new Page('how-to/systemd.md');
@@ -72,8 +73,9 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the page on systemd, on %s', (sui
   test('the status line and the journal show a failure', async () => {
     await declare('broken', '{{getv "/missing"}}', 'dest = "/run/broken.conf"');
     await expect.poll(status, { timeout: 30_000 }).toBe('files: 1 failed, 2 up to date\n');
-    const shown = await host.sh(page.block('look'));
-    expect(shown).toMatch(/Status: "files: 1 failed.*confetd\[\d+\]: \{"level":"error".*\/missing/s);
+    expectShown(await host.sh(page.block('status')), page.outputOf('status'));
+    const shown = await host.sh(page.block('journal'));
+    expectShown(shown, page.outputOf('journal'));
     expect(shown).not.toContain('"level":"info"');
     await host.sh('rm /etc/confetd/conf.d/*.toml /etc/nginx/conf.d/site.conf; systemctl disable app');
   });

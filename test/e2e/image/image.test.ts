@@ -3,6 +3,8 @@ import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { BUILD_TIMEOUT_MS } from '../../support/builds.js';
 import { scratch, writeFiles } from '../../support/daemon.js';
+import { expectShown } from '../../support/shown-output.js';
+import { shownFile } from '../how-to/entrypoint-page.js';
 import { Reader } from '../how-to/reader.js';
 import { Page } from '../operations/lan.js';
 import { ContainerHost } from './container-host.js';
@@ -32,7 +34,7 @@ describe.skipIf(!TESTS_IMAGE)('the image', { timeout: BUILD_TIMEOUT_MS }, () => 
     const host = await ContainerHost.start();
     await host.sh(page.block('one member'));
     await host.healthy('confetd');
-    await host.sh(page.block('put'));
+    expectShown(await host.sh(page.block('put')), page.outputOf('put'));
     await host.sh(`docker stop confetd; docker rm confetd\n${page.block('one member')}`);
     expect(await host.eventually('curl -fsS http://127.0.0.1:2379/v2/keys/greeting')).toContain('"hello"');
   });
@@ -123,7 +125,7 @@ describe.skipIf(!TESTS_IMAGE)('the image', { timeout: BUILD_TIMEOUT_MS }, () => 
       stderr: expect.stringContaining('/app/db/url'),
     });
     const app = 'podman run -e APP_DB_URL=postgres://db/shop app';
-    expect(await host.sh(app)).toBe(reader.block('output'));
+    expect(await host.sh(app)).toBe(shownFile(reader, 'output'));
     expect(await host.run(`${app} sh -c 'echo $$; exit 7'`)).toMatchObject({ code: 7, stdout: '1\n' });
   });
 

@@ -5,6 +5,7 @@ import { describe, expect, test } from 'vitest';
 import { BUILD_TIMEOUT_MS, succeed } from '../../support/builds.js';
 import { writeFiles } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
+import { shownFile } from '../how-to/entrypoint-page.js';
 import { Reader } from '../how-to/reader.js';
 import { portable, TESTS_PLATFORMS } from './portable.js';
 
@@ -39,7 +40,7 @@ describe.runIf(TESTS_PLATFORMS)(
     test('docs/how-to/entrypoint.md gives valid JSON from a password with quotes', async () => {
       const [root, reader] = [await alpine(), await Reader.open('entrypoint')];
       await succeed('cp', ['-r', reader.directory, join(root, 'app')]);
-      expect(await sh(root, reader.block('json'))).toBe(reader.block('json output'));
+      expect(await sh(root, reader.block('json'))).toBe(shownFile(reader, 'json output'));
     });
 
     test('a member checks as the user of HAProxy, and verifies its reload', async () => {

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { BUILD_TIMEOUT_MS, succeed } from '../../support/builds.js';
 import { scratch, writeFiles } from '../../support/daemon.js';
+import { shownFile } from '../how-to/entrypoint-page.js';
 import { Reader } from '../how-to/reader.js';
 import { portable, TESTS_PLATFORMS } from './portable.js';
 
@@ -26,7 +27,7 @@ describe.runIf(TESTS_PLATFORMS)('arm64', { timeout: BUILD_TIMEOUT_MS }, () => {
     const [root, reader] = [await portable('arm64'), await Reader.open('entrypoint')];
     const executable = join(root, 'usr/local/bin/confetd');
     expect(await emulate(root, executable, reader.directory, reader.block('json'))).toBe(
-      reader.block('json output'),
+      shownFile(reader, 'json output'),
     );
   });
 
