@@ -38,14 +38,22 @@ const SECTIONS = [
   {
     names: /^confetd_render_/,
     heading: 'Metrics of rendered files',
-    text: '`resource` is the name in conf.d, and `dest` the path of the file. Only the first 2,000 files have series of their own. [States](states.md) explains `state` and `reason`.',
+    text: 'The label `resource` is the name of the resource in conf.d, and `dest` is the path of the rendered file. The [reference of states](states.md) lists the values of `state` and `reason`. The *source* is the backend from which confetd reads the keys. On a host with more than 2,000 files, only the first 2,000 have series of their own.',
   },
-  { names: /^confetd_hook_/, heading: 'Metrics of hooks' },
-  { names: /^confetd_/, heading: 'Metrics of certificates, proxies and snapshots' },
+  {
+    names: /^confetd_hook_/,
+    heading: 'Metrics of hooks',
+    text: 'A [hook](../how-to/hook.md) runs a command or calls a URL when keys change. The label `hook` is its name, as `confetctl render status` shows it.',
+  },
+  {
+    names: /^confetd_/,
+    heading: 'Metrics of certificates, store proxies and snapshots',
+    text: 'The certificates here are those of the daemon itself, such as `--cert-file`. A store proxy is a confetd with `--proxy on`, which forwards requests to the members of the store.',
+  },
   {
     names: /^/,
     heading: 'Metrics of the store',
-    text: "These have etcd's names, with [some differences](compatibility/etcd.md). `/debug/vars` has the member's role, term and indexes as JSON.",
+    text: "Each member of the store serves these metrics under etcd's names, so that dashboards for etcd keep working. A few have [a different meaning](compatibility/etcd.md#dashboards-and-alerts). The path `/debug/vars` also shows, as JSON, whether the member is the leader, and its Raft term and indexes.",
   },
 ];
 
@@ -58,13 +66,16 @@ export function metricsPage(): string {
   const metrics = metricDefinitions();
   const sections = SECTIONS.map((section) => {
     const own = metrics.filter(({ name }) => SECTIONS.find(({ names }) => names.test(name)) === section);
-    const text = section.text === undefined ? '' : `${section.text}\n\n`;
-    return `## ${section.heading}\n${text}| name{labels} | type | meaning |\n|---|---|---|\n${own.map(row).join('')}`;
+    return `## ${section.heading}\n${section.text}\n\n| name{labels} | type | meaning |\n|---|---|---|\n${own.map(row).join('')}`;
   });
   return `# Metrics
 <!-- Generated from src/server/metrics/ by npm run docs. Don't edit. -->
 
-\`/metrics\` serves these, and the usual \`process_*\` and \`nodejs_*\`. From the first scrape on, the event loop is sampled 100 times a second. Counters start at 0 when the member or the renderer starts. For Prometheus, alerts and Grafana, see [monitoring](../how-to/monitor.md).
+confetd serves metrics for Prometheus at \`/metrics\`, on its client port and on the address that you give with \`--metrics-addr\`. This page lists them. The [guide to monitoring](../how-to/monitor.md) shows how to scrape them, and has alerts and a dashboard.
+
+If you watch only one metric, take \`confetd_render_resource_ready\`: the query \`confetd_render_resource_ready == 0\` lists the files that aren't up to date.
+
+Counters start at 0 whenever the part of the daemon that they describe, the store or the renderer, starts. confetd also serves the usual \`process_*\` and \`nodejs_*\` metrics. To measure the delay of the event loop for them, it takes 100 samples a second, beginning with the first scrape.
 
 ${sections.join('\n')}`;
 }

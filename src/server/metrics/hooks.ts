@@ -17,7 +17,7 @@ export function registerHookMetrics(registry: Registry, poller: StatusPoller): v
   register('counter', 'skipped_total', 'Changes that an operator has skipped.', (hook) => hook.skipped);
   const byState = {
     name: 'confetd_hook_state',
-    help: 'Always 1, with the state and its reason.',
+    help: 'Always 1; the labels hold the state and its reason.',
     labelNames: ['hook', 'state', 'reason'],
   };
   registry.gauge(byState, async () =>

@@ -14,7 +14,7 @@ export function registerProxyMetrics(
   const dropped = { grpc: 0, http: 0 };
   const description = {
     name: 'confetd_proxy_requests_dropped_total',
-    help: 'Requests that the proxy rejected or could not forward.',
+    help: 'Requests that the store proxy rejected or could not forward.',
     labelNames: ['protocol'],
   };
   registry.counter(description, () =>

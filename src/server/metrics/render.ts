@@ -85,12 +85,12 @@ function registerResourceMetrics(registry: Registry, poller: StatusPoller): void
   );
   gauge(
     'last_success_timestamp_seconds',
-    'When an update last succeeded; 0 after a start.',
+    'When an update last succeeded; 0 if none has since confetd started.',
     ({ succeededAt }) => succeededAt / 1000,
   );
   gauge(
     'last_swap_timestamp_seconds',
-    'When the file was last replaced; 0 after a start.',
+    'When the file was last replaced; 0 if it has not been since confetd started.',
     ({ swappedAt }) => swappedAt / 1000,
   );
   gauge('last_reload_ok', '1 if the last reload succeeded or none was needed.', ({ reload }) =>
@@ -101,13 +101,13 @@ function registerResourceMetrics(registry: Registry, poller: StatusPoller): void
   );
   gauge(
     'restart_required',
-    '1 if the file is in place but not in effect, as until a restart of its service.',
+    '1 if the file is in place but not in effect, for example until its service is restarted.',
     ({ service }) =>
       (service?.restored ?? service)?.result === ServiceStatus_Result.RESTART_REQUIRED ? 1 : 0,
   );
   gauge(
     'retained_keys',
-    'Expired keys that the file keeps.',
+    'Keys that the file keeps although their leases have expired.',
     ({ status }) => status?.warnings.find(({ code }) => code === 'KeysRetained')?.count ?? 0,
   );
   const expiry = {
@@ -141,7 +141,7 @@ function registerResourceMetrics(registry: Registry, poller: StatusPoller): void
 function registerStates(registry: Registry, poller: StatusPoller): void {
   const metric = {
     name: 'confetd_render_resource_state',
-    help: 'Always 1, with the state and its reason.',
+    help: 'Always 1; the labels hold the state and its reason.',
     labelNames: ['resource', 'dest', 'state', 'reason'],
   };
   registry.gauge(metric, async () =>
