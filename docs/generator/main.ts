@@ -21,13 +21,13 @@ const FILES: Readonly<Record<string, Generate>> = {
     toMarkdown(
       await confetdManual(),
       'docs/generator/manuals/confetd.ts',
-      'See also [conf.d](conf.d.md), [backends](backends.md), and the differences from [etcd](compatibility/etcd.md) and [confd](compatibility/confd.md). A flag is shown with its default.',
+      'This page lists the commands and flags of the daemon. Each flag is shown with its default. Other pages describe [the resources in conf.d](conf.d.md), [the backends](backends.md) that keys can come from, and the differences from [etcd](compatibility/etcd.md) and [confd](compatibility/confd.md).',
     ),
   'docs/reference/confetctl.md': async () =>
     toMarkdown(
       await confetctlManual(),
       'docs/generator/manuals/confetctl.ts',
-      'See also the [exit codes](exit-codes.md), and the [differences from etcdctl](compatibility/etcd.md). A flag is shown with its default.',
+      'confetctl reads and changes the keys of confetd or etcd, and shows the state of the files that are rendered from them. This page lists its commands, and each flag with its default. Other pages explain the [exit codes](exit-codes.md) and the [differences from etcdctl](compatibility/etcd.md#etcdctl).',
     ),
   'docs/reference/functions.md': functionsPage,
   'docs/reference/metrics.md': metricsPage,

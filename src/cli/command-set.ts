@@ -24,13 +24,15 @@ export interface CommandSet<
 }
 
 /** The parts of a command that its help shows. */
-type Help = Pick<Command<never>, 'synopsis' | 'description' | 'flags'>;
+type Help = Pick<Command<never>, 'synopsis' | 'description' | 'examples' | 'flags'>;
 
 /** A command that can be run. Its body gets an `Invocation`. */
 export interface Command<Invocation> {
   /** Arguments shown after the name in the usage line. */
   readonly synopsis: string;
   readonly description?: string;
+  /** Whole command lines, each with what it does. */
+  readonly examples?: readonly Row[];
   readonly flags: FlagSet;
   /** The values of its argument, for shell completion. */
   readonly suggestions?: readonly string[];
@@ -43,7 +45,7 @@ export function commandsFor<Invocation>() {
     run,
     flags,
     ...help
-  }: Partial<Pick<Command<Invocation>, 'synopsis' | 'description' | 'suggestions'>> & {
+  }: Partial<Pick<Command<Invocation>, 'synopsis' | 'description' | 'examples' | 'suggestions'>> & {
     readonly flags?: Flags;
     readonly run: (
       invocation: Invocation,
@@ -183,12 +185,12 @@ export function summaryRows(commands: CommandSet['commands']): readonly Row[] {
 
 /** The help of a command. It lists the global flags only if `argv` has --help-all. */
 export function commandUsage(set: CommandSet, name: string, command: Help, argv: readonly string[]): string {
-  const { description, flags } = command;
+  const { description, examples = [], flags } = command;
   const summary = set.commands[name]?.summary ?? '';
   return [
     wrapLines(`confetctl ${name}: ${summary}\n\n${usageLine(name, command)}\n`),
     description === undefined ? '' : wrapLines(`\n${description}\n`),
-    formatSections({ Flags: flagRows(flags) }),
+    formatSections({ Examples: examples, Flags: flagRows(flags) }),
     asksForAllHelp(argv)
       ? formatSections({ 'Global flags': flagRows(set.flags) })
       : `\nconfetctl ${name} --help-all also lists the global flags, such as --endpoints.\n`,

@@ -54,7 +54,7 @@ complete -c ${program} -f -a '(__${program}_complete)'
 export const SHELLS = Object.keys(SCRIPTS);
 
 export function completionInstructions(program: string): string {
-  return `Prints a script for the shell. To complete commands and flags in every session:
+  return `To complete commands and flags in every session:
   bash  echo "source <(${program} completion bash)" >> ~/.bashrc
   zsh   echo "source <(${program} completion zsh)" >> ~/.zshrc     (after compinit)
   fish  ${program} completion fish > ~/.config/fish/completions/${program}.fish`;

@@ -58,7 +58,7 @@ export const BACKEND_FLAGS = {
     }),
     password: flag.string('password for --username'),
     'auth-token': flag.string(
-      'how clients of the store log in: simple (default) or jwt,…; or the token for vault or consul',
+      'for the vault or consul backend, the secret token, as in confd; for confetd’s own store, the type of its login tokens, as in etcd: simple (default) or jwt,…',
     ),
     'auth-type': flag.string('authentication method for vault', {
       oneOf: ['', 'token', 'app-role', 'app-id', 'github', 'userpass', 'kubernetes', 'cert'],
@@ -93,10 +93,13 @@ export const CONFD_FLAGS = {
     ),
     prefix: flag.string('replaces the prefix of every resource; see --prefix-mode'),
     'prefix-mode': flag.string(
-      'replace: --prefix replaces the prefix of every resource; join: it is prepended to that prefix, the default if the backend is the first argument',
+      'replace: --prefix replaces the prefix of every resource; join: --prefix is put before the resource’s prefix; join is the default if the backend is the first argument',
       { default: 'replace', oneOf: PREFIX_MODES },
     ),
-    interval: flag.seconds('interval between resyncs of all resources', 600),
+    interval: flag.seconds(
+      'how often all files are rendered again, which also finds edits by hand, and how often the command and vault backends are read',
+      600,
+    ),
     watch: flag.boolean('watch the backend for changes; false: only poll it every --interval', {
       default: true,
     }),
@@ -115,7 +118,9 @@ export const CONFD_FLAGS = {
         max: MAX_OUTPUT_BYTES,
       },
     ),
-    'keep-stage-file': flag.boolean('keep staged files that didn’t replace their destination'),
+    'keep-stage-file': flag.boolean(
+      'keep the temporary copy of a new file that didn’t replace its destination, so that you can inspect it',
+    ),
   }),
   ...under('confd’s spellings of render and validate', {
     noop: flag.boolean('alias of confetd render --diff'),

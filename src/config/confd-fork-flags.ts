@@ -11,7 +11,9 @@ export const CONFD_FORK_FLAGS = {
       default: 'best-effort',
       oneOf: ['best-effort', 'fail-fast'],
     }),
-    debounce: flag.seconds('how long to wait for further changes, unless the resource sets wait'),
+    debounce: flag.seconds(
+      'render only once the keys have been unchanged for this long, but wait at most four times as long; the default for the setting `wait` of a resource',
+    ),
     'batch-interval': flag.seconds('render the changes of this period together', 0, { hidden }),
     'check-cmd-timeout': flag.seconds(
       'time limit for check and verify commands, unless the resource sets one',

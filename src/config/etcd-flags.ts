@@ -75,24 +75,26 @@ export const DISCOVERY_FLAGS = {
 } satisfies FlagSet;
 
 /** etcd's flags for a daemon that forwards requests to a cluster instead of being a member. */
-export const PROXY_FLAGS = under('Proxy', {
+export const PROXY_FLAGS = under('Store proxy', {
   proxy: flag.string(
-    'forward requests to the cluster, or to etcd at --node, instead of being a member: off, readonly or on',
+    'run as a store proxy, which holds no keys and forwards requests to the cluster, or to the etcd at --node: off, readonly or on',
     {
       default: 'off',
       oneOf: ['off', 'readonly', 'on'],
     },
   ),
-  'proxy-failure-wait': flag.milliseconds('how long a proxy avoids a member that failed', 5_000),
-  'proxy-refresh-interval': flag.milliseconds('how often a proxy updates its list of members', 30_000),
+  'proxy-failure-wait': flag.milliseconds('how long a store proxy avoids a member that failed', 5_000),
+  'proxy-refresh-interval': flag.milliseconds('how often a store proxy updates its list of members', 30_000),
   'proxy-dial-timeout': flag.milliseconds(
-    'how long a proxy waits for a connection to a member; 0: no limit',
+    'how long a store proxy waits for a connection to a member; 0: no limit',
     1000,
   ),
   'proxy-write-timeout': flag.milliseconds(
-    'time limit for a proxy to send a request to a member; 0: no limit',
+    'time limit for a store proxy to send a request to a member; 0: no limit',
     5000,
     { aliases: ['proxy-writer-timeout'] },
   ),
-  'proxy-read-timeout': flag.milliseconds('how long a proxy waits for a member’s response; 0: no limit'),
+  'proxy-read-timeout': flag.milliseconds(
+    'how long a store proxy waits for a member’s response; 0: no limit',
+  ),
 });

@@ -61,7 +61,7 @@ export const DAEMON_FLAGS = {
     'max-txn-ops': flag.integer('maximum operations in a transaction', { min: 1, default: 128 }),
     'max-request-bytes': flag.integer('maximum size of a request in bytes', { min: 1, default: 1_572_864 }),
     'admin-group': flag.string(
-      'while authentication is disabled, serve only these accounts of this host: root, confetd’s own, and the members of this group',
+      'while authentication is disabled, serve only these accounts of this host: root, confetd’s own, and the accounts in this Unix group',
     ),
     'root-password-file': flag.string('reset the password of the user root to the one in this file'),
   }),
@@ -98,15 +98,20 @@ export const DAEMON_FLAGS = {
     ),
     demo: flag.boolean('render the samples; commands are skipped if their service is not installed'),
     'accept-source': flag.boolean(
-      'at startup, render files that are blocked because of their source; see `render accept`',
+      'at startup, write the files that are blocked because their keys seem lost or outdated; see `confetctl render accept`',
     ),
     'no-render': flag.boolean('only run the store, without rendering'),
     'watch-files': flag.boolean('reload conf.d and templates when they change', { default: true }),
     report: flag.boolean('report this host’s render status to the cluster, for `confetctl fleet`', {
       default: true,
     }),
-    'report-ttl': flag.seconds('how long a host that has stopped or vanished stays in the fleet', 3_600),
-    'state-dir': flag.string('directory for the renderer’s state; default DATA-DIR/render for a member'),
+    'report-ttl': flag.seconds(
+      'how long a host that has stopped or vanished stays in `confetctl fleet status`',
+      3_600,
+    ),
+    'state-dir': flag.string(
+      'directory in which confetd records what it has written and reloaded; default DATA-DIR/render for a member',
+    ),
     'shutdown-timeout': flag.seconds('how long a shutdown waits for a running reload command or hook', 10),
   }),
   ...under('Backend', {
@@ -119,7 +124,7 @@ export const DAEMON_FLAGS = {
       },
     ),
   }),
-  ...under('Proxy', {
+  ...under('Store proxy', {
     'proxy-restrict-render': flag.boolean(
       'apply --admin-group to this host’s files and checks even with authentication, so that the cluster can’t admit another local account',
     ),

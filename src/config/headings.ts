@@ -12,7 +12,7 @@ export const HEADINGS = [
   'TLS for clients',
   'TLS between members',
   'TLS for both',
-  'Proxy',
+  'Store proxy',
   'Logs and monitoring',
   'confd’s spellings of render and validate',
 ] as const;

@@ -51,7 +51,7 @@ confetd <command> --help describes a command, and confetd --help-all lists all f
 See also confetd --version. To read and change keys, use confetctl.
 `;
 
-export const FLAG_SYNTAX = `A flag can be written as -x or --x. It can also be set in --config-file, or as CONFETD_X in the environment, and for a member or a proxy as ETCD_X. The names after "also" are for the command line only.\n`;
+export const FLAG_SYNTAX = `A flag can be written with one dash or two. You can also set it in --config-file, or in the environment: --data-dir is CONFETD_DATA_DIR. A member or a store proxy also reads etcd’s variables, such as ETCD_DATA_DIR. The names after "also" work only on the command line.\n`;
 
 /** The flags by their headings; those without one are under "Other". Omits headings without flags. */
 export function flagSections(flags: FlagSet): Sections {

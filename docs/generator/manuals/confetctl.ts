@@ -14,6 +14,7 @@ interface CommandHelp {
   readonly summary: string;
   /** The lines of the description. */
   readonly lines: readonly string[];
+  readonly examples: readonly Row[];
   readonly flags: readonly Row[];
 }
 
@@ -26,13 +27,14 @@ async function loadCommands(): Promise<readonly CommandHelp[]> {
   for (const [name, entry] of Object.entries(COMMANDS).toReversed()) {
     const command = await entry.load();
     // An abbreviation, which sorts before the full name, has only its summary.
-    const { synopsis = '', description, flags = {} } = seen.has(command) ? {} : command;
+    const { synopsis = '', description, examples = [], flags = {} } = seen.has(command) ? {} : command;
     seen.add(command);
     commands.unshift({
       name,
       usage: `${name} ${synopsis}`.replace(/ +/g, ' '),
       summary: entry.summary,
       lines: description?.split('\n') ?? [],
+      examples,
       flags: flagRows(flags),
     });
   }
@@ -53,7 +55,7 @@ function commandSections(commands: readonly CommandHelp[]): readonly Block[] {
   const commonFlags = common(commands.flatMap(({ flags }) => flags));
   const isCommon = (row: Row) => commonFlags.some((other) => isDeepStrictEqual(other, row));
 
-  const describe = ({ usage, summary, lines, flags }: CommandHelp): Block => {
+  const describe = ({ usage, summary, lines, examples, flags }: CommandHelp): Block => {
     const description = lines.filter((line) => !commonLines.includes(line)).join('\n');
     const shared = flags
       .filter(isCommon)
@@ -62,13 +64,19 @@ function commandSections(commands: readonly CommandHelp[]): readonly Block[] {
     return section(
       usage.trim(),
       ...helpText(`${summary.replace(/^./, (first) => first.toUpperCase())}. ${description}`),
-      ...(shared.length > 0 ? [paragraph(`Takes ${flagList(shared)}.`)] : []),
+      ...examples.map(([example, purpose]) => code(`# ${purpose}\n${example}`, 'sh')),
+      ...(shared.length > 0 ? [paragraph(`Common flags: ${flagList(shared)}.`)] : []),
       terms(flags.filter((row) => !isCommon(row))),
     );
   };
 
   return [
-    section('What commands have in common', terms(commonFlags), ...commonLines.map(paragraph)),
+    section(
+      'What commands have in common',
+      paragraph('These flags belong to several commands. Each command below names the ones that it takes.'),
+      terms(commonFlags),
+      ...commonLines.map(paragraph),
+    ),
     ...Object.entries(COMMANDS_BY_HEADING).map(([heading, group]) =>
       section(heading, ...commands.filter(({ name }) => Object.hasOwn(group, name)).map(describe)),
     ),
@@ -98,7 +106,7 @@ export async function confetctlManual(): Promise<Manual> {
       section(
         'Global flags',
         paragraph(
-          '`CONFETCTL_X` or `ETCDCTL_X` in the environment also sets a flag, as in `ETCDCTL_ENDPOINTS`. The command line takes precedence. A value that another overrides gets a warning, as does a flag that is given twice.',
+          'Every command takes these flags. You can also set them in the environment: --endpoints is `CONFETCTL_ENDPOINTS` or `ETCDCTL_ENDPOINTS`. The command line takes precedence. confetctl warns if one value overrides another, or if a flag is given twice.',
         ),
         terms(flagRows(GLOBAL_FLAGS)),
       ),
@@ -106,7 +114,7 @@ export async function confetctlManual(): Promise<Manual> {
       section(
         'Commands of API 2',
         paragraph(
-          '`ETCDCTL_API=2` selects these commands. Those that API 3 doesn’t have need no variable. The key `foo` of API 2 is `/foo` in API 3. --help shows their flags.',
+          'These commands exist for scripts that use etcd’s old v2 API. A command that exists only in API 2, such as `ls`, works as it is. For a command that exists in both APIs, such as `get`, set `ETCDCTL_API=2`. The key `foo` of API 2 is `/foo` in API 3. To see the flags of a command, run it with --help.',
         ),
         terms(await api2Rows()),
       ),

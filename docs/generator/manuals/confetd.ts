@@ -18,13 +18,16 @@ const FLAGS: FlagSet = DAEMON_FLAGS;
 const TEMPLATE_WITHOUT_CONFD = section(
   'A template without conf.d',
   paragraph(
-    'With `confetd render --template IN:OUT`, the template sees all keys. Partials and includes are looked for next to IN. OUT is replaced atomically, and keeps its mode and owner. With --diff or --exit-code, it is only compared. If one of several templates fails, nothing is printed or written.',
+    '`confetd render --template IN:OUT` renders the template IN to the file OUT, without a resource. For example, `confetd render env --template app.hbs:app.conf` writes app.conf from environment variables. Without `:OUT`, the result is printed. If a command follows `--`, it runs in place of confetd once all templates have been rendered.',
   ),
   paragraph(
-    'A new OUT gets the mode that the umask allows, and is executable if IN is. If no template reads a key, no backend is contacted. After a success, confetd becomes the command after `--`, if there is one.',
+    'The template sees all keys, and finds its partials and includes next to IN. If no template reads a key, confetd contacts no backend. If you give several templates and one fails, nothing is printed or written.',
   ),
   paragraph(
-    'If IN is `-`, the template comes from standard input, and its partials from the working directory. It is Handlebars, unless you add `--language go`.',
+    'An existing OUT is replaced atomically, and keeps its mode and owner. A new OUT gets the mode that the umask allows, and is executable if IN is. With --diff or --exit-code, confetd only compares OUT with the result, and doesn’t write it.',
+  ),
+  paragraph(
+    'If IN is `-`, the template comes from standard input, and its partials from the working directory. The template’s language is Handlebars, unless you add `--language go`.',
   ),
   paragraph(
     'If IN is a directory, each file below it is rendered to the same path below OUT, without the extension `.hbs` or `.tmpl`. Partials and includes are looked for in IN, and a file that another one includes by name is not rendered by itself. Hidden directories are skipped. If OUT is IN, or inside it, only files with those extensions are rendered.',
@@ -34,37 +37,47 @@ const TEMPLATE_WITHOUT_CONFD = section(
 const SUPERVISED_COMMAND = section(
   'A supervised command',
   paragraph(
-    'confetd can run a service as its child. Put the command after `--`, or into `[exec]` in confd.toml. It starts when every file is up to date, or is blocked but exists. If no keys arrive within `--timeout`, it starts with the files in place, provided that all exist and pass their checks.',
+    'confetd can start a service as its child process, which is useful in a container. Put the command after `--`, as in `confetd -- ./server`, or into the table `[exec]` of confd.toml.',
   ),
   paragraph(
-    'It is the service of all files that have neither `service` nor `reload_cmd`. When those change, it is signalled or restarted, at most once a second, and not with `--sync-only`. If it then exits within `healthy_for`, or fails its `probe`, they are rolled back and it is started again. A signal proves no reload, so it leaves the files up to date with a warning.',
+    'confetd starts the command once every file is up to date. A blocked file doesn’t delay the start if it already exists. If the backend delivers no keys within `--timeout`, the command starts with the files that are on the disk, provided that all of them exist and pass their checks.',
   ),
   paragraph(
-    'If standard input is a terminal, the command shares it, and gets Ctrl-C directly. Its descendants then take the place of its process group. Ctrl-S stops the command when it prints, but never confetd, which keeps 4 MB of output and then counts the lines that it drops.',
+    'The command counts as the service of every file whose resource has neither `service` nor `reload_cmd`. When such a file changes, confetd restarts the command, or sends it the `reload_signal`. That happens at most once a second, and never with `--sync-only`. If the command then exits within `healthy_for`, or fails its `probe`, confetd restores the previous files and starts the command again. Sending a signal doesn’t prove that the command has loaded the files, so after a signal they are up to date with a warning.',
   ),
   paragraph(
-    'When either process exits, so does the other. confetd exits with the command’s exit code, or with 0 if the command dies of its `kill_signal`.',
+    'When confetd or the command exits, so does the other. confetd exits with the command’s exit code, or with 0 if the command was ended by its `kill_signal`.',
   ),
+  paragraph(
+    'If standard input is a terminal, the command shares the terminal, and gets Ctrl-C directly. Signals that would go to the command’s process group then go to the command and its descendants. Ctrl-S suspends the command as soon as it prints something. confetd keeps working: it buffers 4 MB of its own output, and then drops lines and counts them.',
+  ),
+  paragraph('The table `[exec]` has these settings:'),
   terms([
     [
       'command',
-      'the command; required, unless given after `--`. A text that only runs one program replaces its shell',
+      'the command to run; required, unless it is given after `--`. If it is a string that only runs one program, that program replaces the shell',
     ],
     [
       'reload_signal',
-      'sent when files have changed: to the main process of a `service` that the command runs, or else to the command; `"none"` leaves the command alone; default: restart it',
+      'the signal that confetd sends when files have changed, instead of restarting the command. If the command runs a `service`, the signal goes to that service’s main process. With `"none"`, the command is neither signalled nor restarted',
     ],
-    ['kill_signal', `sent to its process group to end it; default ${EXEC_DEFAULTS.killSignal}`],
+    [
+      'kill_signal',
+      `the signal that ends the command, sent to its process group; default ${EXEC_DEFAULTS.killSignal}`,
+    ],
     [
       'kill_timeout',
-      `time until its process group gets SIGKILL; default ${formatDuration(EXEC_DEFAULTS.killTimeoutMs)}`,
+      `how long confetd waits after \`kill_signal\` before it sends SIGKILL; default ${formatDuration(EXEC_DEFAULTS.killTimeoutMs)}`,
     ],
     ['splay', `maximum random delay before a reload; default ${formatDuration(EXEC_DEFAULTS.splayMs)}`],
     [
       'healthy_for',
-      `how long it must keep running after a reload; default ${formatDuration(EXEC_DEFAULTS.healthyForMs)}`,
+      `how long the command must keep running after a reload; default ${formatDuration(EXEC_DEFAULTS.healthyForMs)}`,
     ],
-    ['probe', 'what it must answer after that, written like the `probe` of a resource'],
+    [
+      'probe',
+      'a test that the command must pass after `healthy_for`, written like the `probe` of a resource',
+    ],
   ]),
   code(
     '[exec]\ncommand = ["nginx", "-g", "daemon off;"]\nreload_signal = "SIGHUP"\nkill_signal = "SIGQUIT"\nkill_timeout = "10s"',
@@ -73,7 +86,7 @@ const SUPERVISED_COMMAND = section(
   section(
     'Render once, then run a command',
     paragraph(
-      '`confetd --onetime -- COMMAND` becomes the command, as with `exec` in a shell, and ignores `[exec]`. If a file fails, or conf.d has no resource, it exits with 1 instead. The exit code is 127 if the command isn’t found, and 126 if it can’t be executed.',
+      '`confetd --onetime -- COMMAND` renders the files, and then replaces its own process with the command, as `exec` does in a shell. The table `[exec]` is ignored. If a file fails, or conf.d has no resource, confetd exits with 1 and doesn’t run the command. The exit code is 127 if the command isn’t found, and 126 if it can’t be executed.',
     ),
     paragraph(
       'The command’s soft limit of open files is raised to the hard limit. Inherited descriptors other than the standard streams may be closed.',
@@ -84,10 +97,10 @@ const SUPERVISED_COMMAND = section(
 const SIGNALS = section(
   'Signals',
   terms([
-    ['SIGHUP', 'reads conf.d, templates, helpers, services and polled inputs again'],
+    ['SIGHUP', 'confetd reads conf.d, templates, helpers, services and polled inputs again'],
     [
       'SIGTERM, SIGINT',
-      'shuts down, and gives a running reload --shutdown-timeout. An interrupted reload stays due. A second signal ends confetd immediately',
+      'confetd shuts down, after waiting up to --shutdown-timeout for a running reload. If it has to interrupt the reload, it repeats the reload at its next start. A second signal ends confetd immediately',
     ],
     [FORWARDED_SIGNALS.join(', '), 'forwarded to the supervised command; SIGQUIT to its process group'],
   ]),
@@ -99,11 +112,11 @@ const ENVIRONMENT = section(
   terms([
     [
       'CONFETD_X, ETCD_X, CONFD_X',
-      'set a flag: `CONFETD_DATA_DIR` is --data-dir. Precedence: the command line, these variables in this order, then --config-file. A value that another overrides gets a warning, as does a flag that is given twice. No variable stands for --version, --help, --diff, --check-config, --validate or --preflight. The variables that Kubernetes sets for a service, such as `ETCD_PORT`, are ignored',
+      'each variable sets a flag: `CONFETD_DATA_DIR` is --data-dir. The command line takes precedence, followed by these variables in this order, and then by --config-file. confetd warns if one value overrides another, or if a flag is given twice. There are no variables for --version, --help, --diff, --check-config, --validate and --preflight. The variables that Kubernetes sets for a Service, such as `ETCD_PORT`, are ignored',
     ],
     [
       'CONFD_X',
-      'has no effect if --backend, --node or the file selects another store, as in confd 0.16.0, which reads only `CONFD_CLIENT_CAKEYS`, `CONFD_CLIENT_CERT` and `CONFD_CLIENT_KEY`. With the backend as the first argument, all count',
+      'confd 0.16.0 reads only `CONFD_CLIENT_CAKEYS`, `CONFD_CLIENT_CERT` and `CONFD_CLIENT_KEY`. confetd likewise ignores the other variables if --backend, --node or the configuration file selects a backend other than its own store. If the backend is the first argument, as in `confetd env`, all of the variables apply, as in confd’s fork',
     ],
     [
       'CONFETD_RUNTIME_DIR',
@@ -119,9 +132,9 @@ const ENVIRONMENT = section(
     ],
     [
       'NODE_TLS_REJECT_UNAUTHORIZED, NODE_DEBUG, NODE_DEBUG_NATIVE, OPENSSL_CONF, SSLKEYLOGFILE, GRPC_X',
-      'have no effect on confetd and confetctl, but templates and commands get them. The same goes for `NODE_OPTIONS`, in the npm package only if it has an option for TLS',
+      'confetd and confetctl ignore these variables, which may be meant for another program, but pass them on to templates and commands. The executable also ignores `NODE_OPTIONS`; the npm package ignores it only if it contains an option for TLS',
     ],
-    ['NODE_EXTRA_CA_CERTS', 'more CAs to trust, only for connections for which no CA is named'],
+    ['NODE_EXTRA_CA_CERTS', 'additional CAs to trust, on connections for which you haven’t configured a CA'],
     ['NOTIFY_SOCKET, WATCHDOG_USEC, STATE_DIRECTORY', 'set by systemd'],
   ]),
 );
@@ -156,7 +169,9 @@ async function commands(): Promise<readonly Block[]> {
     const own = Object.fromEntries(Object.entries(main).filter(([flag]) => !isShared(flag)));
     const blocks = [...helpText(usage.replace(/^Usage:\n/m, '')), terms(flagRows(own))];
     if (Object.keys(others).length > 0)
-      blocks.push(paragraph('It also takes the daemon’s flags for conf.d and the backend: see --help-all.'));
+      blocks.push(
+        paragraph('This command also takes the daemon’s flags for conf.d and the backend: see --help-all.'),
+      );
     sections.push(section(`confetd ${name}`, ...blocks));
   }
   return sections;
@@ -172,6 +187,7 @@ function compatibilityFlags(): readonly Block[] {
   return [
     section(
       'Other names',
+      paragraph('Each of these flags is also accepted under the names that follow it.'),
       terms(aliases),
       paragraph(
         '--batch-interval of confd’s fork is accepted too. It is like --debounce, but further changes don’t prolong the wait.',
@@ -180,25 +196,25 @@ function compatibilityFlags(): readonly Block[] {
     section(
       'Flags without effect',
       paragraph(
-        'These are accepted, so that existing command lines keep working. A warning says why they have no effect.',
+        'confetd accepts the following flags so that existing command lines keep working, and logs a warning that says why each has no effect.',
       ),
-      paragraph(`Of etcd, also with \`experimental-\` before the name: ${ignored[0]}.`),
+      paragraph(`Flags of etcd, also with \`experimental-\` before the name: ${ignored[0]}.`),
       paragraph(
-        `In --feature-gates: ${Object.keys(FEATURE_GATES)
+        `Names in etcd’s --feature-gates: ${Object.keys(FEATURE_GATES)
           .map((gate) => `\`${gate}\``)
           .join(', ')}.`,
       ),
       paragraph(
-        `Of confd and its fork: ${ignored[1]}. Without a warning: --template-cache, --systemd-notify.`,
+        `Flags of confd and its fork: ${ignored[1]}. The flags --template-cache and --systemd-notify are accepted without a warning.`,
       ),
     ),
     section(
       'Flags that are refused',
       paragraph(
-        '--discovery-token, --discovery-endpoints, --ca-file, --peer-ca-file. The error says what to use instead.',
+        'confetd refuses etcd’s --discovery-token, --discovery-endpoints, --ca-file and --peer-ca-file, with an error that says what to use instead.',
       ),
       paragraph(
-        `Of unsupported backends: ${flagList(Object.keys(UNSUPPORTED_BACKEND_FLAGS))}. In a file or the environment, these only get a warning, except with --strict.`,
+        `confetd also refuses the flags of confd’s backends that it doesn’t have: ${flagList(Object.keys(UNSUPPORTED_BACKEND_FLAGS))}. In the configuration file or the environment, these flags only cause a warning, unless you add --strict.`,
       ),
     ),
   ];

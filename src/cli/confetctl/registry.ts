@@ -61,7 +61,7 @@ export const COMMANDS_BY_HEADING: Readonly<Record<string, Commands>> = {
     'render accept': lazyCommand(
       controls,
       'renderAccept',
-      'accepts the current source for a file that is blocked',
+      'releases a blocked file, or lets a hook continue',
     ),
     'render pause': lazyCommand(controls, 'renderPause', 'pauses a file or a hook, or all of them'),
     'render resume': lazyCommand(controls, 'renderResume', 'resumes paused files and hooks'),
@@ -72,11 +72,7 @@ export const COMMANDS_BY_HEADING: Readonly<Record<string, Commands>> = {
       'renderWait',
       'waits until every file is rendered up to a revision',
     ),
-    'render why': lazyCommand(
-      renderWhy,
-      'renderWhy',
-      'shows the dependencies of a file and the change that caused its last render',
-    ),
+    'render why': lazyCommand(renderWhy, 'renderWhy', 'explains why a file has changed, or hasn’t'),
     'service list': lazyCommand(recipes, 'serviceList', 'lists the services for which confetd has a recipe'),
     'service show': lazyCommand(recipes, 'serviceShow', 'shows the recipe of a service'),
     'service try': lazyCommand(
@@ -119,7 +115,7 @@ export const COMMANDS_BY_HEADING: Readonly<Record<string, Commands>> = {
     register: lazyCommand(
       register,
       'register',
-      'registers a service: keeps a key as long as the service is healthy',
+      'keeps a server’s key in the store as long as the server is healthy',
     ),
   },
   'Members and backups': {

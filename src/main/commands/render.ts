@@ -49,10 +49,10 @@ Usage:
   confetd render --between N M        print how each file changed between revisions N and M
   confetd render --mock FILE          render the keys in FILE; no store is used
   confetd render --template IN[:OUT]  render a template or a directory without conf.d; print it, or write OUT
-  confetd render --template … -- CMD  then become the command
+  confetd render --template … -- CMD  render, and then run CMD in place of confetd
 
-DEST is a destination path or a file of conf.d; default: all. Only the etcdv3 and embedded backends have revisions.
-Exit codes: 0; 2 with --exit-code if a file would change; 1 if a file failed or is blocked.
+DEST is the path of a rendered file, or a resource in conf.d; without it, all files are shown. Revisions need the etcdv3 or embedded backend. To control a running daemon, use confetctl render.
+The exit code is 1 if a file fails or is blocked. With --exit-code, it is 2 if a file would change.
 `;
 
 type RenderCommandLine = PreviewCommandLine<typeof RENDER_FLAGS>;

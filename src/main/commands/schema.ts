@@ -6,7 +6,7 @@ import { simpleCommand } from './simple-command.js';
 /** The name of the schema's file, in the package and next to a conf.d. */
 export const SCHEMA_FILE = 'conf.d.schema.json';
 
-const USAGE = `confetd schema prints the JSON Schema of conf.d, with which editors complete and check them.
+const USAGE = `confetd schema prints a JSON Schema with which editors complete and check the files in conf.d.
 
 Usage:
   confetd schema --confdir . > ${SCHEMA_FILE}

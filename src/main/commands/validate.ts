@@ -31,8 +31,8 @@ Usage:
   confetd validate --mock FILE [flags]  also render with the keys in FILE, and run the check commands on the output
   confetd validate --check-backend …    also read each resource's keys; without this flag, no store is used
 
-Checks run in a sandbox that has all rendered files, or else on copies. Services are not reloaded, and destinations are not changed without --disposable-host.
-Exit codes: 0; 1 if there are errors or no resources (with --strict, also for warnings).
+The checks run in a sandbox that has all rendered files, or on copies if no sandbox is available. No service is reloaded, and no real file is changed unless you add --disposable-host.
+The exit code is 1 if there is an error or no resource, and with --strict also after a warning.
 `;
 
 type ValidateCommandLine = PreviewCommandLine<typeof VALIDATE_FLAGS>;

@@ -12,13 +12,15 @@ const HOSTS = flag.string(
 export const renderAccept = command({
   synopsis: 'FILE | HOOK | --all [--hosts GLOBS]',
   description:
-    'A file is blocked if the source is another cluster, is older than the file, or has none of its keys, or if it was edited by hand (on_drift = "report").\n' +
-    'For a FILE whose certificate was refused, accepts that content only.\n' +
-    `Also drops the keys that a file keeps because all of their leases have expired together.\n${FILE_HELP}\n` +
-    'For a HOOK such as notify#1, skips the changes of its first failed or refused run, or those that a file has rejected; later ones are delivered.\n' +
-    'For a HOOK that is blocked because keys are missing, resumes it with a gap.\n' +
-    'For a HOOK that waits for the files of all hosts, lets it run without them.',
-  flags: { all: flag.boolean('every file and hook that is blocked because of its source'), hosts: HOSTS },
+    'confetd blocks a file when replacing it looks unsafe: its keys are missing, are older than the file or come from another cluster, or the file was edited by hand and has on_drift = "report". Read the reason in `render status` first. If the keys are right, accept writes the file from them.\n\n' +
+    'If the file is blocked by an invalid certificate, accept installs that certificate, but no later invalid one. If the file still has keys whose leases all expired together, accept drops those keys.\n\n' +
+    'For a HOOK, such as notify#1, the effect depends on what holds the hook up. If a run has failed or was refused, or a file has rejected the changes, accept skips those changes, and later ones are delivered. If keys are missing, the hook resumes, and is told that it may have missed changes. If the hook waits for the files of all hosts, it runs without waiting for them.\n\n' +
+    `${FILE_HELP}`,
+  examples: [['confetctl render accept /etc/app.conf', 'write the blocked file from the current keys']],
+  flags: {
+    all: flag.boolean('release every file and hook that is blocked because its keys seem lost or outdated'),
+    hosts: HOSTS,
+  },
   async run(invocation, { all, hosts }) {
     if (all === invocation.args.length > 0)
       throw badArguments('render accept needs the path of a file, or --all');
@@ -28,7 +30,11 @@ export const renderAccept = command({
 
 export const renderRetry = command({
   synopsis: '[FILE | HOOK] [--hosts GLOBS]',
-  description: `Retries even if the service has rejected the same contents before. Without an argument, retries all failed files and hooks. Polled backends, and the names and files that templates look up, are read again first.\n${FILE_HELP}`,
+  description:
+    'Use retry after you have fixed a cause outside of the keys and the template, such as a missing certificate or a port in use. The file is tried even if the service has rejected the same content before. Without an argument, all failed files and hooks are retried.\n\n' +
+    'Before the retry, confetd refreshes its polled inputs, such as DNS or the output of a command backend.\n\n' +
+    `${FILE_HELP}`,
+  examples: [['confetctl render retry /etc/app.conf', 'try one file again']],
   flags: { hosts: HOSTS },
   run: (invocation, { hosts }) => sendControl(invocation, controlOf(invocation, 'retry'), hosts),
 });
@@ -36,8 +42,9 @@ export const renderRetry = command({
 export const renderPause = command({
   synopsis: '[FILE | HOOK] [--for 1h] [--hosts GLOBS]',
   description:
-    'Nothing is written or reloaded, and manual edits are kept. A hook starts no run, and keeps its changes.\n' +
-    `Without an argument, pauses all files and hooks. The pause persists across restarts of the daemon.\n${FILE_HELP}`,
+    'confetd neither writes a paused file nor reloads its service for it, so you can edit the file by hand. A paused hook doesn’t run, and gets the changes when it is resumed. Without an argument, all files and hooks are paused. A pause survives a restart of the daemon.\n\n' +
+    `${FILE_HELP}`,
+  examples: [['confetctl render pause --for 1h', 'change nothing on this host for an hour']],
   flags: {
     for: flag.seconds('resume automatically after this time; 0 means only with `render resume`'),
     hosts: HOSTS,
@@ -54,7 +61,9 @@ export const renderPause = command({
 
 export const renderResume = command({
   synopsis: '[FILE | HOOK] [--hosts GLOBS]',
-  description: `Catches up with what has changed meanwhile. Without an argument, ends all pauses.\n${FILE_HELP}`,
+  description:
+    'The files and hooks then get the changes that were made during the pause. Without an argument, all pauses end.\n\n' +
+    `${FILE_HELP}`,
   flags: { hosts: HOSTS },
   run: (invocation, { hosts }) => sendControl(invocation, controlOf(invocation, 'resume'), hosts),
 });

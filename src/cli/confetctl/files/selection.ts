@@ -6,7 +6,7 @@ import { shortenPath } from './paths.js';
 
 /** The sentence about the argument FILE in the help of each command. */
 export const FILE_HELP =
-  'FILE is the path of a file, or the name of a resource, which stands for all of its files.';
+  'FILE is the path of a file, or the name of a resource to select all files of that resource.';
 
 /**
  * Returns the files that an argument names. A relative path is resolved against the working directory of confetctl, not

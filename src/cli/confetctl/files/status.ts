@@ -25,7 +25,11 @@ import {
 
 export const renderStatus = command({
   synopsis: '[FILE…]',
-  description: `Asks every host in --endpoints, also about hooks. The exit code is 1 if something has failed or is blocked. -w table shows more columns.\n${FILE_HELP}`,
+  description:
+    'Each file and hook is up to date, pending, blocked, paused or failed. A problem is shown with its reason and with what to do. The exit code is 1 if a file or hook has failed or is blocked.\n\n' +
+    'The command asks the daemon of this host, or each daemon in --endpoints. To see all hosts, use `fleet status`.\n\n' +
+    `${FILE_HELP}`,
+  examples: [['confetctl render status -w table', 'show all files, with more columns']],
   async run(invocation) {
     const { clock } = invocation.deps;
     const indicators = chooseIndicators(invocation.deps);

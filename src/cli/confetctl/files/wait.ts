@@ -22,8 +22,11 @@ import { awaitRender, type ChangedFile, fileLines, filesJson } from './renderer.
 export const renderWait = command({
   synopsis: '[REVISION] [--timeout 30s] [--strict]',
   description:
-    'The default is the newest revision. Polled backends, and the names and files that templates look up, are read again first. Prints the files that REVISION changed, and those that earlier revisions changed during the wait.\n' +
-    'The exit code is 1 if a file or a hook has failed or is blocked or paused, if conf.d or a template has an error, or on timeout.',
+    'Use this command after a change that was made without --wait, or after editing a template. REVISION defaults to the newest revision. confetd first refreshes its polled inputs, such as DNS or the output of a command backend.\n\n' +
+    'The output lists the files that REVISION has changed, and the files that earlier revisions changed during the wait. The exit code is 1 if a file or hook has failed, is blocked or is paused, if a resource or a template has an error, or if the timeout passes.',
+  examples: [
+    ['confetctl render wait --strict', 'succeed only if all files are up to date, without warnings'],
+  ],
   flags: {
     timeout: flag.seconds('maximum time to wait', 30),
     strict: flag.boolean('also fail if a file has a warning, such as that its service is stopped'),

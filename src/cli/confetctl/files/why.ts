@@ -35,9 +35,9 @@ import { describeAuthor, describeNextStep, sourceLine, statusText } from './stat
 export const renderWhy = command({
   synopsis: '[flags] [FILE | HOOK]',
   description:
-    'Without an argument, explains the most severe problem.\n' +
-    'FILE is the path of a file, or the name of its resource. Also shows what the last reconciles did.\n' +
-    'For a HOOK, such as notify#1, shows its state, its keys, how far it has got, and the output of its last run.',
+    'FILE is the path of a file, or the name of its resource. The output shows which keys the file reads, which change caused its last render, and what happened in the latest attempts to update it.\n\n' +
+    'For a HOOK, such as notify#1, the output shows its state, its keys, which changes it has processed, and what its last run printed. Without an argument, the command explains the most severe problem.',
+  examples: [['confetctl render why /etc/app.conf', 'find out why the file has changed, or hasn’t']],
   flags: {
     limit: flag.integer('maximum number of entries in each list', { default: 20, min: 0, max: 10_000 }),
     reveal: flag.boolean(

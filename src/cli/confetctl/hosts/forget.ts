@@ -12,7 +12,8 @@ const MAX_NAMES = 10;
 export const fleetForget = command({
   synopsis: 'HOST...',
   description:
-    'A host that is stopped or offline is also removed when its `--report-ttl` has passed. This also removes records that `fleet status` ignores.',
+    'Use forget after you have shut a host down for good, so that no command waits for it. Otherwise, a stopped or offline host stays in the list until its `--report-ttl` has passed. forget also removes a record that `fleet status` reports as ignored.',
+  examples: [['confetctl fleet forget web4', 'remove the host web4']],
   async run(invocation) {
     const names = [...new Set(invocation.args)];
     if (names.length === 0) throw badArguments('fleet forget takes the names of hosts');

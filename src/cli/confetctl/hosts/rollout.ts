@@ -31,7 +31,7 @@ const MAX_CONFLICTS = 20;
 
 export const rolloutStatus = command({
   description:
-    'Says which revision is rolled out, which hosts are changing or waiting, and why a rollout was halted. `fleet status` shows which hosts have the change.',
+    'In a rollout, the hosts apply a change one after another. The output says which revision is being rolled out, which hosts are changing or waiting, and why a rollout was halted. To see which hosts already have the change, use `fleet status`.',
   async run(invocation) {
     if (invocation.args.length > 0) throw badArguments('rollout status takes no arguments');
     const format = textOrJson(
@@ -132,21 +132,24 @@ function formatJson(rollouts: readonly Rollout[]): string {
   });
 }
 
-export const rolloutPause = controlCommand('pause', 'No further host changes until `rollout resume`.');
+export const rolloutPause = controlCommand(
+  'pause',
+  'Hosts that don’t have the change yet keep their files until `rollout resume`.',
+);
 
 export const rolloutResume = controlCommand(
   'resume',
-  'The other hosts then get the change that has failed, one after another.',
+  'The remaining hosts then get the change, one after another, even if it has failed on a host. If the change itself is wrong, correct or undo it instead.',
 );
 
 export const rolloutAbort = controlCommand(
   'abort',
-  'Hosts that don’t have the change yet are blocked until `rollout resume`, even if there is a newer one.',
+  'Hosts that don’t have the change yet are blocked until `rollout resume`, even if a newer change arrives. Hosts that already have the change keep it.',
 );
 
 export const rolloutNow = controlCommand(
   'now',
-  'It applies to the keys as they are, and to templates that hosts are waiting with. The next change is rolled out one host after another again.',
+  'In an emergency, make your change first, and then run this command. All hosts apply the current keys, and any new templates that are waiting for their turn. The next change goes to one host after another again.',
 );
 
 function controlCommand(action: RolloutAction, description: string) {

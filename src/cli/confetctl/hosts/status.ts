@@ -15,8 +15,8 @@ const DETAILS_LIMIT = { records: 20, bytes: 200_000 };
 
 export const fleetStatus = command({
   description:
-    'Begins with totals. Hosts with a problem come first. The causes follow, and then the versions of confetd and digests of the configuration. Of more than 20 hosts, those in the same state share a line.\n' +
-    'The exit code is 1 if something has failed or is blocked on a host that is running, or if the store is full.',
+    'The output has a line for each host, and hosts with a problem come first. If there are more than 20 hosts, those in the same state share a line. Below the hosts, you see the cause of each problem, and whether all hosts have the same version of confetd and the same configuration.\n\n' +
+    'The exit code is 1 if a file or hook has failed or is blocked on a running host, or if the store is full.',
   flags: { all: flag.boolean('a line for each host, however many there are') },
   async run(invocation, { all }) {
     if (invocation.args.length > 0) throw badArguments('fleet status takes no arguments');

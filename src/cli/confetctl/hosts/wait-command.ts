@@ -18,8 +18,13 @@ const POLL_MS = 500;
 export const fleetWait = command({
   synopsis: '[REVISION] [--confdir DIR] [--drain=ADDRESSES] [--hosts GLOBS] [--timeout 60s] [--strict]',
   description:
-    'The default is the newest revision. Each host answers when its files and hooks have it, with the conf.d and templates that are on its disk. Polled backends, and the names and files that templates look up, are read again first.\n' +
-    'The exit code is 1 if one has failed or is blocked or paused, if a host is offline, if no host was counted, or on timeout. Hosts whose confetd was stopped cleanly, and removed members, aren’t counted, except by --drain.',
+    'REVISION defaults to the newest revision. A host answers when its files and hooks have applied that revision, using the resources and templates that are now on its disk. Each host first refreshes its polled inputs, such as DNS or the output of a command backend.\n\n' +
+    'The exit code is 1 if a file or hook has failed, is blocked or is paused, if a host is offline, if there is no host to wait for, or if the timeout passes.\n\n' +
+    'The command doesn’t wait for removed members, or for hosts whose confetd was stopped cleanly. With --drain it does, because their load balancers may still be running.',
+  examples: [
+    ['confetctl fleet wait --confdir .', 'wait until all hosts use the templates in this directory'],
+    ['confetctl fleet wait --drain=10.0.0.1:80', 'wait until no load balancer uses this server'],
+  ],
   flags: {
     confdir: flag.string('also wait until the hosts have the conf.d and templates of this local directory'),
     drain: flag.string(

@@ -33,7 +33,10 @@ interface Explanation {
 
 export const fleetWhy = command({
   synopsis: '[HOST | FILE]',
-  description: `Tells each cause once, with the hosts that it affects, the output of failed commands, and what to do.\n${FILE_HELP}`,
+  description:
+    'Each cause is shown once, with the hosts that it affects, the output of failed commands, and what to do. Name a host or a file to see only its problems.\n\n' +
+    `${FILE_HELP}`,
+  examples: [['confetctl fleet why web3', 'show what is wrong on the host web3']],
   async run(invocation) {
     const [subject, ...more] = invocation.args;
     if (more.length > 0) throw badArguments('fleet why takes one host or file');

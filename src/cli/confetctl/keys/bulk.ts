@@ -19,13 +19,10 @@ const PAGE_KEYS = 1_000;
 const MAX_KEYS = 1_000_000;
 
 export const MAX_TXN_OPS_FLAG = {
-  'max-txn-ops': flag.integer(
-    'the servers’ limit for the operations of a transaction; 128 allows 4,096 changes in one revision',
-    {
-      default: 128,
-      min: 1,
-    },
-  ),
+  'max-txn-ops': flag.integer('the store’s own --max-txn-ops; 128 allows 4,096 changes in one revision', {
+    default: 128,
+    min: 1,
+  }),
 };
 
 /** Returns the directory that a prefix stands for: `/app/` for `/app`. The empty prefix stays empty. */

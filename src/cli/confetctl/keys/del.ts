@@ -29,6 +29,12 @@ export function delRequest(args: readonly Buffer[], flags: FlagValues<typeof DEL
 
 export const del = command({
   synopsis: '[flags] <key> [range_end]',
+  description:
+    'Prints the number of deleted keys. If a key holds the address of a server, add --drain to wait until the server has finished its last request, so that you can stop it safely.',
+  examples: [
+    ['confetctl del /web/a --drain', 'remove a server, and wait for its last request'],
+    ['confetctl del /web/ --prefix --wait', 'delete all keys below /web/, and wait for the files'],
+  ],
   flags: {
     ...DEL_FLAGS,
     range: flag.boolean('delete the range [<key>, <range_end>) without a delay'),

@@ -17,11 +17,12 @@ const MAX_TIMER_MS = 2 ** 31 - 1;
 export const execWatch = command({
   synopsis: '[flags] <key> -- cmd args…',
   description:
-    'Changes that arrive while the command runs are passed to its next run together. They are JSON lines on its ' +
-    'standard input; its environment holds the last one, unquoted: ETCD_WATCH_ACTION, ETCD_WATCH_KEY, ETCD_WATCH_VALUE, ' +
-    'ETCD_WATCH_MODIFIED_INDEX, ETCD_WATCH_REVISION. A key without a leading slash is also watched with one, ' +
-    'which is how `set` stores it.\n' +
-    'This command exists for scripts that were written for etcdctl. A [[hook]] in conf.d also retries, and continues after a restart.',
+    'exec-watch exists for scripts that were written for etcdctl. For anything new, prefer a [[hook]] in conf.d, which also retries a failed command, and continues after a restart.\n\n' +
+    'The command reads the changes from standard input, as one line of JSON each. Changes that arrive during a run are passed to the next run together. The last change is also in these variables, without quotes: ETCD_WATCH_ACTION, ETCD_WATCH_KEY, ETCD_WATCH_VALUE, ETCD_WATCH_MODIFIED_INDEX and ETCD_WATCH_REVISION.\n\n' +
+    'Watching `foo` also watches `/foo`, because `confetctl set foo` stores the key with a slash.',
+  examples: [
+    ['confetctl exec-watch /web/ --prefix -- ./sync.sh', 'run a script when a key below /web/ changes'],
+  ],
   flags: {
     prefix: flag.boolean('all keys that begin with <key>'),
     recursive: flag.boolean('the key and all keys under <key>/'),

@@ -77,6 +77,10 @@ const SORT_ORDERS: Readonly<Record<string, Order>> = { ASCEND: Order.Ascend, DES
 
 export const get = command({
   synopsis: '[flags] <key> [range_end]',
+  examples: [
+    ['confetctl get /web/ --prefix', 'print all keys below /web/, with their values'],
+    ['confetctl get /web/a --print-value-only', 'print one value, as for a script'],
+  ],
   flags: GET_FLAGS,
   async run(invocation, flags) {
     const request = getRequest(invocation.args.map(utf8), flags);

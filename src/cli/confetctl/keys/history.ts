@@ -30,7 +30,9 @@ import { type IsMasked, MASK, maskedSubtrees, masking, readHostResources } from 
 export const history = command({
   synopsis: '[flags] <key>',
   description:
-    'The newest change comes first, with its old and new value. The author is a user, or anonymous if authentication was off, or a member that expired a lease. Changes are kept until they are compacted. etcd records neither authors nor times.',
+    'Lists the changes, newest first, each with its revision and its old and new value. To undo a change, pass an earlier revision to `confetctl rollback`. The history reaches back to the last compaction.\n\n' +
+    'The author is the user who made the change, or "anonymous" if authentication was off. If a lease has expired, the author is the member that ended it. With etcd as the store, authors and times are missing, because etcd doesn’t record them.',
+  examples: [['confetctl history /web/ --prefix', 'show the recent changes of all keys below /web/']],
   flags: {
     prefix: flag.boolean('all keys that begin with <key>'),
     rev: flag.integer('newest revision to show; 0 means the current one', { min: 0 }),

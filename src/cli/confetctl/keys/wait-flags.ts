@@ -13,7 +13,7 @@ export const STRICT_FLAG = flag.boolean(
 );
 
 export const HOSTS_FLAG = flag.string(
-  `only the hosts whose names match, such as 'web-*,lb-?,!web-3'; ${ENDPOINT} is the endpoint’s host`,
+  `wait only for the hosts whose names match, such as 'web-*,lb-?,!web-3'; ${ENDPOINT} is the endpoint’s host`,
 );
 
 /** The value of a `--drain` that names no address. */
@@ -24,7 +24,7 @@ export const DRAIN_TIMEOUT_MS = 300_000;
 export const WAIT_FLAGS = {
   wait: flag.boolean('wait until all hosts have applied the change'),
   drain: flag.string(
-    'like --wait, and then wait until no nginx or HAProxy uses the servers in the previous values, or those that follow an = sign: HOST:PORT,…',
+    'like --wait, and then wait until no nginx or HAProxy uses the servers that the keys held before; to name the servers, write --drain=HOST:PORT,…',
     { bare: PREVIOUS },
   ),
   hosts: HOSTS_FLAG,

@@ -22,7 +22,8 @@ export const CONFDIR_FLAG = {
 };
 
 export const serviceList = command({
-  description: '`service = "NAME"` in conf.d takes these names, and those of systemd units.',
+  description:
+    'A recipe tells confetd how to check and reload a service. In a resource, `service = "NAME"` takes one of the listed names, or the name of any systemd unit.',
   flags: CONFDIR_FLAG,
   async run(invocation, { confdir }) {
     if (invocation.args.length > 0) throw badArguments('too many arguments');
@@ -40,7 +41,8 @@ export const serviceList = command({
 
 export const serviceShow = command({
   synopsis: 'NAME',
-  description: 'It says how confetd checks and reloads the service, and how it verifies the reload.',
+  description:
+    'The recipe says how confetd checks the service’s files, how it reloads the service, and how it verifies the reload.',
   flags: CONFDIR_FLAG,
   async run(invocation, { confdir }) {
     const name = serviceNameArgument(invocation);

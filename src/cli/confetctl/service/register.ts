@@ -31,11 +31,11 @@ const FLAGS = {
   'probe-timeout': flag.seconds('time limit for one probe', 2),
   'probe-interval': flag.seconds('time between two probes', 2),
   'stop-delay': flag.seconds(
-    'minimum time between removing the key and stopping the command; the default counts only if the drain fails',
+    'minimum time between removing the key and stopping the command; unless you set this flag, it applies only after a failed drain',
     2,
   ),
   'drain-timeout': flag.seconds('maximum time to wait until no load balancer uses the server', 60),
-  'drain-address': flag.string('HOST:PORT,… of the server, if the value doesn’t say it'),
+  'drain-address': flag.string('HOST:PORT,… of the server, if the key’s value doesn’t contain its address'),
   hosts: HOSTS_FLAG,
 };
 
@@ -51,10 +51,14 @@ const REQUESTS_PER_TTL = 5;
 export const register = command({
   synopsis: '[flags] <key> <value> [-- cmd args…]',
   description:
-    'Keeps the key in the store while the command runs and the probe succeeds; 3 failures remove it until the probe ' +
-    'succeeds again. If the store can’t be reached, it tries again until it can.\n' +
-    'SIGTERM and Ctrl-C remove the key, wait until no nginx or HAProxy uses the server, and only then reach the ' +
-    'command; a second one ends the wait. Other signals reach it at once. The exit code is that of the command.',
+    'Runs the command, usually your server, and keeps the key in the store while the command runs and the probe succeeds. After 3 failed probes, the key is removed until a probe succeeds again. While the store can’t be reached, register keeps trying.\n\n' +
+    'On SIGTERM or Ctrl-C, register drains the server: it removes the key, waits until no nginx or HAProxy uses the server, and only then passes the signal to the command. A second SIGTERM or Ctrl-C ends the wait. Other signals are passed on at once. register exits with the command’s exit code.',
+  examples: [
+    [
+      'confetctl register /web/a 10.0.0.1:80 --probe-tcp 10.0.0.1:80 -- ./server',
+      'run a server, and keep its key while it accepts connections',
+    ],
+  ],
   flags: FLAGS,
   async run(invocation, flags, origins) {
     const { args, argsBeforeDashes = args.length, deps, globals } = invocation;

@@ -42,7 +42,8 @@ const MAX_OUTPUT_LINES = 5;
 export const serviceTry = command({
   synopsis: 'NAME [--set KEY=VALUE]…',
   description:
-    'The service must be installed and running, its configuration must pass its check, and confetd must be able to verify a reload. Otherwise the exit code isn’t 0. Also prints the line for conf.d.',
+    'The exit code is 0 only if the service is installed and running, its configuration passes its check, and confetd would be able to verify a reload. The output includes the `service` line for your resource.',
+  examples: [['confetctl service try nginx', 'find out whether service = "nginx" would work here']],
   flags: {
     ...CONFDIR_FLAG,
     set: flag.list('a setting of the service, such as config=/srv/nginx.conf'),

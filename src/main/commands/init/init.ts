@@ -24,8 +24,8 @@ Usage:
   confetd init env [DIRECTORY]      a file from environment variables, as in a container
   confetd init hook [DIRECTORY]     a script that runs when keys change
 
-DIRECTORY defaults to the current one. Several kinds can share it, and no file is overwritten.
-The configuration runs as an ordinary user, and writes only to DIRECTORY/out.
+DIRECTORY defaults to the current directory. init never overwrites a file, so you can run it again to add another kind of configuration.
+The configuration needs no root, and writes only to DIRECTORY/out.
 `;
 
 /** Contents by relative path. */

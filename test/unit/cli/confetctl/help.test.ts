@@ -43,6 +43,18 @@ test('the help of each command fits on a screen, and --help-all adds the global 
   expect(await output('get', '--help-all')).toMatch(/--print-value-only.*\nGlobal flags:\n.*--cacert/s);
 });
 
+test('the examples in the help of a command use that command, and flags that it has', async () => {
+  expect(termsUnder('Examples', await output('del', '--help'))).toContain('confetctl del /web/a --drain');
+  for (const [name, entry] of Object.entries(COMMANDS)) {
+    const { examples = [], flags } = await entry.load();
+    for (const [example] of examples) {
+      const found = findCommand(API_3, example.split(' ').slice(1));
+      expect(found.name, example).toBe(name);
+      parseFlags({ ...GLOBAL_FLAGS, ...flags }, found.rest, { interspersed: true });
+    }
+  }
+});
+
 test('the help of each command of API 2 is wrapped', async () => {
   for (const [name, entry] of Object.entries(API_2.commands))
     if (!entry.summary.startsWith('not supported'))

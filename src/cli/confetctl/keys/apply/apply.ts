@@ -14,8 +14,9 @@ import { undoAdvice } from './undo.js';
 export const apply = command({
   synopsis: 'PATH… [--prefix P [--prune]] [--dry-run [--exit-code]] [--wait] [--strict]',
   description:
-    'A PATH is a YAML or JSON file, such as `export` writes, a directory of them, or - for standard input. First shows how keys and rendered files would change, and has the host at the endpoint run the services’ checks. Writes nothing if a check fails, or if a key is changed meanwhile.\n' +
-    'To follow a source of servers, replace PATH with `--interval 10s -- COMMAND [ARG…]` or `--follow -- COMMAND [ARG…]`. Each list that the command prints is then applied. If it fails, the keys stay, and it is run again.',
+    'PATH is a YAML or JSON file of keys, a directory of such files, or - for standard input. apply shows how the keys and the rendered files would change, and runs the services’ checks on the endpoint’s host. Nothing is stored if a check fails, or if somebody changes one of the keys meanwhile.\n\n' +
+    'With --interval or --follow, write `-- COMMAND` instead of PATH. apply then stores each list of keys that COMMAND prints. If COMMAND fails, the keys stay as they are, and COMMAND is run again.',
+  examples: [['confetctl apply keys.yaml --wait', 'check and store the keys, and wait for the files']],
   flags: APPLY_FLAGS,
   async run(invocation, flags, origins) {
     const { deps, globals, args: paths } = invocation;
