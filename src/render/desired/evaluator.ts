@@ -199,9 +199,9 @@ export class Evaluator {
     found.desired = { content, version, revision };
     found.warnings.set('skipped keys', skippedWarning([...renderer.skipped.values()]));
     found.warnings.set('nondeterminism', renderer.nondeterminism(resource));
-    // Only the render shows which keys are unread or invalid, and a list of such servers is as empty as one without any.
+    // Only the render shows which keys are in its lists and valid. Other keys must not hide that a list is empty.
     const isUnused = (key: string): boolean =>
-      !renderer.dependencies?.isAffectedBy(key) || isSkipped(renderer.skipped, key);
+      renderer.dependencies?.isOutsideLists(key) === true || isSkipped(renderer.skipped, key);
     enforce(tooFewKeys({ count: countKeys(keys, subtrees, minEntries, isUnused), minEntries, subtrees }));
     enforce(emptyOutput({ refuseEmpty, content }));
     await validate(resource, content, sensitivity);

@@ -294,6 +294,7 @@ export class RecipeActivation implements Activation {
       addresses: { before: ofLoad(before), after: ofLoad(after) },
       reloadCause: plan.analysis.reloadCause,
       workerCount: plan.analysis.workerCount,
+      workerSlots: plan.analysis.workerSlots,
       change: { ...change, files: load.files },
       graceMs: driver.listenAddresses && (plan.analysis.graceMs ?? 0),
       lookup: this.#lookup,

@@ -3,11 +3,12 @@ import { unlessAborted, withDeadline } from '../../lib/io/index.js';
 import { addedAddresses } from './addresses.js';
 import type { StartInspector } from './check/inspector.js';
 import { type Action, decideWithoutProcess, isDisabledByOperator } from './decide.js';
-import type { Analysis, Driver, WorkerSlots } from './driver.js';
+import type { Analysis, WorkerSlots } from './driver.js';
 import { awaitHandover } from './handover.js';
 import { confirmByProbe, type HealthTask } from './health.js';
 import type { LaunchedCommand, ProcessInfo } from './host.js';
 import { isShortage } from './host-errors.js';
+import { rollbackReserve } from './old-workers.js';
 import { pollUntil } from './poll.js';
 import { findUnitProcess, type NotRunning, type ProcessLookup } from './process/find.js';
 import type { StaleHolders } from './process/holders.js';
@@ -43,7 +44,6 @@ const START_LIMIT_PERIOD_MS = 3_600_000;
 
 export interface AttemptOptions extends HealthTask {
   readonly inspector: StartInspector;
-  readonly driver: Pick<Driver, 'workerSlots'>;
   readonly strategy: ProofStrategy;
   readonly action: Action;
   /** The service as it was last found. */
@@ -52,6 +52,7 @@ export interface AttemptOptions extends HealthTask {
   readonly addresses: Analysis['addresses'];
   readonly reloadCause: string | undefined;
   readonly workerCount: number | undefined;
+  readonly workerSlots: Analysis['workerSlots'];
   /** `Analysis.graceMs`. Undefined for a service whose listening sockets aren't observed. */
   readonly graceMs: number | undefined;
   readonly isInOtherContainer: boolean;
@@ -372,20 +373,23 @@ export class Attempt {
 
   /** Returns a result if the service has no room for new workers. Waits for that briefly, since idle old workers exit soon. */
   async #requireWorkerSlots(main: ProcessInfo): Promise<ServiceResult | undefined> {
-    const { driver, workerCount, host, signal } = this.#options;
+    const { workerSlots, change, host, signal } = this.#options;
+    // A resumed change may be the rest of a rollback.
+    const mayUseReserve = change.purpose === 'rollback' || change.isResumed === true;
     let slots: WorkerSlots | undefined;
     const hasRoom = async (): Promise<boolean> => {
-      slots = await driver.workerSlots?.(main, workerCount);
-      return slots === undefined || slots.needed <= slots.free;
+      slots = await workerSlots?.(main);
+      return slots === undefined || slots.needed + (mayUseReserve ? 0 : rollbackReserve(slots)) <= slots.free;
     };
     if ((await pollUntil(hasRoom, this.#timeoutMs, host.clock, signal)) || slots === undefined)
       return undefined;
     if (signal.aborted) return this.#notSent();
     const { free, needed, remedy } = slots;
-    return this.#result(
-      'rejected',
-      `it could start only ${free} of ${needed} new processes, so it wasn't reloaded: ${remedy}`,
-    );
+    const problem =
+      free < needed
+        ? `it could start only ${free} of ${needed} new processes`
+        : 'it would have no room for the processes of a rollback';
+    return this.#result('rejected', `${problem}, so it wasn't reloaded: ${remedy}`);
   }
 
   /**

@@ -28,8 +28,6 @@ export interface Driver {
   readonly survivesReloads?: boolean;
   /** The setting of the service that limits how long old workers run after a reload. */
   readonly oldWorkersSetting?: string;
-  /** For a service that must not be reloaded without room for its new workers. `count` is `Analysis.workerCount`. */
-  workerSlots?(main: ProcessInfo, count: number | undefined): Promise<WorkerSlots>;
   /**
    * Returns the addresses that the configuration on disk listens on; none if it can't be read. Only for a service with
    * this method does confetd observe who holds the listening sockets: see `process/holders.ts`.
@@ -126,6 +124,8 @@ export interface Analysis extends FileUses {
   readonly graceMs?: number;
   /** How many workers the service has to start with the new files, if that is certain. */
   readonly workerCount?: number | undefined;
+  /** For a service that must not be reloaded without room for its new workers. Each call measures that room anew. */
+  readonly workerSlots?: (main: ProcessInfo) => Promise<WorkerSlots>;
   /** Set if the running process can be brought to the new files without a reload. */
   readonly update?: RuntimeUpdate | undefined;
   /** Without an `update`, for a service that has them: the line or the circumstance that makes a reload necessary. */

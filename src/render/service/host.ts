@@ -107,6 +107,8 @@ export interface Processes {
   memoryBytes(pids: readonly number[]): Promise<number>;
   /** How many files a process may open, and how many it has open. `open` is undefined if confetd may not count them. */
   descriptors(pid: number): Promise<{ readonly limit: number; readonly open: number | undefined }>;
+  /** The number of the host's online CPUs, whichever of them a process may use. */
+  onlineCpus(): Promise<number>;
   /** The host's RAM, or the limit of a process's control group if that is lower. */
   memoryLimitBytes(pid: number): Promise<number>;
   /** How long the host or container has been running. */

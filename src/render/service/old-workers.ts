@@ -8,6 +8,14 @@ const MEMORY_SHARE = 0.25;
 const SLOT_SHARE = 0.5;
 
 /**
+ * How many slots a change has to leave free for its rollback. The reserve is at most what old workers take, so that a
+ * service that is too large for two reloads at once can still be changed.
+ */
+export function rollbackReserve({ needed, old }: WorkerSlots): number {
+  return Math.min(needed, old);
+}
+
+/**
  * The workers that reloads have replaced, but that keep running until their last connection closes. They are remembered
  * at each reload, because not every service shows which of its workers are old.
  */
@@ -35,7 +43,7 @@ export class OldWorkers {
     return {
       level: Math.max(ofMemory, ofSlots),
       resource: ofSlots > ofMemory ? 'processes' : 'memory',
-      reloadsLeft: Math.floor(free / needed),
+      isFull: free < needed + rollbackReserve(slots),
     };
   }
 

@@ -146,8 +146,8 @@ export interface Pressure {
   readonly level: number;
   /** What the level is about. */
   readonly resource: 'memory' | 'processes';
-  /** For how many more reloads the service can start workers, unless old ones exit. Undefined if they set no limit. */
-  readonly reloadsLeft?: number;
+  /** Whether old workers have to exit before the service has room for a change. */
+  readonly isFull?: boolean;
   /** See `Driver.oldWorkersSetting`. */
   readonly setting?: string | undefined;
 }

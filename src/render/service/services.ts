@@ -8,7 +8,7 @@ import { findConflicts } from './conflicts.js';
 import { staysStopped, timeOfCheck } from './decide.js';
 import { DrainObserver } from './drain/observer.js';
 import type { DrainObservation, DrainRequest } from './drain/types.js';
-import type { Driver, FileUses } from './driver.js';
+import type { Analysis, Driver, FileUses } from './driver.js';
 import { type CreateDriver, createDriver } from './drivers.js';
 import type { Host, ProcessInfo } from './host.js';
 import { markLogEnd } from './log-tail.js';
@@ -407,7 +407,7 @@ class ManagedService implements Service {
     // Each of the three queries can fail, as for lack of permission, and must not hide the results of the others.
     const [conflicts, pressure, polls] = await Promise.all([
       findConflicts(spec, lookup, analysis, { host: this.#host, inspector: this.#inspector }),
-      main && this.#pressure(main, analysis.workerCount).catch(() => undefined),
+      main && this.#pressure(main, analysis).catch(() => undefined),
       main && this.#captureBaselines(spec, files, main, signal),
     ]);
     return {
@@ -439,12 +439,12 @@ class ManagedService implements Service {
     return polls;
   }
 
-  async #pressure(main: ProcessInfo, workerCount: number | undefined): Promise<Pressure | undefined> {
+  async #pressure(main: ProcessInfo, { workerSlots }: Analysis): Promise<Pressure | undefined> {
     const { oldWorkers, reloadsInPlace } = this.#state;
-    const isKnown = this.#seesWorkers && this.#spec.reload !== 'restart' && reloadsInPlace;
-    if (!isKnown) return undefined;
-    const slots = await this.#driver.workerSlots?.(main, workerCount);
-    return { ...(await oldWorkers.pressure(main, slots)), setting: this.#driver.oldWorkersSetting };
+    if (!this.#seesWorkers || this.#spec.reload === 'restart') return undefined;
+    const pressure = await oldWorkers.pressure(main, await workerSlots?.(main));
+    if (pressure.level < 1 && !reloadsInPlace) return undefined;
+    return { ...pressure, setting: this.#driver.oldWorkersSetting };
   }
 
   /** Waits until nothing else is using the service. Returns the function that releases it again. */

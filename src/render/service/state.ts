@@ -21,8 +21,8 @@ export interface ServiceState {
   /** The `StaleHolders.id` for which a change has last waited in vain. */
   lastingHolder?: string;
   /**
-   * Whether the last reload was verified and kept the main process. If not, `oldWorkers` doesn't show what reloads cost:
-   * a reload_cmd that restarts the service leaves no workers behind.
+   * Whether the last reload was verified and kept the main process. If not, a low pressure doesn't show that reloads
+   * are cheap: a reload_cmd that restarts the service leaves no workers behind.
    */
   reloadsInPlace: boolean;
   /** Identifies the main process during whose life confetd has last reset systemd's start limit for a reload command. */

@@ -52,6 +52,8 @@ export interface Dependencies {
   isAffectedBy(key: string): boolean;
   /** Like that, but false for a key that only makes a directory exist of which other keys are read by name. */
   reads(key: string): boolean;
+  /** Whether the render has listed keys, by patterns or directories, and this key is in none of those lists. */
+  isOutsideLists(key: string): boolean;
   /** `keys` and `directories` include the prefix; `patterns` are globs that match keys without it. */
   readonly keys: ReadonlySet<string>;
   readonly directories: ReadonlySet<string>;

@@ -81,9 +81,10 @@ async function host(name: Balancer['name'], { hasSocket = true, files }: Options
     expect(code, stdout + stderr).toBe(0);
   };
   await succeeds('put', '--wait', '/web/blue/a', blue.address);
-  await balancer.start({ hasSocket });
+  const { pid } = await balancer.start({ hasSocket });
 
   return {
+    pid,
     balancer,
     blue,
     green,
@@ -142,6 +143,34 @@ listen web
     await drain.printedOnStderr(`haproxy has ${WAITING}`);
     blue.release();
     expect([await queued, (await drain.result).exitCode]).toEqual(['well', 0]);
+  },
+);
+
+test.skipIf(!peers('haproxy')).each([
+  ['waits for', 'maxconn 1', true],
+  ['ignores', 'maxconn 1', false],
+  ['ignores', '', true],
+])(
+  'a drain %s a silent current worker (servers with "%s", socket: %s)',
+  async (expected, limit, hasSocket) => {
+    const { pid, green, begin } = await host('haproxy', {
+      hasSocket,
+      files: ({ port }) => ({
+        'templates/web.tmpl': `${HAPROXY_DEFAULTS}
+listen web
+  bind 127.0.0.1:${port}
+  server a {{getv "/web/blue/a"}} ${limit}
+  server b {{getv "/web/green/a"}} ${limit} disabled
+`,
+      }),
+    });
+    const worker = Number.parseInt(readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8'), 10);
+    const resume = () => void process.kill(worker, 'SIGCONT');
+    process.kill(worker, 'SIGSTOP');
+    onTestFinished(resume);
+    const drain = begin('fleet', 'wait', `--drain=${green.address}`);
+    if (expected === 'waits for') await drain.printedOnStderr('may still be queued').then(resume);
+    expect((await drain.result).exitCode).toBe(0);
   },
 );
 

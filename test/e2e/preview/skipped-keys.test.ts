@@ -41,3 +41,28 @@ test.each([
   expect(readFileSync(join(cwd, 'a.conf'), 'utf8')).toBe(content);
   expect((stdout + stderr).includes('0 of at least 1 entries')).toBe(content === 'old');
 });
+
+const GO = '{{getv "/port"}}:{{if exists "/off"}}503{{else}}{{range gets "/s/*"}}{{.Value}}{{end}}{{end}}';
+const HANDLEBARS = '{{port}}:{{#if off}}503{{else}}{{#each s}}{{this}}{{else}}{{/each}}{{/if}}';
+
+test.each([
+  ['a.tmpl', 3, { off: '1', s: { a: 'a', b: 'b', c: 'c' } }, '80:503'],
+  ['a.hbs', 3, { off: '1', s: { a: 'a', b: 'b', c: 'c' } }, '80:503'],
+  ['a.tmpl', 1, { s: { pod: { a: 'a' } } }, 'old'],
+  ['a.hbs', 1, {}, 'old'],
+  ['a.hbs', 1, { s: { a: 'a' } }, '80:a'],
+])('if %s lists keys, only those count for min_entries = %i: %j', async (src, minimum, keys, content) => {
+  const cwd = scratch();
+  writeFiles(cwd, {
+    'a.conf': 'old',
+    'templates/a.tmpl': GO,
+    'templates/a.hbs': HANDLEBARS,
+    'conf.d/a.toml': `[template]\nsrc = "${src}"\ndest = "a.conf"\nmin_entries = ${minimum}\n`,
+    'keys.json': JSON.stringify({ port: '80', unrelated: '1', ...keys }),
+  });
+  const { stderr } = await runConfetd(['--onetime', '--backend', 'file=keys.json', '--confdir', '.'], {
+    cwd,
+  });
+  expect(readFileSync(join(cwd, 'a.conf'), 'utf8')).toBe(content);
+  expect(stderr.includes('0 of at least 1 entries')).toBe(content === 'old');
+});

@@ -47,6 +47,16 @@ function leaveRoomFor(count: number, pid: number | undefined): void {
   execFileSync('prlimit', [`--pid=${pid}`, `--nofile=${open + 16 + 2 * count}:`]);
 }
 
+/** Expects that a change is applied only after the old workers have exited. */
+async function expectChangeToWait(host: Awaited<ReturnType<typeof startHost>>): Promise<void> {
+  await host.change();
+  await eventually(() => expect(host.logged('close to its limit of processes')).toHaveLength(1));
+  expect([host.hasLastChange(), await host.balancer.get('/')]).toEqual([false, 'well']);
+  host.backend.release();
+  expect(await host.daemon.confetctl('render', 'wait')).toMatchObject({ code: 0 });
+  expect(host.hasLastChange()).toBe(true);
+}
+
 describe.skipIf(!peers('nginx', 'haproxy'))('old workers', () => {
   test('delay nothing while they cost little', async () => {
     const host = await startHost('nginx');
@@ -88,33 +98,62 @@ describe.skipIf(!peers('nginx', 'haproxy'))('old workers', () => {
     expect(host.logged(setting)).toEqual([expect.stringContaining("a quarter of the service's memory")]);
   });
 
-  test('stop changes before nginx runs out of processes, and leave room for a drain', async () => {
+  test('stop changes only when a rollback would no longer fit', async () => {
     const host = await startHost('nginx');
     await host.leaveOldWorker();
     await host.leaveOldWorker();
     leaveRoomFor(2, host.pid);
-    await host.backend.hold(host.balancer);
-    await host.change();
-    await eventually(() => expect(host.logged('close to its limit of processes')).toHaveLength(1));
-    expect(host.hasLastChange()).toBe(false);
-    const drain = (...flags: string[]) =>
-      host.daemon.confetctl('fleet', 'wait', '--drain=127.0.0.1:2', ...flags);
-    expect(await drain()).toMatchObject({ code: 0 });
-    expect(host.hasLastChange()).toBe(true);
-
-    await host.change();
-    expect((await drain('--timeout=2s')).code).not.toBe(0);
-    expect([host.hasLastChange(), await host.balancer.get('/')]).toEqual([false, 'well']);
-    host.backend.release();
-    expect(await drain()).toMatchObject({ code: 0 });
-    expect(host.hasLastChange()).toBe(true);
+    await host.leaveOldWorker();
+    await expectChangeToWait(host);
   });
 
-  test('make a one-shot run fail if nginx has no room for new workers', async () => {
+  test('stop changes after a rejected reload too', async () => {
+    const host = await startHost('nginx');
+    const { directory } = host.balancer;
+    await host.leaveOldWorker();
+    // Only an included file is reloaded before its check has ended.
+    writeFiles(directory, {
+      'conf.d/extra.toml': readFileSync(join(directory, 'conf.d/web.toml'), 'utf8')
+        .replace('web.tmpl', 'extra.tmpl')
+        .replace('/config"', '/a.extra"')
+        .replace('/web', '/extra')
+        .replace('role = "main"', ''),
+      'templates/extra.tmpl': '{{getv "/extra" "#"}}\n',
+      'templates/web.tmpl': readFileSync(join(directory, 'templates/web.tmpl'), 'utf8').replace(
+        'http {',
+        'http { include *.extra;',
+      ),
+    });
+    await eventually(() => expect(readdirSync(directory)).toContain('a.extra'));
+    expect(await host.change('--wait')).toMatchObject({ code: 0 });
+    expect(await host.daemon.confetctl('put', '--wait', '/extra', 'wrong;')).toMatchObject({ code: 1 });
+    await host.daemon.confetctl('del', '--wait', '/extra');
+    await eventually(() => expect(host.workers()).toHaveLength(2));
+    leaveRoomFor(1, host.pid);
+    await expectChangeToWait(host);
+  });
+
+  test('stop changes while nginx could not open its logs a second time', async () => {
+    const host = await startHost('nginx');
+    const { directory } = host.balancer;
+    const logs = Array.from({ length: 60 }, (_, at) => `access_log ${directory}/${at}.log;`).join(' ');
+    const template = readFileSync(join(directory, 'templates/web.tmpl'), 'utf8');
+    writeFiles(directory, { 'templates/web.tmpl': template.replace('access_log off;', logs) });
+    await eventually(() => expect(readdirSync(directory)).toContain('59.log'));
+    await host.change('--wait');
+    for (let count = 0; count < 3; count++) await host.leaveOldWorker();
+    leaveRoomFor(21, host.pid);
+    await expectChangeToWait(host);
+  });
+
+  test.each([
+    [0, /only 0 of 1 new processes.*LimitNOFILE/],
+    [1, /no room for the processes of a rollback.*LimitNOFILE/],
+  ])('make a one-shot run fail if nginx has room for %i workers', async (room, message) => {
     const host = await startHost('nginx');
     await host.leaveOldWorker();
     await host.daemon.stop();
-    leaveRoomFor(0, host.pid);
+    leaveRoomFor(room, host.pid);
     const { directory } = host.balancer;
     const workers = host.workers();
     const run = await runConfetd(['--onetime', '--backend=env', '--confdir', directory], {
@@ -123,7 +162,7 @@ describe.skipIf(!peers('nginx', 'haproxy'))('old workers', () => {
     });
     expect(run).toMatchObject({
       code: 1,
-      stderr: expect.stringMatching(/only 0 of 1 new processes.*LimitNOFILE/),
+      stderr: expect.stringMatching(message),
     });
     expect([host.workers(), host.hasLastChange()]).toEqual([workers, true]);
   });

@@ -205,10 +205,7 @@ export class MirrorView implements KeyView {
   /** Finds `APP_MAX_CONNS` for `/app/max_conns`, although the env backend lists it as `/app/max/conns`. */
   #variable(name: string): Pair | undefined {
     const environment = this.#environmentFor(name);
-    const pair = environment && variableFor(environment, name);
-    // `min_entries` counts the variable under the name by which it is listed.
-    if (pair !== undefined) this.#lookups.markers.add(keyOfVariable(variableOfKey(name)));
-    return pair;
+    return environment && variableFor(environment, name);
   }
 
   /** The env backend, if it is in use and the resource may read the key's variable. */
@@ -327,16 +324,11 @@ class RecordedLookups implements Dependencies {
   isAffectedBy(name: string): boolean {
     if (this.#subtrees !== undefined && !inSubtrees(this.#subtrees, name)) return false;
     if (this.keys.has(name) || this.markers.has(name)) return true;
-    const key = this.#trim(name);
-    if (key === undefined) return false;
-    for (const glob of this.globs.values()) if (glob.matches(key)) return true;
-    // A directory's listing can change with any key under it, and with a key that has the directory's name.
-    if (this.directories.size + this.trees.size === 0) return false;
-    for (let end = name.length; end >= 0; end = end === 0 ? -1 : name.lastIndexOf('/', end - 1)) {
-      const ancestor = name.slice(0, end);
-      if (this.directories.has(ancestor) || this.trees.has(ancestor)) return true;
-    }
-    return false;
+    return this.#isListed(name) || isAtOrBelow(this.trees, name);
+  }
+
+  isOutsideLists(name: string): boolean {
+    return this.globs.size + this.directories.size > 0 && !this.#isListed(name);
   }
 
   reads(name: string): boolean {
@@ -346,10 +338,25 @@ class RecordedLookups implements Dependencies {
     return [...this.globs.values()].some((glob) => glob.matches(this.#trim(name) ?? ''));
   }
 
+  #isListed(name: string): boolean {
+    const key = this.#trim(name);
+    if (key === undefined) return false;
+    for (const glob of this.globs.values()) if (glob.matches(key)) return true;
+    // A directory's listing can change with any key under it, and with a key that has the directory's name.
+    return isAtOrBelow(this.directories, name);
+  }
+
   /** The name as the template sees it; undefined if it is outside the prefix. */
   #trim(name: string): string | undefined {
     if (this.#prefix === '') return name;
     if (name === this.#prefix) return '/';
     return name.startsWith(`${this.#prefix}/`) ? name.slice(this.#prefix.length) : undefined;
   }
+}
+
+function isAtOrBelow(directories: ReadonlySet<string>, name: string): boolean {
+  if (directories.size === 0) return false;
+  for (let end = name.length; end >= 0; end = end === 0 ? -1 : name.lastIndexOf('/', end - 1))
+    if (directories.has(name.slice(0, end))) return true;
+  return false;
 }

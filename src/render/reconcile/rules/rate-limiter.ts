@@ -46,7 +46,7 @@ export function reloadDelay(
   isForDrain = false,
 ): Delay | undefined {
   const pollAtMs = nowMs + PRESSURE.pollMs;
-  if (pressure !== undefined && !hasRoom(pressure, isForDrain))
+  if (pressure?.isFull === true)
     return { untilMs: pollAtMs, reason: { code: 'RateLimited', limit: 'noRoom', setting: pressure.setting } };
   const isAdaptive = minIntervalMs === undefined && pressure !== undefined;
   const allowedAtMs = isAdaptive
@@ -56,11 +56,6 @@ export function reloadDelay(
   if (untilMs <= nowMs) return undefined;
   const cause = isAdaptive && pressure.level >= 1 && { limit: pressure.resource, setting: pressure.setting };
   return { untilMs, reason: loop.warning ?? { code: 'RateLimited', ...cause } };
-}
-
-/** Under pressure, the last reload that fits is kept for a rollback, and the one before it for a drain. */
-function hasRoom({ level, reloadsLeft = Number.POSITIVE_INFINITY }: Pressure, isForDrain: boolean): boolean {
-  return level < 1 || reloadsLeft > (isForDrain ? 1 : 2);
 }
 
 /** Reloads are free until old workers pile up. Then the interval grows steeply, so that their number levels off. */

@@ -85,6 +85,7 @@ export interface Workers {
 export interface WorkerReports {
   /** The local ports of those of its connections to servers that carry no request. */
   idlePorts(worker: ProcessInfo): Promise<ReadonlySet<number> | undefined>;
+  /** Rejects, which keeps the drain pending, if a current worker may have such requests and fails to report them. */
   accepted(worker: ProcessInfo, isOld: boolean): Promise<Accepted | undefined>;
 }
 

@@ -41,8 +41,7 @@ export class Connector {
         try {
           return await this.#connectToAny(paths, main, deadline);
         } catch (error) {
-          if (deadline.aborted || ['ENOENT', 'EACCES', 'ESRCH'].includes(systemCode(error) ?? ''))
-            throw error;
+          if (deadline.aborted || lacksSocket(error)) throw error;
         }
         await sleep(clock, RETRY_INTERVAL_MS, deadline);
       }
@@ -70,6 +69,7 @@ export class Connector {
         systemCode(error) === 'EACCES'
           ? "confetd has no permission to use HAProxy's socket"
           : `confetd can't use HAProxy's socket (${messageOf(error)})`,
+        { cause: error },
       );
     }
   }
@@ -119,6 +119,12 @@ export class Connector {
       if ((await processes.namespacePids(own.pid)).at(-1) === pid) return;
     throw systemError('ESRCH', `${path} belongs to another HAProxy, process ${pid}`);
   }
+}
+
+/** Whether a connection has failed because there is no socket that confetd may use, so that a retry is pointless. */
+export function lacksSocket(error: unknown): boolean {
+  const cause = (error instanceof Error && error.cause) || undefined;
+  return ['ENOENT', 'EACCES', 'ESRCH'].includes(systemCode(error) ?? systemCode(cause) ?? '');
 }
 
 /** Where confetd may find a socket that a process names. One in a container has its own root directory. */

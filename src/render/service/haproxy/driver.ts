@@ -16,6 +16,7 @@ import { findKeyPairs, isHalf } from './key-pairs.js';
 import { findResolvedServers, listServers } from './listed-servers.js';
 import { findListeners, findPidFile, listenersHaveVariables, type NetworkListener } from './listeners.js';
 import { UpdatePlanner } from './planner.js';
+import { canQueue } from './queues.js';
 import { findReloadLimitWarnings } from './reload-limit.js';
 import { readRouting, routesWith } from './routing.js';
 import { findShadowed } from './shadowing.js';
@@ -24,7 +25,7 @@ import { haproxyStrategy } from './strategy.js';
 import type { Variables } from './tokenizer.js';
 import { findDirectlyReadFiles, findUnusedFiles } from './unused.js';
 import { readHaproxyWarnings } from './warnings.js';
-import { SocketReports } from './workers.js';
+import { type ReportSource, SocketReports } from './workers.js';
 
 /** That of the recipe haproxy.toml. Any other one was set on purpose. */
 const DEFAULT_PID_FILE = '/run/haproxy.pid';
@@ -204,11 +205,12 @@ export function haproxyDriver(socket: string, host: Host, inspector: StartInspec
         return routesWith(contents, configuration, targets, host);
       },
       reports({ spec, main, targets }, signal) {
-        const connect = async (deadline: AbortSignal) => {
-          const configuration = await routingReader.read(await findInvocation(spec, main), []);
-          return (await connector.connectToWorker(main, configuration, deadline)).socket;
+        const read = async () => routingReader.read(await findInvocation(spec, main), []);
+        const source: ReportSource = {
+          connect: async (deadline) => (await connector.connectToWorker(main, await read(), deadline)).socket,
+          canQueue: async () => canQueue(await read()),
         };
-        return new SocketReports(connect, targets, host, signal);
+        return new SocketReports(source, targets, host, signal);
       },
     },
 

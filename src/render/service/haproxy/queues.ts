@@ -3,6 +3,7 @@
 import { runInSlices, SliceBudget, type Sliced } from '../../../lib/index.js';
 import { type Clock, sleep } from '../../../lib/io/index.js';
 import type { CommandSocket, RunningServer } from './command-socket.js';
+import type { Configuration } from './configuration.js';
 import { formatEndpoint, isBackup, limitsOf, type Server } from './server.js';
 import { parseStream, type Stream } from './streams.js';
 
@@ -112,6 +113,16 @@ export class Queues {
     const response = await this.#socket.send([['show', 'sess']], this.#signal);
     return runInSlices(parseStreams(response), () => this.#clock.yield());
   }
+}
+
+/** Whether a server may have a limit of connections. */
+export function canQueue({ after, problem }: Configuration): boolean {
+  const limitsServer = (words: readonly string[]): boolean =>
+    words[0]?.includes('server') === true && (words.includes('maxconn') || words.includes('minconn'));
+  const sections = after.flatMap(({ document }) => document.sections);
+  return (
+    problem !== undefined || sections.some(({ lines }) => lines.some(({ words }) => limitsServer(words)))
+  );
 }
 
 const takesRequests = ({ disabled, weight }: Server): boolean => !disabled && weight > 0;

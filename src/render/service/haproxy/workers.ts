@@ -6,6 +6,7 @@ import type { Targets } from '../drain/targets.js';
 import type { Accepted, WorkerReports } from '../drain/types.js';
 import type { Host, ProcessInfo } from '../host.js';
 import { type CommandSocket, parseServerStates, type RunningServer } from './command-socket.js';
+import { lacksSocket } from './connection.js';
 import { parseStream } from './streams.js';
 
 /** A worker that exits may never answer, so each is first asked for something short. */
@@ -24,12 +25,18 @@ export interface Activity {
   readonly hasClients: boolean;
 }
 
+export interface ReportSource {
+  connect(signal: AbortSignal): Promise<CommandSocket>;
+  /** Whether any server of the current files has a limit of connections. */
+  canQueue(): Promise<boolean>;
+}
+
 /**
  * Asks each worker when that is first needed. HAProxy's counters would be cheaper, but belong to the name of a server,
  * and so stay behind when an address moves to another name.
  */
 export class SocketReports implements WorkerReports {
-  readonly #connect: (signal: AbortSignal) => Promise<CommandSocket>;
+  readonly #source: ReportSource;
   readonly #targets: Targets;
   readonly #host: Pick<Host, 'processes' | 'clock'>;
   readonly #signal: AbortSignal;
@@ -38,12 +45,12 @@ export class SocketReports implements WorkerReports {
   readonly #activities = new Map<number, Promise<Activity | undefined>>();
 
   constructor(
-    connect: (signal: AbortSignal) => Promise<CommandSocket>,
+    source: ReportSource,
     targets: Targets,
     host: Pick<Host, 'processes' | 'clock'>,
     signal: AbortSignal,
   ) {
-    this.#connect = connect;
+    this.#source = source;
     this.#targets = targets;
     this.#host = host;
     this.#signal = signal;
@@ -54,6 +61,15 @@ export class SocketReports implements WorkerReports {
   }
 
   async accepted({ pid }: ProcessInfo, isOld: boolean): Promise<Accepted | undefined> {
+    const accepted = await this.#accepted(pid, isOld);
+    if (accepted !== undefined || isOld) return accepted;
+    // Without a socket, each change is a reload, which leaves the queues to an old worker.
+    const isWithoutSocket = await this.#socket?.then(() => false, lacksSocket);
+    if (isWithoutSocket === true || !(await this.#source.canQueue())) return undefined;
+    throw new Error("its worker hasn't listed its requests, so some may still be queued for the server");
+  }
+
+  async #accepted(pid: number, isOld: boolean): Promise<Accepted | undefined> {
     const servers = await this.#list(pid, ['show servers state'], parseServerStates);
     if (servers === undefined) return undefined;
     const backends = new Set<string>();
@@ -112,7 +128,7 @@ export class SocketReports implements WorkerReports {
     const { clock, processes } = this.#host;
     const ownPid = (await processes.namespacePids(pid)).at(-1) ?? pid;
     return withDeadline(clock, GREETING_TIMEOUT_MS, this.#signal, async (deadline) => {
-      this.#socket ??= this.#connect(deadline);
+      this.#socket ??= this.#source.connect(deadline);
       const socket = (await this.#socket).toWorker(ownPid);
       return (await socket.run(['show info'], deadline)).includes(`\nPid: ${ownPid}\n`) ? socket : undefined;
     });

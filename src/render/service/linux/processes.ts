@@ -1,5 +1,5 @@
 import { lstatSync, readdirSync, readFileSync, readlinkSync, realpathSync, statSync } from 'node:fs';
-import { constants, uptime } from 'node:os';
+import { availableParallelism, constants, uptime } from 'node:os';
 import { setImmediate } from 'node:timers/promises';
 import { isTrusted } from '../../../lib/fs/index.js';
 import { systemCode } from '../../../lib/index.js';
@@ -97,6 +97,13 @@ export const linuxProcesses: Processes = {
     // From Linux 6.2 on, the size of the directory is the number of its entries, and every account may read that.
     const open = orElse(() => statSync(directory).size || readdirSync(directory).length, undefined);
     return Promise.resolve({ limit: Number(limit), open });
+  },
+
+  onlineCpus() {
+    // os.cpus() also reads the frequency of each CPU, which is slow on a large host.
+    const ranges = [...read('/sys/devices/system/cpu/online').matchAll(/(\d+)(?:-(\d+))?/g)];
+    const count = ranges.reduce((sum, [, first, last = first]) => sum + Number(last) - Number(first) + 1, 0);
+    return Promise.resolve(count || availableParallelism());
   },
 
   memoryLimitBytes: (pid) => Promise.resolve(memoryLimit(read(`/proc/${pid}/cgroup`))),

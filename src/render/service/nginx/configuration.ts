@@ -4,6 +4,8 @@ import { type Directive, type ParsedFile, REFERENCE } from './syntax.js';
 
 /** Maximum nesting of blocks and included files together. */
 const MAX_DEPTH = 200;
+/** The logs for which the master opens no file. Workers open those whose path has a variable. */
+const UNOPENED_LOG = /^(?:off$|stderr$|syslog:|memory:)|\$/;
 
 /** A directive in its place in the whole configuration. */
 export interface Statement {
@@ -26,6 +28,8 @@ export interface Configuration {
   readonly included: ReadonlyMap<string, { readonly isTopLevel: boolean }>;
   /** The directives that name a file without including it. */
   readonly references: readonly Directive[];
+  /** The log files that the master keeps open, as the directives name them. */
+  readonly logs: ReadonlySet<string>;
   /** False if a file is left out, because it can't be read or isn't understood. */
   readonly isComplete: boolean;
   /** Whether none of the changed files is left out. */
@@ -75,6 +79,7 @@ class Reader {
   readonly #paths = new Set<string>();
   readonly #included = new Map<string, { readonly isTopLevel: boolean }>();
   readonly #references: Directive[] = [];
+  readonly #logs = new Set<string>();
   /** The files that are being read. One that includes itself is invalid. */
   readonly #open = new Set<string>();
   #isComplete = true;
@@ -96,6 +101,7 @@ class Reader {
       paths: this.#paths,
       included: this.#included,
       references: this.#references,
+      logs: this.#logs,
       isComplete: this.#isComplete && this.#paths.size > 0,
       hasAllChanges: this.#hasAllChanges && !this.#snapshot.isExhausted,
     };
@@ -136,12 +142,20 @@ class Reader {
         await this.#include(args[0] ?? '', { ...position, depth });
         continue;
       }
-      if (REFERENCE.test(name)) this.#references.push({ name, args });
+      this.#recordFile({ name, args });
       const block: Statement[] | undefined = inner && [];
       position.block.push({ name, args, block, dest });
       if (inner !== undefined && block !== undefined && this.#entersBlocks)
         await this.#addAll(inner, { dest, isTopLevel: false, depth, block });
     }
+  }
+
+  /** Records the file that a directive names, if any. */
+  #recordFile(directive: Directive): void {
+    const { name, args } = directive;
+    const [path = ''] = args;
+    if (REFERENCE.test(name)) this.#references.push(directive);
+    if ((name === 'access_log' || name === 'error_log') && !UNOPENED_LOG.test(path)) this.#logs.add(path);
   }
 
   async #include(argument: string, position: Position): Promise<void> {

@@ -24,7 +24,7 @@ import {
 } from './startup-settings.js';
 import { findUses } from './uses.js';
 import { readNginxWarnings } from './warnings.js';
-import { configuredWorkers, workerSlotCounter } from './worker-slots.js';
+import { configuredWorkers, demandOf, workerSlotCounter } from './worker-slots.js';
 
 const SAME: StartupSettings = { state: 'same', loaded: '', example: '' };
 const NO_ANALYSIS: Analysis = {
@@ -40,6 +40,7 @@ export function nginxDriver(host: Host, inspector: StartInspector): Driver {
   const instance = new Instance(host, cache);
   /** Unlike `cache`, it keeps all directives of a file. Only drains need those, so it stays empty until the first one. */
   const fullCache = new FileCache(host, /^/);
+  const countSlots = workerSlotCounter(host.processes);
 
   async function analyze(change: AnalyzedChange, signal: AbortSignal): Promise<Analysis> {
     const { spec, files, main } = change;
@@ -58,6 +59,7 @@ export function nginxDriver(host: Host, inspector: StartInspector): Driver {
     const versions = { before, after };
     snapshot.trimCache();
     const startupSettings = await analyzeSettings(versions, change, host);
+    const demand = demandOf(after, invocation);
     const isHarmless = (file: FileChange): boolean =>
       (file.role === 'certificate' || after.included.get(file.dest)?.isTopLevel === false) &&
       startupSettings(file, 'before', file.notInEffect?.settings ?? '').state === 'same';
@@ -69,6 +71,7 @@ export function nginxDriver(host: Host, inspector: StartInspector): Driver {
       ...(await findUses(files, after, snapshot, invocation.isCertain && after.isComplete)),
       startupSettings,
       workerCount: invocation.isCertain ? configuredWorkers(after) : undefined,
+      workerSlots: (master) => countSlots(master, demand),
       isReloadSafe: main !== undefined && files.every(isHarmless) && (await canReadLog(spec, main, host)),
     };
   }
@@ -136,7 +139,6 @@ export function nginxDriver(host: Host, inspector: StartInspector): Driver {
     rejectsAsWhole: true,
     survivesReloads: true,
     oldWorkersSetting: 'worker_shutdown_timeout',
-    workerSlots: workerSlotCounter(host.processes),
     transition: (lookup) => findTransition(lookup, host),
     listenAddresses: (spec) => listenAddresses(spec).catch(() => []),
     routing,
@@ -153,7 +155,11 @@ export function nginxDriver(host: Host, inspector: StartInspector): Driver {
     },
     locate: (spec, main) => instance.locate(spec, main).catch(() => spec),
     workerUser: (spec) => instance.workerUser(spec),
-    analyze: (change, signal) => analyze(change, signal).catch(() => NO_ANALYSIS),
+    analyze: (change, signal) =>
+      analyze(change, signal).catch(() => ({
+        ...NO_ANALYSIS,
+        workerSlots: (master) => countSlots(master, {}),
+      })),
     readWarnings: readNginxWarnings,
     proofStrategy(spec) {
       const strategy = createProofStrategy(spec, host, inspector);

@@ -27,11 +27,11 @@ test('the pressure is the share of old workers in a quarter of the memory, howev
 test.each([
   [
     { old: 448, free: 512, needed: 64 },
-    { level: 1, resource: 'processes', reloadsLeft: 8 },
+    { level: 1, resource: 'processes', isFull: false },
   ],
   [
     { old: 900, free: 60, needed: 64 },
-    { level: 2, resource: 'processes', reloadsLeft: 0 },
+    { level: 2, resource: 'processes', isFull: true },
   ],
   [
     { old: 1, free: 423, needed: 600 },
@@ -40,6 +40,15 @@ test.each([
 ])('the slots %j are a pressure of %j', async (slots, expected) => {
   const oldWorkers = new OldWorkers(host.processes);
   expect(await oldWorkers.pressure(host.start('proxy'), { ...slots, remedy: '' })).toEqual(expected);
+});
+
+test.each([
+  ['a reload and its rollback fit', { old: 256, free: 128, needed: 64 }, false],
+  ['only the reload fits', { old: 257, free: 127, needed: 64 }, true],
+  ['a rollback would not fit without the few old workers either', { old: 9, free: 290, needed: 200 }, false],
+])('whether a change waits if %s', async (_what, slots, isFull) => {
+  const oldWorkers = new OldWorkers(host.processes);
+  expect(await oldWorkers.pressure(host.start('proxy'), { ...slots, remedy: '' })).toMatchObject({ isFull });
 });
 
 test('there is no pressure to go by if the proof sees no workers, or the reload command restarts', async () => {

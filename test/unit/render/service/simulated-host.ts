@@ -182,6 +182,7 @@ export class SimulatedHost implements Host {
     memoryBytes: (pids) =>
       Promise.resolve(pids.reduce((sum, pid) => sum + (this.running.get(pid)?.memoryBytes ?? 0), 0)),
     descriptors: () => Promise.resolve({ limit: 65_536, open: undefined }),
+    onlineCpus: () => Promise.resolve(8),
     memoryLimitBytes: () => Promise.resolve(2 ** 30),
     uptimeMs: () => Promise.resolve(3_600_000),
     handles: (pid) =>

@@ -29,10 +29,7 @@ describe('reloadDelay', () => {
     ['a drain goes first', { level: 2 }, true, 1_000, undefined],
     ['but at most once a second', { level: 2 }, true, 999, 'memory'],
     ['and not when the memory is nearly full', { level: 3 }, true, 9_000, 'memory'],
-    ['a change leaves room for a drain', { level: 1, reloadsLeft: 2 }, false, 1e9, 'noRoom'],
-    ['a drain takes that room', { level: 1, reloadsLeft: 2 }, true, 1e9, undefined],
-    ['a drain leaves room for a rollback', { level: 1, reloadsLeft: 1 }, true, 1e9, 'noRoom'],
-    ['a few old workers stop no large service', { level: 0.1, reloadsLeft: 1 }, false, 0, undefined],
+    ['nor without room for its workers', { level: 1, isFull: true }, true, 1e9, 'noRoom'],
   ])('%s', (_what, pressure, isForDrain, sinceMs, limit) => {
     const policy = { ...SETTINGS, minIntervalMs: undefined, reloadedAtMs: NOW - sinceMs };
     const delay = reloadDelay(
@@ -47,7 +44,7 @@ describe('reloadDelay', () => {
   });
 
   it('min_reload_interval does not lift the limit of processes', () => {
-    const pressure = { level: 2, resource: 'processes', reloadsLeft: 0 } as const;
+    const pressure = { level: 2, resource: 'processes', isFull: true } as const;
     const delay = reloadDelay([change('a')], { ...SETTINGS, minIntervalMs: 0 }, pressure, NO_LOOP, NOW);
     expect(delay?.reason).toMatchObject({ limit: 'noRoom' });
   });

@@ -176,7 +176,7 @@ describe('guards', () => {
   });
 
   it('counts each key once for min_entries if keys selects by text, as with the file, env and consul backends', async () => {
-    const rig = new Rig({ source: sourceOf({ '/s/a': '1', '/s-b': '2' }) }).template('x', '*/s/* $/s-b');
+    const rig = new Rig({ source: sourceOf({ '/s/a': '1', '/s-b': '2' }) }).template('x', '*/s/* */s-*');
     await rig.start(resource('x', { minEntries: 3, subtrees: ['/s//', '/s-b//'] }));
     expect(rig.status('x').lastError).toContain('2 of at least 3 entries');
     await rig.put({ '/s/c': '3' });

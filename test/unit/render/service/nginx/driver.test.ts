@@ -285,11 +285,19 @@ test('the slots for workers are limited by the table of processes, and by open f
   const master = startMaster();
   for (const title of ['worker process', 'worker process', 'worker process is shutting down'])
     host.start('nginx', { parent: master.pid, title: `nginx: ${title}` });
-  const slots = async (count: string) => {
-    const { workerCount } = await analyze([change(MAIN, '', `worker_processes ${count};`, 'main')], master);
-    return driver.workerSlots?.(master, workerCount);
+  const slots = async (count: string, logs = 0) => {
+    const servers = Array.from(
+      { length: logs },
+      (_, at) => `server { access_log /${at}; error_log /0; access_log /$host/${at}; }`,
+    );
+    const text = `${count && `worker_processes ${count};`} http { ${servers.join(' ')} }`;
+    return (await analyze([change(MAIN, '', text, 'main')], master)).workerSlots?.(master);
   };
-  expect(await slots('auto')).toMatchObject({ free: 1_021, old: 1, needed: 2 });
+  expect(await slots('auto')).toMatchObject({ free: 1_021, old: 1, needed: 8 });
+  expect(await slots('')).toMatchObject({ needed: 1 });
   host.processes.descriptors = async () => ({ limit: 1_024, open: 14 });
   expect(await slots('64')).toMatchObject({ free: 497, old: 1, needed: 64 });
+  host.processes.descriptors = async () => ({ limit: 1_024, open: 724 });
+  expect(await slots('64', 300)).toMatchObject({ free: 64 });
+  expect(await slots('64', 301)).toMatchObject({ free: 63 });
 });
