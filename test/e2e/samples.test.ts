@@ -114,7 +114,7 @@ describe('the samples', () => {
   });
 
   test.for([
-    ['nginx', 'nginx.conf.tmpl', /nginx\.conf:\d+: unknown directive "bogus"\n +\d+ \| bogus on;/],
+    ['nginx', 'nginx.conf.hbs', /nginx\.conf:\d+: unknown directive "bogus"\n +\d+ \| bogus on;/],
     ['haproxy', 'haproxy.cfg.hbs', /haproxy\.cfg.*unknown keyword 'bogus'/s],
   ] as const)('if %s rejects the new file, the old one is kept', async ([program, name, error], { skip }) => {
     skip(peer(program) === undefined);

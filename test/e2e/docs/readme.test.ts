@@ -61,7 +61,7 @@ async function startDemo() {
   const ports = new Map<string, number>();
   for (const port of ['8080', '8081', '8001', '8002']) ports.set(port, await claimPort());
   const here = (text: string): string => text.replace(/\b\d{4}\b/g, (port) => `${ports.get(port) ?? port}`);
-  for (const name of ['templates/nginx.conf.tmpl', 'templates/haproxy.cfg.hbs'])
+  for (const name of ['templates/nginx.conf.hbs', 'templates/haproxy.cfg.hbs'])
     writeFiles(directory, { [name]: here(readFileSync(join(directory, name), 'utf8')) });
   const daemon = await Daemon.start({ cwd: directory, args: ['--demo', '--confdir', '.'] });
   const env = {

@@ -19,9 +19,9 @@ test.skipIf(!hasTerminals || peer('nginx') === undefined)(
   'the recording in README.md matches confetd’s current output',
   async () => {
     const directory = scratch();
-    for (const name of ['conf.d/nginx.toml', 'templates/nginx.conf.tmpl'])
+    for (const name of ['conf.d/nginx.toml', 'templates/nginx.conf.hbs'])
       cpSync(join(ROOT, name), join(directory, name));
-    const template = 'templates/nginx.conf.tmpl';
+    const template = 'templates/nginx.conf.hbs';
     writeFiles(directory, {
       [template]: readFileSync(join(ROOT, template), 'utf8').replace(':8080', `:${await claimPort()}`),
     });

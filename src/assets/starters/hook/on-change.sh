@@ -1,5 +1,6 @@
-# Run by conf.d/hook.toml. The changes are on standard input, one JSON object per line, and $CONFETD_KEY is the key of
-# the last one. Whoever may write keys chooses their names and values: quote them, and never evaluate them.
+# The hook in conf.d/hook.toml runs this script. The changes are on standard input, one JSON object per line, and
+# $CONFETD_KEY is the key of the last change. Names and values come from whoever may write keys, so always quote them,
+# and never pass them to eval.
 set -eu
 
 mkdir -p out

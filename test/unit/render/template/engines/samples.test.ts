@@ -68,15 +68,20 @@ async function writeScratchFile(name: string, text: string): Promise<string> {
 }
 
 async function renderSample(name: string, setup: RenderSetup): Promise<string> {
-  const text = await readFile(join('templates', name), 'utf8');
-  return name.endsWith('.tmpl') ? renderGo(text, setup) : render(text, setup);
+  return render(await readFile(join('templates', name), 'utf8'), setup);
 }
 
 describe.each(Object.entries(STORES))('the sample templates with these keys: %s', (_, keys) => {
   test.skipIf(nginx === '')('nginx accepts nginx.conf', async () => {
-    const path = await writeScratchFile('nginx.conf', await renderSample('nginx.conf.tmpl', { keys }));
+    const path = await writeScratchFile('nginx.conf', await renderSample('nginx.conf.hbs', { keys }));
     const { stderr } = await run(nginx, ['-p', directory, '-t', '-c', path]);
     expect(stderr).toContain('test is successful');
+  });
+
+  test('a Go template with the same loops renders the same nginx.conf', async () => {
+    const inGo = await renderGo(await readFile('test/support/fixtures/nginx.conf.tmpl', 'utf8'), { keys });
+    const withoutHeader = (text: string): string => text.slice(text.indexOf('\n'));
+    expect(withoutHeader(inGo)).toBe(withoutHeader(await renderSample('nginx.conf.hbs', { keys })));
   });
 
   test.skipIf(haproxy === '')('haproxy accepts haproxy.cfg', async () => {
@@ -87,7 +92,7 @@ describe.each(Object.entries(STORES))('the sample templates with these keys: %s'
 
 test('every instance is in both samples', async () => {
   const keys = STORES['many services'] ?? {};
-  const forNginx = await renderSample('nginx.conf.tmpl', { keys });
+  const forNginx = await renderSample('nginx.conf.hbs', { keys });
   const forHaproxy = await renderSample('haproxy.cfg.hbs', { keys });
   for (const [key, value] of Object.entries(keys)) {
     const name = key.slice(key.lastIndexOf('/') + 1);
@@ -97,12 +102,12 @@ test('every instance is in both samples', async () => {
 });
 
 test('the samples change with their keys only, not with the revision: an unchanged file needs no reload', async () => {
-  for (const name of ['nginx.conf.tmpl', 'haproxy.cfg.hbs']) {
+  for (const name of ['nginx.conf.hbs', 'haproxy.cfg.hbs']) {
     expect(await readFile(join('templates', name), 'utf8')).not.toContain('@revision');
   }
 });
 
-test.each(['nginx.conf.tmpl', 'haproxy.cfg.hbs'])('bad registrations leave no trace in %s', async (name) => {
+test.each(['nginx.conf.hbs', 'haproxy.cfg.hbs'])('bad registrations leave no trace in %s', async (name) => {
   const good = { '/services/web/a': '127.0.0.1:8001' };
   expect(await renderSample(name, { keys: { ...good, ...BAD } })).toBe(
     await renderSample(name, { keys: good }),
