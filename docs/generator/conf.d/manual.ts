@@ -10,7 +10,12 @@ const withoutCode = (text: string): string => text.replaceAll('`', '');
 
 function table(lines: readonly string[]): Block {
   const [header = [], , ...rows] = lines.map((line) => plain(line).slice(2, -2).split(' | '));
-  if (header[0] !== 'setting') return terms(rows.map(([term = '', text = '']) => [withoutCode(term), text]));
+  if (header[0] !== 'setting') {
+    // A term has only one text, so several columns are told apart by their headers.
+    const labeled = (cell: string, index: number) =>
+      header.length > 2 ? `${header[index + 1]}: ${cell}` : cell;
+    return terms(rows.map(([term = '', ...cells]) => [withoutCode(term), cells.map(labeled).join('; ')]));
+  }
   return terms(
     rows.map(([name = '', type, fallback, meaning = '']) => {
       const note = fallback === 'required' ? '; required' : `; default ${fallback}`;
@@ -26,6 +31,7 @@ function blocksOf(markdown: string): readonly Block[] {
     if (text.startsWith('```')) return code(lines.slice(1, -1).join('\n'));
     if (text.startsWith('| ')) return table(lines);
     if (text.startsWith('- ')) return lines.map((line) => paragraph(plain(line.slice(2))));
+    if (text.startsWith('1. ')) return lines.map((line) => paragraph(plain(line)));
     return paragraph(plain(lines.join(' ')));
   });
 }
