@@ -1,5 +1,6 @@
 /** Parses the examples in docs/reference/templates.md and template-examples.md. */
 import type { Language } from '../../../docs/generator/examples.js';
+import { fencesOf } from './resource-page.js';
 
 /** A fenced code block, with its info string. */
 export interface Fence {
@@ -38,6 +39,24 @@ export interface Page {
   /** All examples on the page, including those of the entries. */
   readonly examples: readonly Example[];
   readonly fences: readonly Fence[];
+}
+
+const LANGUAGES: Readonly<Record<string, Language>> = { handlebars: 'hbs', go: 'go' };
+const OUTCOMES: Readonly<Record<string, 'out' | 'err'>> = { output: 'out', error: 'err' };
+
+/** Reads a page whose code blocks alternate between a template and its `text output` or `text error`. */
+export function readPairedExamples(markdown: string): readonly Example[] {
+  const fences = fencesOf(markdown);
+  return fences.flatMap(({ language: name, info, line, text }, index) => {
+    if (index % 2 === 1) return [];
+    const result = fences[index + 1];
+    const language = LANGUAGES[name];
+    const type = OUTCOMES[result?.info ?? ''];
+    if (language === undefined || result === undefined || type === undefined)
+      throw new Error(`line ${line}: expected a template, and then its output or error`);
+    const outcome = { type, text: type === 'err' ? result.text.trimEnd() : result.text };
+    return { line, info: info === '' ? '' : `text ${info}`, sources: [{ language, text }], outcome };
+  });
 }
 
 /** The width of the tags `hbs  `, `go   `, `both `, `out  ` and `err  `. */

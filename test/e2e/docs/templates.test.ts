@@ -4,7 +4,7 @@ import { goFunctions } from '../../../src/render/template/engines/gotemplate/fun
 import { isKeyword } from '../../../src/render/template/engines/gotemplate/parse/tokens.js';
 import { functions } from '../../../src/render/template/functions/registry.js';
 import { renderError } from '../../unit/render/template/support.js';
-import { blockNames, type Entry, type Example, readPage, signatures } from './template-page.js';
+import { blockNames, type Entry, type Example, readPairedExamples, signatures } from './template-page.js';
 import { fixture, markdown, render, renderSetup } from './template-page-render.js';
 
 async function outcome(language: Language, text: string, { info }: Example): Promise<Example['outcome']> {
@@ -15,12 +15,10 @@ async function outcome(language: Language, text: string, { info }: Example): Pro
   }
 }
 
-const page = readPage(markdown);
-
 describe.each([
-  ['docs/reference/templates.md', page],
-  ['template-examples.md', fixture],
-])('every example in %s renders as shown', (_name, { examples }) => {
+  ['docs/reference/templates.md', readPairedExamples(markdown)],
+  ['template-examples.md', fixture.examples],
+])('every example in %s renders as shown', (_name, examples) => {
   const cases = examples.flatMap((example) =>
     example.sources.map(({ language, text }) => [example.line, language, text, example] as const),
   );
@@ -39,10 +37,6 @@ function extractCode(source: string): string {
 }
 
 const isBlockEntry = ({ heading }: Entry): boolean => heading.startsWith('{{');
-
-test('every code block of the page is an example', () => {
-  expect(page.fences.filter(({ info }) => info !== '' && !info.startsWith('text '))).toEqual([]);
-});
 
 describe('the fixture itself', () => {
   const names = fixture.fences.map(({ info }) => info.split(' ')[1] ?? '');

@@ -10,13 +10,13 @@ import { toInteger } from './numbers.js';
  */
 export const addressFunctions = [
   /**
-   * `urlParse URL`: A map with `scheme`, `userinfo`, `host`, `hostname`, `path`, `query`, `fragment` and `opaque`.
-   * They may contain `;`.
+   * `urlParse URL`: Splits a URL into a map with `scheme`, `userinfo`, `host`, `hostname`, `path`, `query`,
+   * `fragment` and `opaque`. The parts aren't validated, and may contain `;`.
    * @example index (urlParse "http://db:80/") "host"
    */
   define('urlParse', ['string'], 'url', (_, text) => newMap(Object.entries(parseUrl(text)))),
   /**
-   * `splitHostPort ADDRESS`: A map with `host` and `port`.
+   * `splitHostPort ADDRESS`: Splits an address into a map with `host` and `port`.
    * @example splitHostPort "[fd00::7]:80"
    */
   define('splitHostPort', ['string'], 'any', (_, address) => {
@@ -26,7 +26,7 @@ export const addressFunctions = [
   }),
   // Unlike Go's net.JoinHostPort, this accepts a host that has its brackets already, as the type `ip` requires.
   /**
-   * `joinHostPort HOST PORT`: The reverse; adds brackets for IPv6.
+   * `joinHostPort HOST PORT`: Joins a host and a port, and puts an IPv6 address in brackets.
    * @example joinHostPort "fd00::7" 80
    */
   define('joinHostPort', ['string', 'any'], 'string', (_, host, port) => {

@@ -55,7 +55,7 @@ export const collectionFunctions = [
     return [...list, item];
   }),
   /**
-   * `pluck KEY MAP`: This entry of each map that has it.
+   * `pluck KEY MAP`: Lists the value of `KEY` from each map that has this key.
    * @example pluck "a" (dict "a" 1)
    */
   define('pluck', ['string', 'map...'], 'list', (_, key, ...maps) =>
@@ -91,7 +91,8 @@ export const collectionFunctions = [
     throw new FunctionError(phrase`${describeValue(value)} has no length`);
   }),
   /**
-   * `index VALUE STEP`: An item, counted from 0, or a map entry. Further steps go deeper.
+   * `index VALUE STEP`: An item of a list, counted from 0, or an entry of a map. Further arguments select within that
+   * result.
    * @example index (ls "/services") 1
    */
   define('index', ['any', 'any...'], 'any', (_, value, ...keys) => keys.reduce<Value>(indexOnce, value)),

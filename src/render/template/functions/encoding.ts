@@ -61,8 +61,8 @@ export const encodingFunctions = [
   /** @alias base64Encode */
   define('b64enc', ['string'], 'string', encodeBase64),
   /**
-   * `base64Decode TEXT`: Decodes it; padding is required. Invalid input is an error, where Sprig returns the message
-   * as text.
+   * `base64Decode TEXT`: Decodes standard Base64 with padding. Invalid input is an error, where Sprig returns the
+   * message as text.
    * @section Hashes and encodings
    * @example base64Decode "c2hvcA=="
    */

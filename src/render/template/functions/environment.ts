@@ -11,7 +11,7 @@ import { requestLookup } from './network.js';
 export const environmentFunctions = [
   // As in confd, the default also replaces an empty value.
   /**
-   * `getenv NAME DEFAULT`: A variable, or the default if it is unset or empty.
+   * `getenv NAME DEFAULT`: The value of an environment variable, or the default if the variable is unset or empty.
    * @example getenv "REGION"
    */
   define(
@@ -21,12 +21,12 @@ export const environmentFunctions = [
     ({ env }, name, fallback = '') => readVariable(env, name) || fallback,
   ),
   /**
-   * `env NAME`: A variable, or empty text.
+   * `env NAME`: The value of an environment variable, or empty text if it is unset.
    * @example env "REGION"
    */
   define('env', ['string'], 'string', ({ env }, name) => readVariable(env, name) ?? ''),
   /**
-   * `mustEnv NAME`: A variable; fails if it is unset or empty.
+   * `mustEnv NAME`: The value of an environment variable. Fails if the variable is unset or empty.
    * @example mustEnv "REGION"
    */
   define('mustEnv', ['string'], 'string', (context, name) => {
@@ -36,7 +36,7 @@ export const environmentFunctions = [
     return value;
   }),
   /**
-   * `envOrDefault NAME DEFAULT`: Like `getenv`, but keeps an empty value.
+   * `envOrDefault NAME DEFAULT`: Like `getenv`, but returns the default only if the variable is unset.
    * @example envOrDefault "NONE" "x"
    */
   define(

@@ -11,7 +11,7 @@ import { describeValue, isMap, KeyValue, newMap, type Value, type ValueMap } fro
  */
 export const treeFunctions = [
   /**
-   * `keyOrDefault KEY DEFAULT`: Like `getv`, but also replaces an empty value.
+   * `keyOrDefault KEY DEFAULT`: Like `getv`, but also returns the default if the value is empty.
    * @example keyOrDefault "/app/motd" "x"
    */
   define(
@@ -21,19 +21,19 @@ export const treeFunctions = [
     ({ keys }, key, fallback) => keys.get(toAbsolute(key))?.value || fallback,
   ),
   /**
-   * `safeLs DIRECTORY`: Like `safeTree`, but only directly below.
+   * `safeLs DIRECTORY`: The pairs directly below the directory, with keys relative to it. Fails if there are none.
    * @example safeLs "/services/api"
    */
   define('safeLs', ['string'], 'pairs', ({ keys }, path) =>
     requireNonEmpty(listChildren(keys, toDirectory(path)), path),
   ),
   /**
-   * `tree DIRECTORY`: All pairs below, with relative keys.
+   * `tree DIRECTORY`: The pairs at any depth below the directory, with keys relative to it.
    * @example tree "/services/api"
    */
   define('tree', ['string'], 'pairs', (context, path) => listDescendants(context, toDirectory(path))),
   /**
-   * `safeTree DIRECTORY`: Like `tree`, but fails if there are none.
+   * `safeTree DIRECTORY`: Like `tree`, but fails if the directory has no keys.
    * @failingExample safeTree "/none"
    */
   define('safeTree', ['string'], 'pairs', (context, path) =>

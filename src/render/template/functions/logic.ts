@@ -15,7 +15,8 @@ export const NUMBERS_AS_TEXT =
  */
 export const logicFunctions = [
   /**
-   * `default FALLBACK VALUE`: Replaces an empty value. Avoid it for numbers: weight 0 would be lost.
+   * `default FALLBACK VALUE`: The value, or the fallback if the value is empty. The number 0 is empty too, so use
+   * `ifAbsent` for numbers such as a weight from JSON.
    * @example default 1 0
    */
   define(
@@ -30,7 +31,8 @@ export const logicFunctions = [
     { acceptsAbsent: true },
   ),
   /**
-   * `ifAbsent FALLBACK VALUE`: Replaces an absent value. For missing keys, use `getv`'s default.
+   * `ifAbsent FALLBACK VALUE`: The value, or the fallback if the value is absent. For a key that `getv` reads, use
+   * the default of `getv` instead.
    * @example ifAbsent 1 0
    */
   define('ifAbsent', ['any', 'any'], 'any', (_, fallback, value) => value ?? fallback, {
@@ -47,7 +49,7 @@ export const logicFunctions = [
    */
   define('empty', ['any'], 'boolean', (_, value) => !isTruthy(value), { acceptsAbsent: true }),
   /**
-   * `ternary YES NO CONDITION`: Selects a value; both are evaluated.
+   * `ternary YES NO CONDITION`: `YES` if the condition is true, and otherwise `NO`. Both are always evaluated.
    * @example ternary "on" "off" true
    */
   define('ternary', ['any', 'any', 'bool'], 'any', (_, whenTrue, whenFalse, condition) =>
@@ -55,7 +57,7 @@ export const logicFunctions = [
   ),
   // The messages of these two may quote values, so they are no summaries.
   /**
-   * `fail MESSAGE`: Fails the render.
+   * `fail MESSAGE`: Makes the template fail with this message, so that the old file stays.
    * @failingExample fail "unset"
    */
   define('fail', ['string'], 'string', (context, message) => {
@@ -78,14 +80,15 @@ export const logicFunctions = [
   ),
   // The last operand is the result whatever it is, so it isn't a condition.
   /**
-   * `and VALUE OTHER`: The first empty value, or the last.
+   * `and VALUE OTHER`: True if all values are true: returns the first empty value, or else the last value.
    * @example and true false
    */
   define('and', ['any', 'any...'], 'operand', (_, ...values) =>
     values.at(values.slice(0, -1).findIndex((value) => !strictTruthy(value))),
   ),
   /**
-   * `or VALUE OTHER`: The first nonempty value, or the last. Only Go's `and` and `or` stop evaluating early.
+   * `or VALUE OTHER`: True if any value is true: returns the first nonempty value, or else the last value. In
+   * Handlebars, `and` and `or` always evaluate all their arguments.
    * @example or "" "x"
    */
   define('or', ['any', 'any...'], 'operand', (_, ...values) =>
@@ -97,7 +100,7 @@ export const logicFunctions = [
    */
   define('not', ['any'], 'boolean', (_, value) => !strictTruthy(value)),
   /**
-   * `eq A B OTHER`: Whether `A` equals any other.
+   * `eq A B OTHER`: Whether `A` equals `B`, or any further argument.
    * @example eq 1 2 1
    */
   define('eq', ['any', 'any', 'any...'], 'boolean', (_, first, ...others) =>
@@ -109,8 +112,8 @@ export const logicFunctions = [
    */
   define('ne', ['any', 'any'], 'boolean', (_, a, b) => !equal(a, b)),
   /**
-   * `lt A B`: Less than. Text is compared by bytes, but two numbers as text are an error in Handlebars, and a warning
-   * in Go if that changes the result. Convert them with `atoi`.
+   * `lt A B`: Whether `A` is less than `B`. Text is compared by bytes, so convert numbers with `atoi` first.
+   * Comparing two numbers as text is an error in Handlebars, and causes a warning in Go if it changes the result.
    * @example lt (atoi "9") 10
    */
   define('lt', ['any', 'any'], 'boolean', (context, a, b) => compare(context, a, b) < 0),

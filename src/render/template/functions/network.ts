@@ -11,7 +11,7 @@ import { SrvRecord, type Value } from '../values.js';
  */
 export const networkFunctions = [
   /**
-   * `lookupIP HOST`: All addresses.
+   * `lookupIP HOST`: The IPv4 and IPv6 addresses of a host name.
    * @example lookupIP "db.internal"
    */
   define('lookupIP', ['string'], 'strings', (context, host) => lookUpAddresses(context, { host })),
@@ -30,8 +30,9 @@ export const networkFunctions = [
     lookUpAddresses(context, { host, family: 6 }).filter((address) => !isV4(address)),
   ),
   /**
-   * `lookupSRV SERVICE PROTOCOL DOMAIN`: The records of `_SERVICE._PROTOCOL.DOMAIN`, or of `DOMAIN` if the other two
-   * are empty, with `target`, `port`, `priority` and `weight`. Go capitalizes these, and ends targets with a dot.
+   * `lookupSRV SERVICE PROTOCOL DOMAIN`: The SRV records of `_SERVICE._PROTOCOL.DOMAIN`, or of `DOMAIN` if the first
+   * two arguments are empty. Each has the fields `target`, `port`, `priority` and `weight`. In Go, the fields are
+   * capitalized, and targets end with a dot.
    * @example len (lookupSRV "http" "tcp" "internal")
    */
   define(
@@ -47,7 +48,7 @@ export const networkFunctions = [
         .sort((a, b) => compareBytes(sortKey(a), sortKey(b))),
   ),
   /**
-   * `lookupIfaceIPV4 INTERFACE`: Its first IPv4 address, or empty text.
+   * `lookupIfaceIPV4 INTERFACE`: The first IPv4 address of a network interface, or empty text.
    * @example lookupIfaceIPV4 "eth0"
    */
   define(
@@ -57,7 +58,7 @@ export const networkFunctions = [
     (context, name) => requestLookup<'interface'>(context, { type: 'interface', name }, []).find(isV4) ?? '',
   ),
   /**
-   * `lookupIfaceIPV6 INTERFACE`: The same for IPv6.
+   * `lookupIfaceIPV6 INTERFACE`: The first IPv6 address of a network interface, or empty text.
    * @example lookupIfaceIPV6 "eth0"
    */
   define(

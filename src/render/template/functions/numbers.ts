@@ -35,7 +35,8 @@ export const numberFunctions = [
    */
   define('mod', ['int', 'int'], 'number', (_, a, b) => checkSafeInteger(a % checkDivisor(b))),
   /**
-   * `int VALUE`: Converts to a whole number. Fails where Sprig guesses, as for `010`, other text and absent values.
+   * `int VALUE`: Converts to a whole number. Unlike in Sprig, `010`, text that isn't a number, and an absent value
+   * are errors.
    * @example int "3"
    */
   define('int', ['any'], 'number', truncate),

@@ -4,12 +4,12 @@ import { define } from '../function.js';
 /** @section Text */
 export const pathFunctions = [
   /**
-   * `base PATH`: The last part.
+   * `base PATH`: The last part of a key or path.
    * @example base "/a/b"
    */
   define('base', ['string'], 'string', (_, path) => pathBase(path)),
   /**
-   * `dir PATH`: All but the last part.
+   * `dir PATH`: A key or path without its last part.
    * @example dir "/a/b"
    */
   define('dir', ['string'], 'string', (_, path) => pathDir(path)),

@@ -12,7 +12,8 @@ import { toInteger } from './numbers.js';
  */
 export const printFunctions = [
   /**
-   * `printf FORMAT VALUE`: Formats with Go's verbs. A mismatch is an error in Handlebars; Go prints it into the file.
+   * `printf FORMAT VALUE`: Formats values as Go's `Printf` does. If the values don't fit the format, a Handlebars
+   * template fails, and a Go template prints the error into the file.
    * @example printf "%03d" 7
    */
   define('printf', ['string', 'any...'], 'string', (context, format, ...args) => {

@@ -9,7 +9,7 @@ import { define, type FunctionContext, FunctionError } from '../function.js';
  */
 export const regexFunctions = [
   /**
-   * `regexMatch PATTERN TEXT`: Whether it matches anywhere.
+   * `regexMatch PATTERN TEXT`: Whether the pattern matches anywhere in the text.
    * @example regexMatch "^db" "db1"
    */
   define('regexMatch', ['string', 'string'], 'boolean', (context, pattern, text) =>

@@ -20,8 +20,8 @@ export const storeFunctions = [
     return context.keys.get(key) !== undefined;
   }),
   /**
-   * `get KEY`: The key with its value: `key` and `value` in Handlebars, `.Key` and `.Value` in Go. Sprig's `get` is
-   * `index` here.
+   * `get KEY`: Returns the key and its value as a pair. The fields are `key` and `value` in Handlebars, and `.Key`
+   * and `.Value` in Go. For Sprig's `get`, use `index`.
    * @example get "/app/name"
    */
   define('get', ['string'], 'pair', (context, key) => {
@@ -33,8 +33,8 @@ export const storeFunctions = [
     return new KeyValue(key, '');
   }),
   /**
-   * `gets PATTERN`: The matching pairs, sorted by key as text: `10` precedes `2`. For a list, use `explode` or
-   * `sortBy`.
+   * `gets PATTERN`: The pairs whose keys match the pattern. They are sorted by key as text, so `10` precedes `2`; for
+   * numerical order, use `explode` or `sortBy`.
    * @example gets "/services/api/*"
    */
   define('gets', ['string'], 'pairs', (context, pattern) => {
@@ -52,7 +52,7 @@ export const storeFunctions = [
     return value;
   }),
   /**
-   * `getvs PATTERN`: The matching values, sorted.
+   * `getvs PATTERN`: The values of the keys that match the pattern, sorted by value.
    * @example getvs "/services/web/*"
    */
   define('getvs', ['string'], 'strings', (context, pattern) => {
@@ -61,7 +61,7 @@ export const storeFunctions = [
   // In confd, `ls ""`, `lsdir "/"` and `lsdir "/a//"` return nothing, and `ls "/"` returns only keys. Go templates keep
   // this behavior.
   /**
-   * `ls DIRECTORY`: The names directly below, sorted.
+   * `ls DIRECTORY`: The names of the keys and directories directly below the directory, sorted.
    * @example ls "/services/web"
    */
   define('ls', ['string'], 'strings', (context, path) => {

@@ -82,17 +82,17 @@ export const stringFunctions = [
    */
   define('trim', ['string'], 'string', (_, text) => TRIMMED.exec(text)?.[0] ?? ''),
   /**
-   * `hasPrefix PREFIX TEXT`: Tests the beginning. The text comes last.
+   * `hasPrefix PREFIX TEXT`: Whether the text begins with the prefix. Note that the text comes last.
    * @example hasPrefix "db" "db1"
    */
   define('hasPrefix', ['string', 'string'], 'boolean', (_, prefix, text) => text.startsWith(prefix)),
   /**
-   * `hasSuffix SUFFIX TEXT`: Tests the end. The text comes last.
+   * `hasSuffix SUFFIX TEXT`: Whether the text ends with the suffix. Note that the text comes last.
    * @example hasSuffix ".conf" "a.txt"
    */
   define('hasSuffix', ['string', 'string'], 'boolean', (_, suffix, text) => text.endsWith(suffix)),
   /**
-   * `contains TEXT PART`: Whether the part occurs.
+   * `contains TEXT PART`: Whether the text contains the part.
    * @example contains "shop" "ho"
    */
   define('contains', ['string', 'string'], 'boolean', (_, text, part) => text.includes(part)),
@@ -119,7 +119,7 @@ export const stringFunctions = [
     return text.repeat(Math.max(count, 0));
   }),
   /**
-   * `trunc LENGTH TEXT`: The first bytes, or the last if `LENGTH` is negative.
+   * `trunc LENGTH TEXT`: The first `LENGTH` bytes of the text, or its last bytes if `LENGTH` is negative.
    * @example trunc 3 "abcdef"
    */
   define('trunc', ['int', 'string'], 'string', (_, length, text) =>
@@ -142,7 +142,8 @@ export const stringFunctions = [
    */
   define('kebabcase', ['string'], 'string', (_, text) => lowerWords(text).join('-')),
   /**
-   * `camelcase TEXT`: Joins the same words with capitals. Unlike in Sprig, the first is lower-case.
+   * `camelcase TEXT`: Splits text into words as `snakecase` does, and joins them with capitals. Unlike in Sprig, the
+   * first word is in lower case.
    * @example camelcase "max_conns"
    */
   define('camelcase', ['string'], 'string', (_, text) =>
@@ -160,7 +161,7 @@ export const stringFunctions = [
    */
   define('indent', ['int', 'string'], 'string', (context, spaces, text) => indent(context, spaces, text)),
   /**
-   * `nindent SPACES TEXT`: Like `indent`, after a line break.
+   * `nindent SPACES TEXT`: Like `indent`, but begins with a line break.
    * @example nindent 1 "a"
    */
   define(
@@ -170,17 +171,18 @@ export const stringFunctions = [
     (context, spaces, text) => `\n${indent(context, spaces, text)}`,
   ),
   /**
-   * `quote TEXT`: Double quotes, with Go's escapes.
+   * `quote TEXT`: Puts the text in double quotes, with Go's escapes.
    * @example quote "a\"b"
    */
   define('quote', ['string'], 'string', (_, text) => goQuote(text)),
   /**
-   * `squote TEXT`: Single quotes, for YAML and SQL. Unlike Sprig's, doubles those in the text.
+   * `squote TEXT`: Puts the text in single quotes, for YAML and SQL. Unlike in Sprig, single quotes in the text are
+   * doubled.
    * @example squote "it's"
    */
   define('squote', ['string'], 'string', (_, text) => `'${text.replaceAll("'", "''")}'`),
   /**
-   * `shquote TEXT`: One shell word.
+   * `shquote TEXT`: Quotes the text so that a shell reads it as one word.
    * @example shquote "it's"
    */
   define('shquote', ['string'], 'string', (_, text) => {
@@ -189,7 +191,8 @@ export const stringFunctions = [
   }),
   // The separators are the first arguments, so that text can be piped into the function.
   /**
-   * `splitToMap BETWEEN WITHIN TEXT`: Splits text into map entries.
+   * `splitToMap BETWEEN WITHIN TEXT`: Turns text into a map. `BETWEEN` separates the entries, and `WITHIN` separates
+   * each name from its value.
    * @example splitToMap ";" "=" "a=1;b=2"
    */
   define('splitToMap', ['string', 'string', 'string'], 'any', (_, pairSeparator, keySeparator, text) =>

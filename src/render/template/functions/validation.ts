@@ -14,8 +14,9 @@ import { globPairs, missingKeyError } from './store.js';
  */
 export const validationFunctions = [
   /**
-   * `validGets PATTERN TYPE`: Like `gets`, but skips values of another type. What a wildcard matches must be a
-   * `name`, with colons allowed in the last part.
+   * `validGets PATTERN TYPE`: The pairs whose keys match the pattern and whose values have the type, sorted by key. A
+   * key is also skipped unless each part that a wildcard matches has the type `name`; the last part may contain
+   * colons too.
    * @example validGets "/services/api/*" "ip:port"
    */
   define('validGets', ['string', 'string'], 'pairs', (context, pattern, type) => {
@@ -31,7 +32,8 @@ export const validationFunctions = [
     return pairs;
   }),
   /**
-   * `validGetv KEY TYPE DEFAULT`: Like `getv`, but an invalid value gives the default, or else an error.
+   * `validGetv KEY TYPE DEFAULT`: The key's value, if it has the type. For a missing or invalid value, returns the
+   * default, or fails if there is no default.
    * @example validGetv "/app/name" "port" "80"
    */
   define('validGetv', ['string', 'string', 'string?'], 'string', (context, key, type, fallback) => {
@@ -50,8 +52,8 @@ export const validationFunctions = [
     return fallback;
   }),
   /**
-   * `valid VALUE TYPE`: The value, or an error if it has another type. For what isn't the text of one key, such as
-   * a result of `parseYAML` or `split`, or one of its fields.
+   * `valid VALUE TYPE`: Returns the value if it has the type, and fails otherwise. Use it for computed values, such
+   * as a result of `parseYAML` or `split`.
    * @example valid (parseYAML "[db1, db2]") "[host]"
    */
   define('valid', ['any', 'string'], 'any', (_, value, type) => {
@@ -60,7 +62,8 @@ export const validationFunctions = [
     throw new FunctionError(plain(`invalid value: ${error}`));
   }),
   /**
-   * `validLs DIRECTORY`: Like `ls`, but skips what isn't a `name`, and duplicates in another case.
+   * `validLs DIRECTORY`: Like `ls`, but skips names that don't have the type `name`, and duplicates that differ only
+   * in upper and lower case.
    * @example validLs "/nodes"
    */
   define('validLs', ['string'], 'strings', (context, path) =>
