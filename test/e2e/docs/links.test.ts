@@ -5,6 +5,9 @@ import { expect, test } from 'vitest';
 
 const pages = execFileSync('git', ['ls-files', '*.md'], { encoding: 'utf8' }).trim().split('\n');
 
+/** The target of a Markdown link, or of a picture in HTML. */
+const LINK = /(?<=\]\()[^)\s]+(?=\))|(?<=<(?:img|source)\b[^>]* src(?:set)?=")[^"]+/g;
+
 /** Returns the text of a page without code blocks, and without brackets in inline code. */
 function readProse(page: string): string {
   return readFileSync(page, 'utf8')
@@ -30,7 +33,7 @@ function readAnchors(page: string): ReadonlySet<string> {
 
 test.each(pages)('%s: every link points to an existing file and heading', (page) => {
   const broken: string[] = [];
-  for (const [, link = ''] of readProse(page).matchAll(/\]\(([^)\s]+)\)/g)) {
+  for (const [link] of readProse(page).matchAll(LINK)) {
     if (/^\w+:/.test(link)) continue;
     const [path = '', anchor] = link.split('#');
     const target = path === '' ? page : normalize(join(dirname(page), path));

@@ -1,4 +1,4 @@
-/** Takes the screenshot of the page in README.md: `npm run demo`. */
+/** Takes the screenshot in docs/how-to/web-page.md: `npm run demo`. */
 
 import { writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
@@ -20,7 +20,7 @@ const HOSTS = ['web1', 'web2', 'web3', 'web4', 'web5'];
 useBrowser();
 
 test.skipIf(CHROMIUM === undefined)(
-  'the screenshot in README.md shows which host failed to apply a change, and why',
+  'the screenshot in docs/how-to/web-page.md shows which host failed to apply a change, and why',
   async () => {
     const daemon = await Daemon.start({ args: ['--name', 'web1', '--confdir', scratch(), '--report=false'] });
     for (const name of ['root', 'alice']) {
