@@ -78,7 +78,9 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %
     await b.sh(clusters.block('set up a').replace('./a', './b'));
     await c.sh(installation.block('set up a without privileges').replace('./a', './c'));
     await expectMembers(a, ['a', 'b', 'c']);
-    expect((await b.sh(clusters.block('check the new cluster'))).match(/https:\/\/10\./g)).toHaveLength(3);
+    expect(
+      (await b.sh(`exec 2>&1; ${clusters.block('check the new cluster')}`)).match(/https:\/\/10\./g),
+    ).toHaveLength(3);
 
     await a.sh('confetctl put /services/web/a 127.0.0.1:8001');
     for (const host of [a, b, c]) await expectServed(host, 'web');
@@ -151,7 +153,8 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %
       await host.sh(`${backup.block('set up each host').trim()} ${host === b ? './b' : ''}`);
     }
     await expectMembers(c, ['a', 'b', 'c']);
-    expect(await c.sh(backup.block('check the cluster'))).toContain('/services/third/a');
+    await c.sh(backup.block('check the cluster'));
+    expect(await c.sh(backup.block('check the keys').replace('/app/', '/'))).toContain('/services/third/a');
     await expectServed(b, 'third');
   });
 
@@ -159,8 +162,9 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on several hosts of %
     await Promise.all([a.stop(), b.stop(), c.stop()]);
     [a, b] = await Promise.all([install('a'), install('b')]);
     await a.sh('confetctl put /services/web/a 127.0.0.1:8001');
-    await a.sh(addHost.block('open a to other members'));
-    await a.sh(addHost.block('add b'));
+    await a.sh('confetctl certs init a=10.0.0.1');
+    for (const label of ['open a to other members', 'set up a', 'certificates of b', 'add b'])
+      await a.sh(addHost.block(label));
     await copy(a, 'certs/b', b);
     await b.sh('confetd-setup --unprivileged ./b');
     await expectMembers(b, ['a', 'b']);

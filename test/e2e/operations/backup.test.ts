@@ -9,7 +9,6 @@ const FILE = '/var/backups/confetd/2026-12-17.db';
 const hasEtcd = peers('etcd', 'etcdutl', 'etcdctl') && etcdVersion()?.startsWith('3.4.') === false;
 
 describe.skipIf(!canEnterMachine())('docs/how-to/backup.md', { timeout: LAN_TEST_TIMEOUT_MS }, () => {
-  const restore = page.section('## Restore a cluster');
   let lan: Lan;
   beforeAll(async () => {
     lan = await Lan.start(...HOSTS);
@@ -20,7 +19,7 @@ describe.skipIf(!canEnterMachine())('docs/how-to/backup.md', { timeout: LAN_TEST
   async function clusterWithMistake(): Promise<void> {
     await lan.cluster(HOSTS);
     await lan.run('a', 'confetctl put --wait /app/a 1');
-    await lan.runOnAll(HOSTS, page.block('daily'));
+    await Promise.all(HOSTS.map((host) => lan.follow(host, page, 'daily')));
     await lan.runOnAll(HOSTS, `mv /var/backups/confetd/*.db ${FILE}`);
     const copy = await lan.run('a', `base64 ${FILE}`);
     for (const host of ['b', 'c']) {
@@ -35,22 +34,16 @@ describe.skipIf(!canEnterMachine())('docs/how-to/backup.md', { timeout: LAN_TEST
 
   test('hosts with data are restored from the snapshot, and their files are blocked until they are released', async () => {
     await clusterWithMistake();
-    const check = page.block('check');
-    expect(await lan.run('b', check)).toContain('| REVISION |');
+    await lan.follow('b', page, 'check');
     for (const step of ['stop on each host', 'restore on each host', 'start on each host'])
-      await lan.runOnAll(HOSTS, restore.block(step));
-    await lan.expectOutput(
-      'a',
-      restore.block('check the cluster'),
-      /(.*is healthy.*\n){3}(.*started.*\n){3}(.*\n)*\/app\/a\n/,
-    );
-    await lan.expectOutput(
-      'a',
-      'confetctl render status || echo "exit $?"',
-      /^BLOCKED +\/etc\/app\.conf.*^exit 1$/ms,
-    );
+      await Promise.all([lan.follow('a', page, step), lan.runOnAll(['b', 'c'], page.block(step))]);
+    await lan.followUntilShown('a', page, 'check the cluster');
+    await lan.expectOutput('a', 'confetctl member list', /(.*started.*\n){3}/);
+    await lan.follow('a', page, 'check the keys');
+    await lan.followUntilShown('a', page, 'blocked', { code: 1 });
     expect(await lan.run('a', 'cat /etc/app.conf')).toBe('mistake \n');
-    await lan.runOnAll(HOSTS, restore.block('release on each host'));
+    await lan.follow('a', page, 'release on each host');
+    await lan.runOnAll(['b', 'c'], page.block('release on each host'));
     for (const host of HOSTS) await lan.expectOutput(host, 'cat /etc/app.conf', /^1 \n$/);
   });
 
@@ -58,7 +51,7 @@ describe.skipIf(!canEnterMachine())('docs/how-to/backup.md', { timeout: LAN_TEST
     await clusterWithMistake();
     await lan.runOnAll(HOSTS, 'kill -KILL $(cat /run/confetd.pid); rm -r /var/lib/confetd /etc/app.conf');
     for (const step of ['restore on each host', 'start on each host'])
-      await lan.runOnAll(HOSTS, restore.block(step));
+      await lan.runOnAll(HOSTS, page.block(step));
     for (const host of HOSTS) await lan.expectOutput(host, 'cat /etc/app.conf', /^1 \n$/);
     expect(await lan.run('c', 'confetctl history /app/a')).toMatch(
       /^\d+ {2}\S+ \S+ {2}anonymous through .+ {2}created: "1"\n$/,

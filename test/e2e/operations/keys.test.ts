@@ -2,6 +2,15 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { canEnterMachine } from '../../support/new-machine.js';
 import { peers } from '../../support/peers.js';
 import { LAN_TEST_TIMEOUT_MS, Lan, Page } from './lan.js';
+import { manageNginx } from './nginx.js';
+
+const UPSTREAM = `  upstream web {
+    {{#each (validGets "/web/*" "ip:port")}}
+    server {{value}};
+    {{else}}
+    server 127.0.0.1:9 down;
+    {{/each}}
+  }`;
 
 describe.skipIf(!canEnterMachine())('docs/how-to: keys', { timeout: LAN_TEST_TIMEOUT_MS }, () => {
   let lan: Lan;
@@ -10,25 +19,25 @@ describe.skipIf(!canEnterMachine())('docs/how-to: keys', { timeout: LAN_TEST_TIM
   });
   afterAll(() => lan?.close());
 
-  test('the author of a change can be found, and the change undone', async () => {
+  test.skipIf(!peers('nginx'))('the author of a change can be found, and the change undone', async () => {
     const page = new Page('how-to/undo.md');
     await lan.cluster(['a']);
-    await lan.run('a', 'confetctl put /app/a 1; confetctl put /app/b 2; confetctl del --prefix /app/a');
-    await lan.expectOutput('a', 'cat /etc/app.conf', /^2 \n$/);
-    const here = (script: string): string =>
-      script
-        .replace('/etc/nginx/nginx.conf', '/etc/app.conf')
-        .replace('/web/servers/3', '/app/a')
-        .replaceAll('/web', '/app');
-    expect(await lan.run('a', here(page.block('why')))).toMatch(
-      /^ +delete +\/app\/a +revision 4, by anonymous/m,
-    );
-    const history = await lan.run('a', here(page.block('history')));
-    expect(history).toMatch(/^4 {2}\S+ \S+ {2}anonymous through a {2}deleted: "1"$/m);
-    expect(history.match(/ through a /g)).toHaveLength(5);
-    const undo = page.block('undo').replaceAll('56', '3');
-    await lan.run('a', here(undo));
-    await lan.expectOutput('a', 'cat /etc/app.conf', /^1 2 \n$/);
+    await manageNginx(lan, 'a', UPSTREAM);
+    for (const user of ['root', 'alice'])
+      await lan.run('a', `confetctl user add ${user}:secret; confetctl user grant-role ${user} root`);
+    await lan.run('a', 'confetctl auth enable');
+    const adapt = (script: string): string => `export ETCDCTL_USER=alice:secret\n${script}`;
+    for (const change of ['put /web/a 10.0.1.1:8080', 'put /web/b 10.0.1.2:8080', 'del /web/b'])
+      await lan.run('a', adapt(`confetctl ${change} --wait`));
+    for (const label of ['why', 'history', 'preview', 'undo', 'log'])
+      await lan.follow('a', page, label, { adapt });
+    expect(await lan.run('a', 'cat /etc/nginx/nginx.conf')).toContain('server 10.0.1.2:8080;');
+  });
+
+  test('the metrics port serves metrics and health checks', async () => {
+    const page = new Page('how-to/monitor.md');
+    await lan.cluster(['a'], page.block('metrics port'));
+    for (const label of ['metrics', 'ready']) await lan.followUntilShown('a', page, label);
   });
 
   test.each(['space', 'space with etcdctl'])(
@@ -40,11 +49,7 @@ describe.skipIf(!canEnterMachine())('docs/how-to: keys', { timeout: LAN_TEST_TIM
       const fill = `value=$(head -c 100000 /dev/zero | tr '\\0' x)
       for at in 1 2 3 4 5 6 7 8 9 10; do confetctl put /old/$at "$value" || exit 0; done 2>&1`;
       expect(await lan.run('a', fill)).toContain('database space exceeded');
-      if (block !== 'space') await lan.run('a', 'confetctl del --prefix /old/');
-      await lan.run('a', page.block(block));
-      if (block !== 'space') await lan.run('a', 'confetctl alarm disarm');
-      const defrag = page.block('defrag');
-      expect(await lan.run('a', defrag)).toContain('Finished defragmenting etcd member');
+      for (const label of ['delete', block, 'disarm', 'defrag']) await lan.follow('a', page, label);
       expect(
         await lan.run(
           'a',

@@ -19,6 +19,8 @@ done
 cat >"$here/on" <<END
 #!/bin/sh
 export PATH=$here/bin:$PATH HOME=/home CONFETD_RUNTIME_DIR=/run
+# confetctl is installed here, so it must not suggest commands with npx.
+unset npm_command
 # The machine may be busy.
 export ETCDCTL_DIAL_TIMEOUT=60s ETCDCTL_COMMAND_TIMEOUT=60s
 exec nsenter --target "\$(cat $here/"\$1".pid)" --mount --net --pid -- bash -euc "cd /home; \$2"

@@ -6,6 +6,7 @@ import { eventually, scratch } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
 import { CONFETCTL, CONFETD, inShell } from '../../support/programs.js';
 import { fencesOf } from '../docs/resource-page.js';
+import { expectShownOfCluster } from './output.js';
 
 /** The timeout of a test that starts and stops clusters, allowing for a busy machine. */
 export const LAN_TEST_TIMEOUT_MS = 240_000;
@@ -40,6 +41,13 @@ export class Page {
     const next = fences.find((_, index) => fences[index - 1]?.info === info);
     return next?.info === 'output' ? next.text : '';
   }
+}
+
+interface FollowOptions {
+  /** The expected exit code; 0 by default. */
+  readonly code?: number;
+  /** Changes the commands before they run, for example to add a password that a reader would type. */
+  readonly adapt?: (script: string) => string;
 }
 
 const SETTINGS = new Page('how-to/cluster.md').block('/etc/default/confetd on a');
@@ -94,6 +102,22 @@ export class Lan {
     return stdout;
   }
 
+  /** Runs a block of a page, and fails unless it prints what the page shows. Returns both streams. */
+  async follow(host: string, page: Page, label: string, options: FollowOptions = {}): Promise<string> {
+    const { code = 0, adapt = (script) => script } = options;
+    const output = await this.run(
+      host,
+      `set +e; (set -e\n${adapt(page.block(label))}) 2>&1; [ $? = ${code} ]`,
+    );
+    expectShownOfCluster(output, page.outputOf(label));
+    return output;
+  }
+
+  /** Retries {@link follow}, for a block that can be repeated. */
+  followUntilShown(host: string, page: Page, label: string, options: FollowOptions = {}): Promise<string> {
+    return eventually(() => this.follow(host, page, label, options), { timeoutMs: COMMAND_TIMEOUT_MS });
+  }
+
   /** Runs a script on several hosts concurrently. */
   async runOnAll(hosts: readonly string[], script: string): Promise<readonly string[]> {
     return await Promise.all(hosts.map((host) => this.run(host, script)));
@@ -139,7 +163,8 @@ export class Lan {
         const settings = SETTINGS.replaceAll('10.0.0.1:', address(host))
           .replace('ETCD_NAME=a', `ETCD_NAME=${host}`)
           .replace(/^ETCD_INITIAL_CLUSTER=.*$/m, `ETCD_INITIAL_CLUSTER=${members.join()}`);
-        return this.configure(host, `${settings}${more}`);
+        // The pages show the status without the warnings about ports that have no TLS.
+        return this.configure(host, `${settings}CONFETD_INSECURE_LISTEN=true\n${more}`);
       }),
     );
     await this.runOnAll(hosts, 'systemctl start confetd');

@@ -14,24 +14,12 @@ describe.skipIf(!canEnterMachine())('docs/how-to: members', { timeout: LAN_TEST_
   afterAll(() => lan?.close());
   beforeEach(() => lan.cluster(HOSTS), LAN_TEST_TIMEOUT_MS);
 
-  /** Runs a script that replaces a member, and appends the output of `member add` to the new member's settings. */
-  async function replace(host: string, script: string): Promise<void> {
-    const at = script.indexOf('confetctl member add');
-    await lan.run('a', script.slice(0, at));
-    // The request is rejected until the other members have been connected for five seconds, and this cluster is new.
-    const printed = await eventually(() => lan.run('a', script.slice(at)));
-    await lan.append(host, printed.replace(/^(?!ETCD_).*\n/gm, ''));
-  }
-  const replacing = page.section('## Replace one member');
-
-  test('a new cluster lists its members', async () => {
-    const status = await lan.run('a', new Page('how-to/cluster.md').block('check the new cluster'));
-    expect(status.match(/http:\/\/10\.0\.0\.\d:2379/g)).toHaveLength(3);
-  });
+  /** Appends the settings in the output of `member add` to those of `c`. */
+  const configureC = (printed: string) => lan.append('c', printed.replace(/^(?!ETCD_).*\n/gm, ''));
 
   test('a rolling upgrade loses no write', async () => {
     const upgrade = new Page('how-to/upgrade.md');
-    await lan.run('a', upgrade.block('before the upgrade'));
+    await lan.follow('a', upgrade, 'before the upgrade');
     const endpoints = [1, 2, 3].map((number) => `10.0.0.${number}:2379`).join();
     const writer = lan.run(
       'b',
@@ -42,14 +30,14 @@ describe.skipIf(!canEnterMachine())('docs/how-to: members', { timeout: LAN_TEST_
     );
     for (const host of HOSTS) {
       await lan.run(host, upgrade.block('upgrade'));
-      const checked = await lan.run(host, upgrade.block('after each host'));
-      expect(checked.match(/is healthy/g)).toHaveLength(3);
+      await lan.follow(host, upgrade, 'after each host');
       // The writer never pauses, so the status may find a change on its way to the file.
-      expect(checked).toMatch(/^(up to date|pending) +\/etc\/app\.conf/m);
+      expect(await lan.run(host, upgrade.block('files'))).toMatch(/^(up to date|pending) +\/etc\/app\.conf/m);
     }
     await lan.run('b', 'touch /home/done');
     const last = (await writer).trim();
     for (const host of HOSTS) await lan.expectOutput(host, 'cat /etc/app.conf', `${last} `);
+    await lan.followUntilShown('a', upgrade, 'files');
   });
 
   test('a member with a stale copy of its data explains what to do, and can be replaced', async () => {
@@ -59,8 +47,16 @@ describe.skipIf(!canEnterMachine())('docs/how-to: members', { timeout: LAN_TEST_
     await expect(lan.run('c', 'systemctl start confetd')).rejects.toThrow(
       /^confetd: the data directory is older than what this member .*member remove/m,
     );
-    await replace('c', replacing.block('on a'));
-    expect(await lan.run('c', replacing.block('on c'))).toContain('http://10.0.0.3:2379');
+    await lan.follow('a', page, 'remove c');
+    // The request is rejected until the other members have been connected for five seconds, and this cluster is new.
+    await configureC(await lan.followUntilShown('a', page, 'add c'));
+    await lan.follow('c', page, 'on c');
+    await lan.followUntilShown('c', page, 'check');
+    expect(
+      (await lan.run('c', 'confetctl endpoint status --cluster -w table')).match(
+        /http:\/\/10\.0\.0\.\d:2379/g,
+      ),
+    ).toHaveLength(3);
     await lan.expectOutput('c', 'cat /etc/app.conf', 'new ');
   });
 
@@ -72,13 +68,12 @@ describe.skipIf(!canEnterMachine())('docs/how-to: members', { timeout: LAN_TEST_
       'a',
       'ETCD_LISTEN_PEER_URLS=http://10.0.0.1:2480\nETCD_INITIAL_ADVERTISE_PEER_URLS=http://10.0.0.1:2480',
     );
-    await lan.run('a', page.section('## Recover after the majority is lost').block('on a'));
+    await lan.follow('a', page, 'continue alone');
     expect(await lan.run('a', 'confetctl member list')).toMatch(
       /^\w+, started, a, http:\/\/10.0.0.1:2480, .*\n$/,
     );
 
-    const add = replacing.block('on a').replace(/^.*member remove.*\n/gm, '');
-    await replace('c', add);
+    await configureC(await eventually(() => lan.run('a', page.block('add c'))));
     await lan.run('c', 'systemctl start confetd');
     // The script has removed ETCD_FORCE_NEW_CLUSTER again, so a restart keeps the members that were added since.
     await lan.run('a', 'systemctl restart confetd');

@@ -93,6 +93,12 @@ describe.skipIf(!canEnterMachine() || !peers('etcd', 'etcdctl', 'etcdutl'))(
       await lan.runOnAll(hosts, ': >versions');
     }
 
+    async function startSingleEtcd(): Promise<void> {
+      const alone =
+        '--initial-advertise-peer-urls http://10.0.0.4:2380 --initial-cluster x=http://10.0.0.4:2380';
+      await lan.run('x', inBackground(`${page.block('start on x').trim()} ${alone}`, 'etcd'));
+    }
+
     async function switchMembers(members: readonly string[]): Promise<void> {
       for (const host of members) {
         await lan.append(host, page.block('a proxy of etcd'));
@@ -100,15 +106,14 @@ describe.skipIf(!canEnterMachine() || !peers('etcd', 'etcdctl', 'etcdutl'))(
       }
     }
 
-    async function release(hosts: readonly string[], servers: readonly string[]): Promise<void> {
+    async function expectBlocked(hosts: readonly string[], servers: readonly string[]): Promise<void> {
       let checked = '';
       const check = async (): Promise<void> => {
-        checked = await lan.run('a', `${page.block('check').trim()} 2>&1 || true`);
+        checked = await lan.run('a', `${page.block('check')}confetctl fleet status 2>&1 || true`);
         expect(checked.match(/(?<=^\/services\/)\w+/gm)).toEqual(servers);
         for (const host of hosts) expect(checked).toMatch(new RegExp(`^(BLOCKED|FAILED) +${host} `, 'm'));
       };
       await eventually(check, { ...PATIENTLY, what: () => checked });
-      await lan.run('a', page.block('release'));
     }
 
     test('under traffic, every server stays in every file, and every change reaches the hooks', async () => {
@@ -151,7 +156,8 @@ describe.skipIf(!canEnterMachine() || !peers('etcd', 'etcdctl', 'etcdutl'))(
       for (const host of ETCD)
         await lan.run(host, inBackground(onEtcd(page.block('start on x'), host), 'etcd'));
       await moreWrites();
-      await release(hosts, [...hosts, 'm', 'n']);
+      await expectBlocked(hosts, [...hosts, 'm', 'n']);
+      await lan.run('a', page.block('release'));
       await lan.runOnAll(hosts, 'rm -f hold-*; confetctl render retry');
       await moreWrites();
       await lan.append(PROXY, page.block('a proxy of etcd'));
@@ -192,12 +198,20 @@ describe.skipIf(!canEnterMachine() || !peers('etcd', 'etcdctl', 'etcdutl'))(
       );
     });
 
+    test('a new host needs no move, and renders the keys of etcd', async () => {
+      lan = await Lan.start(...MEMBERS, 'x');
+      await startSingleEtcd();
+      await lan.configure('a', '');
+      await lan.run('a', inBackground(`${page.block('start a host').trim()} --name a`, 'confetd'));
+      await lan.expectOutput('a', 'confetctl fleet status', /^up to date +a /m);
+      await lan.follow('a', page, 'try');
+      expect(await lan.run('a', 'cat /etc/app.conf')).toBe('8080 \n');
+    });
+
     test('into an etcd that has other keys, the registrations take their copies over', async () => {
       const hosts = ['a', 'b'];
       lan = await Lan.start(...MEMBERS, 'x');
-      const alone =
-        '--initial-advertise-peer-urls http://10.0.0.4:2380 --initial-cluster x=http://10.0.0.4:2380';
-      await lan.run('x', inBackground(`${page.block('start on x').trim()} ${alone}`, 'etcd'));
+      await startSingleEtcd();
       const etcdctl = 'etcdctl --endpoints 10.0.0.4:2379';
       await lan.run('x', `${etcdctl} put /other 1`);
       await lan.cluster(hosts);
@@ -205,12 +219,13 @@ describe.skipIf(!canEnterMachine() || !peers('etcd', 'etcdctl', 'etcdutl'))(
       await register('a', 'm', '10s');
       await startWith(hosts, 'a b m');
 
-      await lan.run('a', page.block('freeze'));
+      await lan.follow('a', page, 'freeze');
       await lan.run('a', inBackground(page.block('copy the keys'), 'mirror'));
       await lan.expectOutput('x', `${etcdctl} get --prefix /services/ --print-value-only`, 'a\nb\nm\n');
       await lan.run('a', 'kill $(cat mirror.pid)');
       await switchMembers(hosts);
-      await release(hosts, ['a', 'b', 'm']);
+      await expectBlocked(hosts, ['a', 'b', 'm']);
+      for (const label of ['check', 'release']) await lan.follow('a', page, label);
       await lan.expectOutput('x', `${etcdctl} get --prefix /services/ -w json`, /("lease":.*){3}/);
       await lan.run('a', 'confetctl put /counter 1');
       for (const host of hosts) {

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { run } from '../../support/child.js';
 import { scratch, writeFiles } from '../../support/daemon.js';
+import { Page } from './lan.js';
 
 const CERTIFICATES = [
   'ca.crt',
@@ -59,6 +60,15 @@ describe.skipIf(process.platform !== 'linux')('confetd-setup', () => {
     await setUp(...ETCD);
     expect(await setUp(...args.split(' '))).toMatchObject({ code: 0 });
     expect(started()).toBe(`CONFETD_NAME=a\n${expected}`);
+  });
+
+  test.each([
+    ['cluster', 'set up a', ['a']],
+    ['add-a-host', 'set up a', ['a']],
+    ['add-a-host', 'set up a proxy', ['--proxy', 'a']],
+    ['external-etcd', 'set up a host', ETCD],
+  ])('prints what docs/how-to/%s.md shows for "%s"', async (name, label, args) => {
+    expect((await host().setUp(...args)).stdout).toBe(new Page(`how-to/${name}.md`).outputOf(label));
   });
 
   test('a host stays with etcd if nothing is restored, and without arguments', async () => {

@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { canEnterMachine } from '../../support/new-machine.js';
+import { peer } from '../../support/peers.js';
 import { LAN_TEST_TIMEOUT_MS, Lan, Page } from './lan.js';
 
 const MEMBERS = ['a', 'b', 'c'];
@@ -21,19 +22,30 @@ describe.skipIf(!canEnterMachine())('setting up hosts', { timeout: LAN_TEST_TIME
 
   test('docs/how-to/cluster.md: members find each other through a discovery service', async () => {
     const section = new Page('how-to/cluster.md').section('## Discovery');
-    const here = (text: string): string => text.replaceAll('10.0.0.9', '10.0.0.4').replace('/TOKEN', '/t1');
+    const here = (text: string): string => text.replaceAll('10.0.0.9', '10.0.0.4');
     await lan.cluster(['d']);
-    await lan.run('d', `TOKEN=t1\n${here(section.block('size of the cluster'))}`);
+    await lan.follow('d', section, 'size of the cluster', { adapt: here });
     await lan.cluster(MEMBERS, `ETCD_INITIAL_CLUSTER=\n${here(section.block('the token'))}`);
     expect((await lan.run('a', 'confetctl member list')).match(/started/g)).toHaveLength(3);
   });
 
-  /** Starts a new cluster, whose certificates are created on `d`. */
-  async function clusterWithCertificates(): Promise<void> {
+  test('docs/how-to/add-a-host.md: a single member gets certificates, and announces a second one', async () => {
+    const page = new Page('how-to/add-a-host.md');
+    await lan.runOnAll(MEMBERS, 'systemctl stop confetd');
+    await lan.cluster(['a']);
+    await lan.run('a', 'confetctl certs init a=10.0.0.1');
+    for (const label of ['open a to other members', 'certificates of a proxy', 'certificates of b', 'add b'])
+      await lan.follow('a', page, label);
+    await lan.run('a', 'rm -r certs');
+  });
+
+  /** Starts a new cluster, whose certificates are created on `d` as the page says. */
+  async function clusterWithCertificates(page: Page): Promise<void> {
     const tls = new Page('how-to/tls.md');
     await lan.cluster(MEMBERS);
     await lan.runOnAll([...MEMBERS, 'd'], 'systemctl stop confetd; echo 10.0.0.3 c.example.com >>/etc/hosts');
-    await lan.run('d', `rm -rf certs certs.old; ${tls.block('certificates')}`);
+    await lan.run('d', 'rm -rf certs certs.old');
+    await lan.follow('d', page, 'certificates');
     for (const host of MEMBERS) {
       await lan.write(host, '/home/certs', await lan.run('d', `tar c -C certs/${host} . | base64`));
       await lan.run(
@@ -47,7 +59,9 @@ describe.skipIf(!canEnterMachine())('setting up hosts', { timeout: LAN_TEST_TIME
 
   test('docs/how-to/tls.md: the CA is replaced, and new connections work after each step on each host', async () => {
     const tls = new Page('how-to/tls.md');
-    await clusterWithCertificates();
+    await clusterWithCertificates(tls);
+    await lan.followUntilShown('d', tls, 'connect');
+    await lan.follow('d', tls, 'renew');
     await lan.run('d', tls.block('new CA'));
     for (const host of MEMBERS) {
       await lan.write(host, '/home/copy', await lan.run('d', `tar c both.crt -C certs ${host} | base64`));
@@ -75,19 +89,27 @@ describe.skipIf(!canEnterMachine())('setting up hosts', { timeout: LAN_TEST_TIME
   test('docs/how-to/tls.md and users.md: certificates, users, a lost password, and a restore with all of them', async () => {
     const tls = new Page('how-to/tls.md');
     const page = new Page('how-to/users.md');
-    await clusterWithCertificates();
-    expect(
-      (await lan.run('d', '. certs/admin/env; confetctl endpoint health')).match(/is healthy/g),
-    ).toHaveLength(3);
+    const cluster = new Page('how-to/cluster.md');
+    await clusterWithCertificates(cluster);
+    await lan.followUntilShown('a', cluster, 'check the new cluster');
 
-    const users = page
-      .block('users')
-      .replace('user add root', 'user add root:first')
-      .replace('user add web', 'user add web:w');
-    await lan.run('a', users);
-    await lan.run('a', page.block('enable'));
-    await lan.run('b', 'confetctl --user web:w put /web/a 1');
-    await expect(lan.run('b', 'confetctl --user web:w put /other 1')).rejects.toThrow('permission denied');
+    // etcdctl and curl can use the cluster too, but only with a certificate.
+    const asAdmin = (script: string): string => `. certs/admin/env; ${script}`;
+    await lan.followUntilShown('d', tls, 'curl', { adapt: asAdmin });
+    expect(await lan.run('d', asAdmin(`${peer('etcdctl') ?? 'confetctl'} put /a b`))).toBe('OK\n');
+    const curl = 'curl -s --cacert $ETCDCTL_CACERT https://10.0.0.2:2379/v2/keys/a?quorum=true';
+    expect(await lan.run('d', asAdmin(`${curl} --cert $ETCDCTL_CERT --key $ETCDCTL_KEY`))).toContain(
+      '"value":"b"',
+    );
+    expect(await lan.run('d', asAdmin(`! ${curl}`))).toBe('');
+
+    const adapt = (script: string): string =>
+      script.replace(/(user add|--user) root/g, '$&:first').replace(/(user add|--user) web/g, '$&:w');
+    for (const label of ['root', 'role', 'user', 'enable', 'daemon', 'waiting roles', 'operator'])
+      await lan.follow('a', page, label, { adapt });
+    await lan.follow('b', page, 'try', { adapt, code: 1 });
+    await lan.follow('d', page, 'certificate', { adapt });
+    expect(await lan.run('d', 'cd certs/alice; . ./env; confetctl put /web/a 1')).toBe('OK\n');
     await expect(lan.run('b', 'confetctl get /web/a')).rejects.toThrow('user name is empty');
 
     const file = '/home/password';
@@ -102,7 +124,7 @@ describe.skipIf(!canEnterMachine())('setting up hosts', { timeout: LAN_TEST_TIME
     const snapshot = '/var/backups/confetd/2026-12-17.db';
     await lan.run('a', `confetctl --user root:second snapshot save ${snapshot}`);
 
-    const restore = new Page('how-to/backup.md').section('## Restore a cluster');
+    const restore = new Page('how-to/backup.md');
     const copy = await lan.run('a', `base64 ${snapshot}`);
     for (const host of MEMBERS) {
       await lan.write(host, '/home/copy', copy);
