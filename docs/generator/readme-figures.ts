@@ -35,9 +35,9 @@ function rows(section: string, name = ''): readonly [Row, ...Row[]] {
   return [first, ...others];
 }
 
-function measured(section: string, name: string, confdColumn: string): readonly string[] {
-  const [row] = rows(section, name);
-  const confd = row(confdColumn).replace(/^confd: /, '');
+function footprint(name: string): readonly string[] {
+  const [row] = rows('Footprint', name);
+  const confd = row('compared with').replace(/^confd: /, '');
   return [`${row('confetd')} ${row('unit')}`, `${confd} ${row('unit')}`, row('ratio')];
 }
 
@@ -46,55 +46,21 @@ function untilClients(name: string): readonly string[] {
   return COMPARISON.map(row);
 }
 
-function longRequests(column: string): readonly string[] {
-  return COMPARISON.map((name) => rows('Changes of servers during long requests', name)[0](column));
-}
-
 function badChanges(): readonly string[] {
   const bad = rows('Bad changes');
   const broken = (program: string) => bad.filter((row) => row(program).includes('can’t start again')).length;
   return [`${broken('confetd')} / ${bad.length}`, `${broken('confd 0.16')} / ${bad.length}`, NO_RATIO];
 }
 
-function deployment(): readonly string[] {
-  const failed = (name: string) =>
-    rows('A rolling deployment', name)[0]('failed requests').replace(' of ', ' / ').replace(/ \(.*/, '');
-  return [failed('`del --drain`'), failed('confd'), NO_RATIO];
-}
-
-function manyKeys(): readonly (readonly string[])[] {
-  return [
-    measured('Rendering', 'one key changes in a file of 10,000 keys', 'confd 0.16'),
-    measured('Rendering', 'one-shot of 50,000 keys, .tmpl, from etcd', 'confd 0.16'),
-  ];
-}
-
-function footprint(): readonly (readonly string[])[] {
-  return [
-    measured('Footprint', 'one-shot that replaces a file', 'compared with'),
-    measured('Footprint', 'idle render-only host: resident memory', 'compared with'),
-    measured('Footprint', 'idle render-only host: private memory', 'compared with'),
-  ];
-}
-
 function figures(): readonly (readonly string[])[] {
-  const changes = [
-    'HAProxy, 5,000 servers: one is added',
-    'HAProxy, 5,000 servers: a line of a map of 10,000',
-    'HAProxy, 5,000 servers: one of 300 certificates',
-    'HAProxy, 200 servers: all are replaced, 15 a second',
-    'HAProxy, 200 servers: one moves every 400 ms',
-    'nginx, one site: one upstream',
-    'nginx, 300 sites: one upstream',
-    'nginx, 300 sites: ten certificates, and one with confd',
-  ];
   return [
     badChanges(),
-    deployment(),
-    ...changes.map(untilClients),
-    ...['new server in use', 'their memory'].map(longRequests),
-    ...manyKeys(),
-    ...footprint(),
+    untilClients('HAProxy, 5,000 servers: one is added'),
+    untilClients('nginx, 300 sites: one upstream'),
+    untilClients('nginx, one site: one upstream'),
+    footprint('one-shot that replaces a file'),
+    footprint('idle render-only host: resident memory'),
+    footprint('idle render-only host: private memory'),
   ];
 }
 

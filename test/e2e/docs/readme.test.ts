@@ -1,18 +1,21 @@
-import { cpSync, existsSync, readFileSync, symlinkSync } from 'node:fs';
+import { chmodSync, cpSync, existsSync, readFileSync, symlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { type Result, run } from '../../support/child.js';
-import { claimPort, Daemon, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
+import { Child, type Result, run } from '../../support/child.js';
+import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
 import { peer, peers } from '../../support/peers.js';
 import { CONFETCTL, CONFETD } from '../../support/programs.js';
+import { expectShown } from '../../support/shown-output.js';
+import { mainFile, serve, workersOf } from '../how-to/nginx-host.js';
 import { Page } from '../operations/lan.js';
 import { fencesOf } from './resource-page.js';
-import { exec, freeLoopbackNetwork, pathWith, Terminal } from './terminal.js';
+import { exec, pathWith, Terminal } from './terminal.js';
 
 const ROOT = resolve(import.meta.dirname, '../../..');
 const page = readFileSync(join(ROOT, 'README.md'), 'utf8');
 const fences = fencesOf(page);
-const block = (label: string): string => new Page('README.md', page).block(label);
+const readme = new Page('README.md', page);
+const block = (label: string): string => readme.block(label);
 const SAMPLE_FILES = ['out/nginx.conf', 'out/haproxy.cfg'];
 
 test('the page has no broken links or pictures', () => {
@@ -78,65 +81,78 @@ async function startDemo() {
   return { directory, daemon, env, here };
 }
 
-test('the excerpts are parts of the samples', () => {
-  const flat = (text: string): string => text.replace(/^ +/gm, '');
-  expect(flat(readFileSync(join(ROOT, 'templates/haproxy.cfg.hbs'), 'utf8'))).toContain(block('template'));
+test('the one-shot and the hook print what the page shows', async () => {
+  expect(fences.filter(({ language }) => language === 'sh').map(({ info }) => info)).toEqual([
+    ...['', 'put', 'mistake', 'one-shot', 'hook'],
+  ]);
   expect(readFileSync(join(ROOT, 'conf.d/changes.toml'), 'utf8')).toContain(block('conf.d/changes.toml'));
+  const { directory, env, daemon } = await startDemo();
+  expect(await daemon.confetctl('render', 'wait')).toMatchObject({ code: 0 });
+  const terminal = new Terminal(directory, env);
+  for (const label of ['one-shot', 'hook']) {
+    const { output, failed } = await terminal.type(block(label));
+    expect(failed, output).toEqual([]);
+    expectShown(output, readme.outputOf(label));
+  }
 });
 
-test('the three jobs and the three hosts work as typed, one after the other in one terminal', async () => {
-  const { directory, env, here } = await startDemo();
-  const terminal = new Terminal(directory, env);
-  const network = freeLoopbackNetwork();
-  const inline = (start: string): string =>
-    page.match(/(?<=`)[^`\n]+(?=`)/g)?.find((code) => code.startsWith(start)) ?? `the page lacks ${start}`;
-  const type = async (commands: string): Promise<string> => {
-    const { output, failed } = await terminal.type(here(commands).replace(/127\.0\.0\.(?=[2-4])/g, network));
-    expect(failed, output).toEqual([]);
-    return output;
+test.skipIf(!peers('nginx'))('nginx gets the server, and survives the mistake and a restart', async () => {
+  // The host's /etc is a private directory, and its ports are free ones.
+  const etc = scratch();
+  chmodSync(etc, 0o755);
+  const root = join(etc, 'nginx');
+  const [front, app] = [await claimPort(), await claimPort()];
+  const here = (text: string): string =>
+    text
+      .replace(/\b80(80|01)\b/g, (port) => `${port === '8080' ? front : app}`)
+      .replaceAll('/etc/', `${etc}/`);
+  const service = `{ name = "nginx", config = "${root}/nginx.conf" }`;
+  writeFiles(etc, {
+    'nginx/nginx.conf': mainFile(root, 'include conf.d/*.conf;'),
+    'nginx/conf.d/other.conf': '',
+    'confetd/conf.d/shop.toml': here(block('conf.d/shop.toml')).replace('"nginx"', service),
+    'confetd/templates/shop.hbs': here(block('templates/shop.hbs')),
+  });
+  await serve('a', '127.0.0.1', app);
+  const startNginx = async (): Promise<Child> => {
+    const master = new Child(peer('nginx') ?? '', [
+      '-p',
+      root,
+      '-c',
+      `${root}/nginx.conf`,
+      '-g',
+      'daemon off;',
+    ]);
+    onTestFinished(async () => void (await master.end('SIGTERM')));
+    await eventually(async () => expect(await workersOf(root)).not.toBe(''));
+    return master;
   };
-  expect(fences.filter(({ language }) => language === 'sh').map(({ info }) => info)).toEqual([
-    ...['', 'put', 'nginx', 'one-shot', 'hook', 'hosts'],
-  ]);
+  const nginx = await startNginx();
+  const daemon = await Daemon.start({ args: ['--confdir', join(etc, 'confetd')] });
+  onTestFinished(async () => void (await daemon.stop()));
+  expect(await daemon.confetctl('render', 'wait')).toMatchObject({ code: 0 });
+  const terminal = new Terminal(scratch(), {
+    PATH: pathWith({ confetctl: exec(CONFETCTL) }),
+    ETCDCTL_ENDPOINTS: daemon.endpoint,
+  });
+  const get = async () =>
+    (await fetch(`http://127.0.0.1:${front}`, { headers: { connection: 'close' } })).text();
 
-  expect((await type(block('put'))).match(/^out\/[\w.]+(?=: +server )/gm)).toEqual(SAMPLE_FILES);
-
-  if (peers('nginx')) {
-    const responses = (): Promise<string> => type(`${inline('curl ')} -s; ${inline('curl ')} -s`);
-    expect(await type(block('nginx'))).not.toContain('emerg');
-    // Either server may be the first.
-    await eventually(async () => expect(['a\nb\n', 'b\na\n']).toContain(await responses()));
-    await type(inline('kill $b'));
-    for (const name of SAMPLE_FILES)
-      await waitForFile(join(directory, name), (text) => !text.includes(here('127.0.0.1:8002')));
-    await eventually(async () => expect(await responses()).toBe('a\na\n'));
-    await eventually(async () =>
-      expect(await type('npx confetctl render status')).toMatch(
-        /^up to date +out\/nginx\.conf +rev \d+, loaded by nginx$/m,
-      ),
-    );
-    await type(inline('kill $a;'));
-    await eventually(() => expect(existsSync(join(directory, 'out/nginx.pid'))).toBe(false));
+  for (const [label, failures] of [
+    ['put', 0],
+    ['mistake', 1],
+  ] as const) {
+    const adapt = (text: string): string => here(text).replace(/\b2379\b/, `${daemon.clientPort}`);
+    const { output, failed } = await terminal.type(adapt(block(label)));
+    expect(failed, output).toHaveLength(failures);
+    // The page's daemon is the executable, at the default endpoint.
+    const shown = adapt(readme.outputOf(label)).replace(/confetd \(process \d+/, '… (process …');
+    expectShown(output.replace(/ --endpoints[ =]\S+/g, ''), shown);
+    expect(await get()).toBe('a');
   }
-
-  expect(await type(block('one-shot'))).toMatch(/^port = 9000$/m);
-
-  const change = (await type(block('hook'))).trim().split('\n').at(-1) ?? '';
-  expect(JSON.parse(change)).toMatchObject({ key: '/services/api/a', value: '127.0.0.1:8003' });
-
-  const hosts = await type(block('hosts'));
-  expect(hosts.match(/ is healthy/g)).toHaveLength(3);
-  expect(hosts.match(/^out\/hosts\/.*/gm)).toEqual(
-    ['a', 'b', 'c'].map((host) => `out/hosts/${host}/out/app.conf:port = 9090`),
-  );
-  // etcdctl and curl can use the cluster too, but only with a certificate.
-  expect(await type(`${peer('etcdctl') ?? 'npx confetctl'} put /a b`)).toBe('OK\n');
-  const curl = `curl -s --cacert $ETCDCTL_CACERT https://${network}3:2379/v2/keys/a?quorum=true`;
-  expect(await type(`${curl} --cert $ETCDCTL_CERT --key $ETCDCTL_KEY`)).toContain('"value":"b"');
-  expect(await terminal.type(curl)).toMatchObject({ output: '', failed: [expect.any(String)] });
-
-  await type(inline('kill $(cat'));
-  expect(await type('jobs -r')).toBe('');
+  await nginx.end('SIGTERM');
+  await startNginx();
+  expect(await get()).toBe('a');
 });
 
 test.skipIf(!peers('nginx', 'haproxy'))(
