@@ -143,6 +143,8 @@ function suggestion(scope: Scope, start: Data, path: Path): string {
 /** Describes the value at which a path ends too early. */
 function existingFields(start: Data, { fields }: Path): string {
   const { data, name } = firstAbsent(start, fields);
+  // The names at the top level are unrelated to the path. With the env backend, they come from the whole environment.
+  if (data instanceof Directory && data.path === '') return '';
   const names = fieldNames(data);
   if (names.length > 0) {
     const list = truncatedList(names.slice(0, MAX_SHOWN_NAMES).map(shown), MAX_SHOWN_NAMES, names.length);

@@ -82,6 +82,7 @@ describe('no wrong file', () => {
     ['{{app.nmae}}', 't.hbs:1:3: app.nmae is absent: key does not exist: "/app/nmae" (did you mean name?)'],
     ['{{apq.name}}', '(did you mean app?)'],
     ['{{app.zzz}}', '(there are db, debug, name, port): give it a default'],
+    ['{{zzzzz.url}}', 'key does not exist: "/zzzzz/url": give it a default'],
     ['{{#each services.zzz}}{{/each}}', 'add an {{else}} part if the list may be empty'],
     ['{{#each services.web}}{{app.name}}{{/each}}', 'for that of the top level write @root.app.name'],
     ['{{app}}', 'app is the directory "/app/"'],
