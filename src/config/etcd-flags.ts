@@ -50,7 +50,9 @@ export const ETCD_FLAGS = {
       aliases: ['log-output'],
       default: ['default'],
     }),
-    'listen-metrics-urls': flag.values('like --metrics-addr, but URLs as in etcd; https:// uses --cert-file'),
+    'listen-metrics-urls': flag.values(
+      'like --metrics-addr, but takes URLs, and on a member also serves etcd’s /livez and /readyz; https:// uses --cert-file',
+    ),
   }),
   ...ETCD_IGNORED_FLAGS,
   'feature-gates': flag.string('no effect', { hidden: true }),
