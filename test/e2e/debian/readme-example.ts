@@ -6,8 +6,12 @@ const page = new Page('how-to/nginx.md');
 
 /** Gives a host the files of docs/how-to/nginx.md, and a web server on port 8001 that responds with `hello`. */
 export async function addReadmeExample(host: BootedHost): Promise<void> {
-  for (const name of ['templates/nginx.conf.hbs', 'conf.d/nginx.toml'])
-    await host.write(`/etc/confetd/${name}`, page.block(name));
+  await host.write('/etc/confetd/templates/nginx.conf.hbs', page.block('templates/nginx.conf.hbs'));
+  // A daemon whose user may read only some keys has to name them.
+  await host.write(
+    '/etc/confetd/conf.d/nginx.toml',
+    `${page.block('conf.d/nginx.toml')}keys = ["/services"]\n`,
+  );
   await host.write(
     '/usr/local/lib/hello.pl',
     String.raw`$SIG{PIPE} = 'IGNORE';

@@ -51,7 +51,7 @@ describe.skipIf(!canRunContainers())(
         const host = container.start(['sh', '-ec', `nginx; ${inPage(/^confetd --data-dir .*/m)} & wait`]);
         await container.sh(HEALTH);
         expect(await get(container)).toContain('404');
-        await container.sh(inPage(/(?<=`)confetctl put --wait \/services[^`]+/));
+        await container.sh(inPage(/^confetctl put --wait .*/m));
         await host.printed('nginx uses the files');
         await eventually(async () => expect(await get(container)).toBe('hello'));
       });

@@ -91,7 +91,7 @@ test.skipIf(!peers('nginx', 'pebble', 'certbot'))(
     onTestFinished(async () => void (await other.end('SIGTERM')));
     for (const host of hosts) {
       host.reader.stopServiceAfterTest();
-      expect(await host.reader.run(reader.block('start'))).toMatchObject({ code: 0 });
+      await host.reader.follow('start');
     }
     await eventually(async () => {
       const { stdout } = await daemon.confetctl('fleet', 'status');
@@ -120,6 +120,7 @@ test.skipIf(!peers('nginx', 'pebble', 'certbot'))(
         expect(readdirSync(join(host.reader.directory, 'acme'))).toEqual([]);
       }
     }
+    await eventually(() => reader.follow('status'));
     expect(served.size).toBe(2);
     expect(new Set(reached).size).toBe(2);
 

@@ -9,11 +9,14 @@ test.skipIf(!peers('nginx'))('nginx presents the first certificate, and then the
   const response = async () => (await reader.run(reader.block('request'))).stdout;
 
   expect(await reader.run(reader.block('issue'))).toMatchObject({ code: 0 });
-  expect(await reader.run(reader.block('start'))).toMatchObject({ code: 0 });
+  await reader.follow('store');
+  await reader.follow('start');
   await expect.poll(response).toBe('ok\n');
+  await reader.follow('request');
 
   // curl trusts only the newest certificate.
   expect(await reader.run(reader.block('issue'))).toMatchObject({ code: 0 });
+  await reader.follow('renew');
   await expect.poll(response).toBe('ok\n');
   expect(await reader.run(reader.inline('confetctl render status'))).toMatchObject({ code: 0 });
   expect(daemon.process.output).not.toContain('PRIVATE KEY');

@@ -18,10 +18,11 @@ function start(program: string, ...args: string[]): Child {
 }
 
 test.skipIf(!nginx || !dnsmasq)('a client keeps its connection while its server is replaced', async () => {
-  const reader = await Reader.open('nginx-resolve', [8080, 8001, 53]);
   const etc = scratch();
-  const here = (block: string): string =>
-    block.replaceAll('/etc/', `${etc}/`).replaceAll('10.0.0.', '127.0.0.');
+  const reader = await Reader.open('nginx-resolve', [8080, 8001, 53], {
+    '/etc/': `${etc}/`,
+    '10.0.0.': '127.0.0.',
+  });
   const site = reader.block('site');
   const [dnsPort, backPort = 0, port] = [/:(\d+) valid/, /:(\d+) resolve/, /listen (\d+)/].map((pattern) =>
     Number(pattern.exec(site)?.[1]),
@@ -41,18 +42,17 @@ no-resolv
 user=${user}
 pid-file=${etc}/dnsmasq.pid
 log-facility=${etc}/dnsmasq.log
-${here(reader.block('dnsmasq'))}`,
+${reader.block('dnsmasq')}`,
   });
   writeFiles(reader.directory, {
-    'conf.d/servers.toml': here(reader.block('conf.d/servers.toml')).replace(
-      '"dnsmasq-hosts"',
-      `{ name = "dnsmasq-hosts", user = "${user}", ${files} }`,
-    ),
+    'conf.d/servers.toml': reader
+      .block('conf.d/servers.toml')
+      .replace('"dnsmasq-hosts"', `{ name = "dnsmasq-hosts", user = "${user}", ${files} }`),
   });
   start(dnsmasq, '--keep-in-foreground', '-C', `${etc}/dnsmasq.conf`);
   await expect.poll(() => readFileSync(`${etc}/dnsmasq.log`, 'utf8')).toContain('started');
   const daemon = await reader.startDaemon(['--confdir', '.']);
-  expect(await reader.run(here(reader.inline('confetctl put')))).toMatchObject({ code: 0, stderr: '' });
+  await reader.follow('add');
   // The default group of this build doesn't exist on Debian.
   const globals = 'daemon off; user nobody nogroup;';
   start(nginx, '-p', etc, '-e', `${etc}/error.log`, '-c', `${etc}/nginx.conf`, '-g', globals);
@@ -72,7 +72,7 @@ ${here(reader.block('dnsmasq'))}`,
   connections.clear();
 
   const responses = [await request()];
-  expect(await reader.run(here(reader.block('replace')))).toMatchObject({ code: 0, stderr: '' });
+  await reader.follow('replace');
   // While nginx has both servers, they alternate.
   await expect.poll(async () => responses.push(await request()) && responses.slice(-3).join('')).toBe('bbb');
   expect(responses.join('')).toMatch(/^[ab]+$/);

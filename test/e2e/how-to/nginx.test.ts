@@ -5,6 +5,7 @@ import { run } from '../../support/child.js';
 import { claimPort, Daemon, eventually, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
 import { peers } from '../../support/peers.js';
 import { CONFETD } from '../../support/programs.js';
+import { expectShown } from '../../support/shown-output.js';
 import { fencesOf } from '../docs/resource-page.js';
 import { exec, pathWith } from '../docs/terminal.js';
 import { Page } from '../operations/lan.js';
@@ -14,26 +15,26 @@ const page = new Page('how-to/nginx.md');
 const fences = fencesOf(readFileSync('docs/how-to/nginx.md', 'utf8'));
 
 test('the preview shows the change and writes nothing, and the next step installs both files', async () => {
-  const reader = await Reader.open('nginx');
   const etc = scratch();
   // As in /etc. A file that others can't read is sensitive, so its diff isn't shown.
   chmodSync(etc, 0o755);
   writeFiles(etc, { 'nginx/nginx.conf': '# original\n' });
-  const belowEtc = (label: string): string => reader.block(label).replaceAll('/etc/', `${etc}/`);
-  writeFiles(reader.directory, { 'conf.d/nginx.toml': belowEtc('conf.d/nginx.toml') });
-  expect(await reader.run(reader.block('preview'))).toMatchObject({
-    code: 0,
-    stdout: expect.stringMatching(/-# original.*\+ +server 127.0.0.1:8001;/s),
-  });
+  const reader = await Reader.open('nginx', [], { '/etc/': `${etc}/` });
+  expect(await reader.follow('preview')).toMatch(/-# original.*\+ +server 127.0.0.1:8001;/s);
   expect(readFileSync(join(etc, 'nginx/nginx.conf'), 'utf8')).toBe('# original\n');
 
-  expect((await reader.run(belowEtc('install'))).code).toBe(0);
+  await reader.follow('install');
   expect(readdirSync(join(etc, 'confetd'), { recursive: true, encoding: 'utf8' }).sort()).toEqual([
     'conf.d',
     'conf.d/nginx.toml',
     'templates',
     'templates/nginx.conf.hbs',
   ]);
+
+  // Without a key, the original stays.
+  const daemon = await reader.startDaemon(['--confdir', join(etc, 'confetd')]);
+  await expect.poll(async () => (await daemon.confetctl('render', 'status')).stdout).toMatch(/^BLOCKED /m);
+  expect(readFileSync(join(etc, 'nginx/nginx.conf'), 'utf8')).toBe('# original\n');
 });
 
 test.skipIf(!peers('nginx'))('the example passes its own check, and its nginx is reloaded', async () => {
@@ -41,7 +42,9 @@ test.skipIf(!peers('nginx'))('the example passes its own check, and its nginx is
   const port = await claimPort();
   mkdirSync(join(host, 'etc/nginx'), { recursive: true });
   const dest = join(host, 'etc/nginx/nginx.conf');
-  for (const { language, info, text } of fences.filter(({ language }) => language !== 'sh')) {
+  for (const { language, info, text } of fences.filter(
+    ({ language }) => !['sh', 'text'].includes(language),
+  )) {
     expect([language, dirname(info)]).toEqual(
       info.endsWith('.toml') ? ['toml', 'conf.d'] : ['hbs', 'templates'],
     );
@@ -65,8 +68,9 @@ test.skipIf(!peers('nginx'))('the example passes its own check, and its nginx is
     what: () => own.process.output,
   });
   expect((await run('nginx', [], { env: { PATH } })).code).toBe(0);
-  const { code, stderr } = await own.confetctl('put', '--wait', '/services/store/a', own.endpoint);
+  const { code, stdout, stderr } = await own.confetctl('put', '--wait', '/services/store/a', own.endpoint);
   expect([code, stderr]).toEqual([0, '']);
+  expectShown(stdout.replaceAll(host, ''), page.outputOf('add'));
   await eventually(async () => {
     const response = await fetch(`http://127.0.0.1:${port}/store/health`);
     expect(await response.text()).toBe('{"health":"true"}');

@@ -19,7 +19,8 @@ test.skipIf(!peers('patroni', 'postgres', 'haproxy'))(
     const expectQueriesAt = async (node: PatroniNode): Promise<void> => {
       await node.waitForRole('primary', CLUSTER_TEST_TIMEOUT_MS);
       const query = async () => (await reader.run(reader.block('query'), { PGPASSWORD: PASSWORD })).stdout;
-      await expect.poll(query, { interval: 500 }).toBe(`${await node.sql('SHOW port')}|f\n`);
+      const port = await node.sql('SHOW port');
+      await expect.poll(query, { interval: 500 }).toBe(reader.block('output').replace('5432', port));
     };
     const servers = () =>
       readFileSync(join(reader.directory, 'haproxy.cfg'), 'utf8').match(/^ +server \w+/gm);

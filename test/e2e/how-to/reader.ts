@@ -8,6 +8,11 @@ import { expectShown } from '../../support/shown-output.js';
 import { fencesOf } from '../docs/resource-page.js';
 import { Page } from '../operations/lan.js';
 
+/** Removes the lines in which a drain says what it is waiting for. */
+export function withoutDrainProgress(output: string): string {
+  return output.replace(/^draining .*: waiting for .*\n/gm, '');
+}
+
 /** A user who follows a how-to page in an empty directory. Everything that they start ends with the test. */
 export class Reader {
   readonly directory = scratch();
@@ -24,11 +29,19 @@ export class Reader {
     this.#env = { PATH: `${bin}:${process.env.PATH}` };
   }
 
-  /** Saves each block that is labeled with a file name. The page's `ports` are replaced by free ones. */
-  static async open(name: string, ports: readonly number[] = []): Promise<Reader> {
+  /**
+   * Saves each block that is labeled with a file name. The page's `ports` are replaced by free ones, and `replacements`
+   * adapts other text to the test, such as `/etc/`.
+   */
+  static async open(
+    name: string,
+    ports: readonly number[] = [],
+    replacements: Readonly<Record<string, string>> = {},
+  ): Promise<Reader> {
     let text = readFileSync(`docs/how-to/${name}.md`, 'utf8');
     for (const port of ports)
       text = text.replaceAll(new RegExp(`\\b${port}\\b`, 'g'), `${await claimPort()}`);
+    for (const [from, to] of Object.entries(replacements)) text = text.replaceAll(from, to);
     const reader = new Reader(text);
     for (const { info, text: content } of fencesOf(text))
       if (/^\S+\.\w+$/.test(info)) writeFiles(reader.directory, { [info]: content });
@@ -74,15 +87,23 @@ export class Reader {
   /** Fails unless the page shows this output for the block. On the pages, the reader's directory is /home/you/demo. */
   expectOutput(label: string, output: string): void {
     const shown = new Page('the how-to page', this.#text).outputOf(label);
-    expectShown(output.replaceAll(this.directory, '/home/you/demo'), shown);
+    // Whether a drain has to wait depends on timing, unless the page makes it wait.
+    const steady = shown.includes('draining ') ? output : withoutDrainProgress(output);
+    expectShown(steady.replaceAll(this.directory, '/home/you/demo'), shown);
   }
 
   /** Like {@link run}, for commands that leave jobs in the background. Rejects if one of them fails. */
-  async runWithJobs(commands: string): Promise<void> {
+  async runWithJobs(commands: string): Promise<string> {
     const script = `trap 'kill $(jobs -p)' EXIT\n${commands}echo all started\nwait`;
     const shell = new Child('/bin/bash', ['-ec', script], { cwd: this.directory, env: this.#env });
     onTestFinished(async () => void (await shell.end('SIGTERM')));
     await shell.printed('all started\n');
+    return shell.stdout.slice(0, shell.stdout.indexOf('all started\n'));
+  }
+
+  /** Like {@link follow}, for a block that leaves jobs in the background. */
+  async followWithJobs(label: string): Promise<void> {
+    this.expectOutput(label, await this.runWithJobs(`exec 2>&1\n${this.block(label)}`));
   }
 
   /** Stops the page's service at the end of the test, with the command that the page gives. */

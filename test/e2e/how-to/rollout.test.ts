@@ -2,12 +2,29 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { run } from '../../support/child.js';
-import { claimPort, scratch, spawnConfetd, waitForFile, writeFiles } from '../../support/daemon.js';
+import {
+  claimPort,
+  eventually,
+  scratch,
+  spawnConfetd,
+  waitForFile,
+  writeFiles,
+} from '../../support/daemon.js';
 import { peers } from '../../support/peers.js';
+import { expectShown } from '../../support/shown-output.js';
 import { eachStore, type Store } from '../../support/stores.js';
+import { Page } from '../operations/lan.js';
 import { Reader } from './reader.js';
 
 const POLL = { timeout: 60_000 };
+
+/** Removes from a status what depends on the host that has failed: its name, its path, its probe's result, and the wrapping. */
+function onAnyHost(status: string): string {
+  return status
+    .replace(/\s+/g, ' ')
+    .replace(/\b[ab](: \S+| alone)/g, 'HOST')
+    .replace(/(?<=the probe failed).*(?=It is tried)/, ' ');
+}
 
 /** Starts a host with the page's resource and an nginx of its own, which is unhealthy if the backend is `wrong`. */
 async function startHost(name: string, resource: string, store: Store): Promise<() => string | undefined> {
@@ -20,14 +37,14 @@ async function startHost(name: string, resource: string, store: Store): Promise<
       .replace(':8080/health"', `:${port}/health", timeout = "1s"`)
       .replace('"10s"', '"100ms"'),
     // All hosts have the same template.
-    'templates/nginx.conf.tmpl': `# {{getv "/web/backend"}}
+    'templates/nginx.conf.tmpl': `# {{getv "/app/address"}}
 pid {{getenv "HOST_DIRECTORY"}}/nginx.pid;
 error_log {{getenv "HOST_DIRECTORY"}}/error.log;
 events {}
 http {
   access_log off;
   client_body_temp_path tmp; proxy_temp_path tmp; fastcgi_temp_path tmp; uwsgi_temp_path tmp; scgi_temp_path tmp;
-  server { listen 127.0.0.1:{{getenv "HOST_PORT"}}; return {{if eq (getv "/web/backend") "wrong"}}502{{else}}200{{end}}; }
+  server { listen 127.0.0.1:{{getenv "HOST_PORT"}}; return {{if eq (getv "/app/address") "wrong"}}502{{else}}200{{end}}; }
 }
 `,
   });
@@ -55,7 +72,7 @@ describe.skipIf(!peers('nginx')).each(eachStore())('on $name', ({ start }) => {
     const type = (command: string) => reader.run(command, { ETCDCTL_ENDPOINTS: store.endpoint });
     const control = (action: string) => type(reader.inline(`confetctl rollout ${action}`));
     const status = async () => (await type(reader.block('status'))).stdout;
-    await store.confetctl('put', '/web/backend', 'first');
+    await store.confetctl('put', '/app/address', 'first');
     const resource = reader.block('conf.d/nginx.toml');
     const hosts = await Promise.all(['a', 'b'].map((name) => startHost(name, resource, store)));
     const backends = () => hosts.map((backend) => backend());
@@ -63,12 +80,16 @@ describe.skipIf(!peers('nginx')).each(eachStore())('on $name', ({ start }) => {
       .poll(async () => (await type('confetctl fleet status')).stdout, POLL)
       .toMatch(/^up to date a .*^up to date b /ms);
 
-    await store.confetctl('put', '/web/backend', 'wrong');
+    await store.confetctl('put', '/app/address', 'wrong');
     await expect.poll(status, POLL).toMatch(/^nginx +rev \d+ +HALTED\n +[ab]: /);
+    const halt = new Page('how-to/rollout.md').outputOf('status');
+    await eventually(async () => expectShown(onAnyHost(await status()), onAnyHost(halt)));
     hosts.push(await startHost('c', resource, store));
     expect(backends()).toEqual(['first', 'first', 'first']);
 
-    expect(await type(reader.block('change'))).toMatchObject({ code: 0 });
+    const change = await type(`exec 2>&1\n${reader.block('change')}`);
+    expect(change).toMatchObject({ code: 0 });
+    reader.expectOutput('change', change.stdout);
     expect(backends()).toEqual(hosts.map(() => '127.0.0.1:8001'));
 
     expect((await control('pause')).stdout).toContain('paused');

@@ -151,8 +151,8 @@ describe.skipIf(!canEnterMachine())('setting up hosts', { timeout: LAN_TEST_TIME
       'a',
       `chmod +x server; setsid ${register} >/var/log/register.log 2>&1 </dev/null & echo $! >registered`,
     );
-    await lan.expectOutput('a', 'confetctl get /services/web/a', /^\/services\/web\/a\n10\.0\.0\.1:8001\n$/);
+    await lan.expectOutput('a', 'confetctl get /web/a', /^\/web\/a\n10\.0\.0\.1:8001\n$/);
     await lan.run('a', 'kill $(cat registered)');
-    await lan.expectOutput('a', 'confetctl get /services/web/a', /^$/);
+    await lan.expectOutput('a', 'confetctl get /web/a', /^$/);
   });
 });

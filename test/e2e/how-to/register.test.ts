@@ -1,0 +1,33 @@
+import { chmodSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { eventually, writeFiles } from '../../support/daemon.js';
+import { peers } from '../../support/peers.js';
+import { expectShown } from '../../support/shown-output.js';
+import { startLoadBalancer } from './haproxy-host.js';
+import { serve } from './nginx-host.js';
+import { Reader, withoutDrainProgress } from './reader.js';
+
+test.skipIf(!peers('haproxy'))('a server joins HAProxy, and is drained before it stops', async () => {
+  const reader = await Reader.open('register', [8001], { '10.0.0.5': '127.0.0.1' });
+  const { daemon } = await startLoadBalancer(reader);
+
+  // The test answers for the server, so that the first probe doesn't depend on how fast a process starts.
+  const register = reader.block('register').trim();
+  await serve('well', '127.0.0.1', Number(/\d+$/.exec(register)?.[0]));
+  writeFiles(reader.directory, { server: '#!/bin/sh\nexec sleep 600\n', log: '' });
+  chmodSync(join(reader.directory, 'server'), 0o755);
+  const log = (): string => readFileSync(join(reader.directory, 'log'), 'utf8');
+  await reader.runWithJobs(`${register} >log 2>&1 & echo $! >pid\n`);
+  await expect.poll(log).toContain('registered');
+  await reader.follow('get');
+  expect(await daemon.confetctl('render', 'wait')).toMatchObject({ code: 0 });
+  const started = log();
+  reader.expectOutput('register', started);
+
+  await reader.run('kill $(cat pid)');
+  await expect.poll(log).toContain('drained');
+  await eventually(() =>
+    expectShown(withoutDrainProgress(log().slice(started.length)), reader.block('stopped')),
+  );
+});
