@@ -1,0 +1,51 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { run } from '../../support/child.js';
+import { claimPort, eventually } from '../../support/daemon.js';
+import { peers } from '../../support/peers.js';
+import { freeLoopbackNetwork } from './terminal.js';
+import { sortLines, Tutorial } from './tutorial.js';
+
+test.runIf(peers('nginx'))(
+  'the nginx tutorial works as typed, and prints what it shows',
+  { timeout: 240_000 },
+  async () => {
+    const address = `${freeLoopbackNetwork()}1`;
+    const endpoint = `http://127.0.0.1:${await claimPort()}`;
+    const text = readFileSync('docs/tutorial/nginx.md', 'utf8').replaceAll('127.0.0.1', address);
+    const tutorial = await Tutorial.install(text, {
+      CONFETD_LISTEN_CLIENT_URLS: endpoint,
+      CONFETD_ADVERTISE_CLIENT_URLS: endpoint,
+      CONFETD_LISTEN_PEER_URLS: `http://127.0.0.1:${await claimPort()}`,
+      ETCDCTL_ENDPOINTS: endpoint,
+    });
+    const directory = join(tutorial.home, 'confetd-nginx');
+    onTestFinished(async () => void (await run('/bin/sh', ['-c', `kill $(cat ${directory}/nginx.pid)`])));
+    const servers = [8001, 8002].map((port) => `http://${address}:${port}/`);
+
+    for (const label of ['directory', 'servers', 'nginx', 'template', 'resource', 'daemon'])
+      await tutorial.type(label);
+    for (const url of [...servers, `${endpoint}/readyz/render`])
+      await eventually(async () => expect((await fetch(url)).ok).toBe(true));
+    expect(readFileSync(join(directory, 'sites/web.conf'), 'utf8')).toContain(':9 down;');
+    await tutorial.type('add');
+    await tutorial.type('file');
+    // For a moment after a reload, nginx's old worker also accepts requests.
+    await eventually(() => tutorial.type('requests', { normalize: sortLines }));
+    await tutorial.type('status');
+
+    await tutorial.type('bad value', { failures: 1 });
+    await tutorial.type('delete');
+    await tutorial.type('bad template', { failures: 1 });
+    await tutorial.type('intact');
+    await tutorial.type('repair');
+
+    // If the drain ended early, `a` would be killed before it has answered.
+    for (const label of ['drain', 'answers', 'remaining', 'stop']) await tutorial.type(label);
+    expect(existsSync(directory)).toBe(false);
+    for (const url of [...servers, endpoint, `http://${address}:8080/`])
+      await eventually(() => expect(fetch(url)).rejects.toThrow());
+    tutorial.expectAllTyped();
+  },
+);
