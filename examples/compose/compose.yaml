@@ -44,7 +44,7 @@ services:
       ETCD_ADVERTISE_CLIENT_URLS: http://c:2379
       ETCD_INITIAL_ADVERTISE_PEER_URLS: http://c:2380
 
-  # A proxy: it stores no keys, and passes its clients on to a member that works.
+  # A store proxy: this confetd holds no keys, and forwards its clients to a member that works.
   web:
     build: web
     image: confetd-web
@@ -57,5 +57,5 @@ services:
       ETCD_NAME: web
       ETCD_PROXY: 'on'
 
-# Compose would take a name of one letter for a drive of Windows.
+# Compose would mistake a one-letter name for a Windows drive.
 volumes: { a-data: {}, b-data: {}, c-data: {}, web-data: {}, nginx: {} }

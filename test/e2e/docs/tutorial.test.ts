@@ -38,7 +38,15 @@ test.each(eachStore())(
       for (const host of [2, 3, 4]) expect((await fetch(`http://${network}${host}:8000/`)).status).toBe(200);
     };
 
-    for (const label of ['directory', 'application', 'template', 'resource', 'recipe', 'certificates', 'hosts'])
+    for (const label of [
+      'directory',
+      'application',
+      'template',
+      'resource',
+      'recipe',
+      'certificates',
+      'hosts',
+    ])
       await tutorial.type(label);
     await tutorial.type('health', { normalize: sortLines });
     // etcd may be healthy before the hosts have started.

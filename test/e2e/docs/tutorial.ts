@@ -48,7 +48,10 @@ export class Tutorial {
   }
 
   /** Types a block, and fails unless it prints what the page shows. */
-  async type(label: string, { failures = 0, commands, normalize = (text) => text }: Step = {}): Promise<string> {
+  async type(
+    label: string,
+    { failures = 0, commands, normalize = (text) => text }: Step = {},
+  ): Promise<string> {
     this.#typed.add(label);
     const { output, failed } = await this.terminal.type(commands ?? this.page.block(label));
     expect(failed, output).toHaveLength(failures);

@@ -4,8 +4,10 @@ import { expect, onTestFinished } from 'vitest';
 import { Child, type Result, run } from '../../support/child.js';
 import { claimPort, Daemon, eventually, scratch } from '../../support/daemon.js';
 import { CONFETCTL, CONFETD } from '../../support/programs.js';
+import { expectShown } from '../../support/shown-output.js';
 import { fencesOf } from '../docs/resource-page.js';
 import { exec, pathWith, Terminal } from '../docs/terminal.js';
+import { Page } from '../operations/lan.js';
 
 type Strings = Readonly<Record<string, string>>;
 
@@ -61,6 +63,12 @@ export class Example {
     const { output, failed } = await this.#terminal.type(this.block(label));
     expect(failed, output).toEqual([]);
     return output;
+  }
+
+  /** Like {@link type}, and expects the output that the README shows. There, the copy is /home/you/demo. */
+  async follow(label: string): Promise<void> {
+    const output = (await this.type(label)).replaceAll(this.directory, '/home/you/demo');
+    expectShown(output, new Page('the README', this.read('README.md')).outputOf(label));
   }
 
   /** Starts a block of one command that keeps running, as in a terminal of its own. */

@@ -3,6 +3,7 @@ import type { KubeApiserver } from '../../compat/clients/kube-apiserver-process.
 import { Child } from '../../support/child.js';
 import { eventually } from '../../support/daemon.js';
 import { balancerFor, putSlice, startCluster } from './kubernetes-cluster.js';
+import { expectPrinted } from './nginx-example.js';
 
 const endpoint = (address: string, conditions = {}) => ({ addresses: [address], conditions });
 
@@ -31,6 +32,7 @@ describe.runIf(process.env.TEST_EXAMPLES === '1')('the Kubernetes example', { ti
     };
     await Promise.all([send(), example.shows('a goes').finally(() => (sending = false))]);
     expect([...responses].sort()).toEqual(['a\n', 'b\n']);
+    await expectPrinted(follower, example.block('changes'));
 
     await kube.outage(async () => {
       await follower.printed(/connection to the server .* was refused/);

@@ -21,18 +21,20 @@ test.runIf(installed)(
     const daemon = await example.startDaemon();
     onTestFinished(async () => void (await example.run('kill $(cat nginx.pid)')));
     await example.type('start');
+    await example.follow('certificate');
+    await example.follow('sites');
     await example.shows('both sites');
 
     const request = (site: string): string => `curl -fsS http://${site}.localhost:${example.port(8080)}/`;
     const traffic = example.run(`until [ -e done ]; do ${request('blog')}; sleep 0.02; done | sort -u`);
-    await example.type('change');
+    await example.follow('change');
     await example.shows('changed');
     expect(await example.run(example.block('mistake'))).toMatchObject({
       code: 1,
       stdout: example.block('error').replaceAll('…', example.directory),
     });
     expect(await example.run(deploy)).toMatchObject({ code: 1 });
-    await example.type('remove');
+    await example.follow('remove');
     await example.run('touch done');
     expect(await traffic).toMatchObject({ stdout: 'a\nb\n', stderr: '' });
     expect((await example.run(request('wiki'))).stderr).toContain('404');

@@ -136,7 +136,8 @@ describe.skipIf(!TESTS_IMAGE)('the image', { timeout: BUILD_TIMEOUT_MS }, () => 
     const readme = new Page('../examples/compose/README.md');
     await host.sh(readme.block('compose'));
     await host.healthy('$(podman ps --quiet --filter label=com.docker.compose.service=web)');
-    expect(await host.sh(`cd examples/compose\n${readme.block('add a server')}`)).toContain('Hello from');
+    const added = await host.sh(`cd examples/compose\n${readme.block('add a server')}`);
+    expectShown(added, readme.outputOf('add a server'));
 
     await host.sh(`${compose} stop a`);
     await host.eventually(`${compose} exec -T web confetctl put --wait /web/servers/b 127.0.0.1:8081`);
