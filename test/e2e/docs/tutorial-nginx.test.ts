@@ -1,4 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs';
+import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { run } from '../../support/child.js';
@@ -7,13 +8,21 @@ import { peers } from '../../support/peers.js';
 import { freeLoopbackNetwork } from './terminal.js';
 import { sortLines, Tutorial } from './tutorial.js';
 
+/** On a terminal, the progress of a drain is a status line that disappears. */
+const withoutProgress = (output: string): string => output.replace(/^draining .*: waiting for .*\n/gm, '');
+
+/** Whether `render wait` lists the file depends on how far the daemon has got when the command starts. */
+const LISTING = /^sites\/web\.conf +rev .*\n/m;
+
 test.runIf(peers('nginx'))(
   'the nginx tutorial works as typed, and prints what it shows',
   { timeout: 240_000 },
   async () => {
     const address = `${freeLoopbackNetwork()}1`;
     const endpoint = `http://127.0.0.1:${await claimPort()}`;
-    const text = readFileSync('docs/tutorial/nginx.md', 'utf8').replaceAll('127.0.0.1', address);
+    const text = readFileSync('docs/tutorial/nginx.md', 'utf8')
+      .replaceAll('127.0.0.1', address)
+      .replaceAll('myhost', hostname());
     const tutorial = await Tutorial.install(text, {
       CONFETD_LISTEN_CLIENT_URLS: endpoint,
       CONFETD_ADVERTISE_CLIENT_URLS: endpoint,
@@ -37,12 +46,15 @@ test.runIf(peers('nginx'))(
 
     await tutorial.type('bad value', { failures: 1 });
     await tutorial.type('delete');
-    await tutorial.type('bad template', { failures: 1 });
-    await tutorial.type('intact');
-    await tutorial.type('repair');
+    await tutorial.type('bad template', { failures: 1, normalize: (output) => output.replace(LISTING, '') });
+    // A retry of the broken template may be under way during these two steps.
+    await eventually(() => tutorial.type('intact'));
+    const unchanged = 'no file changed: all match the keys of revision 5\n';
+    await tutorial.type('repair', { normalize: (output) => output.replace(LISTING, unchanged) });
 
     // If the drain ended early, `a` would be killed before it has answered.
-    for (const label of ['drain', 'answers', 'remaining', 'stop']) await tutorial.type(label);
+    await tutorial.type('drain', { normalize: withoutProgress });
+    for (const label of ['answers', 'remaining', 'stop']) await tutorial.type(label);
     expect(existsSync(directory)).toBe(false);
     for (const url of [...servers, endpoint, `http://${address}:8080/`])
       await eventually(() => expect(fetch(url)).rejects.toThrow());

@@ -6,6 +6,10 @@ import { eachStore } from '../../support/stores.js';
 import { freeLoopbackNetwork } from './terminal.js';
 import { sortLines, Tutorial } from './tutorial.js';
 
+/** Any host may get a request, or go first. Where a message is wrapped depends on the length of its paths. */
+const anyHost = (output: string): string =>
+  output.replace(/\b[abc]\b|127(\.\d+){3}/g, 'HOST').replace(/\n {6}/g, ' ');
+
 /**
  * The tutorial with three members of etcd, which have the certificates and settings of its hosts. All commands go to
  * etcd itself, except for the check, which needs a proxy.
@@ -22,7 +26,7 @@ $1 ${etcd} --config-file confetd.yml 2> hosts/$2/etcd.log &
 $1 confetd --name $2 --backend etcdv3 --node ${nodes} ${tls} --state-dir state --proxy on --listen-client-urls http://$3:2389`,
     )
     .replace('confetctl put --check', 'ETCDCTL_ENDPOINTS=http://127.0.0.2:2389 $&')
-    .replaceAll('certificate root through a', 'unknown author');
+    .replace(/\S+ \S+ +certificate root through a/g, 'unknown time  unknown author');
 }
 
 test.each(eachStore())(
@@ -38,16 +42,10 @@ test.each(eachStore())(
       for (const host of [2, 3, 4]) expect((await fetch(`http://${network}${host}:8000/`)).status).toBe(200);
     };
 
-    for (const label of [
-      'directory',
-      'application',
-      'template',
-      'resource',
-      'recipe',
-      'certificates',
-      'hosts',
-    ])
+    for (const label of ['directory', 'application', 'template', 'resource', 'recipe'])
       await tutorial.type(label);
+    await tutorial.type('certificates', { normalize: (output) => output.replace('npx ', '') });
+    await tutorial.type('hosts');
     await tutorial.type('health', { normalize: sortLines });
     // etcd may be healthy before the hosts have started.
     if (etcd !== undefined)
@@ -59,13 +57,17 @@ test.each(eachStore())(
     await tutorial.type('applications');
     await eventually(expectHealthy);
     expect(await tutorial.type('rollout')).not.toContain('warning');
-    await tutorial.type('refused', { failures: 1 });
-    expect((await tutorial.type('halted', { failures: 1 })).match(/^. {2}failed: /gm)).toHaveLength(1);
-    await tutorial.type('status');
+    await tutorial.type('refused', { failures: 1, normalize: anyHost });
+    const halted = await tutorial.type('halted', {
+      failures: 1,
+      normalize: (output) => sortLines(anyHost(output)),
+    });
+    expect(halted.match(/^. {2}failed: /gm)).toHaveLength(1);
+    await tutorial.type('status', { normalize: anyHost });
     await tutorial.type('kept');
     await expectHealthy();
 
-    const withoutRevisions = (history: string): string => history.replace(/^ *\d+/gm, '');
+    const withoutRevisions = (history: string): string => anyHost(history).replace(/^ *\d+/gm, '');
     const revisionIn = (history: string): string => /^\d+(?= .*created)/m.exec(history)?.[0] ?? 'none';
     const revision = revisionIn(await tutorial.type('history', { normalize: withoutRevisions }));
     const commands = page.block('rollback').replace(revisionIn(page.outputOf('history')), revision);

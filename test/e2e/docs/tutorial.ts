@@ -1,4 +1,3 @@
-import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import { scratch } from '../../support/daemon.js';
@@ -18,9 +17,12 @@ interface Step {
   readonly normalize?: (output: string) => string;
 }
 
+/** What bash prints when a background job has ended. */
+const JOB_NOTICE = /^(\[\d+\]|\S*bash: line \d+: +\d+ Terminated).*\n/gm;
+
 export const sortLines = (text: string): string => text.split('\n').sort().join('\n');
 
-/** A user who types a tutorial into one terminal. On the pages, their home is /home/you and their host is `myhost`. */
+/** A user who types a tutorial into one terminal. On the pages, their home is /home/you. */
 export class Tutorial {
   readonly home = scratch();
   readonly page: Page;
@@ -30,7 +32,8 @@ export class Tutorial {
 
   private constructor(text: string, env: Env) {
     this.#text = text;
-    this.page = new Page('the tutorial', text);
+    // Page removes the indentation of list items, but these pages have no blocks in lists.
+    this.page = new Page('the tutorial', text.replace(/^ {3}/gm, '$&$&'));
     this.terminal = new Terminal(process.cwd(), {
       HOME: this.home,
       npm_config_cache: join(this.home, '.npm'),
@@ -55,7 +58,7 @@ export class Tutorial {
     this.#typed.add(label);
     const { output, failed } = await this.terminal.type(commands ?? this.page.block(label));
     expect(failed, output).toHaveLength(failures);
-    const asOnPage = output.replaceAll(this.home, '/home/you').replaceAll(`\n${hostname()} `, '\nmyhost ');
+    const asOnPage = output.replaceAll(this.home, '/home/you').replace(JOB_NOTICE, '');
     expectShown(normalize(asOnPage), normalize(this.page.outputOf(label)));
     return output;
   }
