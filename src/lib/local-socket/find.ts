@@ -11,6 +11,8 @@ import {
 import { connectionError } from './probe.js';
 
 const SOCKET_NAME = /^[\w-]+\.sock$/;
+/** What daemons create. Other names in /tmp, such as confetd-demo, are people's working directories. */
+const OWN_DIRECTORY_NAME = /^confetd-\d+(?:\.\w+)?$/;
 /** Any account can create sockets, so only this many of its directories, and of the sockets in each, are examined. */
 const MAX_UNTRUSTED = 16;
 
@@ -51,8 +53,9 @@ async function directoriesIn(root: string): Promise<readonly SocketDirectory[]> 
   const isAssigned = isExclusive(await stat(root));
   // A container belongs to the account of its first process.
   const firstUid = (await stat('/proc/1').catch(() => undefined))?.uid;
+  const pattern = isAssigned ? DIRECTORY_NAME : OWN_DIRECTORY_NAME;
   const directories: SocketDirectory[] = [];
-  for (const name of (await readdir(root)).filter((entry) => DIRECTORY_NAME.test(entry))) {
+  for (const name of (await readdir(root)).filter((entry) => pattern.test(entry))) {
     const path = join(root, name);
     const stats = await lstat(path).catch(() => undefined);
     if (stats === undefined || !isExclusive(stats)) continue;
