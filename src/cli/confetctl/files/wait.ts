@@ -108,7 +108,9 @@ function summarize(
   const swappedAt = new Map(before.resources.map((resource) => [resource.dest, resource.swappedAt]));
   const others = after.resources.filter(
     (resource) =>
-      !changedByRevision.has(resource.dest) && resource.swappedAt > (swappedAt.get(resource.dest) ?? 0),
+      !changedByRevision.has(resource.dest) &&
+      stateName(resource.status) !== 'failed' &&
+      resource.swappedAt > (swappedAt.get(resource.dest) ?? 0),
   );
   const { problems, warnings, findings } = outcomeOfRevision(revision, response, after);
   const failedHooks = problems.filter(({ dest }) => after.hooks.some(({ name }) => name === dest)).length;

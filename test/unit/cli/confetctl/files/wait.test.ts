@@ -98,6 +98,13 @@ describe('render wait', () => {
     });
   });
 
+  test('does not list a file as changed that was rolled back during the wait', async () => {
+    const after = [
+      { ...good, status: failed({ code: 'TemplateFailed', message: 'in other words' }), swappedAt: 9 },
+    ];
+    expect(await wait({ response: {}, before: [good], after })).toMatchObject({ exitCode: 1, stdout: '' });
+  });
+
   test('prints what the revision changed, and what earlier ones changed during the wait', async () => {
     const daemon = {
       response: { files: [{ dest: '/etc/a', revision: 7, latencyMs: 1.72 }], latencyMs: 3 },
