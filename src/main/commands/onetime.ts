@@ -89,8 +89,10 @@ async function renderAll(config: Config): Promise<number> {
     progress.done();
     // Each of the other files has had its line.
     const { length } = result.files.filter(({ state, written }) => state === 'UpToDate' && !written);
-    if (length > 0) write(`${length} ${length === 1 ? 'file' : 'files'} up to date\n`);
-    return result.ok && !isConfdirBroken && !abort.signal.aborted ? 0 : 1;
+    const ok = result.ok && !isConfdirBroken;
+    const but = flags.strict && !ok ? ', but the run has failed (--strict): see the errors above' : '';
+    if (length > 0) write(`${length} ${length === 1 ? 'file' : 'files'} up to date${but}\n`);
+    return ok && !abort.signal.aborted ? 0 : 1;
   } finally {
     timeout.cancel();
     removeSignalListeners();

@@ -63,7 +63,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('a reboot of %s', (suite) => {
     await eventually(async () => {
       const { resources } = JSON.parse((await host.run('confetctl render status -w json')).stdout);
       const status = JSON.stringify(resources.find((file: { dest: string }) => file.dest === dest));
-      expect(status).toMatch(/rejected the new file.*It is tried again/);
+      expect(status).toMatch(/(rejected|was unhealthy with) the new file.*It is tried again/);
       expect(await answers()).toBe(good);
     });
   }

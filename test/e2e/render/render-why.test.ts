@@ -50,7 +50,7 @@ describe('confetctl render why', () => {
     ])
       expect(stdout).toMatch(new RegExp(`^  ${name} +${command}: exit 0, \\d+s ago, took [\\d.]+ ms$`, 'm'));
     expect(stdout).toContain("keys: 2\n  /prod/web/port  revision 2\n  /prod/web/name  doesn't exist\n");
-    expect(stdout).toContain('globs: 1\n  /prod/web/servers/*  1 key, the newest of revision 4\n');
+    expect(stdout).toContain('key patterns: 1\n  /prod/web/servers/*  1 key, the newest of revision 4\n');
     expect(stdout).toContain('directories: 1\n  /prod/  1 name\n');
     expect(stdout).toContain('besides keys: 1\n  variable WHY_TEST  not set\n');
 

@@ -74,7 +74,9 @@ probe = { http = "http://127.0.0.1:${port}/", timeout = "1s" }
   test('rolls back to the last good file if the probe fails, and explains what to do', async () => {
     const { code, stderr } = await put('/web/status', '500');
     expect(code).toBe(1);
-    expect(stderr).toContain('nginx rejected the new file, so it was rolled back: the probe failed');
+    expect(stderr).toContain(
+      'nginx was unhealthy with the new file, so it was rolled back: the probe failed',
+    );
     expect(await fetchPage()).toBe('200 second');
     const why = (await daemon.confetctl('render', 'why', join(directory, 'nginx.conf'))).stdout;
     expect(why).toMatch(/^ {4}probe .*status 500 \(failed\)/m);

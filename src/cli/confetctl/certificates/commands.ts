@@ -38,7 +38,8 @@ export const certsInit = command({
         `Created ${names}, valid until ${formatDate(validToMs)}. Copy each directory to its host.\n\n`,
         ...(joinsCluster
           ? [
-              'Add each host to the cluster from here, and start it before you add the next one:\n',
+              'A store proxy needs no `member add`: skip to confetd-setup.\n',
+              'Add each member to the cluster from here, and start it before you add the next one:\n',
               `  . ${dir}/admin/env\n`,
               ...added.map(
                 ({ name, peerUrl }) => `  ${npx}confetctl member add ${name} --peer-urls=${peerUrl}\n`,
@@ -48,7 +49,7 @@ export const certsInit = command({
           : []),
         'As root on each host, with the Debian package installed:\n',
         ...added.map(({ name }) => `  confetd-setup ./${name}\n`),
-        joinsCluster ? 'For a proxy, skip `member add`, and add --proxy to this command.\n' : '',
+        joinsCluster ? 'For a store proxy, add --proxy to this command.\n' : '',
         'Without the package, run confetd --config-file DIRECTORY/confetd.yml.\n',
         ...(joinsCluster
           ? []

@@ -20,7 +20,7 @@ const ADVICE: Readonly<Partial<Record<HostDrain['state'], string>>> = {
 };
 
 const WITHOUT_CHANGE =
-  "The next command doesn't know the changed keys. Its success doesn't prove that a load balancer ever had the address, or that services other than nginx and HAProxy are done with it.";
+  "The command below waits only until nginx and HAProxy don't use the address. It succeeds even if they never had it, or if another service still uses it.";
 
 type Drain = FleetWait & { readonly request: FleetRequest<'drain'> };
 

@@ -225,7 +225,7 @@ export function sourceLine(response: RenderStatusResponse, nowMs: number): strin
     case '':
       return at;
     case 'idle':
-      return `source ${source}: ${response.hooks.length === 0 ? 'no keys are needed' : 'only hooks need its keys'}`;
+      return `source ${source}: ${response.hooks.length === 0 ? 'no keys are needed' : 'used by hooks'}`;
     case 'connected':
       return `${at}: connected to ${sourceWhere}`;
     case 'lost':

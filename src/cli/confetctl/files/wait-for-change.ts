@@ -43,7 +43,7 @@ export async function waitForRender(
   enforceContract(
     unread === undefined ? findings : [...findings, 'unread'],
     strictness,
-    (clause) => `${clause}: see ${status}`,
+    (clause, finding) => `${clause}: ${finding === 'unread' ? 'check the name of the key' : `see ${status}`}`,
   );
 }
 

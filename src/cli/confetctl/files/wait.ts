@@ -44,7 +44,7 @@ export const renderWait = command({
       const response = await awaitRender(invocation, client, revision, remainingMs);
       const result = summarize(revision, response, before, await client.renderStatus());
       return {
-        output: isJson ? formatJson(result) : formatText(result),
+        output: isJson ? formatJson(result) : formatText(result, before),
         check: () => requireSuccess(invocation, connection, result, timeout, strict),
       };
     });
@@ -144,9 +144,15 @@ function timeoutMessage({ revision, pending, sourceRevision }: WaitResult, timeo
   return `revision ${revision} was not rendered within ${formatDuration(timeoutMs)}${keys}${files}`;
 }
 
-function formatText({ files, errors, timedOut, revision }: WaitResult): string {
+function formatText(
+  { files, errors, timedOut, revision }: WaitResult,
+  { resources, hooks }: RenderStatusResponse,
+): string {
   if (files.length > 0) return fileLines(files);
-  return errors.length > 0 || timedOut ? '' : `no file changed: all match the keys of revision ${revision}\n`;
+  if (errors.length > 0 || timedOut) return '';
+  return resources.length === 0 && hooks.length > 0
+    ? `all hooks are up to date at revision ${revision}\n`
+    : `no file changed: all match the keys of revision ${revision}\n`;
 }
 
 function formatJson({

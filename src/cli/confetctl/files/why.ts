@@ -208,7 +208,7 @@ function historyLines(response: RenderWhyResponse, nowMs: number): string[] {
   for (const [earlier, attemptLines] of [...attempts].sort(([a], [b]) => b - a))
     if (earlier !== revision)
       lines.push(`before that${earlier === 0 ? '' : `, at revision ${earlier}`}:`, ...attemptLines);
-  if (reconciles.length > 0) lines.push('last reconciles, the newest first:');
+  if (reconciles.length > 0) lines.push('last attempts to update the file, the newest first:');
   for (const reconcile of reconciles) lines.push(`  ${describeReconcile(reconcile, shownError, nowMs)}`);
   return lines;
 }
@@ -231,7 +231,7 @@ function attemptsByRevision({ status, verify }: RenderWhyResponse, nowMs: number
   for (const [name, record] of commands) {
     if (record === undefined || record.at === 0) continue;
     const { command, outcome, at, durationMs, revision } = record;
-    const result = command === '' ? outcome : `${command}: ${outcome}`;
+    const result = command === '' ? outcome : `${command.replace(/ "\$@"$/, '')}: ${outcome}`;
     add(
       revision,
       field(name, `${oneLine(result)}, ${formatAge(at, nowMs)} ago, took ${formatTook(durationMs)}`),
@@ -322,7 +322,7 @@ function dependencyLines(response: RenderWhyResponse): string[] {
       exists ? `${key}${revision(at)}` : `${key}  doesn't exist`,
     ),
     ...section(
-      'globs',
+      'key patterns',
       flags,
       globs,
       ({ glob, matches, revision: at }) =>

@@ -176,7 +176,8 @@ export const FAILED = {
     summary: 'its service rejected the new file',
     message(result) {
       const { service, rolledBack, awaitsStart, mayHeal, cause } = result;
-      const rejected = `${service} rejected the new file`;
+      const verb = result.detail.startsWith('the probe failed') ? 'was unhealthy with' : 'rejected';
+      const rejected = `${service} ${verb} the new file`;
       if (!rolledBack) return lines(`${rejected}: ${serviceText(result)}`, NOT_ROLLED_BACK);
       const outlook = awaitsStart
         ? stoppedText(service)
@@ -235,7 +236,7 @@ const NOT_ROLLED_BACK = "The file can't be rolled back: the log says why. This i
 /** A check or a service has rejected a content. Either the content is wrong, or the host lacks something for it. */
 function rejectionSteps({ awaitsStart }: object & AwaitsStart, situation: Situation): readonly Step[] {
   if (awaitsStart !== true) return [...correctionSteps(situation), retryAfterRepair(situation)];
-  const purpose = 'To have it written from the keys before that';
+  const purpose = 'To write the file from the current keys anyway';
   return [
     ...undoSteps(situation),
     situation.isDaemon
@@ -271,7 +272,7 @@ function restartSteps({ service }: OfService, { dest }: Situation): readonly Ste
 }
 
 function stoppedText(service: string): string {
-  return `The file stays as it is until ${service} runs and can judge a new one`;
+  return `The file stays as it is until ${service} runs again, because a new version could keep it from starting`;
 }
 
 function notInEffectText({ service, detail }: OfService): string {

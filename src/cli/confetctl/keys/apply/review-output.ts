@@ -136,7 +136,8 @@ function summaryLines({ files, host, more, moreUnchecked, hidden, errors }: Rend
     hidden > 0 && `${plural(hidden, 'file')} may change whose other keys this user may not read`,
     isAnyChecked
       ? `checked on ${host}: ${counts.join(', ')}; other hosts were not asked`
-      : `nothing was checked: ${host} has run no check on these files`,
+      : !files.some(({ skipped }) => skipped) &&
+        `nothing was checked: ${host} has run no check on these files`,
   ].filter((text) => text !== false);
 }
 

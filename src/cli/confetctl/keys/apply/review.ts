@@ -59,6 +59,7 @@ export async function review(
   });
   const where = outcome.type === 'checked' ? ` on ${outcome.response.host}` : '';
   enforceContract(findingsOf(outcome), strictness, (clause, finding) => {
+    if (finding === 'skipped') return `nothing was written, because ${clause}${where}: correct the value`;
     const advice = finding === 'unchecked' ? 'see why above' : 'correct the keys';
     return `nothing was written, because ${clause}${where}: ${advice}, or ${bypass}`;
   });

@@ -219,7 +219,7 @@ describe('render why', () => {
     const globs = { count: 1, list: [{ glob: '/b/*', matches: 2, revision: 0 }] };
     const { stdout } = await why({ hasRevisions: false, keys, globs }, 'web');
     expect(stdout).toContain('keys: 1\n  /a\n');
-    expect(stdout).toContain('globs: 1\n  /b/*  2 keys\n');
+    expect(stdout).toContain('key patterns: 1\n  /b/*  2 keys\n');
   });
 
   test('rejects an empty path, a second one, and unsupported formats', async () => {
