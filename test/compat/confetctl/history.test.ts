@@ -72,7 +72,9 @@ describe.each(eachStore({ cheap: true }))('the history on $name', ({ start, isEt
     expect(await history('/h/a')).toEqual(ALL.filter((line) => line.includes('/h/a')));
     expect(await history('/h/b')).toEqual(['4 /h/b 1 -', '3 /h/b - 1']);
     expect(await history('--prefix', '/h/', '--rev', '4', '--limit', '2')).toEqual(ALL.slice(3, 5));
-    expect((await store.confetctl('history', '/none')).stdout).toBe('no changes\n');
+    expect((await store.confetctl('history', '/none')).stdout).toBe(
+      'no changes\nTo include the keys below this one, add --prefix\n',
+    );
     const author = isEtcd ? 'unknown time  unknown author' : 'anonymous';
     expect((await store.confetctl('history', '/h/d')).stdout).toContain(author);
   });
@@ -115,7 +117,7 @@ describe.each(eachStore({ cheap: true }))('the history on $name', ({ start, isEt
     expect(await history('--prefix', '/h/')).toEqual(ALL.slice(0, 3));
     expect(await history('/h/a')).toEqual(ALL.slice(0, 3));
     expect((await store.confetctl('history', '/h/d')).stdout).toBe(
-      'older changes were compacted at revision 4\n',
+      'older changes were compacted at revision 4\nTo include the keys below this one, add --prefix\n',
     );
     expect((await store.confetctl('rollback', '/h/', '--revision', '3')).stderr).toContain('compacted');
     expect((await store.confetctl('rollback', '/h/', '--revision', '4')).stdout).toContain(

@@ -73,7 +73,7 @@ describe('confetd render --mock', () => {
     });
     const text = await render(directory, '--mock', 'keys.yaml', 'guarded.toml');
     expect([text.code, text.stdout]).toEqual([1, 'port=80\n']);
-    expect(text.stderr).toMatch(/guarded\.out: blocked: 1 of at least 5 entries \(min_entries\) under \/app/);
+    expect(text.stderr).toMatch(/guarded\.out: blocked: min_entries is 5, but found 1 under \/app/);
     const diff = await render(directory, '--mock', 'keys.yaml', '--diff', 'guarded.toml');
     expect([diff.code, diff.stdout]).toEqual([1, '']);
   });

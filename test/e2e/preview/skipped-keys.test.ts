@@ -39,7 +39,7 @@ test.each([
     { cwd },
   );
   expect(readFileSync(join(cwd, 'a.conf'), 'utf8')).toBe(content);
-  expect((stdout + stderr).includes('0 of at least 1 entries')).toBe(content === 'old');
+  expect((stdout + stderr).includes('min_entries is 1, but found 0')).toBe(content === 'old');
 });
 
 const GO = '{{getv "/port"}}:{{if exists "/off"}}503{{else}}{{range gets "/s/*"}}{{.Value}}{{end}}{{end}}';
@@ -64,5 +64,5 @@ test.each([
     cwd,
   });
   expect(readFileSync(join(cwd, 'a.conf'), 'utf8')).toBe(content);
-  expect(stderr.includes('0 of at least 1 entries')).toBe(content === 'old');
+  expect(stderr.includes('min_entries is 1, but found 0')).toBe(content === 'old');
 });

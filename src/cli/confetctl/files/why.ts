@@ -152,15 +152,17 @@ function stateLines(
 ): string[] {
   const { status, wantedRevision } = progress;
   const { reason, warnings = [], appliedRevision = 0 } = status ?? {};
-  const at = appliedRevision === 0 ? '' : ` at revision ${appliedRevision}`;
-  const behind = at !== '' && appliedRevision < wantedRevision ? `, the keys are at ${wantedRevision}` : '';
+  const revisions =
+    appliedRevision < wantedRevision
+      ? `; it has revision ${appliedRevision}, the keys are at ${wantedRevision}`
+      : ` at revision ${appliedRevision}`;
   const next = describeNextStep(progress, nowMs);
   const reasonLines = (label: string, { message, code, steps }: Reason): string[] => [
     field(label, `${oneLine(message)} (${code})`),
     ...stepLines(steps, connection, '').map((line, index) => field(index === 0 ? 'to do' : '', line)),
   ];
   return [
-    `${subject}: ${stateText(stateName(status))}${at}${behind}`,
+    `${subject}: ${stateText(stateName(status))}${appliedRevision === 0 ? '' : revisions}`,
     ...(reason === undefined ? [] : reasonLines('because', reason)),
     ...(next === '' ? [] : [field('next', next)]),
     ...warnings.flatMap((warning) => reasonLines(warningLabel(warning), warning)),

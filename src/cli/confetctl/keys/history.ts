@@ -73,6 +73,7 @@ export const history = command({
     if (format === 'json') return await invocation.print(changesJson(changes, end, isMasked));
     if (format === 'table' && count > 0) await invocation.print(changesTable(changes, options));
     await invocation.print(historyFooter(count, end));
+    if (count === 0 && !prefix) await invocation.print('To include the keys below this one, add --prefix\n');
     if (hasMasked) await invocation.print('values that may be sensitive are masked: --reveal shows them\n');
   },
 });

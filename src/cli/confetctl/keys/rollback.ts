@@ -25,7 +25,7 @@ import { prepareWait, validateWaitFlags, WAIT_FLAGS } from './wait-flags.js';
 export const rollback = command({
   synopsis: 'PREFIX… --revision N',
   description:
-    'A PREFIX stands for a key and all keys below it: /app includes /app/port, but not /apple. To find the revision, use `confetctl history`.\n\n' +
+    'A PREFIX stands for a key and all keys below it: /app includes /app/port, but not /apple. To find the revision, use `confetctl history PREFIX --prefix`.\n\n' +
     'The old values are stored as a new revision, which all hosts apply like any other change. A rollback of more than 4,096 keys or 1.5 MiB takes several revisions. The rollback stops if somebody changes one of the keys meanwhile. It neither creates nor deletes keys that have a lease.',
   examples: [
     ['confetctl rollback /web --revision 41 --dry-run', 'show what would change'],

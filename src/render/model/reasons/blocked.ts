@@ -69,8 +69,10 @@ export const BLOCKED = {
   TooFewKeys: entry<{ count: number; minimum: number; missing?: number; keys: readonly string[] }>({
     summary: 'there are fewer keys than min_entries',
     quotes: 'names',
-    message: ({ count, minimum, missing, keys }, dest) =>
-      `${count} of at least ${minimum} entries (min_entries) under ${keys.join(', ') || '/'}: ${missing === undefined ? `${dest} is left as it is` : heldText(missing)}`,
+    message: ({ count, minimum, missing, keys }, dest) => {
+      const where = keys.every((key) => key === '' || key === '/') ? '' : ` under ${keys.join(', ')}`;
+      return `min_entries is ${minimum}, but found ${count}${where}: ${missing === undefined ? `${dest} is left as it is` : heldText(missing)}`;
+    },
     steps: ({ missing }, situation) =>
       missing === undefined
         ? [...undoSteps(situation), { text: 'Add valid keys that the template reads, or lower min_entries' }]

@@ -96,7 +96,7 @@ describe('a preview', () => {
       resource('missing'),
     ]);
     expect(texts(files)).toEqual([
-      ['/out/few', '1', expect.stringMatching(/^2 of at least 3 entries \(min_entries\)/), ''],
+      ['/out/few', '1', expect.stringMatching(/^min_entries is 3, but found 2/), ''],
       ['/out/empty', ' ', expect.stringMatching(/^the text is empty \(refuse_empty\)/), ''],
       ['/out/form', '1 }', '', expect.stringMatching(/is not json \(output_format\)/)],
       ['/out/missing', undefined, '', '/c/templates/missing.hbs:1:1: key does not exist: /none'],

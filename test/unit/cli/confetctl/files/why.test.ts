@@ -79,14 +79,14 @@ describe('render why', () => {
   test('says why a file is blocked, and how far it is behind', async () => {
     const { stdout } = await why({}, 'web');
     expect(stdout).toMatch(
-      /^\/etc\/web: blocked at revision 5, the keys are at 7\n {2}because {5}too few; keys \(TooFewKeys\)\n {2}next {8}retry in \d+ s\n {2}warning {5}nginx: .* \(Unverified\)\n/,
+      /^\/etc\/web: blocked; it has revision 5, the keys are at 7\n {2}because {5}too few; keys \(TooFewKeys\)\n {2}next {8}retry in \d+ s\n {2}warning {5}nginx: .* \(Unverified\)\n/,
     );
   });
 
   test('explains a hook', async () => {
     const { stdout } = await why({}, 'notify#1');
     expect(stdout.split('\n')).toEqual([
-      'hook notify#1: failed at revision 5, the keys are at 7',
+      'hook notify#1: failed; it has revision 5, the keys are at 7',
       expect.stringMatching(/^ {2}because {5}exit 3 /),
       expect.stringMatching(/^ {2}next {8}retry in \d+ s$/),
       '  keys        /h',

@@ -161,7 +161,7 @@ describe('guards', () => {
     await rig.put({ '/s/a': null });
     expect(rig.out('x')).toBe('1,2');
     expect(rig.status('x')).toMatchObject({ state: 'blocked' });
-    expect(rig.status('x').lastError).toContain('1 of at least 2 entries (min_entries) under /s');
+    expect(rig.status('x').lastError).toContain('min_entries is 2, but found 1 under /s');
     await rig.put({ '/s/c': '3' });
     expect(rig.out('x')).toBe('2,3');
   });
@@ -178,7 +178,7 @@ describe('guards', () => {
   it('counts each key once for min_entries if keys selects by text, as with the file, env and consul backends', async () => {
     const rig = new Rig({ source: sourceOf({ '/s/a': '1', '/s-b': '2' }) }).template('x', '*/s/* */s-*');
     await rig.start(resource('x', { minEntries: 3, subtrees: ['/s//', '/s-b//'] }));
-    expect(rig.status('x').lastError).toContain('2 of at least 3 entries');
+    expect(rig.status('x').lastError).toContain('min_entries is 3, but found 2');
     await rig.put({ '/s/c': '3' });
     expect(rig.out('x')).toBe('1,3 2');
   });
