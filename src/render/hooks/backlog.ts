@@ -1,6 +1,14 @@
 import type { Checkpoint } from './checkpoints.js';
 import { EventQueue } from './event-queue.js';
-import { concatInputs, type HookBatch, type HookInput, hasWork, inputAfter, lacksRevision } from './input.js';
+import {
+  concatInputs,
+  type Gap,
+  type HookBatch,
+  type HookInput,
+  hasWork,
+  inputAfter,
+  lacksRevision,
+} from './input.js';
 
 /** The input of a run, and the checkpoint that its success establishes, if it does. */
 export interface Delivery {
@@ -32,9 +40,9 @@ export class Backlog {
     return (this.#oldest?.input.count ?? 0) + parts + (this.#included?.count ?? 0) + this.#queue.count;
   }
 
-  /** Whether some events have been replaced by later ones of the same key. */
-  get isCoalesced(): boolean {
-    return this.#queue.isCoalesced;
+  /** The gap among the events that no run has begun with. */
+  get queuedGap(): Gap | undefined {
+    return this.#queue.gap;
   }
 
   /** Whether there are events that a run has begun with. */

@@ -4,11 +4,11 @@ import type { Gap, HookBatch, HookInput } from './input.js';
 export interface QueueLimits {
   /**
    * Limits for the events, and for the bytes of their keys and values, that are kept individually. Above either one,
-   * only the last event of each key is kept.
+   * only the last event of each key is kept, and a gap reports the others.
    */
   readonly maxEvents: number;
   readonly maxBytes: number;
-  /** Maximum number of keys in that case; the oldest ones are dropped, and counted. */
+  /** Maximum number of keys in that case; the oldest ones are dropped. */
   readonly maxKeys: number;
 }
 
@@ -23,7 +23,6 @@ export class EventQueue {
   #events: HookEvent[] = [];
   #bytes = 0;
   #count = 0;
-  #dropped = 0;
   #revision = 0;
   #gap: Gap | undefined;
   /**
@@ -62,7 +61,7 @@ export class EventQueue {
   }
 
   add(batch: HookBatch | HookInput): void {
-    this.#push({ count: batch.events.length, dropped: 0, ...batch });
+    this.#push({ count: batch.events.length, ...batch });
   }
 
   /** Returns the events of a failed run to the front of the queue. */
@@ -80,25 +79,26 @@ export class EventQueue {
       events: this.#events,
       gap: this.#gap,
       count: this.#count,
-      dropped: this.#dropped,
     };
     this.#events = [];
     this.#gap = undefined;
-    this.#bytes = this.#count = this.#dropped = 0;
+    this.#bytes = this.#count = 0;
     this.#compactAt = this.#limits.maxEvents;
     this.#compactAtBytes = this.#limits.maxBytes;
     return input;
   }
 
   #push(input: HookInput): void {
+    const total = this.#events.length + input.events.length;
     for (const event of input.events) {
       this.#events.push(event);
       this.#bytes += estimateBytes(event);
       if (this.#events.length > this.#compactAt || this.#bytes > this.#compactAtBytes) this.#compact();
     }
     this.#count += input.count;
-    this.#dropped += input.dropped;
     this.#gap = input.gap ?? this.#gap;
+    if (this.#events.length < total)
+      this.#gap = { cause: this.#gap?.cause ?? 'dropped', revision: input.revision };
     this.#revision = input.revision;
   }
 
@@ -117,7 +117,6 @@ export class EventQueue {
       if (last.size <= maxKeys && (bytes <= maxBytes * MAX_BYTES_FACTOR || last.size === 1)) break;
       last.delete(key);
       bytes -= estimateBytes(event);
-      this.#dropped++;
     }
     this.#events = [...last.values()];
     this.#bytes = bytes;

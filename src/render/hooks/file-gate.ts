@@ -253,7 +253,6 @@ export class FileGate {
       events: [...byKey.values()],
       gap: (rest?.gap === undefined ? queued.gap : undefined) ?? before?.gap,
       count: (before?.count ?? 0) + queued.count - (rest?.count ?? 0),
-      dropped: (before?.dropped ?? 0) + queued.dropped - (rest?.dropped ?? 0),
     };
     return events.length > 0;
   }

@@ -51,7 +51,7 @@ export class HostGate {
     const { coordinator, clock, onChange } = this.#deps;
     // The changes of a layer beside the store have no revision of their own.
     const revisions = input.events.map(({ modRevision }) => modRevision || input.revision);
-    const isComplete = input.gap === undefined && input.dropped === 0;
+    const isComplete = input.gap === undefined;
     const to = revisions.reduce((a, b) => Math.max(a, b), isComplete ? 0 : input.revision);
     const from = revisions.reduce((a, b) => Math.min(a, b), to);
     const keys = isComplete ? input.events.map(({ key }) => key) : undefined;

@@ -2,13 +2,14 @@ import { fitsEnvironmentVariable } from '../../lib/subprocess/index.js';
 import { hasLoneBytes } from '../../lib/text/index.js';
 import { eventJson, type HookEvent, v2Action } from './event.js';
 
-export const GAP_CAUSES = ['compacted', 'no_history', 'replaced', 'blocked'] as const;
+export const GAP_CAUSES = ['compacted', 'no_history', 'replaced', 'blocked', 'dropped'] as const;
 
 /** Changes may be missing from the events, up to and including `revision`. */
 export interface Gap {
   /**
    * `compacted`: the store has discarded that part of its history. `no_history`: the backend keeps none. `replaced`: the
    * store is another one, or was restored from a backup. `blocked`: the hook was blocked while its keys seemed lost.
+   * `dropped`: too many changes were waiting for the hook.
    */
   readonly cause: (typeof GAP_CAUSES)[number];
   readonly revision: number;
@@ -28,8 +29,6 @@ export interface HookInput extends HookBatch {
    * kept.
    */
   readonly count: number;
-  /** Number of changes whose events were dropped; the hook should then reread everything. */
-  readonly dropped: number;
 }
 
 /** Whether a hook has to run for a batch. */
@@ -52,7 +51,6 @@ export function concatInputs(older: HookInput, newer: HookInput): HookInput {
     events: [...older.events, ...newer.events],
     gap: newer.gap ?? older.gap,
     count: older.count + newer.count,
-    dropped: older.dropped + newer.dropped,
   };
 }
 
@@ -60,8 +58,7 @@ export function concatInputs(older: HookInput, newer: HookInput): HookInput {
 export function inputAfter(input: HookInput, revision: number): HookInput | undefined {
   const events = input.events.filter(({ modRevision }) => modRevision > revision);
   const gap = input.gap !== undefined && input.gap.revision > revision ? input.gap : undefined;
-  const hasDropped = input.dropped > 0 && input.revision > revision;
-  if (events.length === 0 && gap === undefined && !hasDropped) return undefined;
+  if (events.length === 0 && gap === undefined) return undefined;
   return { ...input, events, gap, count: input.count - (input.events.length - events.length) };
 }
 
@@ -74,7 +71,6 @@ export function hookEnvironment(input: HookInput): Record<string, string> {
   const env: Record<string, string> = {
     CONFETD_REVISION: String(input.revision),
     CONFETD_COUNT: String(input.count),
-    CONFETD_DROPPED: String(input.dropped),
   };
   if (input.gap !== undefined) env.CONFETD_GAP = input.gap.cause;
   if (last === undefined) return env;

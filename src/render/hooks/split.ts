@@ -12,14 +12,13 @@ export function splitDelivery(
   hasHistory: boolean,
   delivered: PartialRevision | undefined,
 ): readonly Delivery[] {
-  const { events, gap, dropped } = input;
-  const isComplete = gap === undefined && dropped === 0;
+  const { events, gap } = input;
+  const isComplete = gap === undefined;
   const inputs = events.map(
     (event): HookInput => ({
       revision: event.modRevision || input.revision,
       events: [event],
       count: 1,
-      dropped: 0,
     }),
   );
   if (!isComplete) inputs.push({ ...input, events: [], count: 0 });

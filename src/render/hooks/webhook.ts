@@ -84,15 +84,14 @@ export class WebhookClient {
   }
 
   #changesOf(input: HookInput, origin: string | undefined): readonly { readonly id: string }[] {
-    const { events, gap, dropped, revision } = input;
+    const { events, gap } = input;
     const changes = events.map((event) => ({
       id: this.#idOf(event, origin, event.modRevision, [event.type, event.key]),
       ...eventJson(event),
     }));
-    if (gap === undefined && dropped === 0) return changes;
-    const missing = gap ?? { cause: 'dropped', revision };
-    const id = this.#idOf(gap ?? input, origin, missing.revision, ['gap', missing.cause]);
-    return [...changes, { id, ...{ type: 'gap', ...missing } }];
+    if (gap === undefined) return changes;
+    const id = this.#idOf(gap, origin, gap.revision, ['gap', gap.cause]);
+    return [...changes, { id, ...{ type: 'gap', ...gap } }];
   }
 
   /**

@@ -10,7 +10,7 @@ import type { HookCoordinator } from './coordinator.js';
 import { Executor, type ExecutorDeps } from './executor.js';
 import { FileGate, type HookFiles } from './file-gate.js';
 import { HostGate } from './host-gate.js';
-import { type HookBatch, hasWork, lacksRevision } from './input.js';
+import { type Gap, type HookBatch, hasWork, lacksRevision } from './input.js';
 import { Intake } from './intake.js';
 import { precedesStart, type RevisionsOfChange } from './missed.js';
 import { Pacer } from './pacer.js';
@@ -350,14 +350,7 @@ export class HookWorker {
   }
 
   #onReceived(batch: HookBatch): void {
-    if (batch.gap !== undefined) {
-      this.#totals.gaps++;
-      const fields = { hook: this.#hook.name, revision: batch.revision, cause: batch.gap.cause };
-      this.#deps.log.warn(
-        fields,
-        explain({ code: 'HookGap', gap: batch.gap.cause }, situationOf(fields.hook)),
-      );
-    }
+    if (batch.gap !== undefined) this.#reportGap(batch.gap);
     if (hasWork(batch)) this.#pacer.onChanges(batch);
     // Such a change may correct the failure, although the revision is still the one that has failed.
     if (this.#failure?.through === batch.revision && lacksRevision(batch))
@@ -367,14 +360,20 @@ export class HookWorker {
     this.#waits.update();
   }
 
+  #reportGap({ cause, revision }: Gap): void {
+    const hook = this.#hook.name;
+    this.#totals.gaps++;
+    this.#deps.log.warn(
+      { hook, revision, cause },
+      explain({ code: 'HookGap', gap: cause }, situationOf(hook)),
+    );
+  }
+
   #onReleased(batch: HookBatch): void {
-    const { isCoalesced, isEmpty } = this.#backlog;
+    const { queuedGap: earlierGap, isEmpty } = this.#backlog;
     this.#backlog.add(batch);
-    if (this.#backlog.isCoalesced && !isCoalesced)
-      this.#deps.log.warn(
-        { hook: this.#hook.name, revision: batch.revision },
-        'changes arrive faster than the hook runs: only the last change of each key is kept',
-      );
+    const gap = this.#backlog.queuedGap;
+    if (earlierGap === undefined && gap?.cause === 'dropped') this.#reportGap(gap);
     if (hasWork(batch)) this.#wakeUp.abort();
     else this.#advanceIfIdle();
     // Report that the state has become `Debouncing`.

@@ -140,7 +140,11 @@ function summarize(
 
 function timeoutMessage({ revision, pending, sourceRevision }: WaitResult, timeoutMs: number): string {
   const files = pending.length === 0 ? '' : `, still pending: ${abbreviateList(pending.map(shortenPath))}`;
-  const keys = sourceRevision < revision ? `, the renderer has the keys of revision ${sourceRevision}` : '';
+  // The revision is 0 on a host that has only hooks, which read the keys by themselves.
+  const keys =
+    sourceRevision > 0 && sourceRevision < revision
+      ? `, the renderer has the keys of revision ${sourceRevision}`
+      : '';
   return `revision ${revision} was not rendered within ${formatDuration(timeoutMs)}${keys}${files}`;
 }
 

@@ -217,11 +217,7 @@ export const BLOCKED = {
     summary: "the receiver has refused the hook's request",
     message: (response) => `hook refused: ${withOutput(response)}`,
     steps: (_, { dest }) => [
-      run(
-        'Later changes are queued. After you have fixed the receiver or the url, to try again',
-        'render retry',
-        dest,
-      ),
+      run('Later changes wait. After you have fixed the receiver, url or token', 'render retry', dest),
       run('To skip the refused changes', 'render accept', dest),
     ],
   }),

@@ -9,6 +9,7 @@ const GAP_CAUSES = {
   no_history: 'the backend keeps no history',
   replaced: "its saved revision doesn't belong to this store",
   blocked: 'it was blocked while its keys seemed lost',
+  dropped: 'too many were waiting for it',
 };
 
 /** Something that an operator should know, whatever the state is. */

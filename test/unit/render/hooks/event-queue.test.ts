@@ -14,7 +14,8 @@ describe('EventQueue', () => {
           const queue = new EventQueue(limits);
           for (const [at, key] of keys.entries()) queue.add({ revision: at, events: [put(key, at)] });
           const input = queue.drain();
-          expect([input?.count, input?.dropped, input?.revision]).toEqual([keys.length, 0, keys.length - 1]);
+          expect([input?.count, input?.revision]).toEqual([keys.length, keys.length - 1]);
+          expect(input?.gap?.cause).toBe(input?.events.length === keys.length ? undefined : 'dropped');
           const events = input?.events ?? [];
           const revisions = events.map(({ modRevision }) => modRevision);
           expect(revisions).toEqual([...revisions].sort((a, b) => a - b));
@@ -28,13 +29,13 @@ describe('EventQueue', () => {
     );
   });
 
-  it('holds a bounded number of keys and bytes, and counts what it dropped', () => {
+  it('holds a bounded number of keys and bytes, and reports a gap for the rest', () => {
     const queue = new EventQueue(limits);
     for (let at = 0; at < 1000; at++) queue.add({ revision: at, events: [put(`/k${at}`, at)] });
     const many = queue.drain();
     expect(many?.events.length).toBeLessThanOrEqual(12);
     expect(many?.events.at(-1)?.key).toBe('/k999');
-    expect((many?.events.length ?? 0) + (many?.dropped ?? 0)).toBe(1000);
+    expect(many).toMatchObject({ count: 1000, gap: { cause: 'dropped' } });
 
     const large = new EventQueue({ ...limits, maxKeys: 1000 });
     for (let at = 0; at < 100; at++)
@@ -43,6 +44,6 @@ describe('EventQueue', () => {
     expect(kept?.events.reduce((sum, { value }) => sum + 2 * value.length, 0)).toBeLessThanOrEqual(
       160_000 + 4000,
     );
-    expect(kept?.dropped).toBeGreaterThan(0);
+    expect(kept?.gap?.cause).toBe('dropped');
   });
 });

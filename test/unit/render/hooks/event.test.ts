@@ -16,7 +16,7 @@ test('bytes that aren’t UTF-8 are base64 in JSON, and are left out of the envi
     previous_base64: 'Y2Fm6Q==',
     modRevision: 2,
   });
-  const env = hookEnvironment({ revision: 2, count: 1, dropped: 0, events: [event] });
+  const env = hookEnvironment({ revision: 2, count: 1, events: [event] });
   expect(Object.values(env).filter((value) => value.includes('caf'))).toEqual([]);
 });
 

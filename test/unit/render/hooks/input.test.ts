@@ -6,7 +6,6 @@ describe('the environment of a run', () => {
   const input = (value: string, key = '/k'): HookInput => ({
     revision: 1,
     count: 1,
-    dropped: 0,
     events: [{ ...put(key, 1, value), createRevision: 1 }],
   });
 
@@ -37,6 +36,6 @@ it('standard input is encoded one event at a time', () => {
       throw new Error('encoded too early');
     },
   };
-  const [first = ''] = toJsonLines({ revision: 1, count: 2, dropped: 0, events: [put('/a'), unread] });
+  const [first = ''] = toJsonLines({ revision: 1, count: 2, events: [put('/a'), unread] });
   expect(JSON.parse(first).key).toBe('/a');
 });

@@ -72,7 +72,6 @@ describe('HookRunner', () => {
     expect(new Set(runs.keys(1))).toEqual(new Set(['/k0', '/k1']));
     expect(runs.started[1]?.env).toMatchObject({
       CONFETD_COUNT: '10',
-      CONFETD_DROPPED: '0',
       CONFETD_REVISION: '11',
     });
   });

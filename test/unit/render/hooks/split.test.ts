@@ -11,7 +11,7 @@ function deleted(key: string, modRevision: number): HookEvent {
 }
 
 function checkpointsOf(...events: readonly HookEvent[]) {
-  const input = { revision: 9, events, count: events.length, dropped: 0 };
+  const input = { revision: 9, events, count: events.length };
   const checkpoint = { origin: 'c', revision: 9, subtrees: [''] };
   return splitDelivery({ input, checkpoint }, true, undefined).map((part) => part.checkpoint?.revision);
 }
