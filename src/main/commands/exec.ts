@@ -5,11 +5,15 @@ import { writeStderr } from '../../lib/log/index.js';
 
 /**
  * Makes this process become the command instead of exiting: by then, all output is written and all files are closed.
+ * After a failure, it only says that the command wasn't started.
  * If the command can't be run, the exit code is a shell's: 127 if it isn't found, otherwise 126.
  */
-export function execAtExit(command: readonly string[]): void {
+export function execAtExit(command: readonly string[], renderExitCode: number): void {
   process.once('exit', (exitCode) => {
-    if (exitCode !== 0) return;
+    if (renderExitCode !== 0 || exitCode !== 0) {
+      writeStderr(`confetd: ${command[0]} was not started, because of the errors above\n`);
+      return;
+    }
     // Node.js 22 and later would write the cache only after this listener.
     (module as { flushCompileCache?: () => void }).flushCompileCache?.();
     restoreVariables(process.env);

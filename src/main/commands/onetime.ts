@@ -24,7 +24,7 @@ import { abortOnSignals, abortOnTimeout, openCommandSource, waitForSrvNodes } fr
  */
 export async function onetime(config: Config): Promise<number> {
   const exitCode = await renderAll(config);
-  if (exitCode === 0 && config.command !== undefined) execAtExit(config.command);
+  if (config.command !== undefined) execAtExit(config.command, exitCode);
   return exitCode;
 }
 

@@ -11,6 +11,8 @@ import type { TemplateDisk } from '../../render/template/index.js';
 
 /** That of a template file. */
 const MAX_INPUT_BYTES = 4 * 1024 * 1024;
+/** What only Go has: `{{-`, a comment, `{{end}}`, a field with a leading dot, a pipe or a variable. */
+const GO_SYNTAX = /\{\{(-\s|\/\*|\s*end\b|\.\w|[^#{}]*([\s(][.$]\w|\|))/;
 
 /**
  * Returns the resources, and the dependencies that render them: these have standard input as a file in the working
@@ -22,7 +24,8 @@ export async function loadTemplateArguments(
   hostDeps: RenderDeps,
 ): Promise<{ readonly resources: readonly Resource[]; readonly deps: RenderDeps }> {
   const stdinPath = resolve(language === 'go' ? '<stdin>.tmpl' : '<stdin>.hbs');
-  const deps = args.some(readsStandardInput) ? withFile(hostDeps, stdinPath, await readInput()) : hostDeps;
+  const input = args.some(readsStandardInput) ? await readInput() : undefined;
+  const deps = input === undefined ? hostDeps : withFile(hostDeps, stdinPath, input);
   const templates = new Templates(undefined, deps);
   const includesOf = async (resource: Resource): Promise<readonly string[]> => {
     const { template } = await templates.compile(resource);
@@ -33,8 +36,10 @@ export async function loadTemplateArguments(
   const piped = resources.find(({ srcPath }) => srcPath === stdinPath);
   if (piped !== undefined && language !== 'go') {
     const { error } = await templates.compile(piped);
-    if (error !== undefined)
-      throw new ConfetdError('template', `${error}\nFor a Go template on standard input, add --language go`);
+    const hint = GO_SYNTAX.test(String(input))
+      ? '\nFor a Go template on standard input, add --language go'
+      : '';
+    if (error !== undefined) throw new ConfetdError('template', error + hint);
   }
   return { resources, deps };
 }

@@ -65,7 +65,7 @@ export const renderSubcommand: Subcommand = { usage: USAGE, flags: RENDER_FLAGS,
 function renderCommand(argv: readonly string[], env: NodeJS.ProcessEnv): Promise<number> {
   const run = async (commandLine: RenderCommandLine): Promise<number> => {
     const { exitCode } = await runRender(commandLine, env);
-    if (exitCode === 0 && commandLine.command !== undefined) execAtExit(commandLine.command);
+    if (commandLine.command !== undefined) execAtExit(commandLine.command, exitCode);
     return exitCode;
   };
   const command = { name: 'render', usage: USAGE, flags: RENDER_FLAGS, check: rejectConflictingFlags, run };

@@ -1,5 +1,4 @@
-import { ConfetdError } from '../../lib/index.js';
-import { bytesOf, printableLine } from '../../lib/text/index.js';
+import { bytesOf } from '../../lib/text/index.js';
 import type { Mirror } from '../backends/index.js';
 import type { Resource } from '../confdir/index.js';
 import { sha256 } from '../disk/index.js';
@@ -187,12 +186,12 @@ export class FileRenderer {
       return { content, stamp: this.#stamp, mistakes: result.mistakes };
     } catch (thrown) {
       this.#skipped = NONE_SKIPPED;
-      const error = sensitivity.redactError(resource, withVariable(thrown, view.missing));
+      const error = sensitivity.redactError(resource, thrown);
       if (hasTimedOut) this.#timeout = { error };
       throw error;
     } finally {
       this.#unanswered = this.lookups.unanswered(lookupsOfRun);
-      this.#lacksKey = view.missing !== undefined;
+      this.#lacksKey = view.lacksKey;
       onRendered(clock.monotonicMs() - beganAtMs);
     }
   }
@@ -225,18 +224,6 @@ export class FileRenderer {
       onTimeRead: (name) => (inputs.time = name),
     };
   }
-}
-
-/** Adds the variable that sets a missing key. The summary gets it only for a literal key: another may come from a secret. */
-function withVariable(error: unknown, missing: MirrorView['missing']): unknown {
-  if (!(error instanceof ConfetdError) || missing?.variable === undefined) return error;
-  const { code, message, summary, position } = error;
-  const advice = `; set the environment variable ${printableLine(missing.variable)}`;
-  return new ConfetdError(code, message + advice, {
-    cause: error,
-    position,
-    summary: summary !== undefined && missing.isLiteral ? summary + advice : summary,
-  });
 }
 
 /** Templates in both languages find the item of a for_each in their environment. */

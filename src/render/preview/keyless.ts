@@ -48,6 +48,8 @@ export class Keyless {
       const keys = new Proxy(context.keys, {
         get: (view, name) => {
           if (SETTINGS.has(name)) return Reflect.get(view, name);
+          // An error asks which key has caused it, and none has been read.
+          if (name === 'keysWithValue') return () => [];
           if (name !== 'revision') return () => this.#refuse();
           hasRevision = true;
           return revision;

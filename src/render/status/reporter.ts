@@ -186,7 +186,9 @@ export class Reporter implements Listener {
       const { file, result, dirty, change, swappedAtMs } = outcome;
       const reason = 'reason' in result ? result.reason : undefined;
       const isFirst = file.history.isEmpty;
-      const isNew = !isDeepStrictEqual(file.history.entries[0]?.reason, reason) || dirty?.request === 'retry';
+      // A user who asks for a retry expects a result. A one-shot repeats checks by itself.
+      const isRequested = dirty?.request === 'retry' && this.#deps.policy.retries;
+      const isNew = isRequested || !isDeepStrictEqual(file.history.entries[0]?.reason, reason);
       // A file that has only been recovered has yet to be compared with its keys.
       if (dirty !== undefined || !isFirst) this.#addToHistory(outcome, reason, beganAtMs, keys);
       if (service !== undefined && change !== undefined && swappedAtMs !== undefined)

@@ -1,6 +1,7 @@
 import { ConfetdError } from '../../lib/index.js';
-import { truncatedList } from '../../lib/text/index.js';
+import { printableLine, truncatedList } from '../../lib/text/index.js';
 import type { FunctionContext } from './function.js';
+import { type Phrase, phrase, plain } from './phrase.js';
 import { quotedKey } from './skipped-keys.js';
 import type { KeyView } from './types.js';
 import { KeyValue, type Value } from './values.js';
@@ -10,8 +11,8 @@ const MAX_NAMED_KEYS = 3;
 
 /** What a render was doing when it failed. */
 export interface FailureSite {
-  /** The arguments of the function that was running, if any. */
-  readonly args: readonly Value[] | undefined;
+  /** The text that the running function was processing, if any. */
+  readonly input: string | undefined;
   /** The current item of the innermost loop over pairs, if any. */
   readonly pair: KeyValue | undefined;
 }
@@ -23,29 +24,47 @@ export interface FailureSite {
 export function withKeys(
   error: unknown,
   { keys, isSensitive }: Pick<FunctionContext, 'keys' | 'isSensitive'>,
-  { args, pair }: FailureSite,
+  { input, pair }: FailureSite,
 ): unknown {
   if (!(error instanceof ConfetdError)) return error;
   const { code, message, summary, cause, position } = error;
+  const causes = possibleCauses(keys, { input, pair });
+  // Nobody can write guesses to the environment. Several names would still reveal that their values are equal.
+  const isPublic = keys.isEnvironment === true && causes.length === 1;
+  const publicNames = isPublic ? causes : possibleCauses(keys, { input: undefined, pair });
   // A search by value must not decide whether anything is redacted, or a writer could test guesses.
-  const names = possibleCauses(keys, { args: isSensitive && summary === message ? [] : args, pair });
+  const names = isSensitive && summary === message ? publicNames : causes;
   if (names.length === 0) return error;
   const suffix = (named: readonly string[]): string => {
-    const quoted = named.map((key) => quotedKey(keys, key));
+    const quoted = named.map((key) => describeKey(keys, key));
     return ` (while processing ${truncatedList(quoted, MAX_NAMED_KEYS)})`;
   };
   return new ConfetdError(code, message + suffix(names), {
     cause,
     position,
     // A sensitive file shows only the summary. Keys that were found by their value would let a writer test guesses.
-    summary: summary !== undefined && pair !== undefined ? summary + suffix([pair.key]) : summary,
+    summary: summary !== undefined && publicNames.length > 0 ? summary + suffix(publicNames) : summary,
   });
 }
 
+/** Quotes an existing key, with its variable if it has one: the user of a container knows only that. */
+export function describeKey(keys: KeyView, key: string): string {
+  const variable = keys.variableOf?.(key);
+  const source = variable === undefined ? '' : ` from the environment variable ${printableLine(variable)}`;
+  return quotedKey(keys, key) + source;
+}
+
+/** Names the variable that sets a missing key. The summary gets it only for a literal key: another may come from a secret. */
+export function variableAdvice(keys: KeyView, key: string, isLiteral: boolean): Phrase {
+  const variable = keys.variableOf?.(key);
+  if (variable === undefined) return plain('');
+  const name = printableLine(variable);
+  return phrase`; set the environment variable ${isLiteral ? plain(name) : name}`;
+}
+
 /** Returns the keys whose value a function such as `json` has rejected, or else the key of the current loop. */
-function possibleCauses(keys: KeyView, { args = [], pair }: FailureSite): readonly string[] {
-  const [text] = args;
-  const sources = args.length === 1 && typeof text === 'string' ? keys.keysWithValue(text) : [];
+function possibleCauses(keys: KeyView, { input, pair }: FailureSite): readonly string[] {
+  const sources = input === undefined ? [] : keys.keysWithValue(input);
   if (pair === undefined || (sources.length > 0 && !sources.includes(pair.key))) return sources;
   return [pair.key];
 }

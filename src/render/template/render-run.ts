@@ -34,6 +34,9 @@ export abstract class RenderRun implements FunctionContext {
   /** What the render is doing, for {@link withKeys}. An error leaves both as they were when it was thrown. */
   #args: readonly Value[] | undefined;
   #pair: KeyValue | undefined;
+  /** The last list that a function has returned, and the text that it was made from, as by `split`. */
+  #list: Value;
+  #listInput: string | undefined;
 
   constructor(context: RenderContext) {
     this.keys = context.keys;
@@ -77,7 +80,7 @@ export abstract class RenderRun implements FunctionContext {
       // An error caused by placeholder results isn't an error of the template.
       throw (
         this.lookups.missing() ??
-        withKeys(translateError(error), this, { args: this.#args, pair: this.#pair })
+        withKeys(translateError(error), this, { input: this.#input(), pair: this.#pair })
       );
     } finally {
       if (onLookup !== undefined) for (const lookup of this.lookups.used) onLookup(lookup);
@@ -113,6 +116,10 @@ export abstract class RenderRun implements FunctionContext {
 
   /** Must be called with the result of each function, so that values that double in a loop are stopped in time. */
   afterCall(result: Value): void {
+    if (isList(result)) {
+      this.#listInput = this.#input();
+      this.#list = result;
+    }
     this.#args = undefined;
     if (typeof result === 'string') this.reserve(result.length);
     if ((typeof result === 'string' || isList(result)) && result.length > LARGE_VALUE_LENGTH)
@@ -148,6 +155,14 @@ export abstract class RenderRun implements FunctionContext {
   countOutput(size: number): void {
     this.#size += size;
     if (this.#size > this.maxSize) this.abort(this.#outputLimitMessage());
+  }
+
+  /** The text behind the running function's first argument, if the template spells out all other arguments. */
+  #input(): string | undefined {
+    const [first, ...others] = this.#args ?? [];
+    if (!others.every((arg) => typeof arg === 'string' && this.literals.includes(arg))) return undefined;
+    if (typeof first === 'string') return first;
+    return first === this.#list ? this.#listInput : undefined;
   }
 
   #outputLimitMessage(): string {

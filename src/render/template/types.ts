@@ -10,8 +10,12 @@ export interface KeyView {
   /** Whether `get` and `getv` return '' for a missing key or, by default, throw an error. */
   readonly missingKey?: 'error' | 'zero';
   get(key: string): Pair | undefined;
-  /** Called when the render is about to fail because this key doesn't exist. `isLiteral`: no value has a part in its name. */
-  onMissing?(key: string, isLiteral: boolean): void;
+  /** Whether all keys come from the environment, so that nobody can write one. */
+  readonly isEnvironment?: boolean;
+  /** Called when the render is about to fail because a key doesn't exist. */
+  onMissing?(): void;
+  /** Returns the environment variable that a key comes from or, if the key is missing, that would set it. */
+  variableOf?(key: string): string | undefined;
   /** Returns the pairs whose key matches a path.Match glob (`*` never matches a slash), sorted by key. */
   glob(pattern: string): readonly Pair[];
   /**

@@ -94,6 +94,12 @@ test('--template - reads standard input, in either language', async () => {
   });
   const go = `echo '{{"x" | toUpper}}{{with 1}}{{.}}{{end}}' | render env --template -:out`;
   expect(await sh(go)).toMatchObject({ code: 1, stderr: expect.stringContaining('add --language go') });
+  expect(await sh(`echo '{{toUpper "a" "b"}}' | render env --template -`)).toMatchObject({
+    code: 1,
+    stderr: expect.not.stringContaining('--language'),
+  });
+  const keyless = await sh(`echo '{{valid (getenv "NONE") "port"}}' | render --template -`);
+  expect(keyless.stderr).toContain('must be a whole number');
   expect(await sh(': | render env --template -:out')).toMatchObject({
     code: 1,
     stderr: expect.stringContaining('standard input is empty'),

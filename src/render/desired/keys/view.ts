@@ -37,8 +37,8 @@ export class MirrorView implements KeyView {
   readonly #lookups: RecordedLookups;
   readonly missingKey: 'error' | 'zero';
   readonly revision: number;
-  /** Set if the render has failed for lack of a key, with the variable that would set it, if there is one. */
-  missing: { readonly isLiteral: boolean; readonly variable: string | undefined } | undefined;
+  /** Whether the render has failed for lack of a key. */
+  lacksKey = false;
 
   /** `revision` may be an earlier one, since which nothing has changed for the template. */
   constructor(
@@ -77,10 +77,19 @@ export class MirrorView implements KeyView {
     return this.#trimmed(pair);
   }
 
-  onMissing(key: string, isLiteral: boolean): void {
+  get isEnvironment(): boolean {
+    return this.#mirror.layers.every(({ origin }) => origin === ENVIRONMENT);
+  }
+
+  onMissing(): void {
+    this.lacksKey = true;
+  }
+
+  variableOf(key: string): string | undefined {
     const name = this.#full(key);
-    const isSettable = name !== undefined && this.#environmentFor(name) !== undefined;
-    this.missing = { isLiteral, variable: isSettable ? variableOfKey(name) : undefined };
+    if (name === undefined || this.#environmentFor(name) === undefined) return undefined;
+    const source = this.#mirror.layers.findLast((layer) => layer.get(name) ?? variableFor(layer, name));
+    return source === undefined || source.origin === ENVIRONMENT ? variableOfKey(name) : undefined;
   }
 
   glob(pattern: string): readonly Pair[] {

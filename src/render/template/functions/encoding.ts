@@ -79,8 +79,11 @@ export const encodingFunctions = [
     const value =
       parseBool(text) ?? (context.language === 'go' ? undefined : SWITCHES.get(text.toLowerCase()));
     if (value !== undefined) return value;
-    const message = phrase`strconv.ParseBool: parsing ${goQuote(text)}: invalid syntax`;
-    throw new FunctionError(phrase`${message}${plain(hint(context, 'true or false was expected'))}`);
+    throw new FunctionError(
+      context.language === 'go'
+        ? phrase`strconv.ParseBool: parsing ${goQuote(text)}: invalid syntax`
+        : plain('the value must be true or false, on or off, yes or no, or 1 or 0'),
+    );
   }),
   /**
    * `parseInt TEXT`: Like `atoi`, but empty text is 0.

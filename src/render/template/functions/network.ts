@@ -1,6 +1,7 @@
 import { compareBytes } from '../../../lib/text/index.js';
 import { define, type FunctionContext, FunctionError } from '../function.js';
 import type { AddressLookup, Lookup, LookupResults } from '../lookups.js';
+import { plain } from '../phrase.js';
 import { SrvRecord, type Value } from '../values.js';
 
 /**
@@ -95,7 +96,9 @@ export function requestLookup<T extends Lookup['type']>(
   if (result === undefined) return placeholder;
   if ('value' in result) return result.value as LookupResults[T];
   if (context.language === 'go' && !isRequired) return placeholder;
-  throw new FunctionError(result.failure);
+  // The failure names a file's path, but has nothing of its content.
+  const isLiteral = 'path' in lookup && context.literals.includes(lookup.path);
+  throw new FunctionError(isLiteral ? plain(result.failure) : result.failure);
 }
 
 /** Go's resolver ends a record's target with a dot, which templates for confd expect. */

@@ -1,7 +1,7 @@
 import { goQuote, truncated } from '../../../lib/text/index.js';
+import { describeKey } from '../error-keys.js';
 import { define, type FunctionContext, FunctionError } from '../function.js';
 import { plain } from '../phrase.js';
-import { quotedKey } from '../skipped-keys.js';
 import { NAME, parseDataType, parseValueType, type ValueCheck } from '../value-types.js';
 import { KeyValue } from '../values.js';
 import { describeWhiteSpace } from '../white-space.js';
@@ -43,7 +43,7 @@ export const validationFunctions = [
     if (value !== undefined && error === undefined) return value;
     if (fallback === undefined) {
       if (error === undefined) throw missingKeyError(context, key);
-      const message = `invalid key ${quotedKey(context.keys, key)}: ${error}`;
+      const message = `invalid key ${describeKey(context.keys, key)}: ${error}`;
       throw new FunctionError(plain(message));
     }
     checkKeyPath(context, key, 'key');

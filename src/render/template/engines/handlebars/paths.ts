@@ -1,4 +1,5 @@
 import { closestMatch, printableLine, truncated, truncatedList } from '../../../../lib/text/index.js';
+import { variableAdvice } from '../../error-keys.js';
 import { FunctionError } from '../../function.js';
 import { type Phrase, phrase, plain } from '../../phrase.js';
 import { quotedKey } from '../../skipped-keys.js';
@@ -96,16 +97,29 @@ function missingKey(run: HandlebarsRun, start: Data, path: Path, absent: Directo
   if (path.need.endsWith('list')) absent.list();
   if (!isRequired(path.need)) return undefined;
   if (keys.missingKey === 'zero') return path.need === 'list' ? [] : '';
-  keys.onMissing?.(absent.path, isLiteral);
-  throw absentError(run, start, path, phrase`: key does not exist: ${key}`);
+  keys.onMissing?.();
+  throw absentError(
+    run,
+    start,
+    path,
+    phrase`: key does not exist: ${key}`,
+    variableAdvice(keys, absent.path, isLiteral),
+  );
 }
 
-function absentError(run: HandlebarsRun, start: Data, path: Path, reason = plain('')): FunctionError {
+function absentError(
+  run: HandlebarsRun,
+  start: Data,
+  path: Path,
+  reason = plain(''),
+  advice = plain(''),
+): FunctionError {
   const meant = suggestion(run.scope, start, path);
-  const forValue = meant === '' ? `: give it a default, as in (ifAbsent "…" ${path.text})` : '';
-  const remedy = path.need === 'list' ? ': add an {{else}} part if the list may be empty' : forValue;
+  const joint = advice.text === '' ? ':' : ', or';
+  const forValue = meant === '' ? `${joint} give it a default, as in (ifAbsent "…" ${path.text})` : '';
+  const remedy = path.need === 'list' ? `${joint} add an {{else}} part if the list may be empty` : forValue;
   const names = aboutNames(meant || existingFields(start, path), start, path);
-  return new FunctionError(phrase`${plain(path.text)} is absent${reason}${names}${plain(remedy)}`);
+  return new FunctionError(phrase`${plain(path.text)} is absent${reason}${names}${advice}${plain(remedy)}`);
 }
 
 /** Whether the template spells out the key of a path. Otherwise a value may have chosen the key, as with `lookup`. */

@@ -33,6 +33,6 @@ describe.each([
     'jsonArray (dict)',
     'toUpper (fromJson "1")',
   ])('%s fails', async (call) => {
-    await expect(render(call)).rejects.toThrow(/invalid syntax|must be text|expected string/);
+    await expect(render(call)).rejects.toThrow(/invalid syntax|must be (text|true)|expected string/);
   });
 });
