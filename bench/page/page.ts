@@ -27,7 +27,7 @@ confetd comes as an executable, which contains Node.js, and as an npm package, w
 
 The tables use these terms:
 - A *put* writes a key, a *range* reads keys, and a *txn* is a transaction.
-- A *member* is one server of the store’s cluster.
+- A *member* is a process that holds a copy of the store.
 - A *one-shot* is a run with \`--onetime\`, which renders the files once and exits.
 - *p99* is the time within which 99 % of the requests or changes are complete.
 - *Processor time* is the server’s time for one request, unless the section says otherwise.

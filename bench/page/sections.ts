@@ -26,9 +26,11 @@ Finally, confetd gets a change that would break the same file. “Not affected�
   },
   'long-requests': {
     title: 'Changes of servers during long requests',
-    about: `Every 600 ms, one of the four servers of an nginx gets the address of another one. The programs have the same settings as for the bad changes. Clients send 500 requests a second, each over a new connection, and five times a second a request that takes 10 minutes, like a WebSocket or a large download. Those outlast the measurement, so no old worker process can exit, and each reload adds one. Their memory is the proportional set size, which counts shared pages once.
+    about: `After a reload, nginx keeps its old worker processes until their requests have ended. We measure whether changes still arrive promptly while such workers accumulate. nginx has four servers, and every 600 ms we replace the address of one of them. confetd and confd have the same settings as for the bad changes.
 
-The median and p99 are those of the time from the change of the key until a request reaches the new server, or one that has replaced it in the meantime. Requests and times are those of all rounds together; the other figures are medians of the rounds. Each round ends with a syntax error, while the old workers still run. “Not affected” means that no request failed, and that nginx then started again with the file on the disk.`,
+Clients send 500 requests a second, each over a new connection. Five times a second, they also start a request that takes 10 minutes, like a WebSocket or a large download. These requests outlast the measurement, so no old worker can exit, and each reload adds a worker. The workers’ memory is their proportional set size, which counts shared pages once.
+
+“New server in use” is the time from the change of the key until a request reaches the new server, or a later replacement of that server. Requests and times cover all rounds together; the other figures are medians of the rounds. Each round ends with a syntax error, while the old workers still run. “Not affected” means that no request failed, and that nginx then started again with the file on the disk.`,
   },
   deployment: {
     title: 'A rolling deployment',
@@ -65,17 +67,19 @@ For the second row, 20 clients put 500 values, and we measure until the last val
   },
   fleet: {
     title: 'A thousand hosts',
-    about: `What hosts cost an etcd on loopback. The figures are counts and bytes. On a busy machine some counts are higher, because hosts report changes that stay pending.
+    about: `How much load does a large fleet put on its store? We connect hosts to an etcd on the same machine, and count requests and bytes rather than time. On a busy machine some counts are higher, because hosts report changes that stay pending.
 
-The growth of etcd is that of the pages in use, without compaction, as the mean of several puts. Each of these hosts is a process of confetd, with one file for each site.
+The rows about *growth* show how much a put adds to the used pages of etcd’s database, without compaction, as the mean of several puts. For these rows, each host is a process of confetd, with one file for each site.
 
-The other hosts run 500 to a process. Each has its own connection, and the real renderer, hooks, reports, answers and queues; its disk, its service and its commands are simulated. Of the 2,000 files that it reports, two are rendered. The commands are the real confetctl. The rollout has \`parallel = 1\`. Requests are the gRPC messages that etcd has received, including the reports that a change causes, and events are the changes that it has sent to watchers. Heartbeats, which a host sends whether or not anything changes, are counted separately, and aren't sent to etcd. They renew leases, check the host's records, and probe its watches.
+For the other rows, 500 hosts share one process. Each host has its own connection, and runs confetd’s real code for rendering, hooks, reports, waits and rollouts. Its disk, its service and the commands that it runs are simulated. A host reports 2,000 files, but renders only two. We control the fleet with the real confetctl, and the rollout has \`parallel = 1\`.
+
+*Requests* are the gRPC messages that etcd has received, including the reports that a change causes. *Events* are the changes that etcd has sent to watchers. *Heartbeats* are the messages with which a host renews its leases and checks its records and watches, whether or not anything changes. The benchmark counts heartbeats separately, and doesn’t send them to etcd.
 
 Hosts that share a process delay each other, so they get more time than real ones: leases last a day, pings and requests may take 15 minutes, and the timers of a hook's lock are ten times as long. The hook takes 50 ms. With the real timers, a later run that takes over a second costs about 17 requests and events for each host instead of 10.
 
 The measurement fails if the connection of a host breaks. It ends with a change that the service rejects: \`put --wait\` must fail, only one host may try the change, and every host must keep its good file, on disk and in its service.
 
-The last column is calculated, not measured: it multiplies by the number of hosts. It leaves out etcd's processor time. One part of that grows with the square of the hosts: to find a host's predecessor in a queue, etcd counts the entries ahead of it, which is 50 million steps through its index when 10,000 hosts join. A rollout of one host at a time also takes ten times as long, so such a fleet needs a higher \`parallel\`.`,
+The last column is calculated, not measured: it scales each figure in proportion to the number of hosts. The table leaves out etcd's processor time, a part of which grows with the square of that number: to find a host's predecessor in a queue, etcd counts the entries ahead of it, which is 50 million steps through its index when 10,000 hosts join. A rollout of one host at a time also takes ten times as long, so such a fleet needs a higher \`parallel\`.`,
   },
   kv: {
     title: 'Puts, ranges and transactions',
@@ -85,7 +89,7 @@ The last column is calculated, not measured: it multiplies by the number of host
   'new-clients': {
     title: 'New clients of a busy member',
     about:
-      'When a member fails, all its clients move to another one at once. Here other clients keep a member as busy as they can, and then 100 new ones connect to it and read a key. The time ends when the last of them has its answer. Finally, the member gets a put that is too large. It must refuse the put and keep serving the old value, also after it has been killed and started again.',
+      'When a member fails, all its clients move to another member at once. To imitate that, we keep a member as busy as we can, and then let 100 new clients connect and read a key. We measure until the last new client has its answer. Finally, the member gets a put that is too large. It must refuse the put and keep serving the old value, also after it has been killed and started again.',
   },
   'large-reads': {
     title: 'Large reads',
