@@ -67,11 +67,7 @@ export const COMMANDS_BY_HEADING: Readonly<Record<string, Commands>> = {
     'render resume': lazyCommand(controls, 'renderResume', 'resumes paused files and hooks'),
     'render retry': lazyCommand(controls, 'renderRetry', 'retries files that have failed'),
     'render status': lazyCommand(renderStatus, 'renderStatus', 'shows the state of each rendered file'),
-    'render wait': lazyCommand(
-      renderWait,
-      'renderWait',
-      'waits until every file is rendered up to a revision',
-    ),
+    'render wait': lazyCommand(renderWait, 'renderWait', 'waits until all files and hooks are up to date'),
     'render why': lazyCommand(renderWhy, 'renderWhy', 'explains why a file has changed, or hasn’t'),
     'service list': lazyCommand(recipes, 'serviceList', 'lists the services for which confetd has a recipe'),
     'service show': lazyCommand(recipes, 'serviceShow', 'shows the recipe of a service'),

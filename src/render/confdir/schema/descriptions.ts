@@ -87,7 +87,7 @@ export const DESCRIPTIONS: Readonly<Record<string, string>> = {
   'hook.keys':
     'The hook runs when one of these keys, or a key below them, changes. An entry may be a pattern, such as `/sites/*/cert`. The default is all keys below `prefix`.',
   'hook.min_entries':
-    'Blocks the hook if a deletion leaves fewer keys than this. Set it to 0 if it is normal for all keys to disappear at once.',
+    'Blocks the hook if a deletion leaves fewer keys than this. If unset, only keys that seem to be lost block the hook. Set it to 0 if it is normal for all keys to disappear at once.',
   'hook.on_unchanged': 'Whether the hook runs when a key is written with the value that it already has.',
   'hook.prefix': 'A directory that is put in front of each entry of `keys`.',
   'hook.command': 'The command to run. It gets the changes on standard input, one JSON object per line.',

@@ -192,7 +192,7 @@ export const WARNINGS = {
   HookGap: entry<{ gap: keyof typeof GAP_CAUSES }>({
     summary: 'the hook may have missed changes',
     message: ({ gap }) =>
-      `the hook may have missed changes, because ${GAP_CAUSES[gap]}: its command gets CONFETD_GAP=${gap}`,
+      `the hook may have missed changes, because ${GAP_CAUSES[gap]}: a command gets CONFETD_GAP=${gap}, and a webhook an object of the type gap`,
   }),
 
   HookValueOmitted: entry<{ keys: readonly string[] }>({

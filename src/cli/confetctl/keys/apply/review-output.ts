@@ -136,7 +136,7 @@ function summaryLines({ files, host, more, moreUnchecked, hidden, errors }: Rend
     hidden > 0 && `${plural(hidden, 'file')} may change whose other keys this user may not read`,
     isAnyChecked
       ? `checked on ${host}: ${counts.join(', ')}; other hosts were not asked`
-      : !files.some(({ skipped }) => skipped) &&
+      : !files.some(({ skipped, effect }) => skipped || effect === Effect.FAILED) &&
         `nothing was checked: ${host} has run no check on these files`,
   ].filter((text) => text !== false);
 }

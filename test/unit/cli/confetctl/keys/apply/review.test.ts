@@ -140,6 +140,11 @@ test.each<[string, Checked | status, string]>([
   expect(stdout + stderr).toContain(message);
 });
 
+test('does not say that nothing was checked when it has found a template error', async () => {
+  const { stdout } = await apply({ check: { files: [{ dest: '/etc/a', effect: Effect.FAILED }] } });
+  expect(stdout).toMatch(/can't be rendered\n$/);
+});
+
 test.each<[string, Daemon]>([
   ['a sensitive file reads it', { check: {}, sensitiveSubtrees: ['/app/db'] }],
   [
