@@ -99,7 +99,7 @@ test('apply --drain can be repeated, and still waits, but put and del need somet
   for (const line of ['put --drain /web/b 127.0.0.1:1', 'del --drain /web/b'])
     expect(await ctl(line)).toMatchObject(fails(/nothing was stored/));
   expect(await ctl('del --drain=127.0.0.1:1 /web/a')).toMatchObject(
-    fails(/is stored, but.*doesn't prove.*To wait again, run: .*fleet wait --drain=127.0.0.1:1/s),
+    fails(/is stored, but.*even if they never had it.*To wait again, run: .*fleet wait --drain=127.0.0.1:1/s),
   );
 });
 

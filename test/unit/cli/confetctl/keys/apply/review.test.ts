@@ -141,7 +141,7 @@ test.each<[string, Checked | status, string]>([
 });
 
 test('does not say that nothing was checked when it has found a template error', async () => {
-  const { stdout } = await apply({ check: { files: [{ dest: '/etc/a', effect: Effect.FAILED }] } });
+  const { stdout } = await apply({ check: { files: [{ dest: '/etc/a', effect: Effect.FAILED, diff: '' }] } });
   expect(stdout).toMatch(/can't be rendered\n$/);
 });
 
