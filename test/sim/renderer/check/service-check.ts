@@ -186,7 +186,9 @@ export class ServiceCheck {
         const cause = notInEffect.get(file.dest)?.cause;
         file.isRestartRequired ||= cause === 'settings' || cause === 'comparison';
         if (status === 'active') file.activatedAtMs = beganAtMs;
-        const isClaimed = status === 'active' && cause === undefined;
+        // A result for other files leaves the earlier verdict in place. The checks of statuses and waits verify that.
+        const staysFailed = file.isRestartRequired && !named.includes(file.dest);
+        const isClaimed = status === 'active' && cause === undefined && !staysFailed;
         world.check(
           'no second instance is overlooked',
           !(isClaimed && service.hasStaleInstance(file)),
