@@ -49,7 +49,10 @@ describe.skipIf(!canEnterMachine())('docs/how-to: keys', { timeout: LAN_TEST_TIM
       const fill = `value=$(head -c 100000 /dev/zero | tr '\\0' x)
       for at in 1 2 3 4 5 6 7 8 9 10; do confetctl put /old/$at "$value" || exit 0; done 2>&1`;
       expect(await lan.run('a', fill)).toContain('database space exceeded');
-      for (const label of ['delete', block, 'disarm', 'defrag']) await lan.follow('a', page, label);
+      // How many of the values fit depends on when the database is flushed.
+      expect(await lan.run('a', page.block('delete'))).toMatch(/^[1-9]\d*\n$/);
+      expect(page.outputOf('delete')).toMatch(/^[1-9]\d*\n$/);
+      for (const label of [block, 'disarm', 'defrag']) await lan.follow('a', page, label);
       expect(
         await lan.run(
           'a',
