@@ -114,6 +114,9 @@ describe.skipIf(!canEnterMachine() || !peers('etcd', 'etcdctl', 'etcdutl'))(
         for (const host of hosts) expect(checked).toMatch(new RegExp(`^(BLOCKED|FAILED) +${host} `, 'm'));
       };
       await eventually(check, { ...PATIENTLY, what: () => checked });
+      // A host whose hook fails is FAILED before it has seen the new store, and would then have nothing to accept.
+      for (const host of hosts)
+        await lan.expectOutput(host, 'confetctl render status || true', /^BLOCKED +\/etc\/servers\.conf/m);
     }
 
     test('under traffic, every server stays in every file, and every change reaches the hooks', async () => {
