@@ -4,24 +4,16 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { claimPort, writeFiles } from '../../support/daemon.js';
 import { peers } from '../../support/peers.js';
 import { expectShown } from '../../support/shown-output.js';
+import { mainFile } from '../how-to/nginx-host.js';
 import { Reader } from '../how-to/reader.js';
 import { Page } from '../operations/lan.js';
 
 /** Completes the page's part of the template, so that nginx needs nothing outside of its directory. */
 function template(part: string, directory: string, port: number): string {
-  const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
-    (name) => `${name}_temp_path ${directory}/tmp;`,
+  return mainFile(
+    directory,
+    `${part}\nserver { listen 127.0.0.1:${port}; location / { proxy_pass http://web; } }`,
   );
-  return `pid ${directory}/nginx.pid;
-error_log ${directory}/error.log;
-events {}
-http {
-access_log off;
-${paths.join('\n')}
-${part}
-server { listen 127.0.0.1:${port}; location / { proxy_pass http://web; } }
-}
-`;
 }
 
 test.skipIf(!peers('nginx'))(

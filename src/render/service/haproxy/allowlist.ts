@@ -94,7 +94,7 @@ export function allowlistOf({ major, minor, patch }: Version): Allowlist | undef
   if (branch === '2.6') return { ...BRANCH_2, branch };
   const withoutQueues = { ...BRANCH_3, branch, keywords: BRANCH_2.keywords };
   if (branch === '3.0' && patch < 11) return { ...withoutQueues, movesHttpServers: false };
-  // These can crash after the deletion of a server that has served a queue (HAProxy issue 3177).
+  // HAProxy 3.2.0 to 3.2.8 can crash after the deletion of a server that has served a queue (HAProxy issue 3177).
   if (branch === '3.2' && patch < 9) return withoutQueues;
   return ['3.0', '3.2', '3.4'].includes(branch) ? { ...BRANCH_3, branch } : undefined;
 }
