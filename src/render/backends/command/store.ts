@@ -48,10 +48,8 @@ export class CommandStore implements KeyStore {
     const text = await this.#output(signal);
     // JSON that was cut off may still be valid YAML, so it isn't left to the YAML parser.
     const isJson = /^\s*[{[]/.test(text);
-    const { keys, hasDocument, error } = await parseKeysFile(text, { name: 'its output', isJson });
+    const { keys, error } = await parseKeysFile(text, { name: 'its output', isJson, isList: true });
     if (error !== undefined) throw new Error(error);
-    // The exit code of a pipeline is only that of its last command.
-    if (!hasDocument) throw new Error('it has printed nothing: if there are no keys, let it print {}');
     return {
       keys: new Map([...keys].filter(([key]) => inSubtrees(subtrees, key))),
       description: this.nodes,

@@ -23,6 +23,11 @@ export interface KeysFileOptions {
    * second YAML document. Values keep their text, where confd would turn `1.10` into `1.1`.
    */
   readonly strict?: boolean;
+  /**
+   * Whether the caller takes the text for a whole list, and may delete the keys that it lacks. A text without keys must
+   * then be `{}` or `[]`, because a failed command leaves nothing in a pipe, and jq prints `null` for a missing field.
+   */
+  readonly isList?: boolean;
   /** Gets each name or key as it is written, and throws to reject the file. */
   readonly checkName?: (name: string) => void;
 }
@@ -40,7 +45,7 @@ export type KeysFile =
 /** Never throws. An error has the form `name:line:column: message` or `name: message`, and never quotes a value. */
 export async function parseKeysFile(
   text: string,
-  { name, isJson, strict = false, checkName }: KeysFileOptions,
+  { name, isJson, strict = false, isList = false, checkName }: KeysFileOptions,
 ): Promise<KeysFile> {
   const { value: root, error } = await parseText(text, isJson, strict);
   if (error !== undefined)
@@ -58,10 +63,17 @@ export async function parseKeysFile(
       flatten(root, { set, checkName });
       if (strict) rejectValueBesideChildren(keys);
     }
+    if (isList && keys.size === 0 && !isEmptyCollection(root))
+      return { error: `${name} has no values: if you mean no keys, write {}` };
     return { keys, hasDocument: root !== null && root !== undefined };
   } catch (error) {
     return { error: `${name}: ${messageOf(error)}` };
   }
+}
+
+function isEmptyCollection(value: unknown): boolean {
+  if (value instanceof Map) return value.size === 0;
+  return typeof value === 'object' && value !== null && Object.keys(value).length === 0;
 }
 
 const FLAT_FIELDS: readonly unknown[] = ['key', 'key_base64', 'value', 'value_base64'];

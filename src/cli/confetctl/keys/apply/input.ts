@@ -40,10 +40,8 @@ export async function parseKeys(
   options: Parameters<typeof parseKeysFile>[1],
 ): Promise<ReadonlyMap<string, string>> {
   const { name } = options;
-  const { keys, hasDocument, error } = await parseKeysFile(text, { ...options, strict: true });
+  const { keys, error } = await parseKeysFile(text, { ...options, strict: true, isList: true });
   if (error !== undefined) throw failure(error);
-  // This is what a failed command leaves in a pipe, and --prune would delete every key for it.
-  if (!hasDocument) throw failure(`${name} is empty: if you mean no keys, write {}`);
   for (const key of keys.keys()) {
     if (key.startsWith(RESERVED_DIRECTORY))
       throw failure(`${name}: the key ${goQuote(key)} is reserved for confetd: remove it`);

@@ -18,11 +18,7 @@ export async function parseList(bytes: Buffer, prefix: string, name: 'line' | 'o
   if (name === 'line' && !(text.startsWith('{') && text.trimEnd().endsWith('}')))
     throw failure("a line isn't a JSON object: print each list on one line, as jq -c does");
   const isJson = name === 'line' || /^\s*\{\s*"/.test(text);
-  const list = await parseKeys(text, prefix, { name: `its ${name}`, isJson, checkName });
-  // Text such as `error:` or {"items":null} has no keys either.
-  if (list.size === 0 && !['{}', '[]'].includes(text.replace(/\s/g, '')))
-    throw failure(`its ${name} has no values: if you mean no keys, write {}`);
-  return list;
+  return await parseKeys(text, prefix, { name: `its ${name}`, isJson, checkName });
 }
 
 /** Whoever can name a container or a service must not be able to replace the key of another. */

@@ -17,8 +17,8 @@ test.each([
 });
 
 test.each([
-  ['', 'is empty'],
-  ['null', 'is empty'],
+  ['', 'has no values'],
+  ['null', 'has no values'],
   ['error:', 'has no values'],
   ['{"items":[]}', 'has no values'],
   ['{"/w/a":"1"', 'not valid JSON'],
