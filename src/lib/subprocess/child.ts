@@ -4,7 +4,7 @@ import type { Options } from 'execa';
 import { messageOf, systemCode } from '../errors.js';
 import { type Clock, withTimeout } from '../io/clock.js';
 import { withChildStartLock } from '../linux/child-start.js';
-import { givenEnvironment } from '../masked-variables.js';
+import { inheritedEnvironment } from './environment.js';
 import { killAfter, type ProcessSet, processGroup } from './process-group.js';
 import { processTree } from './process-tree.js';
 import { argvOf } from './shell.js';
@@ -57,7 +57,7 @@ export async function loadChildStarter(
 ): Promise<StartChild> {
   const spawn = await loadSpawn();
   return (command) => {
-    const started = start(spawn, command, { detached: !sharesTerminal, env: givenEnvironment() });
+    const started = start(spawn, command, { detached: !sharesTerminal, env: inheritedEnvironment() });
     const { pid, exited, hasExited } = started;
     if (pid === undefined) return { pid, exited, signal: () => {}, terminate: async () => false };
     const child = control(started, sharesTerminal ? processTree(pid, hasExited) : processGroup(pid), clock);
@@ -72,7 +72,7 @@ export async function runInForeground(
   command: CommandSpec,
   added: Readonly<Record<string, string>>,
 ): Promise<ChildExit> {
-  return start(await loadSpawn(), command, { env: { ...givenEnvironment(), ...added } }).exited;
+  return start(await loadSpawn(), command, { env: { ...inheritedEnvironment(), ...added } }).exited;
 }
 
 /** A shell's exit code: 127 for not found, 126 for not executable, 128 plus the number of a signal. */

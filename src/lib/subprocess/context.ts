@@ -1,6 +1,5 @@
-import { givenEnvironment } from '../masked-variables.js';
 import { shellQuote } from '../text/shell-quote.js';
-import { commandEnvironment, searchPath } from './environment.js';
+import { commandEnvironment, inheritedEnvironment, searchPath } from './environment.js';
 import { dropPrivileges } from './setpriv.js';
 import { argvOf } from './shell.js';
 import type { CommandContext, CommandSpec } from './types.js';
@@ -42,7 +41,7 @@ export function invocationOf(
       '/bin/sh',
       ...argv,
     ],
-    env: { ...(inheritsVariables && givenEnvironment()), PATH, [SETUP]: setup.join('\n') },
+    env: { ...(inheritsVariables && inheritedEnvironment()), PATH, [SETUP]: setup.join('\n') },
   };
 }
 

@@ -1,3 +1,4 @@
+import { userInfo } from 'node:os';
 import { givenEnvironment } from '../masked-variables.js';
 
 /** Where daemons are installed. On Debian, the PATH of an ordinary user and that of cron lack these directories. */
@@ -15,9 +16,32 @@ export function searchPath(inherited: string | undefined): string {
   );
 }
 
-/** This process's environment with `added`, and with the {@link searchPath}. */
+/**
+ * The environment that other programs inherit. It has a HOME even if this process has none, as in a systemd unit without
+ * `User=`: git would ignore the account's settings, and `$HOME/file` would be `/file`.
+ */
+export function inheritedEnvironment(): NodeJS.ProcessEnv {
+  const env = givenEnvironment();
+  if (env.HOME) return env;
+  home ??= lookUpHome();
+  return { ...env, HOME: home };
+}
+
+/** Cached, because the lookup blocks the thread, and may ask a name service. */
+let home: string | undefined;
+
+function lookUpHome(): string {
+  try {
+    return userInfo().homedir;
+  } catch {
+    // A container may run with a user ID that has no account.
+    return '/';
+  }
+}
+
+/** The {@link inheritedEnvironment} with `added`, and with the {@link searchPath}. */
 export function commandEnvironment(added: Readonly<Record<string, string>> = {}): NodeJS.ProcessEnv {
-  const env = { ...givenEnvironment(), ...added };
+  const env = { ...inheritedEnvironment(), ...added };
   return { ...env, PATH: searchPath(env.PATH) };
 }
 

@@ -6,7 +6,7 @@ const DENIALS = [
   ],
   [
     /^sudo: The "no new privileges" flag is set/m,
-    "sudo doesn't work in confetd's unit: set NoNewPrivileges=no, ProtectKernelModules=no and LockPersonality=no there",
+    "sudo doesn't work in confetd's unit: remove NoNewPrivileges= there, and the settings that imply it, such as LockPersonality=",
   ],
   [
     /^sudo: a password is required/m,

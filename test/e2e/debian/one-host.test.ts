@@ -54,6 +54,31 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on one host of %s', (
     expect(await host.sh('confetd render; rm -r /etc/confd')).toMatch(/^confd$/m);
   });
 
+  const publicSettings = () => host.sh('find /etc/default /etc/confetd -type f -name "confetd*" -perm -o=r');
+
+  test('the settings, which may get a password, are private', async () => {
+    expect(await publicSettings()).toBe('');
+  });
+
+  test('the README’s site changes beside one that logs below /home, and hooks have a home', async () => {
+    const readme = new Page('../README.md');
+    await host.write(
+      '/etc/nginx/conf.d/blog.conf',
+      'server { listen 8090; access_log /home/blog/access.log; }\n',
+    );
+    await host.sh('mkdir /home/blog; systemctl reload nginx');
+    for (const file of ['templates/shop.hbs', 'conf.d/shop.toml'])
+      await host.write(`/etc/confetd/${file}`, readme.block(file));
+    await host.write(
+      '/etc/confetd/conf.d/log.toml',
+      `[[hook]]\nname = "log"\nkeys = ["/shop"]\ncommand = 'echo $CONFETD_KEY >>$HOME/keys.log'\n`,
+    );
+    await host.sh('systemctl restart confetd; confetctl put --wait --strict /shop/port 8081');
+    expect(await host.sh('curl -so /dev/null -w "%{http_code}" http://127.0.0.1:8081')).toBe('502');
+    expect(await host.sh('cat /root/keys.log')).toContain('/shop/port\n');
+    await host.sh('rm /etc/confetd/conf.d/{shop,log}.toml; systemctl restart confetd');
+  });
+
   test('a put reaches nginx', async () => {
     await addReadmeExample(host);
     await host.sh('systemctl reload confetd; confetctl put --wait /services/web/a 127.0.0.1:8001');
@@ -157,5 +182,12 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on one host of %s', (
     const confetctl = '. certs/admin/env; ETCDCTL_ENDPOINTS=https://127.0.0.11:2379 confetctl';
     expect((await host.sh(`${confetctl} render status 2>&1`)).replace(/\s+/g, ' ')).toContain(message);
     expect(await host.sh(`${confetctl} get --print-value-only /alice`)).toBe('1\n');
+  });
+
+  test('confetd-setup leaves no settings readable for all', async () => {
+    await host.run(
+      'touch /etc/default/confetd-render; chmod 644 /etc/default/confetd; confetd-setup certs/a',
+    );
+    expect(await publicSettings()).toBe('');
   });
 });

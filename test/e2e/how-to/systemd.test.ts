@@ -142,7 +142,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the page on systemd, on %s', (sui
       await host.sh('systemctl restart confetd');
       expect(await bind('127.0.0.1:8104')).toMatchObject({
         code: 1,
-        stdout: expect.stringMatching(/LockPersonality=no|NOPASSWD/),
+        stdout: expect.stringContaining('NOPASSWD'),
       });
     });
 

@@ -288,6 +288,6 @@ function writeAdvice(errno: string | undefined): string {
   if (errno === 'EACCES')
     return ': run confetd as a user who may write to dest or its directory, or change dest';
   return errno === 'EROFS'
-    ? ": mount a writable volume at dest or its directory, add it to ReadWritePaths= if confetd's unit protects it (as it does /home), or change dest"
+    ? ": mount a writable volume at dest or its directory, add it to ReadWritePaths= if confetd's unit protects it, or change dest"
     : '';
 }

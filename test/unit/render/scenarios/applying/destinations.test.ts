@@ -28,7 +28,7 @@ describe('destinations', () => {
     ['EACCES', 'run confetd as a user who may write to dest or its directory, or change dest'],
     [
       'EROFS',
-      "mount a writable volume at dest or its directory, add it to ReadWritePaths= if confetd's unit protects it (as it does /home), or change dest",
+      "mount a writable volume at dest or its directory, add it to ReadWritePaths= if confetd's unit protects it, or change dest",
     ],
   ])('says what to do about %s', async (code, advice) => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a');
