@@ -565,9 +565,9 @@ export class Renderer {
 
   /** Lets a supervised command start with the last good files if no keys have arrived. Repeats until it may start, or the keys arrive. */
   async #completeWithoutKeys(reported?: string): Promise<void> {
-    const { reporter, expansion, locks, writer, records, checker } = this.#parts;
+    const { reporter, expansion, locks, writer, records, pauses, checker } = this.#parts;
     const { log, files } = this.#deps;
-    const deps = { locks, writer, records, checker, files, policy: this.#policy };
+    const deps = { locks, writer, records, pauses, checker, files, policy: this.#policy };
     const isNeeded = (): boolean =>
       !this.#feed.loaded && !this.#loader.isEmpty && !this.#stopping.signal.aborted;
     if (!isNeeded()) return;

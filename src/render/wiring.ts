@@ -115,7 +115,14 @@ export function assemble(deps: RenderDeps, settings: AssemblySettings) {
   const records = new Records({ directory, clock, log });
   const pauses = new Pauses({ directory, clock, log });
   const backups = new Backups(files, stateDirectory, deps.makeTemporaryDirectory);
-  const writer = new FileWriter({ files, backups, stateDirectory, random, log });
+  const writer = new FileWriter({
+    files,
+    backups,
+    stateDirectory,
+    marksFiles: options.startsCommand,
+    random,
+    log,
+  });
   const journals = new Journals(directory, writer, log);
 
   // What the files should be.
@@ -137,6 +144,7 @@ export function assemble(deps: RenderDeps, settings: AssemblySettings) {
     ...{ clock, log, memory, resolver, env, sensitivity, pemParser, history, stopping },
     lastAnswers,
     distrustsEmptyStore: policy.distrustsEmptyStore,
+    distrustsEmptyLists: !options.startsCommand,
     acceptsSource: options.acceptSource,
     registeredKeys: settings.registeredKeys ?? (() => new Set<string>()),
     onRendered: (durationMs: number) => listener.meters.observe('render', durationMs),

@@ -40,7 +40,7 @@ const SUPERVISED_COMMAND = section(
     'confetd can start a service as its child process, which is useful in a container. Put the command after `--`, as in `confetd -- ./server`, or into the table `[exec]` of confd.toml.',
   ),
   paragraph(
-    'confetd starts the command once every file is up to date. A blocked file doesn’t delay the start if it already exists. If the backend delivers no keys within `--timeout`, the command starts with the files that are on the disk, provided that all of them exist and pass their checks.',
+    'confetd starts the command once every file is up to date. A blocked file doesn’t delay the start if confetd has rendered it earlier, and neither does a paused file that exists. If the backend delivers no keys within `--timeout`, the command starts with the files that are on the disk, provided that confetd has rendered all of them and they pass their checks.',
   ),
   paragraph(
     'The command counts as the service of every file whose resource has neither `service` nor `reload_cmd`. When such a file changes, confetd restarts the command, or sends it the `reload_signal`. That happens at most once a second, and never with `--sync-only`. If the command then exits within `healthy_for`, or fails its `probe`, confetd restores the previous files and starts the command again. Sending a signal doesn’t prove that the command has loaded the files, so after a signal they are up to date with a warning.',

@@ -41,6 +41,11 @@ type EntryWarnings = Readonly<Record<'unused' | 'absent', EntryWarning | undefin
 export interface KeyGuardDeps {
   /** Whether a file is kept if the store has none of its keys. A one-shot run replaces it, as confd does. */
   readonly distrustsEmptyStore: boolean;
+  /**
+   * Whether somebody else's file is kept while one of its lists is empty. False if confetd starts the program: the file
+   * then serves nobody yet, and is usually the default of a container's image.
+   */
+  readonly distrustsEmptyLists: boolean;
   /** `--accept-source` */
   readonly acceptsSource: boolean;
   /** The keys that conf.d registers. They come back by themselves in a store that has lost everything. */
@@ -104,6 +109,7 @@ export class KeyGuard {
     const behind = hasChanged ? this.checkSource(record, lookups.keys, true) : undefined;
     if (behind !== undefined) return behind;
 
+    const { distrustsEmptyLists } = this.#deps;
     const isTakeover = this.#appliesTo(lookups) && isUnknown(record);
     const vanished = await this.#vanished(record, lookups, wasRedefined);
     return keysMissing({
@@ -111,9 +117,12 @@ export class KeyGuard {
       takeover: isTakeover
         ? {
             use: this.#inStore(this.#keyUse(record, lookups), lookups),
-            wasBlocked: lostKeys,
+            wasBlocked: distrustsEmptyLists && lostKeys,
             // The files of confd's resources, which name no service, are replaced as confd does.
-            emptyLists: lookups.resource.service === undefined ? [] : emptyLists(lookups, skipped),
+            emptyLists:
+              distrustsEmptyLists && lookups.resource.service !== undefined
+                ? emptyLists(lookups, skipped)
+                : [],
           }
         : undefined,
       vanished: vanished?.entries ?? [],

@@ -5,6 +5,8 @@ import { ACL, attributeNames, getAttribute, setAttribute } from '../../lib/linux
 /** Attributes that aren't copied, because they describe the old content, or would give the new content privileges. */
 const NOT_COPIED: ReadonlySet<string> = new Set(['security.capability', 'security.ima', 'security.evm']);
 
+const RENDERED_MARK = 'user.confetd.rendered';
+
 // The format of an ACL, from linux/posix_acl_xattr.h: a version, then entries in the order of their tags.
 const VERSION = 2;
 const HEADER_BYTES = 4;
@@ -45,6 +47,19 @@ export function copyAttributes(from: number, to: number, mode: number): readonly
   const entries = decode(acl).map((one) => ({ ...one, permissions: ofMode.get(one.tag) ?? one.permissions }));
   setAttribute(to, ACL, encode(entries));
   return errors;
+}
+
+/** Marks an open file as rendered by confetd. */
+export function setMark(file: number): void {
+  try {
+    setAttribute(file, RENDERED_MARK, Buffer.from('1'));
+  } catch {
+    // Not every file system has extended attributes. The file then counts as somebody else's, which is the safe side.
+  }
+}
+
+export function hasMark(file: number): boolean {
+  return attributeNames(file).includes(RENDERED_MARK);
 }
 
 /** Lets more users and groups read an open file. Does nothing on a file system without ACLs. */

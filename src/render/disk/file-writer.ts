@@ -53,6 +53,11 @@ export interface FileWriterDeps {
   readonly backups: Backups;
   /** Undefined if there are no journals. */
   readonly stateDirectory: string | undefined;
+  /**
+   * Whether rendered files are marked as such. A supervised command must not start with the file that came with its
+   * image, and without a state directory, nothing else tells that file from the one of the last run.
+   */
+  readonly marksFiles?: boolean;
   readonly random: Random;
   readonly log: Log;
 }
@@ -88,7 +93,7 @@ export class FileWriter {
     return this.#stage(
       { path, stageDir, inPlace },
       file && path,
-      wanted,
+      this.#deps.marksFiles === true ? { ...wanted, isMarked: true } : wanted,
       content,
       (uid ?? gid ?? owner ?? group) !== undefined,
     );
@@ -217,6 +222,12 @@ export class FileWriter {
       log.warn({ dest }, `Target config ${dest} has been restored`);
     }
     await this.sync(path).catch(unlessMissing);
+  }
+
+  /** Whether an earlier process has marked the file as rendered. Never fails. */
+  async isMarked(dest: string): Promise<boolean> {
+    const { files, marksFiles = false } = this.#deps;
+    return marksFiles && (await files.isMarked(dest).catch(() => false));
   }
 
   /** Whether an earlier process has left a change of a file unfinished, and without a journal. Changes nothing. */
@@ -379,7 +390,7 @@ export class FileWriter {
       if (systemCode(error) !== 'EPERM' || needsOwner) throw error;
       return files.create(
         temporary,
-        { mode: withoutSetId(attributes.mode), uid: undefined, gid: undefined },
+        { ...attributes, mode: withoutSetId(attributes.mode), uid: undefined, gid: undefined },
         content,
         like,
       );

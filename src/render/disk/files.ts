@@ -16,6 +16,8 @@ export interface Attributes {
   readonly mode: number;
   readonly uid: number | undefined;
   readonly gid: number | undefined;
+  /** Makes `create` mark the file as rendered by confetd, if its file system has extended attributes. */
+  readonly isMarked?: boolean;
 }
 
 /** The mode of a file for another owner. With its set-user-ID or set-group-ID bit, it would run as that owner. */
@@ -50,6 +52,8 @@ export interface RenderFiles {
    * larger than MAX_FILE_BYTES.
    */
   read(path: string): Promise<FileNow | undefined>;
+  /** Whether the file, or one that it has replaced, was written with `isMarked`. */
+  isMarked(path: string): Promise<boolean>;
   /**
    * Creates a file that has its mode and owner before its first byte, and the ACL and extended attributes of the file
    * `like`. EEXIST if the name is taken. On failure, no file is left.

@@ -16,6 +16,7 @@ export function isolatedFiles(clock: Clock, log: Log): RenderFiles {
   return {
     resolve: isolate(operations.resolve, log),
     read: isolate(operations.read, log),
+    isMarked: isolate(operations.isMarked, log),
     create: isolate(operations.create, log),
     async createCheckCopy(staged, ...rest) {
       const path = await createCheckCopy(staged, ...rest);
@@ -42,6 +43,7 @@ export function fileOperations(files: RenderFiles) {
   return {
     resolve: onPath('resolve', (path) => files.resolve(path)),
     read: { ...onPath('read', (path) => files.read(path)), bytes: sizeOf },
+    isMarked: onPath('isMarked', (path) => files.isMarked(path)),
     create: write('create', (...args) => files.create(...args)),
     createCheckCopy: write(
       'createCheckCopy',

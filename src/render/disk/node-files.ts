@@ -28,7 +28,7 @@ import { describeUser, type Entry, isTrusted, openFile, renameFile, withEntry } 
 import { ConfetdError, isAddonError, messageOf, systemCode, systemError } from '../../lib/index.js';
 import { BlockingWritePolicy, type Clock, type Log, sleep } from '../../lib/io/index.js';
 import { planCopy, planOwnCopy, removeTemporary } from './check-copy.js';
-import { allowReading, copyAttributes } from './extended-attributes.js';
+import { allowReading, copyAttributes, hasMark, setMark } from './extended-attributes.js';
 import { type Attributes, type CheckCopy, type FileNow, MAX_FILE_BYTES, type RenderFiles } from './files.js';
 
 /** Maximum process ID on 64-bit Linux. */
@@ -88,6 +88,15 @@ export class NodeRenderFiles implements RenderFiles {
     }
   }
 
+  async isMarked(path: string): Promise<boolean> {
+    const { file } = openFile(path, constants.O_RDONLY, READ_ONLY);
+    try {
+      return hasMark(file);
+    } finally {
+      closeSync(file);
+    }
+  }
+
   create(path: string, attributes: Attributes, content: Buffer, like?: string): Promise<void> {
     return this.#limit(() =>
       this.#create(path, attributes, like, (file) => {
@@ -135,6 +144,7 @@ export class NodeRenderFiles implements RenderFiles {
     const file = atName(path, ({ handle }) => openSync(handle, 'wx', isFinal ? attributes.mode : 0o600));
     try {
       setOwner(file, attributes);
+      if (attributes.isMarked === true) setMark(file);
       if (like !== undefined) this.#inherit(like, file, attributes.mode);
       setMode(file, attributes);
       await write(file);

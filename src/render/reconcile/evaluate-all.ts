@@ -51,6 +51,7 @@ export async function takeOver(
   if (file.takeover !== 'due') return;
   file.takeover = 'done';
   if (await writer.recover(file.resource, file.record.value.applied?.sha256)) file.takeover = 'restored';
+  file.wasMarked = await writer.isMarked(file.dest);
 }
 
 /** Never rejects. */

@@ -1,7 +1,7 @@
 /** Decides, without any keys, whether a supervised command may start with the files that are in place. */
 import { messageOf } from '../../lib/index.js';
 import { inRole, type Resource } from '../confdir/index.js';
-import type { ManagedFile } from '../desired/index.js';
+import type { ManagedFile, Pauses } from '../desired/index.js';
 import { type Records, type RenderFiles, readDestination } from '../disk/index.js';
 import { describeReason, type Policy, type Reason } from '../model/index.js';
 import type { Checker, FileInPlace } from './commands/checker.js';
@@ -12,13 +12,14 @@ import type { ReloadGroup } from './reload-group.js';
 export interface LastGoodDeps extends Pick<EvaluateDeps, 'locks' | 'writer'> {
   readonly files: RenderFiles;
   readonly records: Pick<Records, 'ofItems'>;
+  readonly pauses: Pick<Pauses, 'reason'>;
   readonly checker: Checker;
   readonly policy: Pick<Policy, 'runsCommands'>;
 }
 
 /**
- * Returns why it may not, or undefined if all files exist, none is in the middle of a change, and they pass their checks.
- * `parents` are the resources with a `for_each`. Never rejects.
+ * Returns why it may not, or undefined if all files are confetd's own or paused, none is in the middle of a change, and they
+ * pass their checks. `parents` are the resources with a `for_each`. Never rejects.
  */
 export async function problemOfFilesInPlace(
   controller: Controller,
@@ -50,6 +51,9 @@ async function problemOfGroup(group: ReloadGroup, deps: LastGoodDeps): Promise<s
     if (file.resource.absent) continue;
     const content = (await readDestination(dest, deps.files))?.content;
     if (content === undefined) return missing(dest);
+    await record.load();
+    if (file.isUnmanaged && deps.pauses.reason(dest) === undefined)
+      return `nothing shows that confetd has rendered ${dest}`;
     if (!policy.runsCommands) continue;
     const resource = inRole(file.resource, [content]);
     const revision = record.value.applied?.revision ?? 0;

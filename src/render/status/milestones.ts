@@ -1,16 +1,19 @@
 import type { FileSet, ManagedFile } from '../desired/index.js';
-import { type RenderEvent, type StateName, stateOf } from '../model/index.js';
+import { type StateName, stateOf } from '../model/index.js';
+import type { Reporter } from './reporter.js';
+
+type MilestoneReporter = Pick<Reporter, 'emit' | 'onStartDelayed'>;
 
 /** Events that are emitted once per process: every file was tried, and every file is there. */
 export class Milestones {
-  readonly #emit: (event: RenderEvent) => void;
+  readonly #reporter: MilestoneReporter;
   #next: 'ready' | 'complete' | undefined = 'ready';
   #written = 0;
   /** A file that prevents the next event. While it does, the others needn't be examined. */
   #straggler: ManagedFile | undefined;
 
-  constructor(emit: (event: RenderEvent) => void) {
-    this.#emit = emit;
+  constructor(reporter: MilestoneReporter) {
+    this.#reporter = reporter;
   }
 
   onWritten(): void {
@@ -22,10 +25,12 @@ export class Milestones {
     if (this.#next === 'ready' && this.#all(files, wasTried)) {
       this.#next = 'complete';
       this.#emitReady([...files], revision);
+      const unusable = [...files].find(({ isUsable }) => !isUsable);
+      if (unusable !== undefined) this.#reporter.onStartDelayed(unusable);
     }
     if (this.#next === 'complete' && this.#all(files, ({ isUsable }) => isUsable)) {
       this.#next = undefined;
-      this.#emit({ type: 'complete', revision });
+      this.#reporter.emit({ type: 'complete', revision });
     }
   }
 
@@ -42,7 +47,7 @@ export class Milestones {
       file.finished === undefined || file.isSuperseded ? 'Pending' : stateOf(file.reason),
     );
     const count = (state: StateName): number => states.filter((other) => other === state).length;
-    this.#emit({
+    this.#reporter.emit({
       type: 'ready',
       revision,
       written: this.#written,

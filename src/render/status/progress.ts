@@ -41,7 +41,7 @@ export interface ProgressDeps {
     readonly serviceGroups: Iterable<Pick<ReloadGroup, 'health' | 'members'>>;
   };
   readonly sensitivity: Pick<Sensitivity, 'isSensitive'>;
-  readonly reporter: Pick<Reporter, 'emit' | 'meters'>;
+  readonly reporter: Pick<Reporter, 'emit' | 'meters' | 'onStartDelayed'>;
   readonly options: Pick<RenderOptions, 'syncOnly' | 'skipsUnavailable' | 'storeFlags'>;
 }
 
@@ -78,7 +78,7 @@ export class Progress {
       hasArrived: (revision) =>
         deps.feed.state.fields.sourceState !== 'lost' && revision <= this.#receivedRevision(),
     });
-    this.#milestones = new Milestones((event) => deps.reporter.emit(event));
+    this.#milestones = new Milestones(deps.reporter);
   }
 
   /** Records a commit with the files that it has marked dirty. Callers may wait for its effect from now on. */

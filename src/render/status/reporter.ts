@@ -74,6 +74,12 @@ export class Reporter implements Listener {
     this.#deps.onEvent?.(event);
   }
 
+  /** All files have been tried, and a supervised command can't start with this one. */
+  onStartDelayed({ dest }: ManagedFile): void {
+    if (this.#awaitsCommand)
+      this.#deps.log.warn({ dest }, `the supervised command doesn't start until ${dest} is up to date`);
+  }
+
   activity(activity: Activity): void {
     this.#deps.onActivity?.(activity);
   }

@@ -61,9 +61,30 @@ test.each([
   ['vault', '--auth-type=token', '--auth-token=a'],
 ])('so does a host whose backend is %s', async (backend, ...flags) => {
   const cwd = confdir();
-  writeFiles(cwd, { 'a.out': '1\n' });
+  writeFiles(cwd, { 'keys.yaml': 'a: 1\n' });
+  const earlier = start(cwd, ['--backend', 'file=keys.yaml']);
+  await earlier.printed('running with 1');
+  await earlier.end('SIGTERM');
   const node = `${backend === 'redis' ? '' : 'http://'}127.0.0.1:${await claimPort()}`;
   const host = start(cwd, ['--backend', backend, '--node', node, ...flags]);
   await host.printed('running with 1');
   expect(await host.end('SIGTERM')).toEqual({ code: 0, signal: null });
+});
+
+test('the file of an image is never served: not while the store is down, nor because a list is empty', async () => {
+  const store = await Daemon.start({ args: ['--no-render'] });
+  await store.confetctl('put', '/a', '1');
+  await store.stop();
+  const cwd = confdir();
+  writeFiles(cwd, {
+    'a.out': 'welcome\n',
+    'templates/a.tmpl': '{{getv "/a"}}{{range gets "/a/deny/*"}}no{{end}}\n',
+  });
+  const host = start(cwd, ['--backend', 'etcdv3', '--node', store.url, '--watch']);
+  await host.printed('the supervised command waits');
+  await store.restart();
+  await host.printed('running with');
+  await host.end('SIGTERM');
+  expect(host.stdout).toBe('running with 1\n');
+  await store.stop();
 });

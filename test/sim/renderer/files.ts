@@ -59,6 +59,11 @@ export class SimulatedFiles implements RenderFiles {
     this.process = process.id;
   }
 
+  /** This file system has no attribute for the mark. */
+  async isMarked(): Promise<boolean> {
+    return false;
+  }
+
   isRunning(process: number): boolean {
     return process === this.process;
   }

@@ -88,6 +88,8 @@ export class ManagedFile {
    * change, and has yet to record that a reload is due.
    */
   takeover: 'due' | 'restored' | 'done' = 'due';
+  /** Whether this process has found the file with the mark of an earlier one: see `FileWriterDeps.marksFiles`. */
+  wasMarked = false;
   #definition: Definition;
   #dirty: Dirty | undefined;
   /** The changes that the running reconcile has taken from `#dirty`, and whether it has found that the file differs. */
@@ -159,8 +161,16 @@ export class ManagedFile {
     return result?.type === 'deferred' ? result.reason : undefined;
   }
 
+  /** Whether confetd has never rendered the file at the destination, which may have come with a container's image. */
+  get isUnmanaged(): boolean {
+    return this.record.value.applied === undefined && !this.wasMarked && !this.resource.absent;
+  }
+
+  /** Whether a supervised command may start with the file that is in place. */
   get isUsable(): boolean {
-    return this.#latest?.isUsable === true || awaitsStart(this.reason);
+    const { reason } = this;
+    const isPaused = (reason?.code === 'GroupBlocked' ? reason.cause : reason)?.code === 'Paused';
+    return (this.#latest?.isUsable === true && (isPaused || !this.isUnmanaged)) || awaitsStart(reason);
   }
 
   /** Whether the file has been marked dirty, and no reconcile has finished that work yet. */

@@ -1,6 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
+import { WEB } from '../support/service-pair.js';
 
 const TIMEOUT_MS = 10_000;
 
@@ -40,10 +41,21 @@ describe('a supervised command whose keys don’t arrive', () => {
   });
 
   it('waits while a file is missing', async () => {
-    const rig = await withoutKeys(new Rig().template('x', '$/a'), resource('x'));
+    const rig = await withoutKeys(await rendered(resource('x')), resource('x'));
+    await rig.files.remove('/out/x');
     expect(await verdictOf(rig)).toContain("/out/x doesn't exist");
     expect(isComplete(rig)).toBe(false);
     rig.files.put('/out/x', '1');
+    await rig.advance(TIMEOUT_MS);
+    await vi.waitUntil(() => isComplete(rig), { timeout: 30_000, interval: 1 });
+  });
+
+  it('doesn’t start with a file that confetd has never rendered, unless that is paused', async () => {
+    const rig = await withoutKeys(new Rig().template('x', '$/a'), resource('x'));
+    rig.files.put('/out/x', 'welcome');
+    expect(await verdictOf(rig)).toContain('nothing shows that confetd has rendered /out/x');
+    expect(isComplete(rig)).toBe(false);
+    await rig.renderer.pause('/out/x', 0, 'me');
     await rig.advance(TIMEOUT_MS);
     await vi.waitUntil(() => isComplete(rig), { timeout: 30_000, interval: 1 });
   });
@@ -62,9 +74,10 @@ describe('a supervised command whose keys don’t arrive', () => {
     'never starts with half of a swap; state directory: %s',
     async (stateDirectory) => {
       const pair = ['x', 'y'].map((name) => resource(name, { groupName: 'pair', reloadCmd: 'reload' }));
+      const settings = { stateDirectory, options: { startsCommand: true } };
       const found = new Set<string>();
       for (let step = 0, isFinished = false; !isFinished; step++) {
-        const first = new Rig({ source: sourceOf({ '/a': '1' }), stateDirectory });
+        const first = new Rig({ source: sourceOf({ '/a': '1' }), ...settings });
         await first
           .template('x', '$/a')
           .template('y', '$/a')
@@ -74,7 +87,7 @@ describe('a supervised command whose keys don’t arrive', () => {
           first.files.crashed.then(() => false),
           first.put({ '/a': '2' }).then(() => true),
         ]);
-        const rig = new Rig({ files: first.files.reboot('all'), stateDirectory, keysTimeoutMs: TIMEOUT_MS });
+        const rig = new Rig({ files: first.files.reboot('all'), ...settings, keysTimeoutMs: TIMEOUT_MS });
         const crashed = `${rig.out('x')}${rig.out('y')}`;
         found.add(crashed);
         await rig.renderer.start();
@@ -97,5 +110,39 @@ describe('a supervised command whose keys don’t arrive', () => {
     const lost = await withoutKeys(await rendered(sites), sites);
     await lost.files.remove('/out/one');
     expect(await verdictOf(lost)).toContain("/out/one doesn't exist");
+  });
+});
+
+describe('a supervised command in a container whose image has the file', () => {
+  function container(template: string, keys: Record<string, string>): Rig {
+    const rig = new Rig({ source: sourceOf(keys), options: { startsCommand: true } });
+    rig.files.put('/out/x', 'welcome');
+    return rig.template('x', template);
+  }
+
+  it('starts with the rendered file, although one of its lists is empty', async () => {
+    const rig = await container('$/a */deny/*', { '/a': '1' }).start(resource('x', WEB));
+    expect([rig.out('x'), isComplete(rig)]).toEqual(['1 ', true]);
+  });
+
+  it.each<[string, string, Partial<Resource>]>([
+    ['an empty store', '*/s/* */deny/*', {}],
+    ['a missing key', '$/s/a */deny/*', {}],
+    ['min_entries', '*/s/* */deny/*', { minEntries: 1 }],
+  ])('waits while %s keeps the image’s file in place', async (_cause, template, more) => {
+    const rig = await container(template, {}).start(
+      resource('x', { ...WEB, subtrees: ['/deny', '/s'], ...more }),
+    );
+    expect([rig.out('x'), isComplete(rig)]).toEqual(['welcome', false]);
+    expect(rig.log.join('\n')).toContain("the supervised command doesn't start until /out/x is up to date");
+    await rig.put({ '/s/a': '1' });
+    expect([rig.out('x'), isComplete(rig)]).toEqual(['1 ', true]);
+  });
+
+  it('starts with a blocked file that confetd has rendered earlier', async () => {
+    const guarded = resource('x', { subtrees: ['/a'], minEntries: 1 });
+    const { files } = await rendered(guarded);
+    const rig = await new Rig({ files: files.reboot('all'), source: sourceOf({}, 9) }).start(guarded);
+    expect([rig.status('x').state, rig.out('x'), isComplete(rig)]).toEqual(['blocked', '1', true]);
   });
 });

@@ -81,10 +81,10 @@ describe('an existing file whose keys the store lacks', () => {
   it.each([
     ['servers: */s/*', 'blocked'],
     ['servers: $/s/a', 'failed'],
-  ])('counts as present for a supervised command: %s is %s', async (template, state) => {
+  ])('does not count as present for a supervised command: %s is %s', async (template, state) => {
     const rig = await wiped().template('x', template).start(resource('x'));
     expect(rig.status('x').state).toBe(state);
-    expect(rig.events.filter(({ type }) => type === 'complete')).toHaveLength(1);
+    expect(rig.events.filter(({ type }) => type === 'complete')).toEqual([]);
   });
 
   it('does not count as present where a key is there and its render fails', async () => {

@@ -2,6 +2,7 @@ import { basename, dirname } from 'node:path';
 import type { Attributes, FileNow, RenderFiles } from '../../../../../src/render/disk/files.js';
 
 interface Inode {
+  isMarked?: boolean;
   content: Uint8Array;
   mode: number;
   uid: number;
@@ -58,6 +59,10 @@ export class MemoryFiles implements RenderFiles {
     });
   }
 
+  async isMarked(path: string): Promise<boolean> {
+    return this.#names.get(path)?.isMarked === true;
+  }
+
   isRunning(process: number): boolean {
     return this.running.has(process);
   }
@@ -103,8 +108,10 @@ export class MemoryFiles implements RenderFiles {
     const next = new MemoryFiles([...this.#directories]);
     const keep = (names: ReadonlyMap<string, Inode>, directory: string): void => {
       for (const [path, inode] of names) {
-        if (dirname(path) === directory)
-          next.put(path, textOf(inode.content) ?? '', inode.mode, inode.changedAtMs, inode.number);
+        if (dirname(path) !== directory) continue;
+        next.put(path, textOf(inode.content) ?? '', inode.mode, inode.changedAtMs, inode.number);
+        const copy = next.#names.get(path);
+        if (copy !== undefined && inode.isMarked === true) copy.isMarked = true;
       }
     };
     for (const directory of this.#directories) {
@@ -159,6 +166,7 @@ export class MemoryFiles implements RenderFiles {
       changedAtMs: this.wallMs(),
       number: ++inodes,
       acl: like === undefined ? undefined : this.#names.get(like)?.acl,
+      ...((attributes.isMarked ?? this.#names.get(like ?? '')?.isMarked) && { isMarked: true }),
     };
     this.#bind(path, inode);
     try {
