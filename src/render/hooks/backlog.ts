@@ -1,5 +1,5 @@
 import type { Checkpoint } from './checkpoints.js';
-import { EventQueue } from './event-queue.js';
+import { DEFAULT_LIMITS, EventQueue } from './event-queue.js';
 import {
   concatInputs,
   type Gap,
@@ -24,10 +24,21 @@ export class Backlog {
   /** The events of the first run since the last success. */
   #oldest: Delivery | undefined;
   /** Later events that the current run includes. */
-  #included: HookInput | undefined;
+  #included: (HookInput & { readonly bytes: number }) | undefined;
   /** The rest of a delivery that was split, the next one last. */
   #parts: Delivery[] = [];
-  readonly #queue = new EventQueue();
+  readonly #queue: EventQueue;
+
+  /** If the source can resume, no event is dropped, and the caller has to limit {@link queued}. */
+  constructor(canResume: boolean) {
+    this.#queue = new EventQueue(DEFAULT_LIMITS, canResume ? 'keep' : 'drop');
+  }
+
+  /** The size of the queue, with the events that return to it if the current run fails. */
+  get queued(): { readonly count: number; readonly bytes: number } {
+    const { count = 0, bytes = 0 } = this.#included ?? {};
+    return { count: count + this.#queue.count, bytes: bytes + this.#queue.bytes };
+  }
 
   get isEmpty(): boolean {
     return !this.hasBegun && this.#included === undefined && this.#queue.isEmpty;
@@ -79,7 +90,9 @@ export class Backlog {
     }
     if (!isRetry) return this.#oldest;
     const { input } = this.#oldest;
-    this.#included = this.#queue.drain();
+    const { bytes } = this.#queue;
+    const later = this.#queue.drain();
+    this.#included = later && { ...later, bytes };
     return { input: this.#included === undefined ? input : concatInputs(input, this.#included), checkpoint };
   }
 

@@ -4,22 +4,29 @@ import type { Gap, HookBatch, HookInput } from './input.js';
 export interface QueueLimits {
   /**
    * Limits for the events, and for the bytes of their keys and values, that are kept individually. Above either one,
-   * only the last event of each key is kept, and a gap reports the others.
+   * the queue overflows.
    */
   readonly maxEvents: number;
   readonly maxBytes: number;
-  /** Maximum number of keys in that case; the oldest ones are dropped. */
+  /** Maximum number of keys after an overflow with `drop`; the oldest ones are dropped. */
   readonly maxKeys: number;
 }
 
-const DEFAULT_LIMITS: QueueLimits = { maxEvents: 10_000, maxBytes: 8 << 20, maxKeys: 100_000 };
+/**
+ * What a queue does above its limits. `keep`: nothing, because its owner stops adding events. `merge`: it keeps only the
+ * last event of each key. `drop`: it also limits the keys, and reports a gap.
+ */
+export type Overflow = 'keep' | 'merge' | 'drop';
+
+export const DEFAULT_LIMITS: QueueLimits = { maxEvents: 10_000, maxBytes: 8 << 20, maxKeys: 100_000 };
 
 /** Limit for the keys and values after compaction, as a multiple of `maxBytes`. */
 const MAX_BYTES_FACTOR = 8;
 
-/** The events that wait for a hook's next run, in order and with bounded memory. */
+/** The events that wait for a hook's next run, in order. */
 export class EventQueue {
   readonly #limits: QueueLimits;
+  readonly #overflow: Overflow;
   #events: HookEvent[] = [];
   #bytes = 0;
   #count = 0;
@@ -32,7 +39,8 @@ export class EventQueue {
   #compactAt: number;
   #compactAtBytes: number;
 
-  constructor(limits: QueueLimits = DEFAULT_LIMITS) {
+  constructor(limits: QueueLimits = DEFAULT_LIMITS, overflow: Overflow = 'drop') {
+    this.#overflow = overflow;
     this.#limits = limits;
     this.#compactAt = limits.maxEvents;
     this.#compactAtBytes = limits.maxBytes;
@@ -48,6 +56,11 @@ export class EventQueue {
 
   get events(): readonly HookEvent[] {
     return this.#events;
+  }
+
+  /** An upper estimate of the events' memory. */
+  get bytes(): number {
+    return this.#bytes;
   }
 
   /** The number of changes that the events represent. */
@@ -93,11 +106,12 @@ export class EventQueue {
     for (const event of input.events) {
       this.#events.push(event);
       this.#bytes += estimateBytes(event);
+      if (this.#overflow === 'keep') continue;
       if (this.#events.length > this.#compactAt || this.#bytes > this.#compactAtBytes) this.#compact();
     }
     this.#count += input.count;
     this.#gap = input.gap ?? this.#gap;
-    if (this.#events.length < total)
+    if (this.#overflow === 'drop' && this.#events.length < total)
       this.#gap = { cause: this.#gap?.cause ?? 'dropped', revision: input.revision };
     this.#revision = input.revision;
   }
@@ -113,7 +127,7 @@ export class EventQueue {
     const { maxEvents, maxBytes, maxKeys } = this.#limits;
     let bytes = [...last.values()].reduce((sum, event) => sum + estimateBytes(event), 0);
     // The latest events of all keys may still exceed the limits; then the oldest are dropped.
-    for (const [key, event] of last) {
+    for (const [key, event] of this.#overflow === 'drop' ? last : []) {
       if (last.size <= maxKeys && (bytes <= maxBytes * MAX_BYTES_FACTOR || last.size === 1)) break;
       last.delete(key);
       bytes -= estimateBytes(event);
@@ -126,6 +140,10 @@ export class EventQueue {
 }
 
 /** Upper estimate: two bytes per UTF-16 code unit, plus the overhead of the event. */
-function estimateBytes({ key, value, previous = '' }: HookEvent): number {
+export function estimateBytes({
+  key,
+  value,
+  previous = '',
+}: Pick<HookEvent, 'key' | 'value' | 'previous'>): number {
   return 2 * (key.length + value.length + previous.length) + 100;
 }

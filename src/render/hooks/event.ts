@@ -1,4 +1,5 @@
 import { bytesOf, hasLoneBytes } from '../../lib/text/index.js';
+import type { Hook } from '../confdir/index.js';
 
 /** One change of one key, as hooks see it. Keys and values are exact: see lib/text/byte-text.ts. */
 export interface HookEvent {
@@ -24,6 +25,11 @@ export interface HookEvent {
 export function changeOfPut(value: string, previous: string | undefined): HookEvent['change'] {
   if (previous === undefined) return 'created';
   return previous === value ? 'unchanged' : 'changed';
+}
+
+/** Leaves out the puts that change nothing, unless the hook asks for them. */
+export function eventsToRun(events: readonly HookEvent[], { onUnchanged }: Hook): readonly HookEvent[] {
+  return events.filter(({ change }) => change !== 'unchanged' || onUnchanged === 'run');
 }
 
 /**

@@ -65,6 +65,17 @@ export class HookFeed {
     );
   }
 
+  clone(): HookFeed {
+    const copy = new HookFeed({ ...this.#options, start: this.#checkpoint });
+    copy.#known = this.#known && new Map(this.#known);
+    copy.#sourceRevision = this.#sourceRevision;
+    copy.#unconfirmed = this.#unconfirmed;
+    copy.#startedAt = this.#startedAt;
+    copy.#seenUntil = this.#seenUntil;
+    copy.#restoredAt = this.#restoredAt;
+    return copy;
+  }
+
   snapshot(snapshot: Snapshot): HookBatch {
     const { origin, revision, pairs, layers } = snapshot;
     // A position in another store means nothing to a new hook, and is no reason for a gap.

@@ -4,7 +4,7 @@ import type { Hook } from '../confdir/index.js';
 import { explain, type Reason } from '../model/index.js';
 import type { Checkpoint } from './checkpoints.js';
 import { coalesceEvents, type HookEvent } from './event.js';
-import { EventQueue } from './event-queue.js';
+import { DEFAULT_LIMITS, EventQueue } from './event-queue.js';
 import type { HostGate } from './host-gate.js';
 import { type HookBatch, type HookInput, hasWork, lacksRevision } from './input.js';
 import type { Intake } from './intake.js';
@@ -70,13 +70,14 @@ export class FileGate {
   readonly #closing = new AbortController();
   /** The changes that the files are asked about, one for each key, and those that have arrived since. */
   #examined: HookInput | undefined;
-  readonly #later = new EventQueue();
+  readonly #later: EventQueue;
   #state: GateState = { is: 'Open' };
   #checkpoint: Checkpoint | undefined;
   #wakeUp = new AbortController();
 
   constructor(deps: FileGateDeps) {
     this.#deps = deps;
+    this.#later = new EventQueue(DEFAULT_LIMITS, deps.intake.canResume ? 'merge' : 'drop');
   }
 
   get state(): GateState {
@@ -173,7 +174,7 @@ export class FileGate {
       revision = await hosts.poll(checkpoint.origin, examined, own !== undefined);
       if (revision !== undefined) break;
       // A later change may correct what a host has rejected. Otherwise it waits, so that steady changes can't starve the hook.
-      const isOutdated = this.#later.gap !== undefined || (hosts.awaited.isStuck && !this.#later.isEmpty);
+      const isOutdated = this.#isLaterIncomplete || (hosts.awaited.isStuck && !this.#later.isEmpty);
       if (own === undefined || isOutdated || signal.aborted || this.hosts === undefined) return undefined;
       this.#wakeUp = new AbortController();
       await sleep(clock, backoffMs(polls, HOSTS_POLL_BACKOFF), this.#wakeUp.signal);
@@ -190,8 +191,12 @@ export class FileGate {
     const { intake } = this.#deps;
     await intake.catchUp(revision, this.#closing.signal);
     const seen = intake.checkpoint;
-    // A gap may stand for changes up to the revision, so it has to be examined with the others.
-    return seen?.origin === origin && seen.revision >= revision && this.#later.gap === undefined;
+    return seen?.origin === origin && seen.revision >= revision && !this.#isLaterIncomplete;
+  }
+
+  /** A gap or a merged event may stand for changes of any revision, so it has to be examined with the earlier ones. */
+  get #isLaterIncomplete(): boolean {
+    return this.#later.gap !== undefined || this.#later.count > this.#later.events.length;
   }
 
   /** Asks the files about all that is held. Returns a checkpoint for the examined changes if they may be released. */

@@ -17,7 +17,7 @@ import { hasHistory, LeaseGuard, populatedIn } from '../guards/index.js';
 import { explain } from '../model/index.js';
 import { Blockage, type LossCause } from './blockage.js';
 import type { Checkpoint } from './checkpoints.js';
-import type { HookEvent } from './event.js';
+import { eventsToRun, type HookEvent } from './event.js';
 import { differences, HookFeed } from './feed.js';
 import { type HookBatch, hasWork } from './input.js';
 import { isHookKey } from './keys.js';
@@ -117,6 +117,11 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
 
   resumeFrom(): Checkpoint | undefined {
     return this.#feed.resumeFrom();
+  }
+
+  /** Returns an independent feed without guards, which continues where this one is. */
+  fork(): HookFeed {
+    return this.#feed.clone();
   }
 
   snapshot(snapshot: Snapshot): void {
@@ -262,7 +267,7 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     hasEnded?: (cause: LossCause) => boolean,
   ): void {
     const { hook, onChanges, onBatch } = this.#options;
-    const { subtrees, onUnchanged } = hook();
+    const { subtrees } = hook();
     const events = this.#expiring?.events.concat(arrived.events) ?? arrived.events;
     this.#expiring?.timer.cancel();
     this.#expiring = undefined;
@@ -277,10 +282,7 @@ export class GuardedFeed implements Omit<SourceListener, 'connected' | 'disconne
     const { revision } = arrived;
     const batch =
       blockage === undefined || isLost
-        ? {
-            ...arrived,
-            events: events.filter(({ change }) => change !== 'unchanged' || onUnchanged === 'run'),
-          }
+        ? { ...arrived, events: eventsToRun(events, hook()) }
         : { revision, events: blockage.changes, gap: { cause: blockage.gap, revision } };
     if (hasWork(batch)) onChanges(batch);
     onBatch(isLost ? { revision, events: [] } : batch);

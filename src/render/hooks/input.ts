@@ -9,7 +9,7 @@ export interface Gap {
   /**
    * `compacted`: the store has discarded that part of its history. `no_history`: the backend keeps none. `replaced`: the
    * store is another one, or was restored from a backup. `blocked`: the hook was blocked while its keys seemed lost.
-   * `dropped`: too many changes were waiting for the hook.
+   * `dropped`: too many changes were waiting for the hook, and the backend has no history.
    */
   readonly cause: (typeof GAP_CAUSES)[number];
   readonly revision: number;

@@ -1,10 +1,19 @@
 import type { Clock, Log } from '../../lib/io/index.js';
-import type { Source, SourcePosition, SourceSubscription } from '../backends/index.js';
+import {
+  type ChangeBatch,
+  revisionOfChange,
+  type Source,
+  type SourcePosition,
+  type SourceSubscription,
+} from '../backends/index.js';
 import type { Hook } from '../confdir/index.js';
 import { hasHistory } from '../guards/index.js';
+import type { Backlog } from './backlog.js';
 import type { Checkpoint } from './checkpoints.js';
+import { DEFAULT_LIMITS, estimateBytes } from './event-queue.js';
 import { GuardedFeed } from './guarded-feed.js';
-import type { HookBatch } from './input.js';
+import { type HookBatch, hasWork } from './input.js';
+import { Lookahead } from './lookahead.js';
 
 /** Number of batches whose revisions are remembered separately. */
 const MAX_EVENT_RANGES = 1_024;
@@ -14,20 +23,46 @@ export interface IntakeDeps {
   readonly clock: Clock;
   readonly log: Log;
   readonly hook: () => Hook;
+  readonly queued: () => Backlog['queued'];
+  /** The number of events with which the queue is full, if the source can resume. Only tests set it. */
+  readonly maxQueuedEvents?: number | undefined;
+  /** Called when the source has been read further, while the hook is behind. */
+  readonly onLookahead: () => void;
   /** Called whenever the checkpoint has moved, possibly without events. */
   readonly onBatch: (batch: HookBatch) => void;
-  /** Called when an outage or a block begins or ends. */
+  /** Called when an outage or a block begins or ends, and when the hook is no longer behind. */
   readonly onChange: () => void;
 }
 
-/** The subscription of one hook, which tracks how far the source has been read, and which revisions had events. */
+/** One subscription to the source. */
+interface Reader {
+  readonly closed: AbortController;
+  subscription?: SourceSubscription;
+  hasSnapshot?: boolean;
+  /** Set during an outage. */
+  error?: string | undefined;
+}
+
+/**
+ * Reads the changes of one hook, and tracks how far the source has been read, and which revisions had events.
+ *
+ * When the hook's queue is full and the source can resume, the hook is *behind*: its feed stays at its position, and the
+ * live subscription goes to a {@link Lookahead}. Whenever the hook has emptied its queue, a second subscription replays
+ * the history until the queue is full again. The replay that reaches the newest event becomes the live subscription.
+ */
 export class Intake {
   readonly #deps: IntakeDeps;
   /** The revisions of the batches that had events or a gap, ascending. The first range may stand for many. */
   readonly #eventRanges: { from: number; readonly to: number }[] = [];
   #lastBatchRevision = 0;
   #feed: GuardedFeed | undefined;
-  #subscription: SourceSubscription | undefined;
+  #live: Reader | undefined;
+  #replay: Reader | undefined;
+  /** Set while the hook is behind. */
+  #lookahead: Lookahead | undefined;
+  #snapshotBytes = 0;
+  /** Resolves when the subscriptions that were closed have ended. */
+  #closing: Promise<unknown> = Promise.resolve();
   #outage: { readonly error: string; readonly since: number } | undefined;
 
   constructor(deps: IntakeDeps) {
@@ -53,9 +88,23 @@ export class Intake {
     return this.#feed?.checkpoint;
   }
 
-  /** How far the source has been read. Only while the hook is blocked is that further than the checkpoint. */
+  /** How far the source has been read. Only while the hook is behind or blocked is that further than the checkpoint. */
   get received(): SourcePosition | undefined {
-    return this.checkpoint?.guard?.blockage?.received ?? this.checkpoint;
+    return this.#lookahead?.resumeFrom() ?? this.checkpoint?.guard?.blockage?.received ?? this.checkpoint;
+  }
+
+  /** Whether changes have been left in the store's history. */
+  get isBehind(): boolean {
+    return this.#lookahead !== undefined;
+  }
+
+  /** The number of changes that have been left in the store's history. */
+  get count(): number {
+    return this.#lookahead?.count ?? 0;
+  }
+
+  get hasWorkWithoutRevision(): boolean {
+    return this.#lookahead?.hasWorkWithoutRevision === true;
   }
 
   /** Whether the hook gets no changes, because its keys seem lost. */
@@ -85,12 +134,15 @@ export class Intake {
 
   /** Subscribes to the changes after `start`, or without it, to those from now on. See `HookFeedOptions`. */
   open(start: Checkpoint | undefined, declaredAt: SourcePosition | undefined): void {
-    const { source, hook, onBatch, onChange } = this.#deps;
+    const { onBatch, onChange } = this.#deps;
     const feed = new GuardedFeed({
       ...this.#deps,
       start,
       declaredAt,
-      onChanges: (batch) => this.#addRange(batch),
+      onChanges: (batch) => {
+        this.#lookahead?.onReplayed(batch);
+        if (!this.isBehind || batch.revision >= this.newestEventRevision) this.#addRange(batch);
+      },
       onBatch: (batch) => {
         this.#lastBatchRevision = batch.revision;
         onBatch(batch);
@@ -98,14 +150,15 @@ export class Intake {
       onBlockChange: onChange,
     });
     this.#feed = feed;
-    this.#subscription = source.subscribe(hook().subtrees, {
-      resumeFrom: () => feed.resumeFrom(),
-      snapshot: (snapshot) => feed.snapshot(snapshot),
-      changes: (batch) => feed.changes(batch),
-      newest: (revision) => feed.newest(revision),
-      connected: () => this.#setError(undefined),
-      disconnected: (reason) => this.#setError(reason),
-    });
+    this.#live = { closed: new AbortController() };
+    this.#subscribe(this.#live, feed);
+  }
+
+  /** Refills the queue from the store's history, if the hook is behind. */
+  replay(): void {
+    if (this.#feed === undefined || !this.isBehind || this.#replay !== undefined) return;
+    this.#replay = { closed: new AbortController() };
+    this.#subscribe(this.#replay, this.#feed);
   }
 
   /** Whether there may have been an event of one of these revisions. */
@@ -115,12 +168,83 @@ export class Intake {
 
   /** See `SourceSubscription.catchUp`. */
   async catchUp(revision: number, signal: AbortSignal): Promise<void> {
-    await this.#subscription?.catchUp?.(revision, signal);
+    const live = this.#live;
+    await live?.subscription?.catchUp?.(revision, AbortSignal.any([signal, live.closed.signal]));
+    if (live !== this.#live) await this.catchUp(revision, signal);
   }
 
   async close(): Promise<void> {
-    await this.#subscription?.close();
+    this.#unsubscribe(this.#live);
+    this.#unsubscribe(this.#replay);
+    await this.#closing;
     this.#feed?.close();
+  }
+
+  #subscribe(reader: Reader, feed: GuardedFeed): void {
+    const { source, hook } = this.#deps;
+    const target = () => (reader === this.#live ? this.#lookahead : undefined) ?? feed;
+    const isOpen = (): boolean => !reader.closed.signal.aborted;
+    const receive = (isDeferrable: boolean, pass: () => void): void => {
+      if (isOpen() && isDeferrable && this.#isFull()) this.#fallBehind(reader, feed);
+      if (!isOpen()) return;
+      pass();
+      this.#endReplayIfCaughtUp(feed);
+    };
+    const setError = (error: string | undefined): void => {
+      reader.error = error;
+      if (isOpen()) this.#updateOutage();
+    };
+    reader.subscription = source.subscribe(hook().subtrees, {
+      resumeFrom: () => target().resumeFrom(),
+      snapshot: (snapshot) => {
+        this.#snapshotBytes = snapshot.pairs.reduce((sum, pair) => sum + estimateBytes(pair), 0);
+        reader.hasSnapshot = true;
+        receive(true, () => target().snapshot(snapshot));
+      },
+      changes: (batch) => receive(canDefer(batch, feed.resumeFrom()), () => target().changes(batch)),
+      newest: (revision) => receive(false, () => target().newest(revision)),
+      connected: () => setError(undefined),
+      disconnected: setError,
+    });
+  }
+
+  #unsubscribe(reader: Reader | undefined): void {
+    reader?.closed.abort();
+    this.#closing = Promise.all([this.#closing, reader?.subscription?.close()]).then(() => undefined);
+  }
+
+  #isFull(): boolean {
+    const { queued, maxQueuedEvents = DEFAULT_LIMITS.maxEvents } = this.#deps;
+    const { count, bytes } = queued();
+    // Each replay begins with a snapshot, so reading much less than that would take quadratic time for large values.
+    const maxBytes = Math.max(DEFAULT_LIMITS.maxBytes, this.#snapshotBytes);
+    return this.canResume && (count >= maxQueuedEvents || bytes >= maxBytes);
+  }
+
+  /** Stops passing what a reader gets to the hook's feed. */
+  #fallBehind(reader: Reader, feed: GuardedFeed): void {
+    this.#lookahead ??= new Lookahead(feed.fork(), this.#deps.hook, (batch) => {
+      if (hasWork(batch)) this.#addRange(batch);
+      this.#deps.onLookahead();
+    });
+    if (reader !== this.#replay) return;
+    this.#unsubscribe(reader);
+    this.#replay = undefined;
+    this.#updateOutage();
+  }
+
+  #endReplayIfCaughtUp(feed: GuardedFeed): void {
+    const replay = this.#replay;
+    if (replay?.hasSnapshot !== true) return;
+    if ((feed.resumeFrom()?.revision ?? 0) < (this.#lookahead?.replayUntil ?? 0)) return;
+    const revision = this.received?.revision ?? 0;
+    this.#unsubscribe(this.#live);
+    this.#live = replay;
+    this.#replay = this.#lookahead = undefined;
+    // A caller may be waiting for a revision without events, which only the previous subscription has reported.
+    void this.catchUp(revision, replay.closed.signal);
+    this.#updateOutage();
+    this.#deps.onChange();
   }
 
   #addRange({ events, gap, revision }: HookBatch): void {
@@ -134,7 +258,8 @@ export class Intake {
     if (ranges[0] !== undefined) ranges[0].from = 0;
   }
 
-  #setError(error: string | undefined): void {
+  #updateOutage(): void {
+    const error = this.#live?.error ?? this.#replay?.error;
     const { source, clock, log, hook, onChange } = this.#deps;
     const fields = { hook: hook().name, source: source.name };
     if (error === this.#outage?.error) return;
@@ -143,4 +268,10 @@ export class Intake {
     this.#outage = error === undefined ? undefined : { error, since: this.#outage?.since ?? clock.wallMs() };
     onChange();
   }
+}
+
+/** Whether a batch has changes, and a replay from `position` would find them. See `ChangeBatch` for changes that come late. */
+function canDefer({ changes }: ChangeBatch, position: SourcePosition | undefined): boolean {
+  const isLate = (revision: number): boolean => revision > 0 && revision <= (position?.revision ?? 0);
+  return changes.length > 0 && !changes.some((change) => isLate(revisionOfChange(change)));
 }

@@ -83,7 +83,7 @@ export class HookWaits {
     const hasArrived = received.revision >= wanted;
     if (hasHistory && hasArrived && since !== undefined && !intake.hasEventsIn(since, revision))
       return failedThrough === undefined && gate.state.is !== 'Held' ? 'delivered' : 'failedEarlier';
-    if (hasArrived && intake.isBlocked) return 'failed';
+    if (hasArrived && intake.isBlocked && !intake.isBehind) return 'failed';
     // The result must not depend on whether another host has already run the hook.
     if (hasArrived && hook.isPaused && hook.isShared) return 'failed';
     const hasPassed = own?.origin === received.origin && own.revision >= wanted;
@@ -94,7 +94,7 @@ export class HookWaits {
     if (hook.isPaused && activity.is !== 'Running' && activity.is !== 'Starting') return 'failed';
     if (failedThrough !== undefined && failedThrough >= needed) return failed;
     // The awaited change may correct the failure, so retry now instead of after the backoff.
-    if ((gate.checkpoint?.revision ?? 0) >= needed) {
+    if (intake.isBehind || (gate.checkpoint?.revision ?? 0) >= needed) {
       if (failedThrough !== undefined) retry();
     } else if (gate.hosts?.isStuck === true) {
       return failed;

@@ -11,7 +11,7 @@ import { Executor, type ExecutorDeps } from './executor.js';
 import { FileGate, type HookFiles } from './file-gate.js';
 import { HostGate } from './host-gate.js';
 import { type Gap, type HookBatch, hasWork, lacksRevision } from './input.js';
-import { Intake } from './intake.js';
+import { Intake, type IntakeDeps } from './intake.js';
 import { precedesStart, type RevisionsOfChange } from './missed.js';
 import { Pacer } from './pacer.js';
 import { loopOf, situationOf } from './reasons.js';
@@ -33,7 +33,7 @@ export interface HookPauses {
   onChange(listener: () => void): void;
 }
 
-export interface HookWorkerDeps extends ExecutorDeps {
+export interface HookWorkerDeps extends ExecutorDeps, Pick<IntakeDeps, 'maxQueuedEvents'> {
   readonly pauses: HookPauses;
   readonly source: Source;
   readonly files: HookFiles;
@@ -63,7 +63,7 @@ export class HookWorker {
   readonly #deps: HookWorkerDeps;
   readonly #intake: Intake;
   readonly #gate: FileGate;
-  readonly #backlog = new Backlog();
+  readonly #backlog: Backlog;
   readonly #pacer: Pacer;
   readonly #executor: Executor;
   readonly #waits: HookWaits;
@@ -102,7 +102,13 @@ export class HookWorker {
     this.#checkpoint = checkpoint;
     this.#deps = deps;
     const common = { ...deps, hook: () => this.#hook, onChange: () => this.#notify() };
-    const intake = new Intake({ ...common, onBatch: (batch) => this.#onReceived(batch) });
+    const intake = new Intake({
+      ...common,
+      queued: () => this.#backlog.queued,
+      onBatch: (batch) => this.#onReceived(batch),
+      onLookahead: () => this.#waits.update(),
+    });
+    this.#backlog = new Backlog(intake.canResume);
     this.#intake = intake;
     const id = sharedId(hook);
     const hosts = id === undefined ? undefined : new HostGate(id, common);
@@ -118,7 +124,7 @@ export class HookWorker {
         checkpoint: this.#checkpoint,
         activity: this.#activity,
         hasWorkWithoutRevision: () =>
-          this.#backlog.hasWorkWithoutRevision || this.#gate.hasWorkWithoutRevision,
+          [this.#backlog, this.#gate, intake].some((stage) => stage.hasWorkWithoutRevision),
         failedThrough: this.#failure?.through,
         isPaused: this.#pause !== undefined,
         isShared: id !== undefined,
@@ -155,7 +161,7 @@ export class HookWorker {
       block: this.guard?.block,
       deliveredRevision: this.#checkpoint?.revision ?? 0,
       wantedRevision: this.#intake.newestEventRevision,
-      backlog: this.#backlog.count + this.#gate.count,
+      backlog: this.#backlog.count + this.#gate.count + this.#intake.count,
       lastRun: this.#executor.lastRun,
       loopKey: this.#pacer.loopKey,
       totals: { ...this.#executor.totals, ...this.#totals },
@@ -286,7 +292,8 @@ export class HookWorker {
       return activity.is === 'Uncoordinated' ? activity : { is: 'AwaitingHosts', awaited };
     if (gate.is === 'Held') return { is: 'Held', by: gate.by };
     if (activity.is !== 'Idle') return activity;
-    if (this.#backlog.isEmpty) return gate.is === 'Open' ? activity : { is: 'AwaitingFiles' };
+    if (this.#backlog.isEmpty && gate.is !== 'Open') return { is: 'AwaitingFiles' };
+    if (this.#backlog.isEmpty) return this.#intake.isBehind ? { is: 'Running' } : activity;
     if (dueInMs <= 0) return { is: 'Running' };
     if (this.#pacer.loopKey !== undefined) return { is: 'Looping' };
     return { is: this.#hook.wait === undefined ? 'Running' : 'Debouncing' };
@@ -333,6 +340,7 @@ export class HookWorker {
     const delivered = { origin, revision: shared && needsPosition ? await this.#synchronize(shared) : 0 };
     if (this.#dueAtMs() <= this.#deps.clock.monotonicMs())
       return await (shared === undefined ? this.#run() : this.#runExclusively(shared, delivered));
+    if (this.#backlog.isEmpty) this.#intake.replay();
     this.#advanceIfIdle();
     this.#setActivity({ is: 'Idle' });
     if (shared === undefined || this.#backlog.isEmpty) return await this.#sleep();
@@ -462,6 +470,8 @@ export class HookWorker {
     const { signal } = this.#cancelRun;
     const cancelled = lockLost === undefined ? signal : AbortSignal.any([signal, lockLost]);
     const origin = this.#intake.canResume ? checkpoint.origin : undefined;
+    // A change that is only in the history can't correct a failure of this run.
+    const through = (this.#intake.isBehind ? this.#intake.received : undefined) ?? checkpoint;
     this.#setActivity({ is: 'Running' });
     const run = await this.#executor.execute(this.#hook, delivery.input, origin, cancelled);
     this.#pacer.endRun();
@@ -473,7 +483,7 @@ export class HookWorker {
         await this.#advance(delivery.checkpoint);
       } else {
         this.#backlog.rollBack();
-        if (run !== undefined) this.#fail(run, checkpoint.revision);
+        if (run !== undefined) this.#fail(run, through.revision);
       }
     } finally {
       this.#activity = { is: 'Idle' };

@@ -66,6 +66,8 @@ export class Hooks {
       ...deps,
       ...receivers(this.#world, process, this.#checks),
       source,
+      // With a short queue, a hook often has to catch up from the history.
+      maxQueuedEvents: this.#dice.pick([1, 3, 10_000]),
       files: renderer.forHooks,
       pauses: renderer.pauses,
       readFile: async (path) => (await deps.files.read(path))?.content,

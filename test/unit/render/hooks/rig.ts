@@ -17,7 +17,7 @@ import type { Hook } from '../../../../src/render/confdir/types.js';
 import { NO_COORDINATOR } from '../../../../src/render/hooks/coordinator.js';
 import type { HookFiles } from '../../../../src/render/hooks/file-gate.js';
 import { HookSet } from '../../../../src/render/hooks/hook-set.js';
-import type { HookRun } from '../../../../src/render/hooks/report.js';
+import type { HookReport, HookRun } from '../../../../src/render/hooks/report.js';
 import { VirtualClock } from '../../../sim/clock.js';
 import { queueDeps } from '../../fleet/queue/support.js';
 import type { Connection, fleetStore } from '../../fleet/support.js';
@@ -39,6 +39,8 @@ export class HistorySource implements Source {
   readonly store: Store | undefined;
   canResume = true;
   origin = 'c';
+  /** For hosts that are created later. If set, the history is also replayed one revision at a time. */
+  maxQueuedEvents: number | undefined;
   #revision = 1;
   #compacted = 0;
   readonly #log: { readonly revision: number; readonly change: Change }[] = [];
@@ -52,6 +54,10 @@ export class HistorySource implements Source {
 
   get revision(): number {
     return this.store?.member.revision ?? this.#revision;
+  }
+
+  get subscriptions(): number {
+    return this.#listeners.size;
   }
 
   /** Changes a key, or deletes it if the value is null. Returns the revision. */
@@ -95,10 +101,18 @@ export class HistorySource implements Source {
       const currentRevision = this.revision;
       const isResumed = this.canResume && from?.origin === this.origin && from.revision >= this.#compacted;
       const start = isResumed ? Math.min(from.revision, currentRevision) : currentRevision;
-      listener.snapshot({ ...this.#at(start), currentRevision });
-      const changes = this.#log.filter(({ revision }) => revision > start).map(({ change }) => change);
-      listener.changes({ revision: currentRevision, changes, committedAtMs: undefined });
       this.#listeners.add(listener);
+      listener.snapshot({ ...this.#at(start), currentRevision });
+      const step = this.maxQueuedEvents === undefined ? currentRevision : 1;
+      for (let after = start; after <= currentRevision; after += step) {
+        const revision = Math.min(after + step, currentRevision);
+        const entries = this.#log.filter((entry) => entry.revision > after && entry.revision <= revision);
+        listener.changes({
+          revision,
+          changes: entries.map(({ change }) => change),
+          committedAtMs: undefined,
+        });
+      }
     });
     const close = async (): Promise<void> => {
       timer.cancel();
@@ -146,6 +160,7 @@ export class Host {
   send: SendHttp = async () => undefined;
   verdict: HookFiles['verdict'] = async () => ({ is: 'applied', revision: 0 });
   hasReceived: HookFiles['hasReceived'] = () => true;
+  onReport: (report: HookReport) => void = () => {};
   members: readonly string[] = [];
   running = 0;
   commandMs = 100;
@@ -199,6 +214,7 @@ export class Host {
       });
     this.hooks = new HookSet({
       source,
+      maxQueuedEvents: source.maxQueuedEvents,
       run,
       send: (...args) => this.send(...args),
       readFile: async (path) => (disk.has(path) ? Buffer.from(disk.get(path) ?? '') : undefined),
@@ -223,7 +239,10 @@ export class Host {
               log,
               members: async () => this.members.map((member) => Member.fromPartial({ name: member })),
             }),
-      onChange: (_report, run) => run && this.runs.push(run),
+      onChange: (report, run) => {
+        if (run !== undefined) this.runs.push(run);
+        this.onReport(report);
+      },
     });
   }
 
