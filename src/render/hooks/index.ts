@@ -3,8 +3,9 @@
  *
  * Each hook runs one command at a time, and receives its events in order, as JSON lines on standard input. A `[[hook]]`
  * gets each event at least once, so its command must be idempotent: a failed run is retried, and after a restart the hook
- * resumes from its checkpoint in the store's history. If that is impossible, it is notified of the gap. Memory is bounded: a
- * hook that falls far behind gets only the last event of each key, and is notified of that gap too.
+ * resumes from its checkpoint in the store's history. If that is impossible, it is notified of the gap.
+ * Memory is bounded: a hook that falls far behind reads its backlog from the history. If the source has none, the hook
+ * gets only the last event of each key, and is notified of that gap too.
  *
  * An operator may skip the events of a failed run, and with `once = "cluster"` a host discards those that another
  * one has delivered (`coordinator.ts`).
