@@ -31,7 +31,7 @@ export class WebhookClient {
 
   /** `origin` is that of the source, if it has a history. Never rejects, and quotes no secret. */
   async post(
-    { name, batch, timeoutMs }: Hook,
+    { name, batch, timeoutMs, patterns, subtrees }: Hook,
     webhook: Webhook,
     input: HookInput,
     origin: string | undefined,
@@ -46,7 +46,10 @@ export class WebhookClient {
     });
     try {
       const own = [...webhook.headers, ...(await this.#readHeaders(webhook.headersFile))];
-      const changes = this.#changesOf(input, origin).map((change) => ({ hook: name, ...change }));
+      const changes = this.#changesOf(input, origin, patterns ?? subtrees).map((change) => ({
+        hook: name,
+        ...change,
+      }));
       const body = JSON.stringify(batch ? changes : changes[0]);
       const headers = {
         'content-type': 'application/json',
@@ -83,14 +86,26 @@ export class WebhookClient {
       });
   }
 
-  #changesOf(input: HookInput, origin: string | undefined): readonly { readonly id: string }[] {
+  /**
+   * Installations with default settings have the same origin, so an ID also depends on the value that was written or
+   * deleted. The ID of a gap depends on the hook's `keys`, because several hooks may share a receiver.
+   */
+  #changesOf(
+    input: HookInput,
+    origin: string | undefined,
+    keys: readonly string[],
+  ): readonly { readonly id: string }[] {
     const { events, gap } = input;
     const changes = events.map((event) => ({
-      id: this.#idOf(event, origin, event.modRevision, [event.type, event.key]),
+      id: this.#idOf(event, origin, event.modRevision, [
+        event.type,
+        event.key,
+        event.type === 'put' ? event.value : (event.previous ?? ''),
+      ]),
       ...eventJson(event),
     }));
     if (gap === undefined) return changes;
-    const id = this.#idOf(gap, origin, gap.revision, ['gap', gap.cause]);
+    const id = this.#idOf(gap, origin, gap.revision, ['gap', gap.cause, ...keys.toSorted()]);
     return [...changes, { id, ...{ type: 'gap', ...gap } }];
   }
 

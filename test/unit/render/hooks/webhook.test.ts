@@ -72,6 +72,30 @@ test.each([302, 400, 404])('status %i blocks the hook until it is retried or ski
   expect(host.state).toBe('Idle');
 });
 
+test('stores with the same cluster ID give different changes of one revision different ids', async () => {
+  const ids = new Set<string>();
+  for (const value of ['1.0', '2.0']) {
+    const { source, bodies } = await setup();
+    await source.put('/a/x', value);
+    await source.put('/a/x', null);
+    for (const { id } of bodies()) ids.add(id);
+  }
+  expect(ids.size).toBe(4);
+});
+
+test('the gaps of hooks with different keys have different ids', async () => {
+  const ids = new Set<string>();
+  for (const subtree of ['/a', '/b']) {
+    const { source, host, bodies, start } = await setup({ ...HOOK, subtrees: [subtree] });
+    const restarted = host.crash();
+    await source.put('/other');
+    source.compact();
+    await start(restarted);
+    ids.add(bodies()[0].id);
+  }
+  expect(ids.size).toBe(2);
+});
+
 test('a batch is one array', async () => {
   const { source, bodies } = await setup({ ...HOOK, batch: true });
   await source.putAll(['/a/x', '/a/y']);
