@@ -63,7 +63,7 @@ For the last rows, we restart the daemon and change a key as soon as the store r
     title: 'Hooks',
     about: `A hook is a command that confetd runs when keys change. We compare a hook on confetd’s own store with \`etcdctl watch -- sh -c …\` on etcd. The first row measures from writing a key until the command has written the value to a file, with 20 ms between the puts.
 
-For the second row, 20 clients put 500 values, and we measure until the last value is in a file. etcdctl starts a shell for each change. confetd passes all waiting changes to one run, and saves its position after each run. Nearly all of confetd’s time is spent on the puts themselves.`,
+For the second row, 20 clients put 500 values, and we measure until the last value is in a file. etcdctl starts a shell for each change. With \`batch = true\`, confetd passes all waiting changes to one run, and saves its position after each run. Nearly all of confetd’s time is spent on the puts themselves.`,
   },
   fleet: {
     title: 'A thousand hosts',

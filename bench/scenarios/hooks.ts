@@ -28,12 +28,12 @@ async function start(program: string) {
   const directory = await makeDirectory('hooks');
   const out = join(directory, 'out');
   const echo = (name: string): string => `echo "$ETCD_WATCH_VALUE" >>${out}/${name}`;
-  const hook = (name: string, command: string): string =>
-    `[[hook]]\nkeys = ["/${name}"]\ncommand = '${command}'\n`;
+  const hook = (name: string, command: string, batch: boolean): string =>
+    `[[hook]]\nkeys = ["/${name}"]\ncommand = '${command}'\nbatch = ${batch}\n`;
   await writeConfdir(directory, []);
   await writeFile(
     join(directory, 'conf.d/hooks.toml'),
-    hook('one', echo('one')) + hook('many', `cat >>${out}/many`),
+    hook('one', echo('one'), false) + hook('many', `cat >>${out}/many`, true),
   );
   const server = await (program === 'confetd'
     ? Server.start('confetd', [`--confdir=${directory}`])

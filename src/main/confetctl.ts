@@ -79,8 +79,9 @@ function write(stream: NodeJS.WriteStream, output: Output): Promise<void> {
 async function execute(
   command: readonly string[],
   env: Readonly<Record<string, string>>,
+  stdin?: 'inherit' | 'ignore',
 ): Promise<CommandExit> {
-  const exit = await (await import('../lib/subprocess/index.js')).runInForeground(command, env);
+  const exit = await (await import('../lib/subprocess/index.js')).runInForeground(command, env, stdin);
   if (exit.failure === undefined) return exit;
   const reason = GO_ERRORS[exit.code];
   return { failure: reason === undefined ? exit.failure : `fork/exec ${command[0]}: ${reason}` };

@@ -99,9 +99,13 @@ export interface CliDeps {
   configDigest(confdir: string): Promise<string>;
   /**
    * Runs a command on this process's terminal with additional environment variables, and waits for it to exit. Never
-   * rejects.
+   * rejects. With `ignore`, its standard input is /dev/null.
    */
-  execute(command: readonly string[], env: Readonly<Record<string, string>>): Promise<CommandExit>;
+  execute(
+    command: readonly string[],
+    env: Readonly<Record<string, string>>,
+    stdin?: 'inherit' | 'ignore',
+  ): Promise<CommandExit>;
   /** Returns a signal that aborts on SIGINT or SIGTERM. After this call, they no longer terminate the process. */
   interruptSignal(): AbortSignal;
 }

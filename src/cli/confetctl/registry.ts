@@ -48,7 +48,7 @@ export const COMMANDS_BY_HEADING: Readonly<Record<string, Commands>> = {
   Keys: {
     apply: lazyCommand(apply, 'apply', 'checks the keys of a file, and stores them in one transaction'),
     del: lazyCommand(del, 'del', 'deletes one key, a prefix or a range'),
-    'exec-watch': lazyCommand(execWatch, 'execWatch', 'runs a command when keys change, one run at a time'),
+    'exec-watch': lazyCommand(execWatch, 'execWatch', 'runs a command for each change, one run at a time'),
     export: lazyCommand(exportKeys, 'exportKeys', 'prints keys as a YAML or JSON file'),
     get: lazyCommand(get, 'get', 'reads one key, a prefix or a range'),
     history: lazyCommand(history, 'history', 'shows who changed a key, and when'),

@@ -71,8 +71,12 @@ export async function loadChildStarter(
 export async function runInForeground(
   command: CommandSpec,
   added: Readonly<Record<string, string>>,
+  stdin: 'inherit' | 'ignore' = 'inherit',
 ): Promise<ChildExit> {
-  return start(await loadSpawn(), command, { env: { ...inheritedEnvironment(), ...added } }).exited;
+  return start(await loadSpawn(), command, {
+    stdio: [stdin, 'inherit', 'inherit'],
+    env: { ...inheritedEnvironment(), ...added },
+  }).exited;
 }
 
 /** A shell's exit code: 127 for not found, 126 for not executable, 128 plus the number of a signal. */
@@ -109,7 +113,7 @@ function start(spawn: Spawn, command: CommandSpec, options: Options): Started {
     hasExited: () => true,
   });
   try {
-    const { child, failure } = withChildStartLock(() => spawn(argv, { ...options, stdio: 'inherit' }));
+    const { child, failure } = withChildStartLock(() => spawn(argv, { stdio: 'inherit', ...options }));
     if (child.pid === undefined) return notStarted(failure());
     return {
       pid: child.pid,

@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import type { CommandSpec } from '../../lib/subprocess/index.js';
 import { expandVariables } from './environment.js';
 import { readHookKeys } from './keys.js';
 import { readWait } from './reloading.js';
@@ -10,6 +11,21 @@ const DEFAULT_TIMEOUT_MS = 60_000;
 /** A name and a value of RFC 9110, in ASCII. */
 const HEADER = /^([\w!#$%&'*+.^`|~-]+):([\t -~]*)$/;
 const FRAMING_HEADERS = ['content-length', 'transfer-encoding', 'connection', 'upgrade', 'expect'];
+/** The environment variables that describe a single change, which a command with `batch = true` doesn't get. */
+const CHANGE_VARIABLES = [
+  'CONFETD_KEY',
+  'CONFETD_VALUE',
+  'CONFETD_CHANGE',
+  'CONFETD_PREVIOUS',
+  'ETCD_WATCH_KEY',
+  'ETCD_WATCH_VALUE',
+  'ETCD_WATCH_ACTION',
+  'ETCD_WATCH_EVENT_TYPE',
+  'ETCD_WATCH_REVISION',
+  'ETCD_WATCH_MODIFIED_INDEX',
+] as const;
+
+export type ChangeVariable = (typeof CHANGE_VARIABLES)[number];
 
 /** Reads a `[[hook]]`. `number` counts these tables in the file, from 1. Returns undefined if it has nothing to run. */
 export function readHook(fields: Fields, number: number, context: FileContext): Hook | undefined {
@@ -25,10 +41,11 @@ export function readHook(fields: Fields, number: number, context: FileContext): 
     timeoutMs: fields.duration('timeout') ?? DEFAULT_TIMEOUT_MS,
     sensitive: readSensitive(fields, context) ?? false,
     once: fields.choice('once', ['host', 'cluster']) ?? 'host',
-    batch: fields.boolean('batch') ?? webhook === undefined,
+    batch: fields.boolean('batch') ?? false,
     afterFiles: fields.boolean('after_files') ?? false,
     wait: readWait(fields, undefined),
   };
+  if (command !== undefined) checkBatch(fields, command, settings);
   fields.rejectUnknown();
   const target = command ?? webhook;
   if (target === undefined) return undefined;
@@ -39,6 +56,28 @@ export function readHook(fields: Fields, number: number, context: FileContext): 
     target,
     ...settings,
   };
+}
+
+/** Reports settings with which a command would miss changes, or run more often than its author expects. */
+function checkBatch(
+  fields: Fields,
+  command: CommandSpec,
+  { batch, wait }: Pick<Hook, 'batch' | 'wait'>,
+): void {
+  if (wait !== undefined && !fields.has('batch')) {
+    const key = fields.has('wait') ? 'wait' : 'debounce';
+    fields.error(
+      key,
+      `a command with ${key} must state batch: write batch = true for one run after the delay, or batch = false for one run for each change`,
+    );
+  }
+  const words = [command].flat().join(' ').split(/\W+/);
+  const variable = CHANGE_VARIABLES.find((name) => words.includes(name));
+  if (batch && variable !== undefined)
+    fields.error(
+      'command',
+      `command uses ${variable}, which describes a single change and isn't set for a batch: write batch = false, or read the changes from standard input`,
+    );
 }
 
 export function isWebhook(target: Hook['target']): target is Webhook {

@@ -17,7 +17,7 @@ export { configDigest, requireConfigDigest } from './digest.js';
 export { readExec, withSupervisedCommand } from './exec.js';
 export { instantiate, itemNameError, watchedSubtrees } from './for-each.js';
 export { isHelperFile } from './helper-files.js';
-export { isWebhook, parseHeader } from './hook.js';
+export { type ChangeVariable, isWebhook, parseHeader } from './hook.js';
 export { type KeyMatching, PREFIX_MODES } from './keys.js';
 export {
   formatProblem,

@@ -4,7 +4,7 @@ import { type CommandSpec, describeExit, type RunCommand } from '../../lib/subpr
 import { shellOperand } from '../../lib/text/index.js';
 import { type Hook, isWebhook } from '../confdir/index.js';
 import { explain } from '../model/index.js';
-import { type HookInput, hookEnvironment, toJsonLines } from './input.js';
+import { batchEnvironment, type HookInput, hookEnvironment, toJsonLines } from './input.js';
 import { failureOf, shownKey, situationOf } from './reasons.js';
 import type { HookRun, RunResult } from './report.js';
 import { WebhookClient, type WebhookDeps } from './webhook.js';
@@ -76,7 +76,7 @@ export class Executor {
     signal: AbortSignal,
   ): Promise<RunResult> {
     try {
-      const env = hookEnvironment(input);
+      const env = batch ? batchEnvironment(input) : hookEnvironment(input);
       const options = { timeoutMs, env, input: toJsonLines(input), signal };
       const { ok, exit, output, durationMs } = await this.#deps.run(command, options);
       const isComplete = batch || (env.CONFETD_KEY !== undefined && env.CONFETD_VALUE !== undefined);
@@ -98,14 +98,14 @@ export class Executor {
   #log({ name }: Hook, run: HookRun): void {
     const { result, revision, count } = run;
     const { log } = this.#deps;
-    const { is, outcome, durationMs, omitted } = result;
+    const { is, outcome, output, durationMs, omitted } = result;
     const fields = { hook: name, revision, count, outcome, ms: Math.round(durationMs) };
     if (omitted !== undefined)
       log.warn(
         { hook: name, revision },
         explain({ code: 'HookValueOmitted', keys: [shownKey(omitted)] }, situationOf(name)),
       );
-    if (is === 'succeeded') log.info(fields, 'hook ran');
+    if (is === 'succeeded') log.info({ ...fields, ...(output !== '' && { output }) }, 'hook ran');
     else log.error(fields, explain(failureOf(run), situationOf(name)));
   }
 }

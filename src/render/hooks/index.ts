@@ -1,5 +1,5 @@
 /**
- * Runs commands when keys change: the `[[hook]]` tables of conf.d, and the commands that confetctl runs for a watch.
+ * Runs commands when keys change: the `[[hook]]` tables of conf.d.
  *
  * Each hook runs one command at a time, and receives its events in order, as JSON lines on standard input. A `[[hook]]`
  * gets each event at least once, so its command must be idempotent: a failed run is retried, and after a restart the hook
@@ -14,7 +14,6 @@
  * `guarded-feed.ts` blocks the hook while its keys seem lost, and `file-gate.ts` holds changes until files
  * are applied, with `host-gate.ts` on all hosts. `pacer.ts` says when to run, `split.ts` divides a batch into single changes, and `executor.ts` runs the
  * command or `webhook.ts`. `hook-set.ts` keeps one worker for each hook, and `input.ts` defines what a command gets.
- * `runner.ts` is the simpler loop of confetctl.
  */
 
 export {
@@ -30,9 +29,8 @@ export {
 export { changeOfPut, type HookEvent } from './event.js';
 export type { FilesVerdict, HookFiles } from './file-gate.js';
 export { type HookOutcome, HookSet } from './hook-set.js';
-export type { HookBatch } from './input.js';
+export { hookEnvironment } from './input.js';
 export { isHookKey } from './keys.js';
 export { failureOf, loopOf, reasonOfBlock, shownKey, situationOf } from './reasons.js';
 export type { HookReport, HookRun, HookState } from './report.js';
-export { HookRunner } from './runner.js';
 export type { HookPauses } from './worker.js';

@@ -1,5 +1,6 @@
 import { fitsEnvironmentVariable } from '../../lib/subprocess/index.js';
 import { hasLoneBytes } from '../../lib/text/index.js';
+import type { ChangeVariable } from '../confdir/index.js';
 import { eventJson, type HookEvent, v2Action } from './event.js';
 
 export const GAP_CAUSES = ['compacted', 'no_history', 'replaced', 'blocked', 'dropped'] as const;
@@ -62,27 +63,33 @@ export function inputAfter(input: HookInput, revision: number): HookInput | unde
   return { ...input, events, gap, count: input.count - (input.events.length - events.length) };
 }
 
+/** The environment of a run with a batch. No variable describes a single change, or a script would miss the others. */
+export function batchEnvironment({ revision, count, gap }: HookInput): Record<string, string> {
+  return {
+    CONFETD_REVISION: String(revision),
+    CONFETD_COUNT: String(count),
+    ...(gap !== undefined && { CONFETD_GAP: gap.cause }),
+  };
+}
+
 /**
- * The environment of a run: the last event as raw text, under etcdctl's variable names and confetd's own. A key or
- * value that doesn't fit into a variable is omitted; standard input contains it.
+ * The environment of a run for one change or a gap: the change as raw text, under etcdctl's variable names and confetd's
+ * own. A key or value that doesn't fit into a variable is omitted.
  */
 export function hookEnvironment(input: HookInput): Record<string, string> {
-  const last = input.events.at(-1);
-  const env: Record<string, string> = {
-    CONFETD_REVISION: String(input.revision),
-    CONFETD_COUNT: String(input.count),
+  const [event] = input.events;
+  if (event === undefined) return batchEnvironment(input);
+  const env: Partial<Record<ChangeVariable, string>> = {
+    ETCD_WATCH_ACTION: v2Action(event),
+    ETCD_WATCH_EVENT_TYPE: event.type === 'put' ? 'PUT' : 'DELETE',
+    ETCD_WATCH_MODIFIED_INDEX: String(event.modRevision),
+    ETCD_WATCH_REVISION: String(event.modRevision),
   };
-  if (input.gap !== undefined) env.CONFETD_GAP = input.gap.cause;
-  if (last === undefined) return env;
-  env.ETCD_WATCH_ACTION = v2Action(last);
-  env.ETCD_WATCH_EVENT_TYPE = last.type === 'put' ? 'PUT' : 'DELETE';
-  env.ETCD_WATCH_MODIFIED_INDEX = String(last.modRevision);
-  env.ETCD_WATCH_REVISION = String(last.modRevision);
-  if (fitsVariable(last.key)) env.ETCD_WATCH_KEY = env.CONFETD_KEY = last.key;
-  if (fitsVariable(last.value)) env.ETCD_WATCH_VALUE = env.CONFETD_VALUE = last.value;
-  if (last.change !== undefined) env.CONFETD_CHANGE = last.change;
-  if (last.previous !== undefined && fitsVariable(last.previous)) env.CONFETD_PREVIOUS = last.previous;
-  return env;
+  if (fitsVariable(event.key)) env.ETCD_WATCH_KEY = env.CONFETD_KEY = event.key;
+  if (fitsVariable(event.value)) env.ETCD_WATCH_VALUE = env.CONFETD_VALUE = event.value;
+  if (event.change !== undefined) env.CONFETD_CHANGE = event.change;
+  if (event.previous !== undefined && fitsVariable(event.previous)) env.CONFETD_PREVIOUS = event.previous;
+  return { ...batchEnvironment(input), ...env };
 }
 
 /** Node.js passes variables as UTF-8, which would replace any other byte. */

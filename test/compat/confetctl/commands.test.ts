@@ -1,6 +1,3 @@
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { confetctl, program, type Run, RunningCommand } from '../../support/confetctl.js';
 import { type RealEtcd, startEtcd } from '../../support/etcd.js';
@@ -8,7 +5,6 @@ import { peer, peers } from '../../support/peers.js';
 
 describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl against a real etcd', () => {
   let etcd: RealEtcd;
-  let directory: string;
   const env = () => ({ ETCDCTL_ENDPOINTS: etcd.endpoint });
   const etcdctl = (...argv: string[]): Promise<Run> => program(peer('etcdctl') ?? '', argv, '', env());
   const start = (...argv: string[]): RunningCommand => new RunningCommand(argv, env());
@@ -18,12 +14,10 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl against a real etcd', () =
 
   beforeAll(async () => {
     etcd = await startEtcd();
-    directory = await mkdtemp(join(tmpdir(), 'confetctl-'));
   });
 
   afterAll(async () => {
     await etcd?.stop();
-    if (directory !== undefined) await rm(directory, { recursive: true, force: true });
   });
 
   test('put --wait against a plain etcd stores the key and says that nothing renders', async () => {
@@ -160,44 +154,45 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl against a real etcd', () =
     });
   });
 
-  test('exec-watch runs one command at a time, and passes all queued events on standard input', async () => {
-    const [log, gate, began] = ['log', 'gate', 'began'].map((name) => join(directory, name));
-    const script = `echo "[$ETCD_WATCH_ACTION $ETCD_WATCH_KEY $ETCD_WATCH_VALUE]" >> ${log}; cat >> ${log}; echo ran; touch ${began}; while [ ! -e ${gate} ]; do sleep 0.01; done`;
-    const rev = String(Number(await currentRevision()) + 1);
-    const watch = start('exec-watch', '--prefix', 'x/', '--rev', rev, '--', 'sh', '-c', script);
-    await etcdctl('put', 'x/1', 'one');
-    await watch.printed('ran\n');
-    for (let n = 2; n <= 6; n++) await etcdctl('put', `x/${n}`, String(n));
-    await etcdctl('del', 'x/1');
-    await program('touch', [gate ?? '']);
-    let text = '';
-    while (!text.includes('"type":"delete"')) text = await readFile(log ?? '', 'utf8');
+  test('exec-watch runs its command for each change, one at a time, also after a failure', async () => {
+    const index = await currentRevision();
+    await etcdctl('put', 'x/1', 'a "b"');
+    await etcdctl('put', 'x/2', 'x'.repeat(70_000));
+    await etcdctl('del', '--prefix', 'x/');
+    const script = `echo "$ETCD_WATCH_ACTION $ETCD_WATCH_KEY=\${ETCD_WATCH_VALUE-unset} $((ETCD_WATCH_MODIFIED_INDEX - ${index}))"; sleep 0.02; echo end; exit 3`;
+    const watch = start('exec-watch', '-r', 'x', '--after-index', index, '--', 'sh', '-c', script);
+    await watch.printed('delete x/2= 3\nend\n');
     watch.interrupt();
-    expect((await watch.result).exitCode).toBe(0);
-    const events = text
-      .split('\n')
-      .filter((line) => line.startsWith('{'))
-      .map((line): unknown => JSON.parse(line));
-    expect(events.map((event) => (event as { key: string }).key)).toEqual([
-      'x/1',
-      'x/2',
-      'x/3',
-      'x/4',
-      'x/5',
-      'x/6',
-      'x/1',
-    ]);
-    expect(text.split('\n')[0]).toBe('[set x/1 one]');
-    expect(text.match(/^\[/gm)?.length).toBeLessThan(7);
+    const { exitCode, stdout, stderr } = await watch.result;
+    expect(exitCode).toBe(0);
+    expect(stdout).toBe(
+      'set x/1=a "b" 1\nend\nset x/2=unset 2\nend\ndelete x/1= 3\nend\ndelete x/2= 3\nend\n',
+    );
+    expect(stderr).toMatch(
+      /^sh failed for "x\/1" at revision \d+: exit status 3\nwarning: ETCD_WATCH_VALUE is not set for "x\/2"/,
+    );
+  });
+
+  test('exec-watch exits if its command can’t be started, or if changes have been compacted', async () => {
+    await etcdctl('put', '/gone', '1');
+    const args = ['exec-watch', 'gone', '--rev', await currentRevision(), '--'];
+    expect(await run(...args, './missing')).toMatchObject({ exitCode: 1 });
+    await etcdctl('put', '/gone', '2');
+    await etcdctl('compact', await currentRevision());
+    expect(await run(...args, 'true')).toMatchObject({
+      exitCode: 5,
+      stderr: expect.stringContaining('compacted'),
+    });
   });
 
   test('exec-watch sees what set writes, and get and del say that they mean another key', async () => {
     const rev = String(Number(await currentRevision()) + 1);
-    const watch = start('exec-watch', 'mykey', '--rev', rev, '--', 'sh', '-c', 'cat');
+    const script = 'echo $CONFETD_CHANGE $CONFETD_KEY $CONFETD_VALUE $CONFETD_PREVIOUS';
+    const watch = start('exec-watch', 'mykey', '--rev', rev, '--', 'sh', '-c', script);
     await etcdctl('put', '/mykey', '1');
-    await watch.printed('"change":"created","key":"/mykey"');
+    await watch.printed('created /mykey 1\n');
     await etcdctl('put', '/mykey', '1');
-    await watch.printed('"change":"unchanged","key":"/mykey","value":"1","previous":"1"');
+    await watch.printed('unchanged /mykey 1 1\n');
     watch.interrupt();
     expect((await watch.result).exitCode).toBe(0);
     const stderr = expect.stringContaining('"/mykey" exists, which is another key than "mykey"');

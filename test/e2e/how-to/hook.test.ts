@@ -1,4 +1,9 @@
-import { expect, test } from 'vitest';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { json } from 'node:stream/consumers';
+import { expect, onTestFinished, test } from 'vitest';
+import { peers } from '../../support/peers.js';
 import { Reader } from './reader.js';
 
 test('a hook that fails says why, and gets its change once it is repaired', async () => {
@@ -19,3 +24,32 @@ test('a hook that fails says why, and gets its change once it is repaired', asyn
 
   await reader.follow('repair');
 });
+
+test('the variants run for each change, or once for a batch', async () => {
+  const reader = await Reader.open('hook', [], { 'systemctl reload app': 'wc -l >> reloads.txt' });
+  await reader.startDaemon();
+  await expect.poll(() => reader.run('confetctl render wait')).toMatchObject({ code: 0 });
+  await reader.run(`echo '{jobs: {a: 1, b: 2}, app: {a: 1, b: 2}}' | confetctl apply --wait -`);
+  expect((await reader.run('cat jobs.txt reloads.txt')).stdout).toBe(
+    '/jobs/a is now 1\n/jobs/b is now 2\n2\n',
+  );
+});
+
+test.skipIf(!peers('jq'))(
+  'a command posts each put to a chat service, and again after an error',
+  async () => {
+    const bodies: unknown[] = [];
+    const chat = createServer((request, response) => {
+      void json(request).then((body) => response.writeHead(bodies.push(body) === 1 ? 503 : 200).end());
+    }).listen(0, '127.0.0.1');
+    onTestFinished(() => void chat.close());
+    await once(chat, 'listening');
+    const url = `http://127.0.0.1:${(chat.address() as AddressInfo).port}`;
+    const reader = await Reader.open('hook', [], { 'https://chat.example.com': url });
+    await reader.startDaemon();
+    await expect.poll(() => reader.run('confetctl render wait')).toMatchObject({ code: 0 });
+    await reader.run(`confetctl put --wait /announcements/a '"new"'`);
+    expect(await reader.run('confetctl del --wait /announcements/a')).toMatchObject({ code: 0 });
+    expect(bodies).toEqual(Array(2).fill({ text: '/announcements/a is now "new"' }));
+  },
+);

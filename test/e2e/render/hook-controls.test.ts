@@ -18,9 +18,9 @@ describe('hooks have the controls of files', () => {
       'conf.d/after.toml': hook(
         '/app',
         'echo "$CONFETD_VALUE $(cat app.out)" >> after.log',
-        'after_files = true\nbatch = false',
+        'after_files = true',
       ),
-      'conf.d/each.toml': hook('/each', 'echo "got $CONFETD_VALUE"', 'batch = false'),
+      'conf.d/each.toml': hook('/each', 'echo "got $CONFETD_VALUE"'),
       'conf.d/secret.toml': hook('/secret', 'echo "got $CONFETD_VALUE"', 'sensitive = true'),
       'conf.d/slow.toml': hook(
         '/slow',
@@ -68,6 +68,14 @@ describe('hooks have the controls of files', () => {
     await ctl('put', '--wait', '/secret/a', 'hunter2');
     expect((await ctl('render', 'why', 'secret#1')).stdout).toMatch(/output +\[redacted/);
     expect((await ctl('render', 'why', '--reveal', 'secret#1')).stdout).toContain('got hunter2');
+  });
+
+  test('the log has the end of a successful run’s output, without secrets or control characters', async () => {
+    await ctl('put', '--wait', '/secret/b', 'hunter3');
+    await ctl('put', '--wait', '/each/b', `${'y'.repeat(5_000)}\u001b[2J\nforged`);
+    await eventually(async () => expect(daemon.process.output).toContain('forged'));
+    for (const text of ['hunter3', 'y'.repeat(2_001), '\u001b', '\nforged'])
+      expect(daemon.process.output).not.toContain(text);
   });
 
   test('a shutdown lets a run finish, which then isn’t repeated', async () => {

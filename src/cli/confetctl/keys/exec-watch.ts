@@ -1,105 +1,103 @@
 import { flag } from '../../../lib/flags/index.js';
 import { Mutex } from '../../../lib/index.js';
-import { silentLog } from '../../../lib/io/index.js';
-import { commandRunner, describeExit } from '../../../lib/subprocess/index.js';
-import { byteText } from '../../../lib/text/index.js';
-import { Event_EventType } from '../../../proto/generated/etcd_kv.js';
-import type { WatchResponse } from '../../../proto/generated/etcd_rpc.js';
-import { changeOfPut, type HookBatch, type HookEvent, HookRunner } from '../../../render/hooks/index.js';
-import { EXIT, ExitError } from '../../exit-error.js';
+import { unlessAborted } from '../../../lib/io/index.js';
+import { bytesOf, byteText } from '../../../lib/text/index.js';
+import { type Event, Event_EventType } from '../../../proto/generated/etcd_kv.js';
+import { changeOfPut, type HookEvent, hookEnvironment } from '../../../render/hooks/index.js';
+import { EXIT, ExitError, failure } from '../../exit-error.js';
+import { goQuote } from '../../output/text.js';
 import { keyRange, utf8 } from '../arguments.js';
 import { badArguments, command } from '../command.js';
+import type { CliDeps } from '../deps.js';
 import { withLeadingSlash } from './other-spelling.js';
-
-/** Maximum delay of a Node.js timer, about 25 days. */
-const MAX_TIMER_MS = 2 ** 31 - 1;
+import { describeExit } from './watch.js';
+import { type ActiveWatch, startWatch, type WatchHandlers } from './watch-loop.js';
 
 export const execWatch = command({
   synopsis: '[flags] <key> -- cmd args…',
   description:
     'exec-watch exists for scripts that were written for etcdctl. For anything new, prefer a [[hook]] in conf.d, which also retries a failed command, and continues after a restart.\n\n' +
-    'The command reads the changes from standard input, as one line of JSON each. Changes that arrive during a run are passed to the next run together. The last change is also in these variables, without quotes: ETCD_WATCH_ACTION, ETCD_WATCH_KEY, ETCD_WATCH_VALUE, ETCD_WATCH_MODIFIED_INDEX and ETCD_WATCH_REVISION.\n\n' +
-    'Watching `foo` also watches `/foo`, because `confetctl set foo` stores the key with a slash.',
+    'The command runs once for each change, in order, and finds the change in these variables, without quotes: ETCD_WATCH_ACTION, ETCD_WATCH_KEY, ETCD_WATCH_VALUE and ETCD_WATCH_MODIFIED_INDEX. The variables of a hook are set too. If the command fails, exec-watch says so and continues with the next change. As in etcdctl, a command that can’t be started ends the watch.\n\n' +
+    'Unlike etcdctl, exec-watch waits for each run before it starts the next, and needs no v2 API. The action is always `set` or `delete`, never `create`, `update` or `expire`. Hidden keys count too, and deleting a directory runs the command for each of its keys. For etcdctl’s behavior and its connection flags, such as --peers, set ETCDCTL_API=2.\n\n' +
+    'A key or value that has a NUL, isn’t UTF-8 or is longer than 64 KiB leaves its variable unset, with a warning. Watching `foo` also watches `/foo`, because `confetctl set foo` stores the key with a slash; the order holds within each spelling.\n\n' +
+    'After a lost connection, exec-watch continues where it was. If the store has compacted changes that the command has yet to get, it exits with 5. Unlike a hook, it may not notice that etcd was restored from a backup while the connection was lost, and it reads the records of --discovery-srv only at its start.',
   examples: [
     ['confetctl exec-watch /web/ --prefix -- ./sync.sh', 'run a script when a key below /web/ changes'],
   ],
   flags: {
     prefix: flag.boolean('all keys that begin with <key>'),
-    recursive: flag.boolean('the key and all keys under <key>/'),
+    recursive: flag.boolean('the key and all keys under <key>/', { short: 'r' }),
     rev: flag.integer('replay the changes since this revision; 0 means only new ones'),
-    timeout: flag.seconds('time limit for each run; 0 means no limit'),
+    'after-index': flag.integer('like --rev, but begin after this revision', { min: 0 }),
   },
-  async run(invocation, flags) {
+  async run(invocation, { prefix, recursive, rev, 'after-index': afterIndex }) {
     const { args, argsBeforeDashes = 1, deps } = invocation;
     const [key, ...others] = args.slice(0, argsBeforeDashes);
     const exec = args.slice(argsBeforeDashes);
     if (key === undefined || others.length > 0 || exec.length === 0) {
       throw badArguments('exec-watch needs one key and a command: exec-watch [--prefix] KEY -- cmd args…');
     }
-    const { clock } = deps;
+    if (rev !== 0 && afterIndex !== 0) throw badArguments('give either --rev or --after-index');
+    const startRevision = afterIndex === 0 ? rev : afterIndex + 1;
     const interrupted = deps.interruptSignal();
     const client = await invocation.client();
-    // Keeps messages and the output of the command in order.
-    const output = new Mutex();
-    const runner = new HookRunner({
-      name: 'exec-watch',
-      command: exec,
-      timeoutMs: flags.timeout > 0 ? Math.min(flags.timeout, MAX_TIMER_MS) : MAX_TIMER_MS,
-      run: commandRunner(clock),
-      log: { ...silentLog, warn: (_fields, message) => void output.run(() => deps.stderr(`${message}\n`)) },
-      onOutput: (chunk) => void output.run(() => deps.stdout(chunk)),
-      onResult: ({ ok, exit }, { revision }) => {
-        if (!ok && !interrupted.aborted) {
-          void output.run(() =>
-            deps.stderr(`${exec[0]} failed for revision ${revision}: ${describeExit(exit)}\n`),
-          );
-        }
-      },
-    });
-    const stop = new AbortController();
-    const follow = (name: Buffer, lost?: (reason: string) => void) => {
-      const range = keyRange(name, undefined, { prefix: flags.prefix || flags.recursive });
-      const path = byteText(name);
-      // With --recursive, which comes from etcdctl's v2 API, `/foo` is a directory and doesn't match `/foobar`.
-      const matches = (text: string): boolean =>
-        !flags.recursive || text === path || text.startsWith(withTrailingSlash(path));
-      const push = async (response: WatchResponse): Promise<boolean> => {
-        runner.push(toBatch(response, matches));
-        return false;
+    const mutex = new Mutex();
+    const follow = (name: Buffer, handlers?: Pick<WatchHandlers, 'warn'>): ActiveWatch => {
+      const range = keyRange(name, undefined, { prefix: prefix || recursive });
+      const event = async (received: Event): Promise<void> => {
+        const change = toHookEvent(received);
+        if (change !== undefined && (!recursive || isInDirectory(change.key, byteText(name))))
+          await runCommand(exec, change, deps);
       };
-      const signal = AbortSignal.any([interrupted, stop.signal]);
-      return client.watchUntil({ ...range, startRevision: flags.rev, prevKv: true }, signal, push, lost);
+      return startWatch(client, { ...range, startRevision, prevKv: true }, { ...handlers, event }, mutex);
     };
-    const warn = (message: string): void => void output.run(() => deps.stderr(`${message}\n`));
-    const ended = follow(utf8(key), (reason) => warn(`watch interrupted, retrying: ${reason}`));
-    const other = withLeadingSlash(utf8(key));
-    if (other !== undefined)
-      void follow(other).then((end) => end && warn(`warning: /${key} is not watched (${end.reason})`));
-    const end = await ended.finally(() => stop.abort());
-    // When interrupted, the running command is killed; otherwise pending changes are still delivered.
-    if (end === undefined) await runner.close();
-    else await runner.idle();
-    await output.idle();
-    if (end !== undefined)
-      throw new ExitError(EXIT.interrupted, `watch is canceled by the server (${end.reason})`);
+    const given = follow(utf8(key), { warn: (line) => deps.stderr(line) });
+    const otherKey = withLeadingSlash(utf8(key));
+    const other = otherKey && follow(otherKey);
+    const otherEnded = other?.ended.then(async (end) => {
+      if (end.kind !== 'cancelled') return end;
+      // The user may have a permission only for the key as it was given.
+      await deps.stderr(`warning: /${key} is not watched (${end.reason})\n`);
+      return await given.ended;
+    });
+    try {
+      const end = await unlessAborted(Promise.race([given.ended, otherEnded ?? given.ended]), interrupted);
+      if (end !== undefined)
+        throw new ExitError(EXIT.interrupted, `watch is canceled by the server (${end.reason})`);
+    } finally {
+      given.close();
+      other?.close();
+    }
   },
 });
 
-function withTrailingSlash(key: string): string {
-  return key.endsWith('/') ? key : `${key}/`;
+/** Rejects only if the command can't be started. */
+async function runCommand(exec: readonly string[], event: HookEvent, deps: CliDeps): Promise<void> {
+  const env = hookEnvironment({ revision: event.modRevision, count: 1, events: [event] });
+  const change = `${goQuote(bytesOf(event.key))} at revision ${event.modRevision}`;
+  for (const name of ['ETCD_WATCH_KEY', 'ETCD_WATCH_VALUE'])
+    if (env[name] === undefined)
+      await deps.stderr(
+        `warning: ${name} is not set for ${change}: the text has a NUL, isn't UTF-8 or is longer than 64 KiB\n`,
+      );
+  const exit = await deps.execute(exec, env, 'ignore');
+  if ('failure' in exit) throw failure(exit.failure);
+  if ('signal' in exit || exit.exitCode !== 0)
+    await deps.stderr(`${exec[0]} failed for ${change}: ${describeExit(exit)}\n`);
 }
 
-function toBatch(response: WatchResponse, matches: (key: string) => boolean): HookBatch {
-  const events = response.events.flatMap(({ type, kv, prevKv }): HookEvent[] => {
-    if (kv === undefined || !matches(byteText(kv.key))) return [];
-    const { modRevision, createRevision } = kv;
-    const [key, value, previous] = [byteText(kv.key), byteText(kv.value), prevKv && byteText(prevKv.value)];
-    if (type === Event_EventType.DELETE) return [{ type: 'delete', key, value, previous, modRevision }];
-    // The previous value is missing if its revision has been compacted.
-    const isUnknown = previous === undefined && createRevision !== modRevision;
-    const change = isUnknown ? undefined : changeOfPut(value, previous);
-    return [{ type: 'put', change, key, value, previous, modRevision, createRevision }];
-  });
-  const revision = Math.max(0, ...response.events.map(({ kv }) => kv?.modRevision ?? 0));
-  return { revision, events };
+/** As in the v2 API, the directory `/foo` covers `/foo` and `/foo/bar`, but not `/foobar`. */
+function isInDirectory(key: string, directory: string): boolean {
+  return key === directory || key.startsWith(directory.endsWith('/') ? directory : `${directory}/`);
+}
+
+function toHookEvent({ type, kv, prevKv }: Event): HookEvent | undefined {
+  if (kv === undefined) return undefined;
+  const { modRevision, createRevision } = kv;
+  const [key, value, previous] = [byteText(kv.key), byteText(kv.value), prevKv && byteText(prevKv.value)];
+  if (type === Event_EventType.DELETE) return { type: 'delete', key, value, previous, modRevision };
+  // The previous value is missing if its revision has been compacted.
+  const isUnknown = previous === undefined && createRevision !== modRevision;
+  const change = isUnknown ? undefined : changeOfPut(value, previous);
+  return { type: 'put', change, key, value, previous, modRevision };
 }

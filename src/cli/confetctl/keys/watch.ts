@@ -1,6 +1,5 @@
-import type { Client, WatchEnd, WatchHandle, WatchOptions } from '../../../client/index.js';
+import type { Client, WatchEnd, WatchOptions } from '../../../client/index.js';
 import { type FlagValues, flag } from '../../../lib/flags/index.js';
-import { Mutex } from '../../../lib/index.js';
 import { type Event, Event_EventType } from '../../../proto/generated/etcd_kv.js';
 import type { WatchResponse } from '../../../proto/generated/etcd_rpc.js';
 import { EXIT, ExitError, failure } from '../../exit-error.js';
@@ -12,6 +11,7 @@ import type { CliDeps, CommandExit } from '../deps.js';
 import { readLines } from '../lines.js';
 import { parseTokens, tokenize } from '../tokenize.js';
 import { otherKeyWarning, withLeadingSlash } from './other-spelling.js';
+import { type ActiveWatch, startWatch } from './watch-loop.js';
 
 const WATCH_FLAGS = {
   prefix: flag.boolean('all keys that begin with <key>'),
@@ -53,7 +53,7 @@ export const watch = command({
     }
     const spec = parseWatchSpec(keys.length > 0 ? keys.map(utf8) : variables.map(utf8), exec, flags);
     const client = await invocation.client();
-    const { ended } = startWatch(client, spec, printer, deps);
+    const { ended } = printWatch(client, spec, printer, deps);
     const stop = new AbortController();
     if (keys.length === 1) void warnOfMissedChange(client, utf8(keys[0] ?? ''), flags, deps, stop.signal);
     const end = await ended.finally(() => stop.abort());
@@ -100,57 +100,23 @@ function parseWatchSpec(
   };
 }
 
-interface ActiveWatch {
-  readonly handle: WatchHandle;
-  readonly ended: Promise<WatchEnd>;
-}
-
-/** Prints the events of a watch in order and runs its command. Rejects if printing or the command fails. */
-function startWatch(client: Client, spec: WatchSpec, printer: Printer, deps: CliDeps): ActiveWatch {
-  const output = new Mutex();
-  let hasFailed = false;
-  let handle!: WatchHandle;
-  const ended = new Promise<WatchEnd>((resolve, reject) => {
-    const enqueue = (task: () => Promise<void>): Promise<void> =>
-      output.run(async () => {
-        try {
-          if (!hasFailed) await task();
-        } catch (error) {
-          hasFailed = true;
-          handle.close();
-          reject(error);
-        }
-      });
-    handle = client.watch(spec, {
-      events: (response) => enqueue(() => handleEvents(response, spec.exec, printer, deps)),
-      progress: (response) =>
-        void enqueue(() => deps.stdout(`progress notify: ${response.header?.revision ?? 0}\n`)),
-      lost: (reason) => void enqueue(() => deps.stderr(`watch interrupted, retrying: ${reason}\n`)),
-      ended: (end) => void enqueue(async () => resolve(end)),
-    });
+/** Prints the events of a watch in order and runs its command. The watch fails if printing or the command does. */
+function printWatch(client: Client, spec: WatchSpec, printer: Printer, deps: CliDeps): ActiveWatch {
+  const { exec } = spec;
+  return startWatch(client, spec, {
+    response: (response) => deps.stdout(printer.watch(response)),
+    progress: ({ header }) => deps.stdout(`progress notify: ${header?.revision ?? 0}\n`),
+    warn: (line) => deps.stderr(line),
+    async event(event, { header }) {
+      if (exec.length === 0) return;
+      const exit = await deps.execute(exec, eventVariables(event, header?.revision ?? 0), 'ignore');
+      if ('exitCode' in exit && exit.exitCode === 0) return;
+      await deps.stderr(
+        `command [${exec.map((word) => goQuote(word)).join(' ')}] error (${describeExit(exit)})\n`,
+      );
+      throw failure();
+    },
   });
-  // The caller that awaits the promise handles the failure; this prevents an unhandled rejection while an interactive
-  // watch reads the next line.
-  ended.catch(() => {});
-  return { ended, handle };
-}
-
-async function handleEvents(
-  response: WatchResponse,
-  exec: readonly string[],
-  printer: Printer,
-  deps: CliDeps,
-): Promise<void> {
-  await deps.stdout(printer.watch(response));
-  if (exec.length === 0) return;
-  for (const event of response.events) {
-    const exit = await deps.execute(exec, eventVariables(event, response.header?.revision ?? 0));
-    if ('exitCode' in exit && exit.exitCode === 0) continue;
-    await deps.stderr(
-      `command [${exec.map((word) => goQuote(word)).join(' ')}] error (${describeExit(exit)})\n`,
-    );
-    throw failure();
-  }
 }
 
 /** Values are quoted, as in etcdctl; exec-watch passes them unquoted. */
@@ -185,7 +151,7 @@ async function runInteractive(invocation: Invocation, printer: Printer): Promise
     const [first, ...words] = tokenize(line);
     const verb = first?.toString('utf8');
     if (verb === 'progress' && words.length === 0) {
-      for (const active of watches) active.handle.requestProgress();
+      for (const active of watches) active.requestProgress();
     } else if (verb === undefined) {
       await deps.stderr(`Invalid command: ${line} (watch and progress supported)\n`);
     } else if (verb !== 'watch') {
@@ -196,7 +162,7 @@ async function runInteractive(invocation: Invocation, printer: Printer): Promise
       const { flags, args, argsBeforeDashes } = parseTokens(WATCH_FLAGS, words);
       const keys = args.slice(0, argsBeforeDashes);
       const exec = args.slice(keys.length).map((word) => word.toString('utf8'));
-      const active = startWatch(client, parseWatchSpec(keys, exec, flags), printer, deps);
+      const active = printWatch(client, parseWatchSpec(keys, exec, flags), printer, deps);
       watches.push(active);
       active.ended.then(
         (end) => printEnd(end, printer, deps),
@@ -204,6 +170,6 @@ async function runInteractive(invocation: Invocation, printer: Printer): Promise
       );
     }
   }
-  for (const active of watches) active.handle.close();
+  for (const active of watches) active.close();
   throw new ExitError(EXIT.invalidInput, 'Error reading watch request line: EOF');
 }

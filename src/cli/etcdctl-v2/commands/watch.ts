@@ -54,12 +54,13 @@ export const execWatch = command({
         await deps.stderr(`Ignored dir ${node.key ?? ''} change\n`);
         continue;
       }
-      const child = deps.execute(exec, {
+      const env = {
         ETCD_WATCH_ACTION: action,
         ETCD_WATCH_MODIFIED_INDEX: String(node.modifiedIndex ?? 0),
         ETCD_WATCH_KEY: node.key ?? '',
         ETCD_WATCH_VALUE: node.value ?? '',
-      });
+      };
+      const child = deps.execute(exec, env, 'ignore');
       running.add(child);
       void child.then((exit) => {
         running.delete(child);

@@ -31,6 +31,7 @@ const DEFAULTS: Readonly<Record<string, Default>> = {
   'hook.timeout': '60s',
   'hook.on_unchanged': 'skip',
   'hook.once': 'host',
+  'hook.batch': false,
   'hook.after_files': false,
   'register.ttl': '10s',
   'register.probe_interval': '2s',

@@ -90,13 +90,14 @@ export const DESCRIPTIONS: Readonly<Record<string, string>> = {
     'Blocks the hook if a deletion leaves fewer keys than this. If unset, only keys that seem to be lost block the hook. Set it to 0 if it is normal for all keys to disappear at once.',
   'hook.on_unchanged': 'Whether the hook runs when a key is written with the value that it already has.',
   'hook.prefix': 'A directory that is put in front of each entry of `keys`.',
-  'hook.command': 'The command to run. It gets the changes on standard input, one JSON object per line.',
+  'hook.command':
+    'The command to run. It gets each change in environment variables, and as a line of JSON on standard input.',
   'hook.url': 'A URL that gets each change as JSON, in a POST request. Set either `command` or `url`.',
   'hook.headers': 'Headers of the request, such as `["X-Team: shop"]`.',
   'hook.headers_file':
     'A file with further headers, one `Name: value` on each line. It is read for each request.',
   'hook.batch':
-    'With `true`, one run gets all changes that are waiting. With `false`, each change has its own run. The default is `true` for a command, and `false` for a URL.',
+    'With `true`, one run gets all changes that are waiting. With `false`, each change has its own run. A command with `wait` or `debounce` must state which it wants.',
   'hook.after_files': 'Runs the hook only after the files that read the changed keys are up to date.',
   'hook.wait':
     'Delays the run until the keys have stopped changing. Takes `min` and `max`, like the `wait` of a template.',

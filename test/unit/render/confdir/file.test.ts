@@ -55,6 +55,16 @@ describe('a hook', () => {
     ]);
   });
 
+  it.each([
+    ['command = "echo $CONFETD_KEY"', false],
+    ['command = "a"\ndebounce = "0s"', false],
+    ['command = "a"\ndebounce = "1s"\nbatch = false', false],
+    ['command = "a $CONFETD_COUNT $CONFETD_REVISION $CONFETD_GAP $CONFETD_KEY_FILE"\nbatch = true', true],
+  ])('with %j has batch = %s', async (settings, batch) => {
+    await write('h.toml', `[[hook]]\n${settings}`);
+    expect(await load(root)).toMatchObject({ problems: [], hooks: [{ batch }] });
+  });
+
   it('posts single changes to a url, with secrets from the environment', async () => {
     await write('w.toml', `[[hook]]\nurl = "https://a/\${T}"\nheaders = ["X-Token: \${T}"]\ndebounce = "1s"`);
     expect((await load(root, { env: { T: 't' } })).hooks).toMatchObject([
@@ -65,6 +75,10 @@ describe('a hook', () => {
   it.each([
     ['command = "a"\nurl = "http://a/hunter2"', 'either a command or a url'],
     ['command = "a"\nheaders = ["A: hunter2"]', 'headers requires a url'],
+    ['command = "a"\nwait = { min = "1s" }', 'a command with wait must state batch'],
+    ['command = "a"\ndebounce = "1s"', 'a command with debounce must state batch'],
+    ['command = "hunter2 $CONFETD_KEY"\nbatch = true', 'command uses CONFETD_KEY'],
+    ['command = ["printenv", "ETCD_WATCH_VALUE"]\nbatch = true', 'command uses ETCD_WATCH_VALUE'],
     ['url = "ftp://a/hunter2"', 'url is not valid'],
     ['url = "http://u:hunter2%@a/"', 'url is not valid'],
     ['url = "http://a"\nheaders = ["hunter2"]', 'headers[0] is not a header'],
