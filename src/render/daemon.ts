@@ -121,10 +121,11 @@ export class Renderer {
     if (this.#stopping.signal.aborted) return;
     if (await group.checkHealth()) this.#parts.reporter.onHealthChanged(group);
   });
-  /** The two rechecks read files. They are separate from {@link #checkService}, so that a hung mount can't delay a health check. */
+  /** The rechecks read files. They are separate from {@link #checkService}, so that a hung mount can't delay a health check. */
   readonly #recheckInclusion = coalesced(async (group: ReloadGroup) => {
     if (!this.#stopping.signal.aborted) await group.recheckInclusion();
   });
+  readonly #recheckWarnings = coalesced((group: ReloadGroup) => group.recheckWarnings());
   readonly #recheckNotInEffect = coalesced(async (group: ReloadGroup) => {
     if (this.#stopping.signal.aborted) return;
     for (const file of await group.recheckNotInEffect()) {
@@ -522,6 +523,7 @@ export class Renderer {
       unanswered.delete(group);
       await recheckInclusion(group);
       await this.#recheckNotInEffect(group);
+      await this.#recheckWarnings(group);
     });
     await withTimeout(clock, HEALTH_TIMEOUT_MS, Promise.all(checks));
     const remainingMs = deadlineMs - clock.monotonicMs();

@@ -161,8 +161,10 @@ async function run(
   // Recheck the files that aren't in effect, because their service may have been restarted since an earlier run.
   await Promise.all([...controller.serviceGroups].map((group) => group.recheckNotInEffect()));
   // With --strict, check each service's health, because nothing else tells whether the service of an unchanged file runs.
-  if (parts.options.strict)
+  if (parts.options.strict) {
     await Promise.all([...controller.serviceGroups].map((group) => group.checkHealth()));
+    await Promise.all([...controller.serviceGroups].map((group) => group.recheckWarnings()));
+  }
   const managed = [...controller.files];
   for (const file of managed) if (controller.isPruned(file)) await definitions.prune(file.dest);
 

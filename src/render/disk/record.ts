@@ -1,7 +1,7 @@
 /** The saved form of a record. `model/record.ts` describes the fields. */
 import * as v from 'valibot';
 import type { Exit } from '../../lib/subprocess/index.js';
-import type { FileRecord, Loaded, Reason, Rejection } from '../model/index.js';
+import type { FileRecord, Loaded, Reason, Rejection, ShownWarning, WarningCount } from '../model/index.js';
 import type { ProcessId, ServiceStep } from '../service/index.js';
 import { flag, list, number, object, text, word } from './json.js';
 
@@ -138,6 +138,19 @@ const RecordSchema = v.object({
     revision: number,
     restored: object(SERVICE_ANSWER),
   }),
+  warnings: list<ShownWarning>(
+    object({
+      id: text,
+      count: number,
+      text,
+      source: word('check', 'reload'),
+      service: text,
+      revision: number,
+      sha256: text,
+      keys: list<ShownWarning['keys'][number]>(object({ name: text, sha256: text })),
+    }),
+  ),
+  reloadWarnings: list<WarningCount>(object({ id: text, count: number })),
 });
 
 export const SAVED_FIELDS = Object.keys(RecordSchema.entries) as readonly (keyof FileRecord)[];

@@ -61,10 +61,14 @@ export {
 } from './service-reasons.js';
 export {
   causesOf,
+  countsOf,
   type FoundWarning,
   MAX_NEW_WARNINGS,
+  mayHaveCaused,
   newWarnings,
+  remainingWarnings,
   type ShownWarning,
+  type WarningCount,
   type WarningCounts,
 } from './service-warnings.js';
 export {

@@ -13,6 +13,7 @@ import {
 } from './loaded.js';
 import type { Reason } from './reasons/table.js';
 import { failureInPlace, type Reload } from './reload.js';
+import type { ShownWarning, WarningCount } from './service-warnings.js';
 
 export interface FileRecord {
   /** The last version that was put in place, or found there. */
@@ -46,6 +47,10 @@ export interface FileRecord {
   readonly verify: CommandRecord | undefined;
   readonly reload: CommandRecord | undefined;
   readonly service: ServiceRecord | undefined;
+  /** The warnings of its service that the file has caused. */
+  readonly warnings: readonly ShownWarning[];
+  /** What the reload for the file's last change has printed beyond the check's warnings, whatever the cause. */
+  readonly reloadWarnings: readonly WarningCount[];
 }
 
 /** The last change of a file has failed in its service. `rejection.ts` has the rule that follows from this. */
@@ -179,6 +184,10 @@ export type RecordUpdate = { readonly dest: string } & (
       readonly generation: string;
       readonly mayTouch: boolean;
     }
+  | { readonly type: 'Warned'; readonly warnings: readonly ShownWarning[] }
+  | { readonly type: 'ReloadWarned'; readonly warnings: readonly WarningCount[] }
+  /** The service, which was stopped at the file's last change, has been seen to run. */
+  | { readonly type: 'Started' }
   /** The service was asked again about a file that wasn't in effect. */
   | { readonly type: 'Rechecked'; readonly notInEffect: NotInEffect | undefined }
 );
@@ -262,11 +271,18 @@ function fieldsOf(record: FileRecord, update: RecordUpdate, reloader: string): P
       return { ...resultsOf(record, update), loaded: afterAttempt(loaded, update) };
     case 'Loaded':
       return { loaded: afterReload(loaded, update.file, update.generation, update.mayTouch) };
+    case 'Warned':
+      return { warnings: update.warnings };
+    case 'ReloadWarned':
+      return { reloadWarnings: update.warnings };
+    case 'Started':
+      return { service: record.service && nowInEffect(record.service, 'stopped') };
     case 'Rechecked': {
       const { notInEffect } = update;
       return {
         notInEffect,
-        service: notInEffect || !record.service ? record.service : nowInEffect(record.service),
+        service:
+          notInEffect || !record.service ? record.service : nowInEffect(record.service, 'restartRequired'),
       };
     }
   }
@@ -335,9 +351,9 @@ function resultsOf(
   };
 }
 
-function nowInEffect(service: ServiceRecord): ServiceRecord {
+function nowInEffect(service: ServiceRecord, ended: ServiceAnswer['status']): ServiceRecord {
   const update = <Answer extends ServiceAnswer>(answer: Answer): Answer =>
-    answer.status === 'restartRequired'
+    answer.status === ended
       ? { ...answer, status: 'active', reason: 'the file came into force later' }
       : answer;
   return { ...update(service), restored: service.restored && update(service.restored) };

@@ -16,17 +16,33 @@ export interface FoundWarning {
   readonly quoted: readonly string[];
 }
 
-/** A warning that the last change of a file has brought. Its text is redacted. */
+/** A warning that a change of a file has brought. Its text is redacted. */
 export interface ShownWarning extends Pick<FoundWarning, 'id' | 'count' | 'text'> {
   readonly source: WarningSource;
   /** The `ServiceSpec.id` of the service. */
   readonly service: string;
   /** The revision of the change. */
   readonly revision: number;
+  /** Digest of the content that the change has given the file. */
+  readonly sha256: string;
+  /** The keys of the change that have kept their values since. Empty if the keys aren't known, as in a one-shot run. */
+  readonly keys: readonly CausingKey[];
 }
+
+export interface CausingKey {
+  readonly name: string;
+  /** Digest of the value; '' if the change has deleted the key. */
+  readonly sha256: string;
+}
+
+export type WarningCount = Pick<FoundWarning, 'id' | 'count'>;
 
 /** How many times one output has each warning, by its `id`. */
 export type WarningCounts = ReadonlyMap<string, number>;
+
+export function countsOf(warnings: readonly WarningCount[]): WarningCounts {
+  return new Map(warnings.map(({ id, count }) => [id, count]));
+}
 
 export interface ChangedFile {
   readonly dest: string;
@@ -52,6 +68,35 @@ export function newWarnings(
       ? warning.path === undefined || filesNamedBy(warning, changed).length > 0
       : warning.count > (previous.get(warning.id) ?? 0);
   return found.filter(isNew).slice(0, MAX_NEW_WARNINGS);
+}
+
+/**
+ * The warnings that a file keeps when it gets the content with the digest `sha256`. A warning ends with its cause: the
+ * values of its keys, or if those aren't known, the whole content. `digestOf` returns the current digest of a key.
+ */
+export function remainingWarnings(
+  warnings: readonly ShownWarning[],
+  sha256: string,
+  digestOf: (name: string) => string,
+): readonly ShownWarning[] {
+  return warnings.flatMap((warning) => {
+    if (warning.sha256 === sha256) return warning;
+    const keys = warning.keys.filter((key) => key.sha256 === digestOf(key.name));
+    return keys.length === 0 ? [] : { ...warning, keys };
+  });
+}
+
+/**
+ * Whether a change of the keys `names` may be the one that has brought a warning, or a repetition of it. A repeated
+ * `apply --prune` can't name the keys that it has deleted before, so any change that has written nothing counts for those.
+ */
+export function mayHaveCaused(
+  { keys }: ShownWarning,
+  names: ReadonlySet<string> | undefined,
+  hasWritten: boolean,
+): boolean {
+  if (names === undefined || keys.length === 0) return true;
+  return keys.some(({ name, sha256 }) => names.has(name) || (sha256 === '' && !hasWritten));
 }
 
 /** The changed files that have most likely caused a new warning. */

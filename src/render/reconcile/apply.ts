@@ -36,6 +36,8 @@ export async function apply(batch: Batch, group: GroupParts): Promise<Stall | un
     const preparation = await prepare(batch, group);
     // Get this host's slot in a rollout.
     const deadlineMs = await admit(batch, group);
+    // Find out which warnings the service has already, so that the change isn't blamed for them.
+    if (group.policy.runsCommands) await group.warnings.refresh(batch.changes.map(({ file }) => file));
     // Write each new file beside its destination, and run `check_cmd` on it.
     await stage(batch, group, preparation, deadlineMs);
     // Save the previous files, so that a crash from here on can be recovered.

@@ -6,6 +6,7 @@ import type { Activator } from './commands/activator.js';
 import type { Checker } from './commands/checker.js';
 import type { GroupRecords } from './group-records.js';
 import type { GroupService } from './group-service.js';
+import type { GroupWarnings } from './group-warnings.js';
 import type { Listener } from './listener.js';
 import type { Members } from './members.js';
 import type { Pacing } from './pacing.js';
@@ -19,6 +20,7 @@ export interface GroupParts {
   readonly service: GroupService;
   readonly rollout: GroupRollout;
   readonly pacing: Pacing;
+  readonly warnings: GroupWarnings;
   /** The parts that all groups share. */
   readonly checker: Checker;
   readonly activator: Activator;

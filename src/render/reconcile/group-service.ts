@@ -88,6 +88,11 @@ export class GroupService {
     return this.#processes !== undefined;
   }
 
+  /** Whether the service was running when it was last asked. False if it hasn't been asked since its last reload. */
+  get isRunning(): boolean {
+    return !this.#isLoading && this.#processes?.status === 'running';
+  }
+
   /** See `hasMissedFile`. */
   hasMissed(file: ManagedFile): boolean {
     const processes = this.#isLoading || this.hasLeft(file) ? undefined : this.#processes;
@@ -121,17 +126,11 @@ export class GroupService {
     if (reloader?.spec === undefined) return false;
     const health = await reloader.service.health();
     if (this.#loads !== loads) return false;
-    // The first check after a change is compared with what the service did at the last change of each file.
-    const known =
-      this.#health === undefined
-        ? [...this.#members].map(({ record }) =>
-            record.value.service?.status === 'stopped' ? 'stopped' : 'running',
-          )
-        : [this.#health.status];
-    const isChanged = known.some((status) => status !== health.status);
+    // The first check after a change is compared with what the records say.
+    const known = this.#health?.status ?? (this.#members.awaitingStart.size > 0 ? 'stopped' : 'running');
     this.#health = health;
     this.#processes = health;
-    return isChanged;
+    return known !== health.status;
   }
 
   /**

@@ -28,6 +28,8 @@ export class Members {
   readonly #touched = new Set<ManagedFile>();
   readonly #notInEffect = new Set<ManagedFile>();
   readonly #rejected = new Set<ManagedFile>();
+  readonly #warned = new Set<ManagedFile>();
+  readonly #awaitingStart = new Set<ManagedFile>();
   #reloadedAt = Number.NEGATIVE_INFINITY;
 
   [Symbol.iterator](): Iterator<ManagedFile> {
@@ -68,6 +70,16 @@ export class Members {
     return this.#rejected;
   }
 
+  /** The files that have caused a warning of the service. */
+  get warned(): ReadonlySet<ManagedFile> {
+    return this.#warned;
+  }
+
+  /** The files that were written while the service was stopped, until it is seen to run. */
+  get awaitingStart(): ReadonlySet<ManagedFile> {
+    return this.#awaitingStart;
+  }
+
   /** The end of the last reload, in Unix milliseconds. It is known across restarts. */
   get reloadedAt(): number {
     return this.#reloadedAt;
@@ -99,7 +111,15 @@ export class Members {
 
   delete(file: ManagedFile): void {
     this.#byDest.delete(file.dest);
-    for (const files of [this.#unloaded, this.#unknown, this.#touched, this.#notInEffect, this.#rejected])
+    for (const files of [
+      this.#unloaded,
+      this.#unknown,
+      this.#touched,
+      this.#notInEffect,
+      this.#rejected,
+      this.#warned,
+      this.#awaitingStart,
+    ])
       files.delete(file);
     for (const [index, name] of this.#indexesOf(file)) {
       index.get(name)?.delete(file);
@@ -118,6 +138,9 @@ export class Members {
     include(this.#touched, loaded?.is === 'Known' && loaded.stat !== (destination.disk ?? loaded).stat);
     include(this.#notInEffect, file.notInEffect !== undefined);
     include(this.#rejected, file.rejection !== undefined);
+    const { warnings, service } = record.value;
+    include(this.#warned, warnings.length > 0);
+    include(this.#awaitingStart, (service?.restored ?? service)?.status === 'stopped');
     // A reload in the future means that the wall clock was set back, and it may not reach that time for days.
     const times = [this.#reloadedAt, record.value.reload?.at ?? Number.NEGATIVE_INFINITY];
     this.#reloadedAt = Math.max(...times.filter((at) => at <= wallMs));

@@ -35,6 +35,7 @@ import { reportOf } from './file-report.js';
 import type { GroupParts } from './group-parts.js';
 import { GroupRecords } from './group-records.js';
 import { GroupService } from './group-service.js';
+import { GroupWarnings } from './group-warnings.js';
 import { KeyPairs } from './key-pairs.js';
 import { type Listener, setWarning } from './listener.js';
 import { changesetOf, Members } from './members.js';
@@ -133,16 +134,10 @@ export class ReloadGroup {
     this.#service = service;
     this.#pacing = pacing;
     this.#pairs = new KeyPairs(members, { clock, files: disk.files, services, pemParser, sensitivity });
-    this.#findings = new ServiceFindings(members, service, {
-      checker,
-      disk,
-      policy,
-      listener,
-      sensitivity,
-      stopping,
-    });
+    this.#findings = new ServiceFindings(members, service, { disk, policy, listener, stopping });
+    const warnings = new GroupWarnings({ members, records, service, checker, sensitivity, listener });
     this.#parts = {
-      ...{ members, records, service, rollout, pacing },
+      ...{ members, records, service, rollout, pacing, warnings },
       ...{ checker, activator, pauses, sensitivity, listener, disk, clock, policy, stopping },
     };
 
@@ -307,7 +302,28 @@ export class ReloadGroup {
     // The warning says that the service may not start with the file, which it now has.
     if (isChanged && this.health?.status === 'running')
       for (const file of this.members) setWarning(file, 'rejection', undefined, this.#deps.listener);
+    await this.#recordStart();
     return isChanged;
+  }
+
+  /** If the service runs, erases from the records that it was stopped. */
+  async #recordStart(): Promise<void> {
+    const files = [...this.members.awaitingStart];
+    for (let start = 0; start < files.length && this.#service.isRunning; start += SLICE) {
+      const slice = files.slice(start, start + SLICE).filter((file) => this.members.awaitingStart.has(file));
+      for (const file of slice) setWarning(file, 'rejection', undefined, this.#deps.listener);
+      await this.#records.writeAhead(slice.map(({ dest }) => ({ dest, type: 'Started' })));
+    }
+  }
+
+  /** Ends the warnings whose causes somebody else has removed, unless the group is busy. */
+  async recheckWarnings(): Promise<void> {
+    const { warnings, members, policy, stopping } = this.#parts;
+    const isDue = (): boolean => members.warned.size > 0 && this.isIdle && !stopping.aborted;
+    if (!policy.runsCommands || !isDue()) return;
+    await this.exclusively(async () => {
+      if (isDue()) await warnings.refresh(members.warned);
+    });
   }
 
   /** Asks the service about the files that aren't in effect, unless the group is busy. Returns those that now are. */
@@ -375,6 +391,7 @@ export class ReloadGroup {
     const files = [...results].map(([file, result]) =>
       reportOf(file, result, taken.get(file), batch, evaluated, clock.monotonicMs()),
     );
+    await this.#parts.warnings.onReconciled(batch, files);
     if (await this.#findings.onReconciled(batch, files, this.queue.isScanning)) await this.recheckInclusion();
     return {
       files,
@@ -502,7 +519,8 @@ export class ReloadGroup {
     const touched = new Set(observed.filter(isTouched));
     // The first look shows whether the main process is still the one that has loaded the files.
     const isFirstLook = !this.#service.isObserved && observed.some(({ record }) => record.value.service);
-    if (touched.size > 0 || isFirstLook) await this.#service.readGeneration();
+    if (touched.size > 0 || isFirstLook || members.awaitingStart.size > 0)
+      await this.#service.readGeneration();
     this.#records.write([
       ...observationsOf([...observed.filter((file) => !touched.has(file)), ...others], generation),
       ...observationsOf([...touched], this.generation),
@@ -510,6 +528,7 @@ export class ReloadGroup {
       ...evaluated.updates,
       ...(await this.#endedRejections(findings)),
     ]);
+    await this.#recordStart();
     return { ...evaluated, findings };
   }
 

@@ -1,7 +1,6 @@
 import { inRole, type Resource } from '../confdir/index.js';
 import type { ManagedFile } from '../desired/index.js';
-import { causesOf, type FoundWarning, newWarnings, type WarningCounts } from '../model/index.js';
-import type { FileUses, ShadowedFiles, WarningSource } from '../service/index.js';
+import type { FileUses, ShadowedFiles } from '../service/index.js';
 import type { Batch } from './batch.js';
 import { findUses, hasScriptRole } from './file-uses.js';
 import type { GroupParts } from './group-parts.js';
@@ -13,7 +12,7 @@ import type { FileReport } from './reports.js';
 const UNCOMPILED =
   "its check doesn't compile this script, so an error may show only when a request runs it. Give the resource a check_cmd that compiles the script, or a probe that runs it";
 
-type Deps = Pick<GroupParts, 'checker' | 'disk' | 'policy' | 'listener' | 'sensitivity' | 'stopping'>;
+type Deps = Pick<GroupParts, 'disk' | 'policy' | 'listener' | 'stopping'>;
 
 /** How the service used the `files` in a generation. `uses` is undefined if that couldn't be found out. */
 export interface Inclusion {
@@ -26,18 +25,14 @@ export interface Inclusion {
 }
 
 /**
- * Keeps findings about the files of a service, none of which is saved: the warnings that their changes have brought, whether
- * its check reads them at all, and whether another certificate shadows them. The last two are examined again when the
- * service has a new generation, because somebody else may have changed its configuration. No method rejects.
+ * Keeps findings about the files of a service, none of which is saved: whether its check reads them at all, and whether
+ * another certificate shadows them. Both are examined again when the service has a new generation, because somebody else
+ * may have changed its configuration. No method rejects.
  */
 export class ServiceFindings {
   readonly #members: Members;
   readonly #service: GroupService;
   readonly #deps: Deps;
-  /** The warnings of the last check, and of the last reload, that this process has seen. */
-  readonly #previous = new Map<WarningSource, WarningCounts>();
-  /** The files that show a warning. */
-  readonly #warned = new Set<ManagedFile>();
   /** The files that another certificate shadows. */
   readonly #shadowed = new Set<ManagedFile>();
   /** The generation for which the inclusion is known to hold. */
@@ -62,15 +57,6 @@ export class ServiceFindings {
     const written = reports.filter(({ swappedAtMs }) => swappedAtMs !== undefined);
     const unchanged = reports.filter(({ result }) => result.type === 'unchanged').map(({ file }) => file);
     const writtenFiles = written.map(({ file }) => file);
-    const checked = this.#deps.checker.takeWarnings(
-      reports.map(({ file }) => file),
-      written.length > 0 ? writtenFiles : unchanged,
-    );
-    if (checked !== undefined) this.#updateWarnings('check', checked, written);
-    const logged = written.length > 0 ? batch.reloads.at(-1)?.warnings : undefined;
-    // A reload repeats the warnings of the check.
-    const ofReload = logged?.filter(({ id }) => !this.#previous.get('check')?.has(id));
-    if (ofReload !== undefined) this.#updateWarnings('reload', ofReload, written);
     await this.#updateInclusion(batch, writtenFiles, unchanged, isScanning);
     // conf.d may have given a script a check, or taken it away.
     for (const file of [...writtenFiles, ...unchanged]) this.#updateScriptWarning(file);
@@ -124,52 +110,6 @@ export class ServiceFindings {
     if (isComplete) this.#inclusionFor = generation;
     this.#setUses(files, uses);
     this.#setShadowed(files, shadowed);
-  }
-
-  /** `found` are all warnings of a check or of a reload, which has seen the `written` files. */
-  #updateWarnings(
-    source: WarningSource,
-    found: readonly FoundWarning[],
-    written: readonly FileReport[],
-  ): void {
-    const { sensitivity, listener } = this.#deps;
-    const changed = written.map(({ file, change, revision }) => ({
-      file,
-      dest: file.dest,
-      content: change?.desired.content,
-      revision,
-    }));
-    const fresh = newWarnings(found, this.#previous.get(source), changed);
-    const counts = new Map(found.map(({ id, count }) => [id, count]));
-    this.#previous.set(source, counts);
-    this.#endWarnings(source, counts, new Set(written.map(({ file }) => file)));
-    if (fresh.length === 0) return;
-
-    const resources = [...written.map(({ file }) => file.resource), ...this.#members.resources];
-    for (const warning of fresh)
-      for (const { file, revision } of causesOf(warning, changed)) {
-        const { id, count, text } = warning;
-        const service = file.resource.service?.id ?? '';
-        const redact = sensitivity.outputRedactor(resources, file.dest);
-        const shown = { id, count, text: redact(text), source, service, revision };
-        file.serviceWarnings = [...file.serviceWarnings, shown];
-        this.#warned.add(file);
-        listener.onServiceWarning(file, shown);
-      }
-  }
-
-  /**
-   * Ends the warnings of the files that have changed again, and the warnings that the service no longer prints. A change of
-   * another file leaves a warning alone, because a wait for the change that has brought it may not have been answered yet.
-   */
-  #endWarnings(source: WarningSource, counts: WarningCounts, changed: ReadonlySet<ManagedFile>): void {
-    for (const file of this.#warned) {
-      file.serviceWarnings = file.serviceWarnings.filter(
-        (shown) =>
-          shown.source !== source || (!changed.has(file) && (counts.get(shown.id) ?? 0) >= shown.count),
-      );
-      if (file.serviceWarnings.length === 0) this.#warned.delete(file);
-    }
   }
 
   #findUses(files: readonly ManagedFile[]): Promise<FileUses | undefined> {

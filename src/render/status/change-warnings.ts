@@ -1,6 +1,6 @@
 import { BLIND_CHECK } from '../confdir/index.js';
 import type { ManagedFile } from '../desired/index.js';
-import { type RenderOptions, serviceWarning, type Warning } from '../model/index.js';
+import { type RenderOptions, type ShownWarning, serviceWarning, type Warning } from '../model/index.js';
 import { skippedProgram } from '../reconcile/index.js';
 import type { Health } from '../service/index.js';
 
@@ -15,11 +15,16 @@ export function markExpected(
   return skipsUnavailable && isAbsence ? { ...warning, isExpected: true } : warning;
 }
 
-/** The warnings that the last change of a file has brought, unless conf.d has since given the file another service. */
-function shownWarnings({ resource: { service }, serviceWarnings }: ManagedFile): readonly Warning[] {
-  return serviceWarnings.flatMap(({ service: id, text: output, revision: since }) =>
-    id === service?.id ? { code: 'ServiceWarning', service: service.name, output, since } : [],
-  );
+/** The warnings that a file has caused, unless conf.d has since given the file another service. */
+function shownWarnings(
+  { resource: { service }, record }: ManagedFile,
+  isSelected: (warning: ShownWarning) => boolean,
+): readonly Warning[] {
+  return record.value.warnings
+    .filter(isSelected)
+    .flatMap(({ service: id, text: output, revision: since }) =>
+      id === service?.id ? { code: 'ServiceWarning', service: service.name, output, since } : [],
+    );
 }
 
 /** What wasn't confirmed about the file in place: its check, and that its service has loaded it without a warning. */
@@ -27,6 +32,7 @@ export function changeWarnings(
   file: ManagedFile,
   health: Health | undefined,
   options: WarningOptions,
+  isSelected: (warning: ShownWarning) => boolean = () => true,
 ): readonly Warning[] {
   const { resource, record, isUnused } = file;
   const { checkCmd, verifyCmd, service } = resource;
@@ -35,7 +41,7 @@ export function changeWarnings(
   const warnings: (Warning | undefined)[] = [
     // A stopped service won't read such a file when it starts either.
     isUnused ? undefined : service && serviceWarning(service.name, record.value.service, health),
-    ...shownWarnings(file),
+    ...shownWarnings(file, isSelected),
     resource.blindCheckCmd === undefined ? undefined : { code: 'CheckBlind', detail: BLIND_CHECK },
   ];
   if (options.syncOnly && (checkCmd ?? verifyCmd) !== undefined) warnings.unshift({ code: 'CheckSkipped' });

@@ -19,7 +19,15 @@ import {
   skippedOfChange,
 } from '../desired/index.js';
 import type { FilesVerdict } from '../hooks/index.js';
-import { type RenderOptions, reasonOfFile, type Situation, stateOf, type Warning } from '../model/index.js';
+import {
+  mayHaveCaused,
+  type RenderOptions,
+  reasonOfFile,
+  type ShownWarning,
+  type Situation,
+  stateOf,
+  type Warning,
+} from '../model/index.js';
 import { type FileReport, factsOf, type ReloadGroup } from '../reconcile/index.js';
 import { changeWarnings } from './change-warnings.js';
 import { type ConfigFailure, configFailureOfFile, isLoadError, toldBy } from './config-failure.js';
@@ -229,15 +237,21 @@ export class Progress {
       ...skipped,
       ...errors.filter(mayRead).map(invalid),
     ];
+    const { revision, since = revision } = request;
+    const isOfChange = (warning: ShownWarning): boolean =>
+      request.includesEarlier === true || mayHaveCaused(warning, change.names, since <= revision);
     const notices = [
       ...errors.filter((error) => !mayRead(error)).map(invalid),
       ...loader.warnings.filter(mayRead).map(ignored),
       ...files.flatMap((file) =>
-        this.#noticesOf(file, mayRead(file.resource), request.includesEarlier === true || affected.has(file)),
+        this.#noticesOf(
+          file,
+          mayRead(file.resource),
+          request.includesEarlier === true || affected.has(file),
+          isOfChange,
+        ),
       ),
-    ].filter(
-      (notice) => !(skipping.has(notice.dest) && isAboutSkippedKeys(notice)) && !isEarlier(notice, request),
-    );
+    ].filter((notice) => !(skipping.has(notice.dest) && isAboutSkippedKeys(notice)));
     // What has failed on a key may well read it.
     const unread = failures.length > 0 ? { unread: false, unreadKeys: [] } : {};
     return {
@@ -336,7 +350,12 @@ export class Progress {
   }
 
   /** `isRead`: the file's `keys` include one of the change. */
-  #noticesOf(file: ManagedFile, isRead: boolean, isAffected: boolean): readonly Notice[] {
+  #noticesOf(
+    file: ManagedFile,
+    isRead: boolean,
+    isAffected: boolean,
+    isOfChange: (warning: ShownWarning) => boolean,
+  ): readonly Notice[] {
     const { controller, options } = this.#deps;
     const { dest } = file;
     const schedule = controller.scheduleOf(file);
@@ -345,7 +364,7 @@ export class Progress {
       ...file.warnings.filter((warning) =>
         OF_CHANGE.has(warning.code) ? isAffected : isRead && isKeyWarning(warning),
       ),
-      ...(isAffected ? changeWarnings(file, schedule.health, options) : []),
+      ...(isAffected ? changeWarnings(file, schedule.health, options, isOfChange) : []),
     ];
     return [
       ...(reason === undefined || stateOf(reason) === 'Pending' || isLoadError(reason)
@@ -354,12 +373,6 @@ export class Progress {
       ...warnings.map((warning) => ({ dest, warning })),
     ];
   }
-}
-
-/** Whether the service already had a warning before the change. */
-function isEarlier(notice: Notice, { revision, since = revision, includesEarlier }: WaitRequest): boolean {
-  const warning = 'warning' in notice ? notice.warning : undefined;
-  return includesEarlier !== true && warning?.code === 'ServiceWarning' && warning.since < since;
 }
 
 /** `ConfigIgnored` without a file is the warning of a `for_each`. */

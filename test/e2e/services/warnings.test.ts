@@ -64,7 +64,7 @@ ${settings}
 }
 
 describe.skipIf(!peers('nginx'))('a warning of nginx', () => {
-  test('is reported with the change that brings it, by the status until the next check of its file, and by no other change', async () => {
+  test('is reported with the change that brings it, by the status until its key changes, and by no other change', async () => {
     const { directory, site } = await nginxHost('enabled');
     const { confetctl, put, status, log } = await startDaemon(directory);
     const quiet = { code: 0, stderr: '' };
@@ -100,22 +100,35 @@ describe.skipIf(!peers('nginx'))('a warning of nginx', () => {
     expect(await put('/a', site('shop.test'), '--strict')).toMatchObject({ code: 1 });
   });
 
-  test('is not saved, so only the first change after a restart can be blamed for an old one', async () => {
-    const { directory, site } = await nginxHost('enabled');
-    const { put, status, restart } = await startDaemon(directory);
-    expect((await put('/a', site('old.test'))).stderr).toContain('conflicting server name "old.test"');
-    await restart();
-    expect(await status()).toMatch(/^(?!.*warns).*up to date/);
-    const state = join(directory, 'data/render');
-    const saved = readdirSync(state, { recursive: true, withFileTypes: true })
-      .filter((entry) => entry.isFile())
-      .map(({ parentPath, name }) => readFileSync(join(parentPath, name), 'utf8'))
-      .join();
-    expect(saved).toContain('enabled/a');
-    expect(saved).not.toContain('conflicting server name');
+  test('fails each repetition of its change, also after a restart, until its cause is gone', async () => {
+    const { directory, site, reload } = await nginxHost('enabled');
+    const { confetctl, put, restart } = await startDaemon(directory);
+    const warned = { code: 1, stderr: expect.stringContaining('conflicting server name "old.test"') };
+    writeFiles(directory, { 'keys.json': JSON.stringify({ a: site('old.test') }) });
+    const apply = () => confetctl('apply', '--wait', '--strict', '--prefix', '/', `${directory}/keys.json`);
+    expect(await put('/a', site('old.test'), '--strict')).toMatchObject(warned);
+    expect(await put('/a', site('old.test'), '--strict')).toMatchObject(warned);
 
-    // The warning about `enabled/old` names its file, so it is known to be old.
-    expect((await put('/b', site('b.test'))).stderr).toMatch(/^(?!.*MIME).*conflicting server name/s);
+    await restart();
+    expect(await put('/b', site('b.test'), '--strict')).toMatchObject({ code: 0, stderr: '' });
+    expect(await apply()).toMatchObject(warned);
+
+    rmSync(join(directory, 'enabled/old'));
+    reload();
+    await expect.poll(apply).toMatchObject({ code: 0 });
+  });
+
+  test("about files of others isn't new after a start, of a one-shot or of a daemon", async () => {
+    const { directory, site } = await nginxHost('enabled');
+    writeFiles(directory, {
+      'enabled/twin': site('old.test'),
+      'keys.json': JSON.stringify({ a: site('a.test'), b: '' }),
+    });
+    const once = ['file', '--file', 'keys.json', '--onetime', '--strict', '--confdir', directory];
+    expect(await runConfetd(once, { cwd: directory })).toMatchObject({ code: 0 });
+    const { put, restart } = await startDaemon(directory);
+    await put('/a', site('a.test'));
+    await restart();
     expect(await put('/b', site('c.test'), '--strict')).toMatchObject({ code: 0, stderr: '' });
   });
 
@@ -125,6 +138,10 @@ describe.skipIf(!peers('nginx'))('a warning of nginx', () => {
     const { stdout, stderr } = await put('/a', site('shop.test') + site('shop.test'), '--check');
     expect(stderr).toContain('nginx warns: [redacted');
     expect(stdout + stderr + (await status()) + log()).not.toContain('shop.test');
+    const state = readdirSync(join(directory, 'data/render'), { recursive: true, withFileTypes: true })
+      .filter(({ name }) => name.endsWith('.json'))
+      .map(({ parentPath, name }) => readFileSync(join(parentPath, name), 'utf8'));
+    expect(state.join()).toMatch(/^(?!.*conflicting server name).*redacted/s);
     const why = await confetctl('render', 'why', '--reveal', `${directory}/enabled/a`);
     expect(why.stdout.replace(/\s+/g, ' ')).toContain(CONFLICT);
   });
@@ -144,8 +161,6 @@ describe.skipIf(!peers('nginx'))('a warning of nginx', () => {
         expect.stringContaining('nginx warns: conflicting server name'),
       ]);
       expect(stdout + stderr).not.toContain('MIME');
-      // A one-shot reports a warning only with a change.
-      for (const name of ['a', 'b']) rmSync(join(directory, 'enabled', name), { force: true });
       expect((await run('--strict')).code).toBe(1);
     }
   });
@@ -205,13 +220,17 @@ frontend front
 backend web
 `,
     });
-    const { put, status } = await startDaemon(directory);
+    const { put, status, restart } = await startDaemon(directory);
     const warning = /haproxy warns: parsing \[\S+\/haproxy.cfg:\d+\] : a 'http-request' rule placed after/;
+    await put('/rule', '');
     expect((await put('/rule', '  http-request deny')).stderr).toMatch(warning);
     expect(await status()).toMatch(warning);
+    await restart();
     const { stdout, stderr } = await put('/above', '\n\n', '--check');
-    expect(stdout + stderr + (await status())).not.toContain('warns');
+    expect(stdout + stderr).not.toContain('warns');
+    expect((await put('/rule', '  http-request deny')).stderr).toMatch(warning);
     await put('/rule', '');
+    expect(await status()).not.toContain('warns');
     expect((await put('/rule', '  http-request deny')).stderr).toMatch(warning);
   },
 );

@@ -12,7 +12,6 @@ import {
   type Reason,
   type Rejection,
   type Result,
-  type ShownWarning,
   stateOf,
   type Warning,
 } from '../../model/index.js';
@@ -79,8 +78,6 @@ export class ManagedFile {
   readonly history = new FileHistory();
   /** The changeset of another file, if that is the other half of its key pair, and they last changed together. */
   sharedChangeset: string | undefined;
-  /** Set by `ServiceFindings`, and never saved. */
-  serviceWarnings: readonly ShownWarning[] = [];
   /** The command that is running for the file. `sinceMs` is in terms of Clock.monotonicMs(). */
   running: { readonly kind: CommandKind; readonly sinceMs: number } | undefined;
   /**

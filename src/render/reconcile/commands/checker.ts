@@ -242,6 +242,31 @@ export class Checker {
     return last?.found;
   }
 
+  /**
+   * Has the service of these files parse the configuration that is in place, and returns its warnings without redaction.
+   * Returns undefined if the parse fails, or if the service's driver recognizes no warnings. Never rejects.
+   */
+  async readWarningsInPlace(files: Iterable<ManagedFile>): Promise<readonly FoundWarning[] | undefined> {
+    for (const file of files) {
+      const { resource, dest } = file;
+      const { service, combinedVerifyCmd, verifyCmd, checkCmd, verifyTimeoutMs } = resource;
+      if (service === undefined || findWarnings(this.#deps.services(service), '', 'check') === undefined)
+        break;
+      const command = [combinedVerifyCmd, verifyCmd, checkCmd].find((one) => one && isParse(one, service));
+      if (command === undefined) continue;
+      try {
+        // No file is passed, because the files in place need no `cleanup_cmd`.
+        const context = await this.#context([], resource, checkUserOf(resource, command));
+        const revision = file.record.value.applied?.revision ?? 0;
+        await this.#run('check', command, verifyTimeoutMs, [file], { staged: dest, context, revision });
+      } catch (error) {
+        this.#deps.log.debug({ dest, error: messageOf(error) }, "the files in place can't be checked");
+      }
+      return this.takeWarnings([file], [file]);
+    }
+    return undefined;
+  }
+
   #keepWarnings(command: CommandSpec, files: readonly ManagedFile[], output: string): void {
     const spec = files[0]?.resource.service;
     const found = spec && isParse(command, spec) && findWarnings(this.#deps.services(spec), output, 'check');

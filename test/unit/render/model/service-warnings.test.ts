@@ -3,7 +3,10 @@ import {
   causesOf,
   type FoundWarning,
   MAX_NEW_WARNINGS,
+  mayHaveCaused,
   newWarnings,
+  remainingWarnings,
+  type ShownWarning,
 } from '../../../../src/render/model/service-warnings.js';
 
 const warning = (id: string, more: Partial<FoundWarning> = {}): FoundWarning => ({
@@ -45,4 +48,25 @@ it('the causes of a warning are the files that it names or quotes, or else all c
   expect(causesOf(warning('named', { path: '/a' }), [a, b])).toEqual([a]);
   expect(causesOf(warning('quoted', { quoted: ['y'] }), [a, b])).toEqual([b]);
   expect(causesOf(warning('any'), [a, b])).toEqual([a, b]);
+});
+
+const shown = (keys: Record<string, string>): ShownWarning => ({
+  ...{ id: 'w', count: 1, text: 'w', source: 'check', service: 'web', revision: 1, sha256: 'content' },
+  keys: Object.entries(keys).map(([name, sha256]) => ({ name, sha256 })),
+});
+
+it('a warning remains while the content, or one of its keys, is as it was', () => {
+  const warnings = [shown({}), shown({ '/a': 'old' }), shown({ '/a': 'old', '/b': 'same' })];
+  expect(remainingWarnings(warnings, 'content', () => 'same')).toEqual(warnings);
+  expect(remainingWarnings(warnings, 'other', () => 'same')).toEqual([shown({ '/b': 'same' })]);
+});
+
+it.each([
+  [{ '/a': 'value' }, true, true],
+  [{ '/other': 'value' }, false, false],
+  [{}, true, true],
+  [{ '/deleted': '' }, false, true],
+  [{ '/deleted': '' }, true, false],
+])('a warning of %j concerns a change of /a (written: %s): %s', (keys, hasWritten, expected) => {
+  expect(mayHaveCaused(shown(keys), new Set(['/a']), hasWritten)).toBe(expected);
 });

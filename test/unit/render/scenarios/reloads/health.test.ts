@@ -32,6 +32,25 @@ it.each([
   expect((await statusWhen(rig, 'running'))?.warnings).toMatchObject(warnings);
 });
 
+it.each([true, false])(
+  'the warning that a service was stopped ends for good with its start (seen before the next change: %s)',
+  async (isSeen) => {
+    const rig = await started();
+    const running = rig.service.status;
+    rig.service.status = 'is stopped';
+    await rig.put({ '/a': '2' });
+    rig.service.status = running;
+    if (isSeen) await rig.renderer.checkHealth();
+    for (const value of ['2', '3']) {
+      await rig.advance(1_000);
+      await rig.put({ '/b': value });
+      expect(rig.status('x').status?.warnings).toEqual([]);
+      await rig.renderer.checkHealth();
+    }
+    expect(rig.events.filter(({ type }) => type === 'service').length).toBeLessThan(2);
+  },
+);
+
 it('a wait fails if the service was stopped at the change, and has crashed since', async () => {
   const rig = await started();
   rig.service.status = 'is stopped';

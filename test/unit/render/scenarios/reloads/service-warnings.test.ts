@@ -37,15 +37,22 @@ describe('the warnings of a service', () => {
     expect(rig.commands).toEqual([CHECK, CHECK, CHECK]);
   });
 
-  it("are shown until the next check, which somebody else's reload doesn't cause", async () => {
+  it("are checked once more after somebody else's reload, and end with the value that has caused them", async () => {
     const { rig, warningsOf } = await warningService();
     const shown = () => rig.renderer.status().resources[0]?.status?.warnings;
     await warningsOf({ '/a': 'odd' });
     rig.service.restart();
+    await rig.renderer.checkHealth();
     await rig.advance(60_000);
-    expect([rig.commands, shown()?.length]).toEqual([[CHECK], 1]);
+    expect([rig.commands, shown()?.length]).toEqual([[CHECK, CHECK], 1]);
     await warningsOf({ '/a': 'odd 2' });
     expect(shown()).toEqual([]);
+  });
+
+  it.each(['odd', 'late'])('are reported again if their change is repeated: %s', async (value) => {
+    const { warningsOf } = await warningService();
+    expect(await warningsOf({ '/a': value })).toHaveLength(1);
+    expect(await warningsOf({ '/a': value })).toHaveLength(1);
   });
 
   it('of a change that is rolled back are dropped', async () => {

@@ -1,0 +1,172 @@
+import { hash } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
+import type { ManagedFile, Sensitivity } from '../desired/index.js';
+import {
+  causesOf,
+  countsOf,
+  type FoundWarning,
+  MAX_NEW_WARNINGS,
+  newWarnings,
+  type RecordUpdate,
+  remainingWarnings,
+  type ShownWarning,
+  type WarningCounts,
+} from '../model/index.js';
+import type { WarningSource } from '../service/index.js';
+import type { Batch } from './batch.js';
+import type { Checker } from './commands/checker.js';
+import type { GroupRecords } from './group-records.js';
+import type { GroupService } from './group-service.js';
+import type { Listener } from './listener.js';
+import type { Members } from './members.js';
+import type { FileReport } from './reports.js';
+
+export interface GroupWarningsDeps {
+  readonly members: Members;
+  readonly records: GroupRecords;
+  readonly service: GroupService;
+  readonly checker: Pick<Checker, 'readWarningsInPlace' | 'takeWarnings'>;
+  readonly sensitivity: Pick<Sensitivity, 'outputRedactor'>;
+  readonly listener: Pick<Listener, 'onServiceWarning'>;
+}
+
+/**
+ * Attributes the new warnings of a service to the files that have caused them. Each stays in its file's record until the
+ * service no longer prints it, or until its cause is replaced. Calls must not overlap, and no method rejects.
+ */
+export class GroupWarnings {
+  readonly #deps: GroupWarningsDeps;
+  /** The warnings of the last check, and of the last reload. */
+  readonly #previous = new Map<WarningSource, WarningCounts>();
+  /** The generation of the service for which the last check holds. */
+  #generation: string | undefined;
+  readonly #unsaved: RecordUpdate[] = [];
+
+  constructor(deps: GroupWarningsDeps) {
+    this.#deps = deps;
+  }
+
+  /**
+   * Reads the warnings of the configuration in place, with the check of one of the `files`, if others may have changed
+   * them: before confetd's start, or with a reload of their own.
+   */
+  async refresh(files: Iterable<ManagedFile>): Promise<void> {
+    const { members, service, checker } = this.#deps;
+    if (this.#generation === service.generation) return;
+    this.#generation = service.generation;
+    // Unlike a check, a reload can't be repeated to learn its warnings, so they come from the records.
+    if (!this.#previous.has('reload')) {
+      const last = [...members].find(({ record }) => record.value.reload?.at === members.reloadedAt);
+      if (last !== undefined) this.#previous.set('reload', countsOf(last.record.value.reloadWarnings));
+    }
+    const found = await checker.readWarningsInPlace(files);
+    if (found !== undefined) this.#update('check', found, [], undefined);
+    await this.#save();
+  }
+
+  async onReconciled(batch: Batch, reports: readonly FileReport[]): Promise<void> {
+    const { service, checker } = this.#deps;
+    const written = reports.filter(({ swappedAtMs }) => swappedAtMs !== undefined);
+    const unchanged = reports.filter(({ result }) => result.type === 'unchanged');
+    for (const file of filesOf(written)) {
+      const { warnings, applied } = file.record.value;
+      this.#set(
+        file,
+        remainingWarnings(warnings, applied?.sha256 ?? '', (name) => digestOf(name, batch.keys)),
+      );
+    }
+
+    const checked = checker.takeWarnings(filesOf(reports), filesOf(written.length > 0 ? written : unchanged));
+    if (checked !== undefined) this.#update('check', checked, written, batch.keys);
+    // A reload repeats the warnings of the check.
+    const logged = batch.reloads.at(-1)?.warnings?.filter(({ id }) => !this.#previous.get('check')?.has(id));
+    if (logged !== undefined) {
+      this.#update('reload', logged, written, batch.keys);
+      const warnings = logged.slice(0, MAX_NEW_WARNINGS).map(({ id, count }) => ({ id, count }));
+      for (const { dest, record } of filesOf(written))
+        if (!isDeepStrictEqual(record.value.reloadWarnings, warnings))
+          this.#write({ dest, type: 'ReloadWarned', warnings });
+    }
+    // The batch has begun with a refresh, and its own reload calls for no other.
+    if (batch.stagedAtMs !== undefined) this.#generation = service.generation;
+    await this.#save();
+  }
+
+  /** `found` are all warnings of a check or of a reload, which has seen the `written` files. */
+  #update(
+    source: WarningSource,
+    found: readonly FoundWarning[],
+    written: readonly FileReport[],
+    keys: Batch['keys'],
+  ): void {
+    const { members, sensitivity, listener } = this.#deps;
+    const redact = ({ resource, dest }: ManagedFile, text: string): string =>
+      sensitivity.outputRedactor(
+        [resource, ...filesOf(written).map((file) => file.resource), ...members.resources],
+        dest,
+      )(text);
+    const byId = new Map(found.map((warning) => [warning.id, warning]));
+    for (const file of members.warned) {
+      const printed = file.record.value.warnings.flatMap((shown) => {
+        if (shown.source !== source) return shown;
+        const current = byId.get(shown.id);
+        if (current === undefined || current.count < shown.count) return [];
+        // The first output after a start renews the text, because only the process that has redacted one can reveal it.
+        return this.#previous.has(source) ? shown : { ...shown, text: redact(file, current.text) };
+      });
+      this.#set(file, printed);
+    }
+
+    const changed = written.map((report) => ({
+      ...report,
+      dest: report.file.dest,
+      content: report.change?.desired.content,
+    }));
+    for (const warning of newWarnings(found, this.#previous.get(source), changed))
+      for (const report of causesOf(warning, changed)) {
+        const { file, revision } = report;
+        const { warnings, applied } = file.record.value;
+        const shown: ShownWarning = {
+          id: warning.id,
+          count: warning.count,
+          text: redact(file, warning.text),
+          source,
+          service: file.resource.service?.id ?? '',
+          revision,
+          sha256: applied?.sha256 ?? '',
+          keys: changedKeysOf(report).map((name) => ({ name, sha256: digestOf(name, keys) })),
+        };
+        this.#set(file, [...warnings, shown].slice(-MAX_NEW_WARNINGS));
+        listener.onServiceWarning(file, shown);
+      }
+    this.#previous.set(source, countsOf(found));
+  }
+
+  #set({ dest, record }: ManagedFile, warnings: readonly ShownWarning[]): void {
+    if (!isDeepStrictEqual(record.value.warnings, warnings)) this.#write({ dest, type: 'Warned', warnings });
+  }
+
+  #write(update: RecordUpdate): void {
+    this.#deps.records.write([update]);
+    this.#unsaved.push(update);
+  }
+
+  #save(): Promise<void> {
+    return this.#deps.records.writeAhead(this.#unsaved.splice(0));
+  }
+}
+
+function filesOf(reports: readonly FileReport[]): readonly ManagedFile[] {
+  return reports.map(({ file }) => file);
+}
+
+/** Empty unless all keys of the change are known. A file that was behind its keys also gets earlier changes. */
+function changedKeysOf({ file, dirty }: FileReport): readonly string[] {
+  const { keys = [], count = 0 } = dirty?.cause ?? {};
+  return count > keys.length || file.reason !== undefined ? [] : keys.map(({ key }) => key);
+}
+
+function digestOf(name: string, keys: Batch['keys']): string {
+  const pair = keys?.get(name);
+  return pair === undefined ? '' : hash('sha256', pair.value);
+}
