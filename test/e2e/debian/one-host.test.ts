@@ -71,7 +71,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on one host of %s', (
       await host.write(`/etc/confetd/${file}`, readme.block(file));
     await host.write(
       '/etc/confetd/conf.d/log.toml',
-      `[[hook]]\nname = "log"\nkeys = ["/shop"]\ncommand = 'echo $CONFETD_KEY >>$HOME/keys.log'\n`,
+      `[[hook]]\nkeys = ["/shop"]\ncommand = 'echo $CONFETD_KEY >>$HOME/keys.log'\n`,
     );
     await host.sh('systemctl restart confetd; confetctl put --wait --strict /shop/port 8081');
     expect(await host.sh('curl -so /dev/null -w "%{http_code}" http://127.0.0.1:8081')).toBe('502');
