@@ -37,10 +37,14 @@ export function withSupervisedCommand(
   configuration: Configuration,
   exec: ExecSettings | undefined,
 ): Configuration {
-  const service = exec && supervisedSpec(exec);
+  const own = new Set(
+    configuration.resources.filter(({ service, reloadCmd }) => (service ?? reloadCmd) === undefined),
+  );
+  const timeoutMs = [...own].reduce((longest, { reloadTimeoutMs }) => Math.max(longest, reloadTimeoutMs), 0);
+  const service = exec && supervisedSpec(exec, timeoutMs);
   if (exec === undefined || service === undefined) return configuration;
   const resources = configuration.resources.map((resource) =>
-    (resource.service ?? resource.reloadCmd) === undefined
+    own.has(resource)
       ? { ...resource, service, reloadSplayMs: Math.max(resource.reloadSplayMs, exec.splayMs) }
       : resource,
   );

@@ -69,7 +69,7 @@ export function createServices(host: Host, driverOf: CreateDriver = createDriver
   const services = new Map<string, ManagedService>();
   const locks = new ServiceLocks();
   const program = host.supervised;
-  let supervised: Service | undefined;
+  let supervised: SupervisedService | undefined;
   return (spec) => {
     if (spec.id === SUPERVISED_COMMAND && program !== undefined) {
       supervised ??= new SupervisedService(spec, {
@@ -78,6 +78,7 @@ export function createServices(host: Host, driverOf: CreateDriver = createDriver
         others: () => [...services.values()].map((service) => service.spec),
         exclusively: (task) => locks.supervised.run(task),
       });
+      supervised.configure(spec);
       return supervised;
     }
     const service = services.get(spec.id) ?? new ManagedService(spec, host, locks, driverOf);

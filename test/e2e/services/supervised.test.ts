@@ -83,3 +83,43 @@ describe.skipIf(!peers('nginx'))('nginx behind a supervised start script', () =>
     expect(stderr).not.toContain('running');
   });
 });
+
+describe('a change while the supervised program is still starting', () => {
+  /** The program reads its file at once, but has no handler for the signal until `finishStart` is called. */
+  async function start(settings = '') {
+    const directory = scratch();
+    writeFiles(directory, {
+      ...resourceFiles(directory, 'app.conf', '{{getv "/text" "old"}}', ['/text'], settings),
+      'confd.toml': '[exec]\nreload_signal = "SIGHUP"\nkill_timeout = "1s"\nhealthy_for = "0s"\n',
+      'app.sh': `cp app.conf loaded; until [ -e ready ]; do sleep 0.1; done
+        trap 'cp app.conf loaded' HUP; while :; do sleep 0.1; done`,
+    });
+    const args = ['--confdir', directory, '--config-file', 'confd.toml', '--', 'sh', 'app.sh'];
+    const daemon = await Daemon.start({ cwd: directory, args });
+    onTestFinished(async () => void (await daemon.stop()));
+    const read = (name: string): string => readFileSync(join(directory, name), 'utf8');
+    await eventually(() => expect(read('loaded')).toBe('old'));
+    const finishStart = async (): Promise<void> => {
+      expect(read('app.conf')).toBe('new');
+      writeFiles(directory, { ready: '' });
+      await eventually(() => expect(read('loaded')).toBe('new'));
+      expect(await daemon.confetctl('render', 'wait')).toMatchObject({ code: 0 });
+      expect(daemon.process.output).not.toContain('rejected');
+    };
+    return { daemon, finishStart };
+  }
+
+  test('waits for the end of the start', async () => {
+    const { daemon, finishStart } = await start();
+    const { stderr } = await daemon.confetctl('put', '--wait', '--timeout=4s', '/text', 'new');
+    expect(stderr).toContain('4s');
+    await finishStart();
+  });
+
+  test('fails after reload_cmd_timeout, but stays in place and is loaded later', async () => {
+    const { daemon, finishStart } = await start('reload_cmd_timeout = "200ms"');
+    const { code, stderr } = await daemon.confetctl('put', '--wait', '/text', 'new');
+    expect([code, stderr]).toEqual([1, expect.stringContaining('no handler for SIGHUP')]);
+    await finishStart();
+  });
+});

@@ -30,16 +30,16 @@ export async function byUnitState(lookup: ProcessLookup, unit: Unit, host: Host)
   return hasProcess ? lookup : { state: 'stopped', reason: describeUnit(unit), unit, exitedPid: undefined };
 }
 
-/** Whether the main process has neither written its PID file nor installed the handler for its reload signal. */
+/** Whether the main process is still starting, and has yet to install the handler for its reload signal. */
 export async function isInitializing(
   { reload, pidFile, reloadTimeoutMs }: ServiceSpec,
   { main, hasPidFile }: Running,
   { processes }: Host,
 ): Promise<boolean> {
-  if (hasPidFile || typeof reload !== 'object' || !('signal' in reload)) return false;
+  if (typeof reload !== 'object' || !('signal' in reload)) return false;
   if (await processes.handles(main.pid, reload.signal)) return false;
-  // Where no PID file is expected, only its age tells such a process from one that doesn't know the signal.
-  return pidFile !== undefined || (await processes.ageMs(main)) < reloadTimeoutMs;
+  // Unless its PID file is still to come, only its age tells such a process from one that doesn't know the signal.
+  return (pidFile !== undefined && !hasPidFile) || (await processes.ageMs(main)) < reloadTimeoutMs;
 }
 
 async function mayWaitForConfetd({ name, startPrePid }: Unit, { processes, files }: Host): Promise<boolean> {

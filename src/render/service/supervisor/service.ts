@@ -10,7 +10,15 @@ import { type ReloadResult, sendSignal } from '../reload.js';
 import type { Activation, Preparation, Service } from '../service.js';
 import { singleStep } from '../single-step.js';
 import { StepRecorder } from '../steps.js';
-import type { Health, Probe, ServiceChange, ServiceResult, ServiceSpec } from '../types.js';
+import type {
+  Health,
+  NotInEffect,
+  Probe,
+  RecheckRequest,
+  ServiceChange,
+  ServiceResult,
+  ServiceSpec,
+} from '../types.js';
 import { supervisedProcesses } from './processes.js';
 import type { SupervisedProgram } from './program.js';
 
@@ -36,15 +44,25 @@ interface Task {
 
 /** The supervised command as the service of the files that have no other. It rejects files by exiting, or by failing its probe. */
 export class SupervisedService implements Service {
-  readonly #spec: ServiceSpec;
+  #spec: ServiceSpec;
   readonly #deps: SupervisedServiceDeps;
+  /** Whether the last change has given up waiting for the command's signal handler. */
+  #isSignalDue = false;
 
   constructor(spec: ServiceSpec, deps: SupervisedServiceDeps) {
     this.#spec = spec;
     this.#deps = deps;
   }
 
+  configure(spec: ServiceSpec): void {
+    this.#spec = spec;
+  }
+
   async health(): Promise<Health> {
+    const starting = this.#isSignalDue
+      ? await this.#describeMissingHandler().catch(describeObservationError)
+      : undefined;
+    if (starting !== undefined) return { status: 'unknown', reason: starting };
     const state = await this.#deps.program.state();
     if (state.is === 'running')
       return { status: 'running', reason: `process ${state.pid}`, generation: String(state.pid) };
@@ -77,11 +95,49 @@ export class SupervisedService implements Service {
     const steps = new StepRecorder(host.clock);
     return singleStep(() =>
       exclusively(() =>
-        this.#apply({ change, hasProbeFailedBefore, steps, signal }).catch((error: unknown) =>
+        this.#applyWhenReady({ change, hasProbeFailedBefore, steps, signal }).catch((error: unknown) =>
           resultOf(steps, 'rejected', describeObservationError(error)),
         ),
       ),
     );
+  }
+
+  /** Files that wait for the signal stay as they are: their reload is due once `health` reports a running command. */
+  async recheck({ files }: RecheckRequest): Promise<ReadonlyMap<string, NotInEffect>> {
+    const waiting = files.filter(({ notInEffect }) => notInEffect.cause === 'transition');
+    return new Map(waiting.map(({ dest, notInEffect }) => [dest, notInEffect]));
+  }
+
+  /** A command that is still starting hasn't rejected the files, so they stay in place even after the timeout. */
+  async #applyWhenReady(task: Task): Promise<ServiceResult> {
+    const { change, steps, signal } = task;
+    const { reloadTimeoutMs } = this.#spec;
+    let problem: string | undefined;
+    const isReady = async (): Promise<boolean> => {
+      problem = await this.#describeMissingHandler();
+      return problem === undefined;
+    };
+    this.#isSignalDue = !(await pollUntil(isReady, reloadTimeoutMs, this.#deps.host.clock, signal));
+    if (!this.#isSignalDue) return { ...(await this.#apply(task)), notInEffect: new Map() };
+    if (signal.aborted) return resultOf(steps, 'unverified', STOPPING);
+    const reason = `after ${formatSeconds(reloadTimeoutMs)}, ${problem}`;
+    const entry = { cause: 'transition', reason, role: '', process: '', settings: '', content: '' } as const;
+    const notInEffect = new Map(change.files.map(({ dest }) => [dest, entry]));
+    return { ...resultOf(steps, 'stopped', reason), notInEffect };
+  }
+
+  /** Undefined unless the reload signal would terminate the running command. */
+  async #describeMissingHandler(): Promise<string | undefined> {
+    const { host } = this.#deps;
+    const { reload } = this.#spec;
+    if (typeof reload !== 'object' || !('signal' in reload)) return undefined;
+    const processes = await supervisedProcesses(host);
+    const main = this.#mainProcess(processes);
+    const target = main ?? processes[0];
+    if (target === undefined || (await host.processes.handles(target.pid, reload.signal))) return undefined;
+    const mayBeScript = main === undefined && processes.length > 1;
+    const advice = mayBeScript ? 'a script has to start its program with exec' : 'check reload_signal';
+    return `${target.program} (process ${target.pid}) has no handler for ${reload.signal}. If it is still starting, confetd signals it afterwards. Otherwise, ${advice}`;
   }
 
   async #apply({ change, hasProbeFailedBefore, steps, signal }: Task): Promise<ServiceResult> {
@@ -146,10 +202,7 @@ export class SupervisedService implements Service {
       await program.signal(name);
       return { ok: true, text: `${name} to its process` };
     }
-    const main = this.#mainProcess(processes);
-    const { ok, text } = await sendSignal(main ?? child, name, this.#spec, host, signal);
-    const mayBeScript = !ok && main === undefined && processes.length > 1;
-    return { ok, text: mayBeScript ? `${text}: a script has to start its program with exec` : text };
+    return sendSignal(this.#mainProcess(processes) ?? child, name, this.#spec, host, signal);
   }
 
   /** That of the service which the command runs; undefined unless there is exactly one. */

@@ -33,12 +33,10 @@ export const EXEC_DEFAULTS: Omit<ExecSettings, 'command'> = {
 export const SUPERVISED_COMMAND = 'the supervised command';
 
 /** The service of the files that name no other; undefined if the command is to be left alone. */
-export function supervisedSpec({
-  reloadSignal: signal,
-  killTimeoutMs,
-  healthyForMs,
-  probe,
-}: ExecSettings): ServiceSpec | undefined {
+export function supervisedSpec(
+  { reloadSignal: signal, healthyForMs, probe }: ExecSettings,
+  reloadTimeoutMs: number,
+): ServiceSpec | undefined {
   if (signal === 'none') return undefined;
   return {
     name: SUPERVISED_COMMAND,
@@ -54,7 +52,7 @@ export function supervisedSpec({
     listen: [],
     proof: { type: 'exit' },
     probe,
-    reloadTimeoutMs: killTimeoutMs,
+    reloadTimeoutMs,
     proofTimeoutMs: 0,
     healthyForMs,
   };
