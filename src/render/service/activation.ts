@@ -248,7 +248,9 @@ export class RecipeActivation implements Activation {
     const isUnrelated = !result.notified || driver.survivesReloads === true;
     const isOthersDoing = {
       running: hasUnit || isUnrelated,
-      stopped: hasUnit || (isUnrelated && lookup.state === 'running' && lookup.hasPidFile),
+      stopped:
+        (hasUnit && state.lacksMainPid !== true) ||
+        (isUnrelated && lookup.state === 'running' && lookup.hasPidFile),
       // HAProxy leaves its PID file behind when it is stopped. A start with the new files then shows whether they are at fault.
       crashed: !hasUnit && isUnrelated && spec.healthyForMs === 0,
       unknown: isInTransition(now),

@@ -516,6 +516,7 @@ export class Attempt {
     if (started.isDenied === true) return this.#result('rejected', reason, { output });
     if (main !== undefined) {
       state.lastMain = main;
+      state.hasCrashed = false;
       this.#toProve = { main, poll, output, launched };
       return 'prove';
     }

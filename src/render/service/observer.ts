@@ -44,6 +44,7 @@ export class ServiceObserver {
   #detectedUnit: string | undefined;
   #isInOtherContainer = false;
   #isSupervised = false;
+  #lacksMainPid = false;
 
   constructor(host: Host, inspector: StartInspector, holders: SocketHolders) {
     this.#host = host;
@@ -69,6 +70,11 @@ export class ServiceObserver {
   /** Whether it belonged to the supervised command then. */
   get isSupervised(): boolean {
     return this.#isSupervised;
+  }
+
+  /** Whether its unit was active then, but systemd didn't know the main process. */
+  get lacksMainPid(): boolean {
+    return this.#lacksMainPid;
   }
 
   /** Fills in the detected unit, or the supervised command, so that `start_cmd` doesn't start the service outside of it. */
@@ -161,6 +167,7 @@ export class ServiceObserver {
     if (this.isCrashLooping || (hasSettled && asksSystemd !== true)) return lookup;
 
     const unit = await findUnit(this.withUnit(spec), host, signal);
+    this.#lacksMainPid = unit?.state === 'active' && unit.mainPid === undefined;
     const ofUnit = unit === undefined ? lookup : await byUnitState(lookup, unit, host);
     this.#settled = ofUnit.state === 'running' && unit?.state !== 'unknown' ? processKey(main) : undefined;
     return ofUnit;

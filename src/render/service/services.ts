@@ -235,6 +235,7 @@ class ManagedService implements Service {
       const found = await (isOwnDoing ? this.#find(signal) : this.#settle({ asksSystemd, isNew }, signal));
       const service = await this.#describe(found, change.files, beganAtMs, signal);
       const { spec, lookup, sockets } = service;
+      this.#state.lacksMainPid = this.#observer.lacksMainPid;
       const plan = await withDeadline(this.#host.clock, INSPECT_TIMEOUT_MS, signal, (deadline) =>
         planChange(driver, service, change, preparation?.plan, deadline),
       );

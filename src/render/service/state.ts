@@ -12,6 +12,11 @@ export interface ServiceState {
   pidBeforeChange?: number;
   /** Whether the service exited because of a change, although it appears to have been stopped on purpose. */
   hasCrashed: boolean;
+  /**
+   * Whether systemd didn't know the main process when the change began, as with Apache and a piped log. systemd then
+   * misses the exit code, and the unit is `inactive` after a crash, just as after a stop.
+   */
+  lacksMainPid?: boolean;
   /** Whether the last change needed a restart, in which case its rollback needs one too. */
   wasRestarted: boolean;
   /** Ports that were in use before the last change, on the host or in the container of the service. */
@@ -60,10 +65,11 @@ export function rejectedOrStopped(
   result: ServiceResult,
   hadPidFile = false,
 ): ServiceResult {
-  const appearsStopped = lookup.state === 'stopped';
+  const isUnitReliable = state.lacksMainPid !== true;
+  const appearsStopped = lookup.state === 'stopped' && isUnitReliable;
   if (appearsStopped && (lookup.unit === undefined ? hadPidFile : lookup.unit.state === 'inactive'))
     return { ...result, status: 'stopped', reason: describeStopped(lookup) };
-  state.hasCrashed = appearsStopped;
+  state.hasCrashed = isUnitReliable ? appearsStopped : isNotRunning(lookup);
   return { ...result, status: 'rejected' };
 }
 

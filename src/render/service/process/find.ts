@@ -72,7 +72,13 @@ export async function findMainProcess(
     return { state: 'unknown', reason };
   }
 
-  if (unit?.state === 'active') return { state: 'oneshot', unit };
+  if (unit?.state === 'active') {
+    // A unit whose main process systemd doesn't know stays active as long as a worker or a logger is left.
+    const hasExited = unit.mainPid === undefined && lastSeen !== undefined && file.exitedPid === lastSeen.pid;
+    return hasExited
+      ? { state: 'crashed', reason: file.problem, unit, exitedPid: file.exitedPid }
+      : { state: 'oneshot', unit };
+  }
   if (unit?.state === 'unknown') return { state: 'unknown', reason: describeUnresponsiveSystemd(unit) };
 
   const exitedPid = file.exitedPid ?? lastMain?.pid;

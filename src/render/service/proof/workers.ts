@@ -1,5 +1,6 @@
 import type { Host, Listener, ProcessInfo } from '../host.js';
 import { isShortage } from '../host-errors.js';
+import { unlessDenied } from '../process/holders.js';
 import { processKey } from '../process/tree.js';
 import { describeObservationError } from './prove.js';
 import type { ProofStrategy } from './strategy.js';
@@ -23,17 +24,30 @@ export function workersStrategy(title: string, host: Host): ProofStrategy {
       const old = new Set(
         before === undefined ? [] : (await host.processes.children(before.pid)).map(processKey),
       );
-      // Read only once, because the kernel scans its table of all connections for it.
+      // Cached, because the kernel scans its table of all connections for it.
       let listeners: readonly Listener[] | undefined;
       const isListening = async ({ pid }: ProcessInfo, main: ProcessInfo): Promise<boolean> => {
         const own = await host.sockets.openedBy(pid);
         listeners ??= await host.sockets.listeners(main.pid);
         return listeners.some(({ inode }) => own.has(inode));
       };
+      /**
+       * Tells workers from other children where titles don't. While Apache is still loading files that it may reject, it
+       * has new children with its own title: mod_cgid's daemon, and workers that were started just before the signal.
+       * Neither keeps the listening sockets.
+       */
+      const hasTakenOver = async (added: readonly ProcessInfo[], main: ProcessInfo): Promise<boolean> => {
+        if (await host.processes.isBusy(main.pid)) return false;
+        // The reload may have opened other ports since the last poll.
+        listeners = undefined;
+        for (const worker of added) if (await isListening(worker, main)) return true;
+        return !(await isListening(main, main));
+      };
       return async (main) => {
         const workers = await listWorkers(main);
         const remaining = workers.filter((worker) => old.has(processKey(worker)));
-        const newCount = workers.length - remaining.length;
+        const added = workers.filter((worker) => !old.has(processKey(worker)));
+        const newCount = added.length;
         if (newCount === 0) return { state: 'pending', reason: 'no new workers' };
         const { workerCount = 1 } = change ?? {};
         if (newCount < workerCount)
@@ -55,6 +69,9 @@ export function workersStrategy(title: string, host: Host): ProofStrategy {
           // Without permission to see their sockets, it is still a proof if the old workers exit or change their titles.
           return { state: 'pending', reason: describeObservationError(error), isInconclusive: true };
         }
+        const isTitleAmbiguous = pattern.test(await host.processes.commandLine(main.pid));
+        if (isTitleAmbiguous && (await hasTakenOver(added, main).catch(unlessDenied)) === false)
+          return { state: 'pending', reason: 'no new workers that listen' };
         return { state: 'active', reason };
       };
     },

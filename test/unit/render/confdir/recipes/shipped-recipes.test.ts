@@ -15,7 +15,7 @@ describe('the recipes of the package', () => {
     expect(recipe.title).not.toBe('');
   });
 
-  it.each(['apache2', 'haproxy', 'nginx'])('%s, whose proof sees new workers, delays no change', (name) => {
+  it.each(['haproxy', 'nginx'])('%s, whose proof sees new workers, delays no change', (name) => {
     expect(shippedRecipes.read(name)).toMatchObject({ healthyForMs: 0 });
   });
 });

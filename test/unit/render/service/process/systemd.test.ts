@@ -66,6 +66,18 @@ describe('a service that has crashed', () => {
   );
 });
 
+test.each(['active', 'inactive'])(
+  'an exit at the reload is a rejection if systemd knows no main process, and the unit is then %s',
+  async (state) => {
+    setUnit('LoadState=loaded ActiveState=active MainPID=0');
+    host.clock.schedule(50, () => setUnit(`LoadState=loaded ActiveState=${state} MainPID=0`));
+    expect(await apply('deadly')).toMatchObject({ status: 'rejected' });
+    const restored = await apply('first', { purpose: 'rollback' });
+    expect([restored.status, restored.steps[0]?.type]).toEqual(['active', 'start']);
+    expect(actions()).toEqual([RESET, RESTART]);
+  },
+);
+
 test('a running service whose unit is masked is reloaded, but not stopped for a restart', async () => {
   setUnit(`${MASKED} ActiveState=active`);
   expect(await apply('second')).toMatchObject({ status: 'active' });
