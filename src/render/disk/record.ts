@@ -95,6 +95,7 @@ const loaded: v.GenericSchema<unknown, Loaded | undefined> = v.fallback(
         interruptions: number,
         reloader: text,
         isRestarting: flag,
+        isRequested: flag,
         wasDisturbed: flag,
         rolledBack: text,
         failure: reason,

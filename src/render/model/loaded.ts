@@ -34,6 +34,8 @@ export interface Outdated {
   readonly reloader: string;
   /** confetd has stopped the service for a restart, and may not have started it again. */
   readonly isRestarting: boolean;
+  /** An operator has asked for the reload, and it hasn't been tried since. */
+  readonly isRequested: boolean;
   /** The last reload has succeeded, but the file was written to while it ran. */
   readonly wasDisturbed: boolean;
   /** If the file in place is a restored one: the digest of the change that was rolled back. Otherwise ''. */
@@ -47,6 +49,7 @@ export const OUTDATED: Outdated = {
   interruptions: 0,
   reloader: '',
   isRestarting: false,
+  isRequested: false,
   wasDisturbed: false,
   rolledBack: '',
   failure: undefined,

@@ -165,6 +165,8 @@ export type RecordUpdate = { readonly dest: string } & (
   | { readonly type: 'Ran'; readonly kind: 'check' | 'verify'; readonly command: CommandRecord | undefined }
   /** The service may not run with the file in place. `isReset`: earlier interruptions of its reload no longer count. */
   | { readonly type: 'Outdated'; readonly isReset?: boolean; readonly item?: Item | undefined }
+  /** An operator has asked for a reload. */
+  | { readonly type: 'Requested' }
   /** A due reload wasn't run, because the files in place fail their checks. */
   | { readonly type: 'CheckFailed'; readonly failure: Reason }
   /** A reload, or the restart of a service, is about to begin. */
@@ -259,8 +261,10 @@ function fieldsOf(record: FileRecord, update: RecordUpdate, reloader: string): P
         loaded: update.isReset === true ? { ...outdated, interruptions: 0 } : outdated,
         item: update.item ?? record.item,
       };
+    case 'Requested':
+      return { loaded: { ...outdated, interruptions: 0, isRequested: true } };
     case 'CheckFailed':
-      return { loaded: { ...outdated, failure: update.failure } };
+      return { loaded: { ...outdated, isRequested: false, failure: update.failure } };
     case 'Reloading': {
       const interruptions = outdated.reloader === reloader ? outdated.interruptions + 1 : 1;
       return { loaded: { ...outdated, reloader, interruptions } };
@@ -307,7 +311,12 @@ function afterAttempt(loaded: Loaded | undefined, { reload, staysInPlace }: Relo
   // After a failure, a service that confetd has stopped may still be down.
   const ended =
     loaded?.is === 'Outdated'
-      ? { ...loaded, interruptions: 0, isRestarting: loaded.isRestarting && failure !== undefined }
+      ? {
+          ...loaded,
+          interruptions: 0,
+          isRequested: false,
+          isRestarting: loaded.isRestarting && failure !== undefined,
+        }
       : undefined;
   if (failure !== undefined && staysInPlace) return { ...(ended ?? OUTDATED), failure };
   return ended ?? loaded;

@@ -378,7 +378,7 @@ export class ReloadGroup {
     const beganAtMs = clock.monotonicMs();
     const [before, loopBefore, isAccepted] = [this.#state, this.loop, this.#wake === 'accepted'];
     const requested = [...this.#requested].filter((dest) => this.members.get(dest) !== undefined);
-    this.#records.write(requested.map((dest) => ({ dest, type: 'Outdated', isReset: true })));
+    this.#records.write(requested.map((dest) => ({ dest, type: 'Requested' })));
     this.#requested.clear();
     this.#wake = 'no';
 

@@ -3,7 +3,7 @@ import { truncated } from '../../lib/text/index.js';
 import type { FileAddress } from './addresses.js';
 import { Attempt, type AttemptOptions, type Outcome } from './attempt.js';
 import { type Comparison, compareFiles } from './compare.js';
-import { type Action, decideWithoutProcess, timeOfCheck } from './decide.js';
+import { type Action, appearsStopped, decideWithoutProcess, timeOfCheck } from './decide.js';
 import type { Driver, StartupSettings } from './driver.js';
 import { describeHolders } from './handover.js';
 import { type HealthTask, monitorHealth } from './health.js';
@@ -251,8 +251,8 @@ export class RecipeActivation implements Activation {
       stopped:
         (hasUnit && state.lacksMainPid !== true) ||
         (isUnrelated && lookup.state === 'running' && lookup.hasPidFile),
-      // HAProxy leaves its PID file behind when it is stopped. A start with the new files then shows whether they are at fault.
-      crashed: !hasUnit && isUnrelated && spec.healthyForMs === 0,
+      // A start with the new files shows whether they are at fault. Where a change makes no start, the rollback has to.
+      crashed: !hasUnit && isUnrelated && spec.healthyForMs === 0 && !appearsStopped(now),
       unknown: isInTransition(now),
       oneshot: false,
     }[now.state];

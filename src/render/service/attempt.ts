@@ -2,8 +2,8 @@ import { assert, formatSeconds } from '../../lib/index.js';
 import { unlessAborted, withDeadline } from '../../lib/io/index.js';
 import { addedAddresses } from './addresses.js';
 import type { StartInspector } from './check/inspector.js';
-import { type Action, decideWithoutProcess, isDisabledByOperator } from './decide.js';
-import type { Analysis, WorkerSlots } from './driver.js';
+import { type Action, appearsStopped, decideWithoutProcess, isDisabledByOperator } from './decide.js';
+import type { Analysis, Driver, WorkerSlots } from './driver.js';
 import { awaitHandover } from './handover.js';
 import { confirmByProbe, type HealthTask } from './health.js';
 import type { LaunchedCommand, ProcessInfo } from './host.js';
@@ -44,6 +44,7 @@ const START_LIMIT_PERIOD_MS = 3_600_000;
 
 export interface AttemptOptions extends HealthTask {
   readonly inspector: StartInspector;
+  readonly driver: Driver;
   readonly strategy: ProofStrategy;
   readonly action: Action;
   /** The service as it was last found. */
@@ -456,9 +457,10 @@ export class Attempt {
     if (signal.aborted) return this.#result('unverified', STOPPING, { output, notified });
     const current = await findAgain(this.#options, main);
     if (!isNotRunning(current)) return this.#result('rejected', text, { output, notified });
+    const recovers = change.purpose === 'rollback' && current.state === 'crashed';
     if (!notified)
       return this.#withoutProcess(
-        decideWithoutProcess(current, state.hasCrashed || change.isRestarting === true),
+        decideWithoutProcess(current, state.hasCrashed || change.isRestarting === true || recovers),
       );
     const result = this.#result('rejected', `${text}, and it has exited`, { output, notified });
     return rejectedOrStopped(state, current, result);
@@ -503,6 +505,7 @@ export class Attempt {
       spec,
       host,
       inspector,
+      driver: this.#options.driver,
       unit,
       lastMain: state.lastMain,
       exitedPid,
@@ -522,7 +525,7 @@ export class Attempt {
     }
     if (ok) return this.#probe(this.#result('active', reason, { output, notified: true }));
     if (signal.aborted) return this.#result('unverified', STOPPING, { output, notified: true });
-    state.hasCrashed = (await findCurrent(this.#options)).state === 'stopped';
+    state.hasCrashed = appearsStopped(await findCurrent(this.#options));
     // A new file isn't rolled back merely because confetd has no way to start the service.
     const canStart =
       unit !== undefined ||

@@ -8,7 +8,7 @@ export interface ServiceFacts {
   readonly lookup: ProcessLookup;
   /** Whether the service keeps crashing, and confetd is able to restart it. */
   readonly isCrashLooping: boolean;
-  /** Whether a change has made the service exit, or confetd has stopped it for a restart. It is then meant to run. */
+  /** Whether the service is meant to run even if it appears to be stopped, as when a change has made it exit. */
   readonly shouldRun: boolean;
   /** Whether this is the rollback of a change that has restarted the service. */
   readonly undoesRestart: boolean;
@@ -47,15 +47,20 @@ export function decide(facts: ServiceFacts): Action {
 }
 
 /**
- * Starts a service that has crashed, but not one that was stopped on purpose. A service with a socket unit is started
- * too: otherwise its first client would find out whether the files are valid, when it is too late for a rollback.
+ * Starts a service that has crashed, but not one that may have been stopped on purpose. A service with a socket unit is
+ * started too: otherwise its first client would find out whether the files are valid, when it is too late for a rollback.
  */
 export function decideWithoutProcess(
   lookup: NotRunning,
   shouldRun: boolean,
 ): Extract<Action, { type: 'start' | 'none' }> {
-  const starts = lookup.state === 'crashed' || shouldRun || lookup.unit?.sockets !== undefined;
+  const starts = !appearsStopped(lookup) || shouldRun || lookup.unit?.sockets !== undefined;
   return { type: starts ? 'start' : 'none', lookup };
+}
+
+/** Whether a service is down, and nothing shows that it has crashed. */
+export function appearsStopped(lookup: ProcessLookup): boolean {
+  return lookup.state === 'stopped' || (lookup.state === 'crashed' && lookup.mayBeStopped === true);
 }
 
 /** Whether a change leaves the service down: it was stopped on purpose, or has crashed and its unit is disabled. */

@@ -1,3 +1,4 @@
+import type { CommandSpec } from '../../lib/subprocess/index.js';
 import type { Address, FileAddress } from './addresses.js';
 import type {
   ListedServer,
@@ -41,6 +42,8 @@ export interface Driver {
    * concurrently, so it has to be cheap. Never rejects.
    */
   locate(spec: ServiceSpec, main: ProcessInfo | undefined): Promise<ServiceSpec>;
+  /** Returns the command that starts the service again, from the arguments that its last main process had. */
+  startCommand?(argv: readonly string[]): CommandSpec | undefined;
   /** The account of the workers, as `USER` or `USER:GROUP`. Undefined if it is that of the main process, or unknown. */
   workerUser?(spec: ServiceSpec): Promise<string | undefined>;
   /**

@@ -49,6 +49,8 @@ export interface ProcessStart {
   /** Mostly `NAME=VALUE`. A process that sets its title overwrites some. */
   readonly environment: readonly string[];
   readonly commandLine: string;
+  /** The words of `commandLine`, unless the process has overwritten them with a title. */
+  readonly argv: readonly string[];
   readonly directory: string;
 }
 

@@ -239,7 +239,7 @@ export class ServiceObserver {
     const host = this.#host;
     const previous = this.#crashes.current;
     if (previous?.pid === main.pid && previous.started === main.started) return;
-    await this.#inspector.remember(main);
+    await this.#inspector.remember(spec, main);
     if (host.supervised !== undefined) this.#isSupervised = await isSupervised(main, host);
     // A container with systemd is a host of its own. There, units have their own mounts, and so has each start of confetd.
     this.#isInOtherContainer =

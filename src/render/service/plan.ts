@@ -31,11 +31,12 @@ export interface ObservedService {
   readonly hasReadFiles: boolean;
   readonly isCrashLooping: boolean;
   readonly hasCrashed: boolean;
+  readonly wasStopped?: boolean | undefined;
   readonly wasRestarted: boolean;
   readonly pidBeforeChange: number | undefined;
 }
 
-type PlannedChange = Pick<ServiceChange, 'files' | 'purpose' | 'isResumed' | 'isRestarting'>;
+type PlannedChange = Pick<ServiceChange, 'files' | 'purpose' | 'isResumed' | 'isRestarting' | 'isRequested'>;
 
 /** Plans a change. The analysis of an `earlier` plan is reused if it is for the same files and the same process. */
 export async function planChange(
@@ -73,10 +74,12 @@ export async function planChange(
   // The driver's analysis covers only the recipe's main way of reloading. A role with another way rules out a runtime
   // update, and a reload before the check.
   const isPlain = mayUpdate && loads.every((load) => loadKey(load.spec) === loadKey(spec));
+  // These two also start a service whose crash can't be told from a stop.
+  const recovers = change.isRequested === true || (isRollback && service.wasStopped !== true);
   const action = decide({
     lookup,
     isCrashLooping: service.isCrashLooping,
-    shouldRun: service.hasCrashed || change.isRestarting === true,
+    shouldRun: service.hasCrashed || change.isRestarting === true || (recovers && lookup.state === 'crashed'),
     undoesRestart: isRollback && service.wasRestarted,
     hasRestartRole: loads.some((load) => load.spec.reload === 'restart'),
     restartable: files.flatMap(

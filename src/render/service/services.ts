@@ -239,6 +239,7 @@ class ManagedService implements Service {
       const plan = await withDeadline(this.#host.clock, INSPECT_TIMEOUT_MS, signal, (deadline) =>
         planChange(driver, service, change, preparation?.plan, deadline),
       );
+      if (change.purpose === 'change') this.#state.wasStopped = staysStopped(plan.action);
       if (this.balancesLoad) this.#drains.changes.add(change, plan.analysis.resolvedServers);
       this.#reloadWarnings = plan.analysis.reloadWarnings ?? [];
       if (driver.workers !== undefined) {
@@ -369,7 +370,7 @@ class ManagedService implements Service {
     signal: AbortSignal,
   ): Promise<ObservedService & { readonly sockets: readonly SocketUnit[] }> {
     const host = this.#host;
-    const { hasCrashed, wasRestarted, pidBeforeChange } = this.#state;
+    const { hasCrashed, wasStopped, wasRestarted, pidBeforeChange } = this.#state;
     const logFile = await this.#findLogFile(located, lookup).catch(() => located.logFile);
     const sockets = await findSocketUnits(located, lookup, host, signal);
     const spec = withSocketUnits({ ...this.#observer.withUnit(located), logFile }, sockets);
@@ -391,6 +392,7 @@ class ManagedService implements Service {
       hasReadFiles,
       isCrashLooping,
       hasCrashed,
+      wasStopped,
       wasRestarted,
       pidBeforeChange,
     };
@@ -405,6 +407,7 @@ class ManagedService implements Service {
     const { spec, lookup } = service;
     const plan = await planChange(this.#driver, service, { files, purpose: 'change' }, undefined, signal);
     const { action, analysis } = plan;
+    this.#state.wasStopped = staysStopped(action);
     const main = lookup.state === 'running' ? lookup.main : undefined;
     // Each of the three queries can fail, as for lack of permission, and must not hide the results of the others.
     const [conflicts, pressure, polls] = await Promise.all([

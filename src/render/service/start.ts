@@ -1,9 +1,11 @@
 import { formatSeconds } from '../../lib/index.js';
-import { type CommandSpec, commandTitle, describeExit } from '../../lib/subprocess/index.js';
+import { type CommandSpec, commandText, commandTitle, describeExit } from '../../lib/subprocess/index.js';
 import type { Address } from './addresses.js';
 import { UNIT_USER } from './check/context.js';
 import type { StartInspector } from './check/inspector.js';
+import { hideSecrets } from './check/secrets.js';
 import { describeDenial } from './denial.js';
+import type { Driver } from './driver.js';
 import type { Host, LaunchedCommand, ProcessInfo } from './host.js';
 import { pollUntil } from './poll.js';
 import { isWorker, runsProgram } from './process/search.js';
@@ -31,6 +33,7 @@ export interface StartTask {
   /** The addresses that the service listens on. */
   readonly addresses: readonly Address[];
   readonly host: Host;
+  readonly driver: Driver;
   readonly inspector: StartInspector;
   /** The unit of the service, if systemd manages it. */
   readonly unit: Unit | undefined;
@@ -125,20 +128,36 @@ async function startUnit(unit: Unit, task: StartTask, signal: AbortSignal): Prom
   return { ok: (await findUnit(spec, host, signal))?.state === 'active', text, output };
 }
 
+/** Runs the start command with what is known of the last main process: its account, variables, directory and options. */
+async function launch(
+  startCmd: CommandSpec,
+  { host, spec, driver, inspector }: StartTask,
+): Promise<{ readonly name: string; readonly launched: LaunchedCommand }> {
+  // A service that ran without privileges must not come back as root. With a named `check_user`, it drops them itself.
+  const context =
+    (spec.checkUser ?? UNIT_USER) === UNIT_USER
+      ? await inspector.context(spec, UNIT_USER, undefined)
+      : undefined;
+  const argv = context && spec.hasDriverStart === true ? inspector.lastArguments(context) : [];
+  const command = driver.startCommand?.(argv) ?? startCmd;
+  const launched = await host.launch(command, context);
+  const poll: LaunchedCommand['poll'] = async () => {
+    const { exitCode, output } = await launched.poll();
+    return { exitCode, output: hideSecrets(output, context?.secrets ?? {}, commandText(command)) };
+  };
+  return { name: commandTitle(command), launched: { ...launched, poll } };
+}
+
 async function startCommand(
-  command: CommandSpec,
+  startCmd: CommandSpec,
   task: StartTask,
   signal: AbortSignal,
 ): Promise<StartResult> {
-  const { host, spec, inspector } = task;
-  // A service that ran without privileges must not come back as root. With a named `check_user`, it drops them itself.
-  const context =
-    (spec.checkUser ?? UNIT_USER) === UNIT_USER ? await inspector.commandContext(spec, undefined) : undefined;
-  const launched = await host.launch(command, context?.credentials && context);
+  const { spec } = task;
+  const { name, launched } = await launch(startCmd, task);
   const hasFailed = async (): Promise<boolean> => ((await launched.poll()).exitCode ?? 0) !== 0;
   const main = await waitForMain(task, spec.reloadTimeoutMs, signal, hasFailed);
   const { exitCode, output } = await launched.poll();
-  const name = commandTitle(command);
   if (main !== undefined) return { ok: true, text: `${name}: process ${main.pid}`, output, main, launched };
   // If confetd is stopping, the service may still come up.
   if (!signal.aborted) await launched.terminate();

@@ -17,6 +17,8 @@ export interface ServiceState {
    * misses the exit code, and the unit is `inactive` after a crash, just as after a stop.
    */
   lacksMainPid?: boolean;
+  /** Whether the service was already down before the last change, so that its rollback must not start it. */
+  wasStopped?: boolean;
   /** Whether the last change needed a restart, in which case its rollback needs one too. */
   wasRestarted: boolean;
   /** Ports that were in use before the last change, on the host or in the container of the service. */

@@ -62,6 +62,10 @@ export interface ServiceSpec {
   readonly localAddresses?: readonly string[];
   /** Starts the service where systemd doesn't manage it; undefined if confetd can't. */
   readonly startCmd: CommandSpec | undefined;
+  /** Whether `startCmd` comes from the file that names the `driver`, so that `Driver.startCommand` may replace it. */
+  readonly hasDriverStart?: boolean | undefined;
+  /** Whether its PID file stays after a clean stop. Without a unit, a stop then looks like a crash. */
+  readonly keepsPidFile?: boolean | undefined;
   /**
    * Regular expressions that find the addresses in a file on which the service listens: the first group is `PORT`,
    * `ADDRESS:PORT`, `ADDRESS@PORT` or `*:PORT`, or a list of them separated by commas. A port can be a range such as
@@ -258,6 +262,8 @@ export interface ServiceChange {
    * else will start the service.
    */
   readonly isRestarting?: boolean;
+  /** Whether an operator has asked for this reload with `render retry`. */
+  readonly isRequested?: boolean;
 }
 
 /** What a service did with a change. Its messages have marked quotes, which the caller redacts: see `quotes.ts`. */

@@ -3,6 +3,7 @@ import { describeRecipe } from './recipe-suite.js';
 
 describeRecipe({
   recipe: 'haproxy',
+  keepsPidFile: true,
   program: 'haproxy',
   prepare: ({ directory, file, program }) => ({
     settings: { config: file, pid_file: `${directory}/haproxy.pid`, socket: `${directory}/master.sock` },

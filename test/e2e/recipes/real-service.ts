@@ -10,6 +10,8 @@ export interface RealService {
   readonly fileName?: string;
   /** Time limit for its reload command; 3 s unless given. */
   readonly reloadTimeout?: string;
+  /** Whether its PID file stays after a stop, so that only a retry starts it after a crash. */
+  readonly keepsPidFile?: boolean;
   /** Bad changes that can't be made in this service's file. */
   readonly except?: readonly BadChange[];
   /** Bad changes that the service ignores, so that it loads the rest of the file. */

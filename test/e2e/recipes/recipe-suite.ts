@@ -146,8 +146,11 @@ ${commands}`,
       await expectApplied(nextConfig());
       signal(mainPid(directory), 'SIGTERM');
       await eventually(() => expect(daemonPids(directory)).toEqual([]));
-      // Init scripts remove the PID file for services that leave it behind, such as HAProxy.
-      rmSync(setup.settings.pid_file ?? '', { force: true });
+      if (service.keepsPidFile) {
+        expect((await put(nextConfig())).stderr).toContain('remove that file');
+        expect(daemonPids(directory)).toEqual([]);
+        rmSync(setup.settings.pid_file ?? '');
+      }
       const text = nextConfig();
       expect((await put(text)).code, confetd.process.output).toBe(0);
       expect(readFileSync(file, 'utf8')).toBe(text);
@@ -155,9 +158,11 @@ ${commands}`,
       await run();
     });
 
-    test('is restarted with the new file if it was killed', () => {
+    test('is restarted with the new file if it was killed', async () => {
       killDaemon(directory);
-      return expectApplied(nextConfig());
+      if (service.keepsPidFile)
+        expect(await confetd.confetctl('render', 'retry', file)).toMatchObject({ code: 0 });
+      await expectApplied(nextConfig());
     });
 
     test('keeps serving if its check misses a syntax error', async () => {

@@ -75,6 +75,8 @@ export function fillRecipe(recipe: Recipe, values: SettingValues): FilledRecipe 
       localAddresses: (recipe.localAddresses ?? []).map((pattern) => fillPattern(pattern, values)),
       cleanupCmd: command(recipe.cleanupCmd),
       startCmd: command(recipe.startCmd),
+      hasDriverStart: recipe.hasDriverStart,
+      keepsPidFile: recipe.keepsPidFile,
       probe: recipe.probe && fillProbe(recipe.probe, values),
       healthyForMs: recipe.healthyForMs,
     },

@@ -67,6 +67,8 @@ export function readRecipe(bytes: Buffer, file: string, name: string, base?: Rec
       compareAsService: base?.compareAsService,
     }),
     startCmd: reader.serviceCommand(root, 'start_cmd') ?? base?.startCmd,
+    hasDriverStart: root.has('driver') || (base?.hasDriverStart === true && !root.has('start_cmd')),
+    keepsPidFile: root.boolean('keeps_pid_file') ?? base?.keepsPidFile,
     listen: reader.addresses(root, 'listen') ?? base?.listen ?? [],
     healthyForMs: root.duration('healthy_for', 'zero') ?? base?.healthyForMs ?? DEFAULT_HEALTHY_FOR_MS,
     probe: readProbe(root, reader) ?? base?.probe,

@@ -255,6 +255,7 @@ export class Activator {
       healthyForMs: max(managed.map(({ resource }) => resource.rollout?.healthyForMs)),
       checkMs: max(records.flatMap(({ check, verify }) => [check?.durationMs, verify?.durationMs])),
       isRestarting: managed.some(({ outdated }) => outdated?.isRestarting),
+      isRequested: managed.some(({ outdated }) => outdated?.isRequested),
     };
     return whileRunning('reload', managed, this.#deps, async () =>
       runActivation(await reloader.service.begin(change, stopped, preparation), request, clock),

@@ -65,7 +65,6 @@ export async function contextOfProcess(
   start: ProcessStart | undefined,
   host: Host,
 ): Promise<CheckContext> {
-  const { ownUid } = host.accounts;
   const account = await (checkUser === UNIT_USER
     ? accountOfProcess(start, host)
     : namedAccount(checkUser, host));
@@ -73,8 +72,7 @@ export async function contextOfProcess(
   const login = await loginVariables(account?.user, host);
   // confetd's own variables may contain the passwords of its backends.
   const inheritsVariables = credentials === undefined;
-  // A process can rewrite its variables and its arguments, so they count only for a check with no more privileges.
-  if (start === undefined || ![0, ownUid, credentials?.uid].includes(start.uid))
+  if (start === undefined || !isTrusted(start, credentials, host))
     return { credentials, inheritsVariables, variables: login, secrets: {}, directory: undefined, args: [] };
 
   const inherited = Object.entries(parseAssignments(start.environment)).filter(
@@ -93,6 +91,11 @@ export async function contextOfProcess(
     directory: start.directory === '/' ? undefined : start.directory,
     args: selectArguments(spec.checkArgs ?? [], start.commandLine, start.directory),
   };
+}
+
+/** A process can rewrite its variables and its arguments, so they count only for a command with no more privileges. */
+export function isTrusted({ uid }: ProcessStart, credentials: Credentials | undefined, host: Host): boolean {
+  return [0, host.accounts.ownUid, credentials?.uid].includes(uid);
 }
 
 /**

@@ -1,7 +1,7 @@
 import type { Host, ProcessInfo, ProcessStart } from '../host.js';
 import { isSamePidFile } from '../process/systemd.js';
 import type { CheckContext, ServiceSpec } from '../types.js';
-import { contextOfProcess, contextOfUnit, privilegedContext, UNIT_USER } from './context.js';
+import { contextOfProcess, contextOfUnit, isTrusted, privilegedContext, UNIT_USER } from './context.js';
 import { readUnitSettings, type UnitSettings } from './unit-settings.js';
 
 /** The checks of one change share a query to systemd, but a unit that was changed counts for the next change. */
@@ -18,7 +18,7 @@ export interface CommandAccount {
  */
 export class StartInspector {
   readonly #host: Host;
-  /** How the last main process was started. It keeps the service's account known after a crash. */
+  /** How the last main process was started. See {@link remember}. */
   #lastStart: ProcessStart | undefined;
   #cached:
     | { readonly name: string; readonly settings: Promise<UnitSettings | undefined>; expiresAtMs: number }
@@ -47,7 +47,7 @@ export class StartInspector {
     return contextOfProcess(
       spec,
       user,
-      main === undefined ? this.#lastStart : await this.remember(main),
+      main === undefined ? this.#lastStart : await this.remember(spec, main),
       this.#host,
     );
   }
@@ -63,10 +63,22 @@ export class StartInspector {
     return asService ? context : privilegedContext(context);
   }
 
-  /** Reads how a main process was started, and keeps its account for the time when it no longer runs. */
-  async remember(main: ProcessInfo): Promise<ProcessStart | undefined> {
+  /** The arguments of the last main process, if a command with this context may run them. */
+  lastArguments({ credentials }: CheckContext): readonly string[] {
+    const start = this.#lastStart;
+    return start !== undefined && isTrusted(start, credentials, this.#host) ? start.argv : [];
+  }
+
+  /**
+   * Reads how a main process was started, and keeps that for the time when it no longer runs. Without `check_args`, only
+   * the account is kept: the variables of other daemons may hold state, such as inherited sockets.
+   */
+  async remember({ checkArgs = [] }: ServiceSpec, main: ProcessInfo): Promise<ProcessStart | undefined> {
     const start = await this.#host.processes.start(main.pid);
-    if (start !== undefined) this.#lastStart = { ...start, environment: [], commandLine: '', directory: '/' };
+    // A process has no command line while it exits or re-executes itself.
+    if (start === undefined || (start.commandLine === '' && this.#lastStart?.uid === start.uid)) return start;
+    this.#lastStart =
+      checkArgs.length > 0 ? start : { ...start, environment: [], commandLine: '', argv: [], directory: '/' };
     return start;
   }
 

@@ -1,3 +1,5 @@
+import type { CommandSpec } from '../../../lib/subprocess/index.js';
+
 /** The options of HAProxy's command line that confetd needs. */
 export interface Options {
   /** The files and directories of `-f` and after `--`, in order. */
@@ -6,6 +8,16 @@ export interface Options {
   readonly masterSocket: string | undefined;
   /** `-dW`: HAProxy doesn't start if there is a warning. */
   readonly rejectsWarnings: boolean;
+}
+
+/** Removes the options that name earlier processes, as a reload adds them. By now, their PIDs may belong to others. */
+export function withoutTakeover([program, ...args]: readonly string[]): CommandSpec | undefined {
+  let option = '';
+  const kept = args.filter((word) => {
+    if (word.startsWith('-')) option = word;
+    return !['-sf', '-st', '-x'].includes(option);
+  });
+  return program === undefined ? undefined : [program, ...kept];
 }
 
 /** The words are joined by spaces, so a value extends to the next option. */

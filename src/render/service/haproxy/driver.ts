@@ -7,7 +7,7 @@ import type { Host, ProcessInfo } from '../host.js';
 import { createProofStrategy } from '../proof/select.js';
 import type { ServiceSpec } from '../types.js';
 import { HostNames } from './certificates.js';
-import { parseCommandLine } from './command-line.js';
+import { parseCommandLine, withoutTakeover } from './command-line.js';
 import { type Configuration, ConfigurationReader, type Invocation, joinPath } from './configuration.js';
 import { Connector } from './connection.js';
 import { DrainingServers } from './draining-servers.js';
@@ -153,6 +153,7 @@ export function haproxyDriver(socket: string, host: Host, inspector: StartInspec
   return {
     survivesReloads: true,
     oldWorkersSetting: 'hard-stop-after',
+    startCommand: withoutTakeover,
     readWarnings: readHaproxyWarnings,
 
     async listenAddresses(spec) {

@@ -18,7 +18,7 @@ export function readProcessStart(
   try {
     if (!['mnt', 'user'].every(isShared)) return undefined;
     const earlierStatus = read('status');
-    const [environment, commandLine] = [read('environ').split('\0'), parseCommandLine(read('cmdline'))];
+    const [environment, words] = [read('environ').split('\0'), read('cmdline')];
     const directory = readlinkSync(`/proc/${pid}/cwd`);
     // A process must not show one program's variables, and then become root as another.
     const status = read('status');
@@ -36,7 +36,8 @@ export function readProcessStart(
       hasChangedUser: vector.get(AT_UID) !== uid,
       mayBindLowPorts: ((BigInt(`0x0${field('CapEff')}`) >> CAP_NET_BIND_SERVICE) & 1n) === 1n,
       environment,
-      commandLine,
+      commandLine: parseCommandLine(words),
+      argv: words.split('\0').slice(0, -1),
       directory,
     };
   } catch {

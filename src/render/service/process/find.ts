@@ -36,6 +36,8 @@ export interface NotRunning {
   readonly unit: Unit | undefined;
   /** PID of the main process that has exited, if it is known. */
   readonly exitedPid: number | undefined;
+  /** With `crashed`: a stop on purpose would look the same. */
+  readonly mayBeStopped?: boolean;
 }
 
 /**
@@ -114,6 +116,10 @@ export async function findMainProcess(
   const pids = [...certain, ...possible].map(({ pid }) => pid).join(' or ');
   const hint = pids === '' ? '' : `; if it is process ${pids}, ${pidFileHint(spec)}`;
   const reason = `${unit === undefined ? file.problem : describeUnit(unit)}${hint}`;
+  if (hasCrashed && unit === undefined && spec.keepsPidFile === true && spec.isSupervised !== true) {
+    const advice = 'If you have stopped it, remove that file. If not, start it with `confetctl render retry`';
+    return { state: 'crashed', reason: `${reason}. ${advice}`, unit, exitedPid, mayBeStopped: true };
+  }
   return { state: hasCrashed ? 'crashed' : 'stopped', reason, unit, exitedPid };
 }
 

@@ -4,6 +4,7 @@ import { runPrometheus } from './prometheus.js';
 
 describeRecipe({
   recipe: 'prometheus-targets',
+  keepsPidFile: true,
   program: 'prometheus',
   fileName: 'targets.yml',
   except: ['missing include', 'port in use'],

@@ -3,6 +3,7 @@ import { runPrometheus } from './prometheus.js';
 
 describeRecipe({
   recipe: 'prometheus',
+  keepsPidFile: true,
   program: 'prometheus',
   // The port is set by a flag, not in the file.
   except: ['port in use'],

@@ -104,6 +104,7 @@ describe('without a unit', () => {
       groups: [33],
       hasChangedUser: false,
       mayBindLowPorts: false,
+      argv: [],
       environment: ['A=1', 'NOTIFY_SOCKET=/run/notify', 'HAPROXY_STARTUP_VERSION=2.6.12', 'a title'],
       commandLine: 'web -p /srv',
       directory: '/srv',

@@ -1,0 +1,47 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { run } from '../../support/child.js';
+import { claimPort, Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
+import { peer } from '../../support/peers.js';
+import { daemonPids, killDaemon } from '../recipes/processes.js';
+import { queryHttp } from '../recipes/query.js';
+import { HAPROXY, resourceFiles } from './proxies.js';
+
+test.skipIf(peer('haproxy') === undefined)(
+  'a stopped HAProxy without a unit stays down until a retry, which starts it as it ran before',
+  async () => {
+    const [directory, home] = [scratch(), scratch()];
+    const [port, otherPort] = [await claimPort(), await claimPort()];
+    const site = (at: number, text: string): string => `frontend site${at}
+    bind 127.0.0.1:${at}
+    http-request return status 200 content-type text/plain string ${text}\n`;
+    writeFiles(directory, {
+      'haproxy.cfg': HAPROXY.config(site(port, '1')),
+      'more sites.cfg': site(otherPort, '"$ANSWER"'),
+    });
+    const template = HAPROXY.config(site(port, '{{getv "/text" "1"}}'));
+    const service = `service = ${HAPROXY.service(directory)}`;
+    writeFiles(home, resourceFiles(directory, 'haproxy.cfg', template, ['/text'], service));
+    const options = `-W -D -S ${directory}/own.sock -p haproxy.pid -f haproxy.cfg -f 'more sites.cfg'`;
+    onTestFinished(() => killDaemon(directory));
+    await run('sh', ['-c', `ANSWER=42 ${peer('haproxy')} ${options} >/dev/null 2>&1`], { cwd: directory });
+    const daemon = await Daemon.start({ cwd: home, args: ['--confdir', home] });
+    onTestFinished(async () => void (await daemon.stop()));
+    const put = (text: string) => daemon.confetctl('put', '--wait', '--strict', '/text', text);
+    expect(await put('2')).toMatchObject({ code: 0 });
+
+    // The second round shows that a retry counts only once.
+    for (const serial of [3, 4]) {
+      process.kill(Number(readFileSync(join(directory, 'haproxy.pid'), 'utf8')), 'SIGTERM');
+      await eventually(() => expect(daemonPids(directory)).toEqual([]));
+      const { code, stderr } = await put(String(serial));
+      expect([code, stderr]).toEqual([1, expect.stringContaining('render retry')]);
+      expect(daemonPids(directory)).toEqual([]);
+
+      const retried = await daemon.confetctl('render', 'retry');
+      expect(retried.code, retried.stderr).toBe(0);
+      expect([await queryHttp(port), await queryHttp(otherPort)]).toEqual([serial, 42]);
+    }
+  },
+);
