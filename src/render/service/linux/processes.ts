@@ -112,8 +112,11 @@ export const linuxProcesses: Processes = {
 
   handles(pid, signal) {
     const status = read(`/proc/${pid}/status`);
-    // A blocked signal stays pending until the process accepts it, so it is safe to send too.
-    if (status === '' || masksWith(signal, status).length > 0) return Promise.resolve(true);
+    // A blocked signal stays pending until the process accepts it, so it is safe to send too. But shells and the C
+    // library block all signals while they start a child, and the signal would end the process a moment later.
+    const isSpawning = /^State:\s*[RD]/m.test(status) && masksWith('SIGSEGV', status).includes('Blk');
+    if (status === '' || masksWith(signal, status).some((mask) => mask !== 'Blk' || !isSpawning))
+      return Promise.resolve(true);
     // While a process waits for blocked signals with sigwait(3), they are in none of its masks.
     return Promise.resolve(read(`/proc/${pid}/wchan`).includes('sigtimedwait'));
   },

@@ -247,3 +247,18 @@ test.skipIf(spawnSync('python3', ['-V']).status !== 0)('a process in sigwait han
     .toContain('sigtimedwait');
   expect(await host.processes.handles(pid, 'SIGHUP')).toBe(true);
 });
+
+test.skipIf(spawnSync('python3', ['-V']).status !== 0)(
+  'a process that blocks signals only to start a child handles none',
+  async () => {
+    // posix_spawn doesn't return while the child waits for the other end of the pipe.
+    const script = `from os import *; mkfifo('p'); posix_spawn('/bin/true', ['true'], {}, file_actions=[(POSIX_SPAWN_OPEN, 0, 'p', O_RDONLY, 0)])`;
+    const { pid } = spawn('python3', ['-c', script], { cwd: directory, detached: true });
+    if (pid === undefined) throw new Error('it must be running');
+    onTestFinished(() => void process.kill(-pid, 'SIGKILL'));
+    await expect
+      .poll(() => readFileSync(`/proc/${pid}/status`, 'utf8'), { timeout: 30_000 })
+      .toMatch(/^SigBlk:\s*f/m);
+    expect(await host.processes.handles(pid, 'SIGHUP')).toBe(false);
+  },
+);
