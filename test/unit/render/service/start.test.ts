@@ -83,7 +83,7 @@ describe('a service that isn’t running', () => {
     setSpec({ ...webSpec, unit: 'web.service' });
     let state = 'active';
     host.commands.set(`systemctl show --property=${UNIT_PROPERTIES} -- web.service`, () => ({
-      output: `MainPID=0\nLoadState=loaded\nActiveState=${state}\nPIDFile=\n`,
+      output: `MainPID=${state === 'active' ? web.main?.pid : 0}\nLoadState=loaded\nActiveState=${state}\nPIDFile=\n`,
     }));
     host.clock.schedule(1_000, () => {
       state = 'inactive';

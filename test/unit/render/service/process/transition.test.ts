@@ -115,7 +115,8 @@ describe('with systemd', () => {
       },
     ],
   ])('a stop during the proof that %s leaves the service stopped', async (_name, end) => {
-    stopDuringReload(end);
+    unit.MainPID = web.main?.pid ?? 0;
+    stopDuringReload({ ...end, MainPID: 0 });
     expect((await apply('new')).status).toBe('stopped');
     expect((await apply('next')).status).toBe('stopped');
   });
