@@ -505,7 +505,7 @@ export class Attempt {
       spec,
       host,
       inspector,
-      driver: this.#options.driver,
+      commandFrom: (argv: readonly string[]) => this.#options.driver.startCommand?.(argv),
       unit,
       lastMain: state.lastMain,
       exitedPid,

@@ -5,7 +5,6 @@ import { UNIT_USER } from './check/context.js';
 import type { StartInspector } from './check/inspector.js';
 import { hideSecrets } from './check/secrets.js';
 import { describeDenial } from './denial.js';
-import type { Driver } from './driver.js';
 import type { Host, LaunchedCommand, ProcessInfo } from './host.js';
 import { pollUntil } from './poll.js';
 import { isWorker, runsProgram } from './process/search.js';
@@ -33,7 +32,8 @@ export interface StartTask {
   /** The addresses that the service listens on. */
   readonly addresses: readonly Address[];
   readonly host: Host;
-  readonly driver: Driver;
+  /** See `Driver.startCommand`. */
+  readonly commandFrom: (argv: readonly string[]) => CommandSpec | undefined;
   readonly inspector: StartInspector;
   /** The unit of the service, if systemd manages it. */
   readonly unit: Unit | undefined;
@@ -131,7 +131,7 @@ async function startUnit(unit: Unit, task: StartTask, signal: AbortSignal): Prom
 /** Runs the start command with what is known of the last main process: its account, variables, directory and options. */
 async function launch(
   startCmd: CommandSpec,
-  { host, spec, driver, inspector }: StartTask,
+  { host, spec, commandFrom, inspector }: StartTask,
 ): Promise<{ readonly name: string; readonly launched: LaunchedCommand }> {
   // A service that ran without privileges must not come back as root. With a named `check_user`, it drops them itself.
   const context =
@@ -139,7 +139,7 @@ async function launch(
       ? await inspector.context(spec, UNIT_USER, undefined)
       : undefined;
   const argv = context && spec.hasDriverStart === true ? inspector.lastArguments(context) : [];
-  const command = driver.startCommand?.(argv) ?? startCmd;
+  const command = commandFrom(argv) ?? startCmd;
   const launched = await host.launch(command, context);
   const poll: LaunchedCommand['poll'] = async () => {
     const { exitCode, output } = await launched.poll();

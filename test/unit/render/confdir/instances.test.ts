@@ -43,7 +43,11 @@ test('the settings of an instance are merged across files, and its commands foll
   expect(main).toMatchObject({
     checkCmd: 'nginx -q -t -c {{src|quoted}} "$@"',
     combinedVerifyCmd: `nginx -q -t -c ${MAIN} "$@"`,
-    service: { pidFile: '/run/web.pid', startCmd: `nginx -q -c ${MAIN}`, probe: { tcp: '127.0.0.1:80' } },
+    service: {
+      pidFile: '/run/web.pid',
+      startCmd: `nginx "$@" -q -c ${MAIN}`,
+      probe: { tcp: '127.0.0.1:80' },
+    },
   });
   expect(certificate?.service).toEqual({ ...main?.service, probe: undefined });
   expect(system?.service).toMatchObject({ id: 'nginx', pidFile: '/run/nginx.pid' });

@@ -21,6 +21,7 @@ describe('a recipe', () => {
       name: 'web',
       checkUser: 'unit',
       hasDriverCheck: false,
+      hasDriverStart: false,
       checkArgs: [],
       localAddresses: [],
       files: ['web.toml'],

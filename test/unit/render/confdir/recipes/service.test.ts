@@ -28,7 +28,7 @@ describe('service', () => {
         pidFile: '/run/nginx.pid',
         unit: 'nginx.service',
         reload: { signal: 'SIGHUP' },
-        startCmd: 'nginx -c /etc/nginx/nginx.conf',
+        startCmd: 'nginx "$@" -c /etc/nginx/nginx.conf',
         proof: { type: 'workers', title: '^(nginx|angie): worker process( #\\d+)?$' },
         probe: undefined,
         reloadTimeoutMs: 9_000,
@@ -57,7 +57,7 @@ describe('service', () => {
         pidFile: '/srv/x/nginx.pid',
         logFile: '/srv/x/error.log',
         unit: undefined,
-        startCmd: 'nginx -p /srv/x -c /srv/x/nginx.conf',
+        startCmd: 'nginx "$@" -p /srv/x -c /srv/x/nginx.conf',
       },
     });
     const haproxy = await resource(
@@ -96,7 +96,7 @@ describe('service', () => {
       id: 'nginx config=/srv/out/nginx.conf',
       pidFile: '/srv/81.pid',
       logFile: undefined,
-      startCmd: 'nginx -q -c /srv/out/nginx.conf',
+      startCmd: 'nginx "$@" -q -c /srv/out/nginx.conf',
     });
   });
 
