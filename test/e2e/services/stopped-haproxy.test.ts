@@ -41,6 +41,8 @@ test.skipIf(peer('haproxy') === undefined)(
 
       const retried = await daemon.confetctl('render', 'retry');
       expect(retried.code, retried.stderr).toBe(0);
+      const waited = await daemon.confetctl('render', 'wait', '--strict');
+      expect(waited.code, retried.stdout + waited.stderr + daemon.process.output).toBe(0);
       expect([await queryHttp(port), await queryHttp(otherPort)]).toEqual([serial, 42]);
     }
   },
