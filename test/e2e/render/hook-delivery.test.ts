@@ -51,7 +51,7 @@ function saved(stateDirectory: string, revision = 1): Promise<string> {
 }
 
 test('after kill -9, a hook on the embedded store gets what it had failed on, or is told of a compaction', async () => {
-  const { directory, path, create, logUntil } = hookDirectory();
+  const { directory, path, create, logUntil } = hookDirectory('batch = true');
   const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
   const state = join(daemon.dataDir, 'render');
   await saved(state);
@@ -79,7 +79,7 @@ test('after kill -9, a hook on the embedded store gets what it had failed on, or
 
 describe.each(eachEtcd())('with $name', ({ etcd: program = '' }) => {
   test('after kill -9, a hook gets what was changed meanwhile, or is told why it can’t', async () => {
-    const { directory, path, logUntil } = hookDirectory();
+    const { directory, path, logUntil } = hookDirectory('batch = true');
     const etcd = await startEtcdProgram(program);
     onTestFinished(() => etcd.stop());
     const args = ['--backend', 'etcdv3', '--node', etcd.endpoint, '--watch', '--confdir', directory];
