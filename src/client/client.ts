@@ -206,7 +206,8 @@ export class Client {
       keys = [],
       since = 0,
       includesEarlier = false,
-    }: Partial<Pick<RenderWaitRequest, 'keys' | 'since' | 'includesEarlier'>> = {},
+      skipsHooks = false,
+    }: Partial<Pick<RenderWaitRequest, 'keys' | 'since' | 'includesEarlier' | 'skipsHooks'>> = {},
   ): Promise<RenderWaitResponse> {
     const { RenderService } = await import('../proto/generated/render.js');
     const connection = await this.#pool.readyAt(this.#pool.current, this.#pool.options.requestTimeoutMs);
@@ -214,7 +215,7 @@ export class Client {
     const options = { timeoutMs: timeoutMs + this.#pool.options.requestTimeoutMs };
     return await connection.unary(
       RenderService.wait,
-      { revision, timeoutMs, keys, since, reveal: true, includesEarlier },
+      { revision, timeoutMs, keys, since, reveal: true, includesEarlier, skipsHooks },
       options,
     );
   }

@@ -18,6 +18,8 @@ export interface Change {
   readonly written: readonly Buffer[];
   /** Undefined if it deletes a range, whose keys only the store knows. */
   readonly deleted: readonly Buffer[] | undefined;
+  /** Set for a change with --drain that has no server to drain. As in a drain, its hooks are only warnings. */
+  readonly skipsHooks?: boolean;
 }
 
 /** With --wait or --drain, waits until a change has been applied, and fails unless that is a success. */

@@ -17,20 +17,17 @@ const MAX_POLL_MS = 1_000;
 /** The minimum time between two pending answers. */
 const PROGRESS_MS = 1_000;
 
-/** Waits until the host has applied a change, and then until its load balancers are done with the servers. */
+/** Waits until the host's files have a change, and then until its load balancers are done with the servers. */
 export function drainHandler(renderer: DrainedRenderer, clock: Clock): ProgressHandler<'drain'> {
-  const expedited: RequestedRenderer = {
-    status: () => renderer.status(),
-    reread: (timeoutMs) => renderer.reread(timeoutMs),
-    wait: (revision, timeoutMs, options) =>
-      renderer.wait(revision, timeoutMs, { ...options, isForDrain: true }),
-  };
   return async (request, revision, signal, progress) => {
-    let applied = await awaitRequest(expedited, request, revision, PROGRESS_MS);
+    // Unless the caller names a revision or a configuration, the routes decide whether an old file matters.
+    const acceptsOldFiles = (request.revision ?? request.change ?? request.digest) === undefined;
+    const options = { isForDrain: true, skipsHooks: true, acceptsOldFiles };
+    let applied = await awaitRequest(renderer, request, revision, options, PROGRESS_MS);
     if (applied === undefined) await progress({ state: 'pending', reason: "the change isn't applied yet" });
     while (applied === undefined && !signal.aborted) {
       await sleep(clock, POLL_MS, signal);
-      applied = await awaitRequest(expedited, request, revision);
+      applied = await awaitRequest(renderer, request, revision, options);
     }
     if (applied === undefined) return undefined;
     let failure: FleetAnswer<'drain'> | undefined =

@@ -46,19 +46,21 @@ export async function awaitRequest(
   renderer: RequestedRenderer,
   request: FleetRequest<'wait'>,
   requestRevision: number,
+  options: WaitOptions = {},
   timeoutMs = WAIT_MS,
 ): Promise<FleetAnswer<'wait'> | undefined> {
   const { revision = requestRevision, change, digest } = request;
-  if (change !== undefined) return await awaitChange(renderer, revision, change, timeoutMs);
+  if (change !== undefined)
+    return await awaitChange(renderer, revision, { ...options, ...change }, timeoutMs);
   if (!requestsWithInputs.has(request) && !(await renderer.reread(timeoutMs))) return undefined;
   requestsWithInputs.add(request);
-  return await awaitAllFiles(renderer, revision, digest, timeoutMs);
+  return await awaitAllFiles(renderer, revision, digest, timeoutMs, options);
 }
 
 async function awaitChange(
   renderer: RequestedRenderer,
   revision: number,
-  change: NonNullable<FleetRequest<'wait'>['change']>,
+  change: WaitOptions & { readonly keys: readonly string[] },
   timeoutMs: number,
 ): Promise<FleetAnswer<'wait'> | undefined> {
   const response = await renderer.wait(revision, timeoutMs, change);
@@ -76,14 +78,29 @@ export async function awaitAllFiles(
   revision: number,
   digest: string | undefined,
   timeoutMs: number,
+  options: WaitOptions = {},
 ): Promise<FleetAnswer<'wait'> | undefined> {
   // The wait covers only a configuration that was loaded before it.
   if (digest !== undefined && (await renderer.status()).configDigest !== digest) return undefined;
-  const response = await renderer.wait(revision, timeoutMs, { includesEarlier: true });
+  const response = await renderer.wait(revision, timeoutMs, { ...options, includesEarlier: true });
   if (response.timedOut) return undefined;
   const status = await renderer.status();
   if (digest !== undefined && status.configDigest !== digest) return undefined;
-  return toAnswer(outcomeOfRevision(revision, response, status), response.moreNotices);
+  // The hooks and files that the options exempt aren't judged by their status, and their notices become warnings.
+  const failed = new Set(response.problems.map(({ dest }) => dest));
+  const exempt = new Set([
+    ...(options.skipsHooks ? status.hooks.map(({ name }) => name) : []),
+    ...(options.acceptsOldFiles
+      ? status.resources.map(({ dest }) => dest).filter((dest) => !failed.has(dest))
+      : []),
+  ]);
+  const outcome = outcomeOfRevision(revision, response, {
+    ...status,
+    hooks: status.hooks.filter(({ name }) => !exempt.has(name)),
+    resources: status.resources.filter(({ dest }) => !exempt.has(dest)),
+  });
+  const notices = response.notices.filter((notice) => !isWarning(notice) && exempt.has(notice.dest));
+  return toAnswer({ ...outcome, warnings: [...outcome.warnings, ...notices] }, response.moreNotices);
 }
 
 function toAnswer({ findings, problems, warnings }: WaitOutcome, moreWarnings: number): FleetAnswer<'wait'> {

@@ -27,7 +27,11 @@ const WaitRequestSchema = v.object({
   revision: v.optional(RevisionSchema),
   /** As in `RenderWaitRequest`. Without it, the wait concerns all files and hooks. */
   change: v.optional(
-    v.object({ keys: v.pipe(v.array(v.string()), v.maxLength(MAX_WAIT_KEYS)), since: RevisionSchema }),
+    v.object({
+      keys: v.pipe(v.array(v.string()), v.maxLength(MAX_WAIT_KEYS)),
+      since: RevisionSchema,
+      skipsHooks: v.optional(v.boolean()),
+    }),
   ),
   /** A host answers only when it has loaded the conf.d and the templates that have this digest. */
   digest: v.optional(v.string()),

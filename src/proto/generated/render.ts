@@ -780,6 +780,8 @@ export interface RenderWaitRequest {
   includesEarlier: boolean;
   /** The first revision of a change that consists of several; 0: `revision`. Above `revision` if nothing was written. */
   since: number;
+  /** Doesn't wait for hooks, and reports their problems as notices. */
+  skipsHooks: boolean;
 }
 
 export interface RenderWaitResponse {
@@ -5577,7 +5579,7 @@ export const RenderRefreshResponse: MessageFns<RenderRefreshResponse> = {
 };
 
 function createBaseRenderWaitRequest(): RenderWaitRequest {
-  return { revision: 0, timeoutMs: 0, keys: [], reveal: false, includesEarlier: false, since: 0 };
+  return { revision: 0, timeoutMs: 0, keys: [], reveal: false, includesEarlier: false, since: 0, skipsHooks: false };
 }
 
 export const RenderWaitRequest: MessageFns<RenderWaitRequest> = {
@@ -5599,6 +5601,9 @@ export const RenderWaitRequest: MessageFns<RenderWaitRequest> = {
     }
     if (message.since !== 0) {
       writer.uint32(48).int64(message.since);
+    }
+    if (message.skipsHooks !== false) {
+      writer.uint32(56).bool(message.skipsHooks);
     }
     return writer;
   },
@@ -5652,6 +5657,12 @@ export const RenderWaitRequest: MessageFns<RenderWaitRequest> = {
             message.since = reader.int64Number();
             continue;
           }
+          case 7: {
+            if (tag !== 56) throw wrongWireType(tag);
+
+            message.skipsHooks = reader.bool();
+            continue;
+          }
         }
         reader.skip(tag & 7, tag >>> 3);
       }
@@ -5673,6 +5684,7 @@ export const RenderWaitRequest: MessageFns<RenderWaitRequest> = {
     message.reveal = object.reveal ?? false;
     message.includesEarlier = object.includesEarlier ?? false;
     message.since = object.since ?? 0;
+    message.skipsHooks = object.skipsHooks ?? false;
     return message;
   },
 };

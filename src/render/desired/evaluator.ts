@@ -31,6 +31,7 @@ import type { ManagedFile, WarningTopic } from './file/managed-file.js';
 import type { Stamp } from './file-renderer.js';
 import { emptyOutput, modified, tooFewKeys } from './guards.js';
 import { entriesRead, type KeyLookups } from './key-guard.js';
+import { readSetOf } from './keys/read-set.js';
 import type { Pauses } from './pauses.js';
 import type { Sensitivity } from './sensitive/sensitivity.js';
 import { isSkipped, skippedWarning } from './skipped.js';
@@ -51,6 +52,8 @@ export interface Desired {
 export interface Evaluation {
   /** The failure, guard or pause that keeps the old file. `desired` and `differences` are then set only if the evaluation got that far. */
   reason: Reason | undefined;
+  /** Set if the template has run to its end, even if its text can't be used. */
+  rendered?: FileVersion;
   desired: Desired | undefined;
   observed: Observed | undefined;
   /** How the destination differs from `desired`, in confd's words; empty if it doesn't. */
@@ -175,19 +178,22 @@ export class Evaluator {
         detail: templateError ?? `Missing template: ${resource.srcPath}`,
         isLoadError: true,
       });
-    enforce(
-      guard.checkSource(record, keys) ??
-        tooFewKeys({ count: countKeys(keys, subtrees, minEntries), minEntries, subtrees }),
-    );
+    enforce(guard.checkSource(record, keys));
+    // The template runs even with too few keys, because the render shows which waits the file concerns.
+    const shortage = tooFewKeys({ count: countKeys(keys, subtrees, minEntries), minEntries, subtrees });
 
     const state = { hasKeyChange, wasRedefined: isRedefined(definition, record.applied) };
     const { content, stamp, mistakes } = await renderer
       .render({ resource, template, keys }, record.applied, state)
       .catch(async (error: unknown) => {
-        // A missing answer takes precedence, because it may have caused the error.
+        // Missing keys and answers take precedence, because they may have caused the error.
+        enforce(shortage);
         await this.#checkLookups(file, record, { isRenderOnly, hasFailed: true }, found);
         throw error;
       });
+    const rendered = versionOf(file, keys, stamp);
+    found.rendered = rendered;
+    enforce(shortage);
     await this.#checkLookups(file, record, { isRenderOnly, hasFailed: false }, found);
     if (mistakes !== undefined) {
       const detail = mistakes.join('; ');
@@ -195,7 +201,7 @@ export class Evaluator {
       found.warnings.set('mistakes', { code: 'TemplateMistake', detail });
     }
     const validity = isPem(content) ? validityOf(await file.certificates.parse(content)) : undefined;
-    const version = { ...versionOf(file, keys, stamp), ...(validity && { expiresAtMs: validity.validToMs }) };
+    const version = { ...rendered, ...(validity && { expiresAtMs: validity.validToMs }) };
     found.desired = { content, version, revision };
     found.warnings.set('skipped keys', skippedWarning([...renderer.skipped.values()]));
     found.warnings.set('nondeterminism', renderer.nondeterminism(resource));
@@ -366,6 +372,7 @@ function versionOf({ definition, renderer }: ManagedFile, keys: Mirror, stamp: S
     template: templateDigest,
     scope: scopeOf(resource),
     read: entriesRead({ resource, keys, dependencies }),
+    readSet: dependencies && readSetOf(resource.prefix, dependencies),
     attributes: attributesOf(resource),
     service: resource.service?.id ?? '',
   };

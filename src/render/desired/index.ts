@@ -51,7 +51,7 @@ export { type KeyEvent, KeyFeed } from './keys/feed.js';
 export { KeyIndex } from './keys/key-index.js';
 export { KeyRetention } from './keys/retention.js';
 export { selectorOfSubtrees } from './keys/selector.js';
-export { MirrorView } from './keys/view.js';
+export { isAtOrBelow, MirrorView } from './keys/view.js';
 export { LookupPoller, usesDns } from './lookup-poller.js';
 export { Pauses } from './pauses.js';
 export { originsOf } from './sensitive/origins.js';

@@ -1,5 +1,6 @@
 /** The saved form of a record. `model/record.ts` describes the fields. */
 import * as v from 'valibot';
+import { compileGlob } from '../../lib/index.js';
 import type { Exit } from '../../lib/subprocess/index.js';
 import type { FileRecord, Loaded, Reason, Rejection, ShownWarning, WarningCount } from '../model/index.js';
 import type { ProcessId, ServiceStep } from '../service/index.js';
@@ -68,6 +69,15 @@ const SERVICE_ANSWER = {
   ),
 };
 
+function isPattern(pattern: string): boolean {
+  try {
+    compileGlob(pattern);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
 export const VERSION = {
   sha256: text,
   revision: number,
@@ -79,6 +89,11 @@ export const VERSION = {
   template: text,
   scope: text,
   read: list(text),
+  readSet: object({
+    keys: v.array(v.string()),
+    trees: v.array(v.string()),
+    patterns: v.array(v.pipe(v.string(), v.check(isPattern))),
+  }),
   attributes: text,
   service: text,
   expiresAtMs: v.fallback(v.optional(v.number()), undefined),

@@ -80,12 +80,22 @@ export interface FileVersion {
   /** Where the resource looked for keys, and the entries of its `keys` that the template read. */
   readonly scope: string;
   readonly read: readonly string[];
+  /** Undefined if the file was removed, or if the saved value is damaged. */
+  readonly readSet: ReadSet | undefined;
   /** The mode and owner that the resource asked for. */
   readonly attributes: string;
   /** The `ServiceSpec.id` of the service that the resource named; '' if it named none. */
   readonly service: string;
   /** When the file's certificate expires, in Unix milliseconds; undefined if it has none. */
   readonly expiresAtMs?: number | undefined;
+}
+
+/** The keys that a render has read, whether or not they existed. All names and patterns include the prefix. */
+export interface ReadSet {
+  readonly keys: readonly string[];
+  /** Each stands for itself and all keys below it. */
+  readonly trees: readonly string[];
+  readonly patterns: readonly string[];
 }
 
 export type CommandKind = 'check' | 'verify' | 'reload';

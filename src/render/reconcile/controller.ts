@@ -213,8 +213,8 @@ export class Controller {
     for (const [file, candidates] of this.files.candidates(names)) {
       const relevant = file.onKeysChanged(keys, candidates);
       const isAffected = relevant.length > 0;
-      // A file that is new, or is being evaluated, becomes dirty for all of its `keys`, but only as a precaution.
-      const read = file.finished === undefined ? [] : relevant.filter((name) => file.reads(name));
+      // A file that is new, lacks keys or is being evaluated becomes dirty for all of its `keys`, but only as a precaution.
+      const read = file.finished === undefined ? [] : relevant.filter((name) => file.hasRead(name));
       if (read.length > 0) marks.push({ file, names: read });
       const { wait } = file.resource;
       if (isAffected) this.files.refresh(file);

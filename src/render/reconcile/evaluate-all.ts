@@ -132,7 +132,7 @@ export async function evaluateAll(
     all.updates.push(...evaluation.updates);
     if (evaluation.observed !== undefined) all.observed.add(file);
     const finding = findingOf(file, dirty, evaluation);
-    file.onEvaluated(evaluation.reason, evaluation.desired?.content, finding.type !== 'unchanged');
+    file.onEvaluated(evaluation.reason, evaluation.rendered, finding.type !== 'unchanged');
     index.endEvaluation(file);
     for (const [topic, warning] of evaluation.warnings) setWarning(file, topic, warning, listener);
     if (evaluation.isDrift) file.drift.onEdit(evaluation.observed?.file);

@@ -1,9 +1,10 @@
 /**
- * Which files a wait concerns: those that its change has marked dirty, and those that read one of its keys. A file that
- * could be rendered is judged by what it last read, and any other by its `keys`.
+ * Which files a wait concerns: those that its change has marked dirty, and those that read one of its keys. A file is
+ * judged by what its latest render and the version on disk have read. If no complete render of its template is known, it
+ * is judged by its `keys`.
  */
-import { type FileSet, itemKeyOf, type ManagedFile } from '../desired/index.js';
-import type { Change } from './recent-changes.js';
+import { type FileSet, isAtOrBelow, itemKeyOf, type ManagedFile } from '../desired/index.js';
+import { type Change, subtreeTest } from './recent-changes.js';
 
 export interface ConcernDeps {
   readonly files: FileSet;
@@ -20,6 +21,8 @@ export class Concern {
   /** What the indexes have yielded for the keys of the change, as of the last {@link find}. */
   #candidates: ReadonlyMap<ManagedFile, ReadonlySet<string>> = new Map();
   #redefined: ReadonlySet<ManagedFile> = new Set();
+  /** The results of {@link #outsideItems} since the last {@link find}. */
+  readonly #outside = new Map<string, Change['hasKeyIn']>();
 
   constructor(change: Change, revision: number, deps: ConcernDeps) {
     this.change = change;
@@ -32,6 +35,7 @@ export class Concern {
   find(): readonly ManagedFile[] {
     const { files } = this.#deps;
     const { names } = this.change;
+    this.#outside.clear();
     this.#candidates = new Map(names && files.candidates(names));
     this.#redefined = new Set(names && this.#deps.awaitingRedefinition(names));
     // The index lacks the keys of a file that couldn't be rendered, or that is about to be rendered again.
@@ -43,7 +47,7 @@ export class Concern {
   /** Whether a file from the last {@link find} is still concerned. */
   includes(file: ManagedFile): boolean {
     const { names, hasKeyIn } = this.change;
-    const { resource, lastRead, pendingRevision = Number.POSITIVE_INFINITY } = file;
+    const { resource, knownReads, pendingRevision = Number.POSITIVE_INFINITY } = file;
     // Of the files that are no longer managed, only those that were removed with their item have a result.
     if (!this.#deps.files.has(file) && !resource.absent) return false;
     if (this.#marked.has(file) || this.#redefined.has(file)) return true;
@@ -53,10 +57,29 @@ export class Concern {
     if (resource.absent) return false;
     // An earlier change may make the file read other keys, which only its render will show.
     const awaitsRender = file.hasStaleLookups && pendingRevision <= this.#revision;
-    if (names === undefined || lastRead === undefined || awaitsRender)
-      return resource.subtrees.some(hasKeyIn);
-    for (const name of this.#candidates.get(file) ?? []) if (lastRead.isAffectedBy(name)) return true;
-    return false;
+    if (names === undefined || knownReads === 'none' || awaitsRender) return resource.subtrees.some(hasKeyIn);
+    for (const name of this.#candidates.get(file) ?? []) if (file.hasRead(name)) return true;
+    if (knownReads === 'complete') return false;
+    if (item !== undefined && hasKeyIn(item)) return true;
+    return resource.subtrees.some(resource.item ? this.#outsideItems(resource.item.of) : hasKeyIn);
+  }
+
+  /**
+   * Like `Change.hasKeyIn`, but without the keys of those items of a `for_each` that the change reaches. An item that has
+   * never been rendered may need shared keys, but isn't assumed to need those of another item.
+   */
+  #outsideItems(forEach: string): Change['hasKeyIn'] {
+    const known = this.#outside.get(forEach);
+    if (known !== undefined) return known;
+    const files = [...this.#marked, ...this.#candidates.keys()].filter(
+      ({ resource }) => resource.item?.of === forEach,
+    );
+    const items = new Set(files.flatMap(({ resource }) => itemKeyOf(resource) ?? []));
+    const test = subtreeTest(
+      new Set([...(this.change.names ?? [])].filter((name) => !isAtOrBelow(items, name))),
+    );
+    this.#outside.set(forEach, test);
+    return test;
   }
 
   /** The keys of the change that none of the `concerned` files reads, or has as its item. */
@@ -67,8 +90,8 @@ export class Concern {
     for (const file of concerned) {
       const item = itemKeyOf(file.resource);
       if (item !== undefined) unread.delete(item);
-      const names = file.lastRead === undefined ? unread : (this.#candidates.get(file) ?? []);
-      for (const name of names) if (file.reads(name)) unread.delete(name);
+      const names = file.knownReads === 'complete' ? (this.#candidates.get(file) ?? []) : unread;
+      for (const name of names) if (file.mayRead(name)) unread.delete(name);
     }
     return [...unread];
   }

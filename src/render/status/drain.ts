@@ -1,5 +1,5 @@
 import { formatServerAddress, type ServerAddress } from '../../lib/index.js';
-import { cleanKey, inSubtrees } from '../backends/index.js';
+import { cleanKey } from '../backends/index.js';
 import { type FileSet, type ManagedFile, reloaderOf } from '../desired/index.js';
 import type { ReloadGroup } from '../reconcile/index.js';
 import type { DrainObservation, DrainRequest, DrainState, Service, Services } from '../service/index.js';
@@ -117,11 +117,9 @@ function hasRoutes(found: DrainState): boolean | undefined {
 }
 
 function readersOf(keys: readonly string[], files: FileSet): readonly ManagedFile[] {
-  const reads = ({ resource, relevantLookups }: ManagedFile, name: string): boolean =>
-    relevantLookups?.isAffectedBy(name) ?? inSubtrees(resource.subtrees, name);
   return files
     .candidates(new Set(keys.map(cleanKey)))
-    .flatMap(([file, names]) => ([...names].some((name) => reads(file, name)) ? file : []));
+    .flatMap(([file, names]) => ([...names].some((name) => file.mayRead(name)) ? file : []));
 }
 
 /** The state of a host, from those of its load balancers. */

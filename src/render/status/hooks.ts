@@ -90,10 +90,11 @@ function encodeRun({ at, revision, result: { is, outcome, exit, durationMs } }: 
   };
 }
 
-/** Adds the hooks that a revision concerns to the result of waiting for its files. */
+/** Adds the hooks that a revision concerns to the result of waiting for its files. See `WaitOptions.skipsHooks`. */
 export function withHookOutcomes(
   files: RenderWaitResponse,
   outcomes: readonly HookOutcome[],
+  skipsHooks = false,
 ): RenderWaitResponse {
   const problemsWith = (wanted: HookOutcome['outcome']) =>
     outcomes.flatMap(({ outcome, report }) => {
@@ -114,13 +115,15 @@ export function withHookOutcomes(
   const readers = outcomes
     .filter(({ outcome }) => outcome !== 'failedEarlier')
     .map(({ report }) => report.hook);
+  const failures = [...problemsWith('failed'), ...missed];
+  const skipped = skipsHooks ? [...failures, ...problemsWith('aborted')] : [];
   return {
     ...files,
     unread: files.unread && readers.length === 0,
     unreadKeys: files.unreadKeys.filter((key) => !readers.some((hook) => isHookKey(hook, key))),
-    timedOut: files.timedOut || outcomes.some(({ outcome }) => outcome === 'aborted'),
-    problems: [...files.problems, ...problemsWith('failed'), ...missed],
-    notices: [...files.notices, ...problemsWith('failedEarlier'), ...omissions],
+    timedOut: files.timedOut || (!skipsHooks && outcomes.some(({ outcome }) => outcome === 'aborted')),
+    problems: [...files.problems, ...(skipsHooks ? [] : failures)],
+    notices: [...files.notices, ...skipped, ...problemsWith('failedEarlier'), ...omissions],
     hooks: outcomes.filter(({ outcome }) => outcome === 'delivered').map(({ report }) => report.hook.name),
   };
 }

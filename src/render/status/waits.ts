@@ -30,6 +30,10 @@ export interface WaitOptions {
   readonly includesEarlier?: boolean;
   /** Whether a drain waits. The change then goes first if old workers delay reloads. */
   readonly isForDrain?: boolean;
+  /** Doesn't wait for hooks, and reports their problems as notices. */
+  readonly skipsHooks?: boolean | undefined;
+  /** A file that is behind its keys is only a notice, as long as its service runs with what is on disk. */
+  readonly acceptsOldFiles?: boolean;
 }
 
 export interface WaitRequest extends WaitOptions {
@@ -258,10 +262,19 @@ export class Waits {
       unreadKeys: timedOut || keys.length === 0 ? [] : (concern?.unreadKeys(affected) ?? []),
       affected: new Set(affected),
       problems: judged.flatMap((file) => {
+        if (request.acceptsOldFiles && this.#isDiskLoaded(file)) return [];
         const reason = this.#problemOf(file, revision);
         return reason === undefined ? [] : { dest: file.dest, reason };
       }),
     };
+  }
+
+  /** Whether nothing puts in doubt that a file's service, if it has one, runs with the version on disk. */
+  #isDiskLoaded(file: ManagedFile): boolean {
+    if (file.resource.service === undefined) return true;
+    const { edit, reloadFailure, crash, dueReload } = factsOf(file, this.#controller.scheduleOf(file));
+    const isKnown = (file.record.value.loaded?.is ?? 'Known') === 'Known';
+    return isKnown && (edit ?? reloadFailure ?? crash ?? dueReload) === undefined;
   }
 
   /** Why a file that is done isn't in use with a revision. What later revisions have made of it doesn't count. */

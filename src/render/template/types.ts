@@ -68,6 +68,8 @@ export interface Dependencies {
   readonly records: ReadonlySet<string>;
   /** For each directory that was only found to exist: its name and one of its keys, with the prefix. */
   readonly markers: ReadonlySet<string>;
+  /** The names of those directories alone. */
+  readonly foundDirectories: ReadonlySet<string>;
   /** The names and patterns that lack a leading slash, and so never match a key, as the template wrote them. */
   readonly relative: ReadonlySet<string>;
   /** Whether any of the lookups found a key. */

@@ -68,13 +68,17 @@ export function renderMethods(
     wait: authorizer.method({
       permission: 'user',
       check: checkWait,
-      run: async ({ revision, timeoutMs, keys, since, reveal, includesEarlier }, principal, caller) => {
+      run: async (
+        { revision, timeoutMs, keys, since, reveal, includesEarlier, skipsHooks },
+        principal,
+        caller,
+      ) => {
         const limitMs = Math.min(timeoutMs || DEFAULT_WAIT_MS, MAX_WAIT_MS);
         const viewer = { ...(await identify(principal, caller)), asksForSecrets: reveal };
         const isRevealed = maySee(viewer, 'secrets', WHOLE_HOST);
         // The response tells which keys the templates read.
         const names = authorizer.mayWrite(principal, keys) ? keys.map((key) => byteText(key)) : [];
-        const change = { keys: names, since: since || revision, includesEarlier };
+        const change = { keys: names, since: since || revision, includesEarlier, skipsHooks };
         const result = await render.wait(revision, limitMs, change, isRevealed);
         if (seesAllQuotes(viewer) || result.problems.length + result.notices.length === 0) return result;
         return (await redactorFor(viewer)).wait(result, (await render.status()).hooks, includesEarlier);

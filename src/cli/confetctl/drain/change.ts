@@ -88,7 +88,7 @@ export async function prepareDrain(
         `${compareAddresses(expected, list).kept.length > 0 ? '' : 'drained nothing: '}${whyEmpty(expected)}\n`,
         { addresses: [] },
       );
-      await withUndrained(expected, change, () => wait(report, change));
+      await withUndrained(expected, change, () => wait(report, { ...change, skipsHooks: true }));
     };
   }
 

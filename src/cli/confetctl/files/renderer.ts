@@ -57,7 +57,10 @@ export async function awaitRender(
     const suffix = files === '' ? '' : `: ${files}`;
     return `waiting for revision ${revision} to be rendered for ${formatElapsed(elapsedMs)}${suffix}`;
   });
-  const request = change === undefined ? { includesEarlier: true } : waitRequestOf(change);
+  const request =
+    change === undefined
+      ? { includesEarlier: true }
+      : { ...waitRequestOf(change), skipsHooks: change.skipsHooks === true };
   const deadlineMs = clock.monotonicMs() + timeoutMs;
   try {
     for (;;) {

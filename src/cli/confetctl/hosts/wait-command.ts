@@ -19,7 +19,7 @@ export const fleetWait = command({
   synopsis: '[REVISION] [--confdir DIR] [--drain=ADDRESSES] [--hosts GLOBS] [--timeout 60s] [--strict]',
   description:
     'REVISION defaults to the newest revision. A host answers when its files and hooks have applied that revision, using the resources and templates that are now on its disk. Each host first refreshes its polled inputs, such as DNS or the output of a command backend.\n\n' +
-    'The exit code is 1 if a file or hook has failed, is blocked or is paused, if a host is offline, if there is no host to wait for, or if the timeout passes.\n\n' +
+    'The exit code is 1 if a file or hook has failed, is blocked or is paused, if a host is offline, if there is no host to wait for, or if the timeout passes. With --drain, a hook is only a warning. So is a file that keeps its previous content, unless you give REVISION or --confdir.\n\n' +
     'The command doesn’t wait for removed members, or for hosts whose confetd was stopped cleanly. With --drain it does, because their load balancers may still be running.',
   examples: [
     ['confetctl fleet wait --confdir .', 'wait until all hosts use the templates in this directory'],

@@ -51,7 +51,12 @@ export interface FleetWait {
 
 export function requestForChange(change: Change, hosts: string): FleetRequest<'wait'> {
   const { keys, since } = waitRequestOf(change);
-  return { hosts, revision: change.revision, change: { keys: keys.map((key) => byteText(key)), since } };
+  const { revision, skipsHooks } = change;
+  return {
+    hosts,
+    revision,
+    change: { keys: keys.map((key) => byteText(key)), since, ...(skipsHooks && { skipsHooks }) },
+  };
 }
 
 /** Has every host wait for its files and hooks, prints the result of each, and fails unless that is a success. */

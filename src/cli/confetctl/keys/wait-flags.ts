@@ -24,7 +24,7 @@ export const DRAIN_TIMEOUT_MS = 300_000;
 export const WAIT_FLAGS = {
   wait: flag.boolean('wait until all hosts have applied the change'),
   drain: flag.string(
-    'like --wait, and then wait until no nginx or HAProxy uses the servers that the keys held before; to name the servers, write --drain=HOST:PORT,…',
+    'like --wait without waiting for hooks, and then wait until no nginx or HAProxy uses the servers that the keys held before; to name the servers, write --drain=HOST:PORT,…',
     { bare: PREVIOUS },
   ),
   hosts: HOSTS_FLAG,

@@ -47,6 +47,8 @@ import { hostServices } from '../../adapters/render-deps.js';
 import { Rpc, type RpcPort } from '../rpc.js';
 import type { MainThreadMethods, RendererMethods, RendererSettings } from './protocol.js';
 
+/** How long a wait that skips hooks gives them after its files, so that it doesn't warn of each hook that has just begun. */
+const HOOK_GRACE_MS = 200;
 /** Delays before a configuration that couldn't be read is loaded again. */
 const RELOAD_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 60_000 };
 
@@ -105,16 +107,20 @@ export function serveRenderer(port: RpcPort, deps: RendererThreadDeps): void {
       // The renderer examines the files that the wait concerns, and no others.
       const { renderer, hooks } = current;
       const remainingMs = Math.max(1, deadlineMs - clock.monotonicMs());
+      const rendered = renderer.wait(
+        Math.max(revision, loadedAt ?? 0),
+        remainingMs,
+        { since: revision, ...options },
+        reveal,
+      );
+      const awaitHooks = (limitMs: number) =>
+        withDeadline(clock, limitMs, undefined, (signal) => hooks.wait(revision, options, signal));
       const [files, outcomes] = await Promise.all([
-        renderer.wait(
-          Math.max(revision, loadedAt ?? 0),
-          remainingMs,
-          { since: revision, ...options },
-          reveal,
-        ),
-        withDeadline(clock, remainingMs, undefined, (signal) => hooks.wait(revision, options, signal)),
+        rendered,
+        options.skipsHooks ? rendered.then(() => awaitHooks(HOOK_GRACE_MS)) : awaitHooks(remainingMs),
       ]);
-      return withHookOutcomes({ ...files, timedOut: files.timedOut || loadedAt === undefined }, outcomes);
+      const timedOut = files.timedOut || loadedAt === undefined;
+      return withHookOutcomes({ ...files, timedOut }, outcomes, options.skipsHooks);
     },
     refresh: (timeoutMs) =>
       withDeadline(deps.clock, timeoutMs, undefined, async (signal) => (await session()).refresh(signal)),

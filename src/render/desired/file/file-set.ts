@@ -3,6 +3,7 @@ import { filesNamed, truncatedList } from '../../../lib/text/index.js';
 import type { Warning } from '../../model/index.js';
 import type { KeysChanged } from '../keys/changes.js';
 import { KeyIndex } from '../keys/key-index.js';
+import { selectorOfReadSet } from '../keys/read-set.js';
 import { selectorOf } from '../keys/selector.js';
 import type { ManagedFile } from './managed-file.js';
 import { PendingRevisions } from './pending-revisions.js';
@@ -81,7 +82,14 @@ export class FileSet {
   }
 
   endEvaluation(file: ManagedFile): void {
-    this.#byKey.set(file, selectorOf(file.resource, file.relevantLookups));
+    const selectors = [
+      selectorOf(file.resource, file.relevantLookups),
+      ...file.earlierReadSets.map(selectorOfReadSet),
+    ];
+    this.#byKey.set(file, {
+      keys: selectors.flatMap(({ keys }) => keys),
+      prefixes: selectors.flatMap(({ prefixes }) => prefixes),
+    });
     if (file.awaitsRevision) this.#unindexed.add(file);
     else this.#unindexed.delete(file);
   }

@@ -6,9 +6,11 @@ import { type ReadonlyRecord, sha256 } from '../../disk/index.js';
 import {
   awaitsStart,
   type CommandKind,
+  type FileVersion,
   isExhausted,
   type NotInEffectReason,
   type Outdated,
+  type ReadSet,
   type Reason,
   type Rejection,
   type Result,
@@ -21,8 +23,9 @@ import { DriftTracker } from '../drift.js';
 import { FileRenderer, type FileRendererDeps } from '../file-renderer.js';
 import { KeyGuard, type KeyGuardDeps } from '../key-guard.js';
 import type { KeysChanged } from '../keys/changes.js';
+import { isInReadSet, readSetOf } from '../keys/read-set.js';
 import { LookupGuard, type LookupGuardDeps } from '../lookup-guard.js';
-import { type Definition, decidingSubtrees, scopeOf } from './definition.js';
+import { type Definition, decidingSubtrees, isRedefined, scopeOf } from './definition.js';
 import { Destination } from './destination.js';
 import { type Dirty, dirtyFrom, merge } from './dirty.js';
 import { FileHistory } from './history.js';
@@ -64,6 +67,12 @@ export type Mark =
   | { readonly file: ManagedFile; readonly item: string };
 
 /**
+ * How much is known of the keys that a file reads. `partial`: its template fails, and no complete render of that template
+ * is known. `none`: the template hasn't run, or the file has missed a change since, as during a pause.
+ */
+type KnownReads = 'complete' | 'partial' | 'none';
+
+/**
  * A destination that confetd keeps up to date. Only the reload group that it belongs to works on it. It keeps no status:
  * `model/status.ts` derives that from what has accumulated, the last result, the disk and the record.
  */
@@ -100,7 +109,11 @@ export class ManagedFile {
   #changedRevision = 0;
   /** Which keys may change the result of the last evaluation. Until one ends, all that the resource can see may. */
   #dependsOn: 'lookups' | 'subtrees' | 'revision' = 'subtrees';
-  #lastRead: Dependencies | undefined;
+  /** What the latest render has read, even if it failed. Undefined if there is none, or if the file has missed a change since. */
+  #lastRead: { readonly lookups: Dependencies; readonly readSet: ReadSet } | undefined;
+  /** The latest render that has run to its end, whether or not it was put in place. */
+  #lastComplete: FileVersion | undefined;
+  #knownReads: KnownReads = 'none';
   /** The file's keys or template have changed since the last render, so the next one may look up other keys. */
   #hasStaleLookups = false;
   readonly #warnings = new Map<WarningTopic, Warning>();
@@ -211,15 +224,24 @@ export class ManagedFile {
     return this.#dependsOn === 'subtrees' ? undefined : this.renderer.dependencies;
   }
 
-  /**
-   * What the last evaluation has read. Undefined if there has been none, if it couldn't render the file, or if the file is
-   * blocked for lack of keys, so that any of its `keys` may release it.
-   */
-  get lastRead(): Dependencies | undefined {
-    return this.#lastRead;
+  get knownReads(): KnownReads {
+    return this.#knownReads;
   }
 
-  /** Whether the next render may look up other keys than {@link lastRead}. */
+  /**
+   * What counts as read besides the latest render: the keys of the version on disk, and those of the last complete render
+   * if no version of its template is on disk.
+   */
+  get earlierReadSets(): readonly ReadSet[] {
+    const { applied } = this.record.value;
+    const versions =
+      applied?.template === this.#lastComplete?.template ? [applied] : [applied, this.#lastComplete];
+    return versions
+      .flatMap((version) => version?.readSet ?? [])
+      .filter((set) => set !== this.#lastRead?.readSet);
+  }
+
+  /** Whether the next render may look up other keys than the latest one. */
   get hasStaleLookups(): boolean {
     return this.#hasStaleLookups;
   }
@@ -271,9 +293,22 @@ export class ManagedFile {
     return [...this.#warnings.values()];
   }
 
-  /** Whether the file has read a key. If it couldn't be rendered, it counts as reading all of its `keys`. */
-  reads(name: string): boolean {
-    return this.#lastRead?.isAffectedBy(name) ?? inSubtrees(decidingSubtrees(this.resource), name);
+  /** Whether the latest render has read a key, or one of {@link earlierReadSets} has it. */
+  hasRead(name: string): boolean {
+    if (!inSubtrees(decidingSubtrees(this.resource), name)) return false;
+    if (this.resource.absent) return true;
+    // A key that only shows that a parent directory exists may change a file, but is no reason to report its old problem.
+    const isKept = this.reason !== undefined && this.reloadFailure === undefined;
+    const latest = this.#lastRead;
+    if (latest?.lookups.isAffectedBy(name) && (!isKept || isInReadSet(latest.readSet, name))) return true;
+    return this.earlierReadSets.some((set) => isInReadSet(set, name));
+  }
+
+  /** Like {@link hasRead}, but without a complete render, the file counts as reading all of its `keys`. */
+  mayRead(name: string): boolean {
+    return this.#knownReads === 'complete'
+      ? this.hasRead(name)
+      : inSubtrees(decidingSubtrees(this.resource), name);
   }
 
   /** Replaces the definition. Must be called between two reconciles, so that each reconcile sees one version. */
@@ -306,7 +341,16 @@ export class ManagedFile {
     const isCurrent =
       this.#finished !== undefined && this.reason === undefined && this.pendingRevision === undefined;
     if (isCurrent) this.#matchedRevision = keys.range.from - 1;
-    this.markDirty(dirtyFrom(keys, names));
+    const dirty = dirtyFrom(keys, names);
+    const latest = this.#lastRead;
+    if (this.reason === undefined || latest === undefined) this.markDirty(dirty);
+    else {
+      // Any key may release a blocked file, but only one that the file has read can be a cause, and be worth undoing.
+      const read = names.filter((name) => this.hasRead(name));
+      const { cause, extent }: Dirty = read.length === 0 ? {} : dirtyFrom(keys, read);
+      this.#dirty = merge(this.#dirty ?? {}, { ...dirty, cause, extent });
+      this.#hasStaleLookups ||= names.some((name) => latest.lookups.isAffectedBy(name));
+    }
     return names;
   }
 
@@ -328,7 +372,7 @@ export class ManagedFile {
   take(): Dirty {
     const dirty = this.#dirty ?? {};
     let trigger = dirty.trigger ?? (dirty.range === undefined ? 'group' : 'keys');
-    if (dirty.cause !== undefined) trigger = 'change';
+    if ((dirty.cause ?? dirty.commits) !== undefined) trigger = 'change';
     else if (this.#finished === undefined) trigger = 'start';
     if (dirty.trigger === 'resync' || dirty.trigger === 'retry') this.renderer.lookups.clear();
     // A template that has timed out runs again only if its inputs may differ. At a resync, lookups may: nothing reports their changes.
@@ -345,8 +389,8 @@ export class ManagedFile {
     return this.#taken.dirty;
   }
 
-  /** Records which keys the file depends on after an evaluation. `reason` is its failure or guard; `content` is the rendered text. */
-  onEvaluated(reason: Reason | undefined, content: Buffer | undefined, differs: boolean): void {
+  /** Records which keys the file depends on after an evaluation. `reason` is its failure or guard. See `Evaluation`. */
+  onEvaluated(reason: Reason | undefined, rendered: FileVersion | undefined, differs: boolean): void {
     const code = reason?.code;
     if (this.#taken !== undefined) this.#taken = { ...this.#taken, differs };
     if (code === 'Paused') {
@@ -357,13 +401,23 @@ export class ManagedFile {
     if (code === 'SourceBehind' || code === 'SourceChanged' || code === 'SourceCorrupt')
       this.#dependsOn = 'revision';
     else this.#dependsOn = code === 'TooFewKeys' || code === 'KeysMissing' ? 'subtrees' : 'lookups';
-    this.#lastRead = content && this.relevantLookups;
+    const { absent, prefix } = this.resource;
+    const lookups = absent ? undefined : this.renderer.dependencies;
+    this.#lastRead = lookups && { lookups, readSet: rendered?.readSet ?? readSetOf(prefix, lookups) };
+    this.#lastComplete = rendered ?? this.#lastComplete;
+    const isCurrent = (version: FileVersion | undefined): boolean =>
+      version?.readSet !== undefined && !isRedefined(this.#definition, version);
+    if (!absent && [this.#lastComplete, this.record.value.applied].some(isCurrent))
+      this.#knownReads = 'complete';
+    else this.#knownReads = lookups === undefined ? 'none' : 'partial';
   }
 
   /** Called instead of {@link onEvaluated} if the template hasn't been run. */
   onSkipped(): void {
     this.#dependsOn = this.#hasStaleLookups ? 'subtrees' : 'lookups';
-    if (this.#hasStaleLookups) this.#lastRead = undefined;
+    if (!this.#hasStaleLookups) return;
+    this.#lastRead = undefined;
+    this.#knownReads = 'none';
   }
 
   /** Ends a reconcile. If the file was deferred, it stays dirty with the same changes for the next reconcile. */

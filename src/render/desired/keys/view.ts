@@ -141,6 +141,7 @@ export class MirrorView implements KeyView {
     if (first === undefined) trees.add(full);
     else markers.add(first.key);
     (isDirectory && pair === undefined ? markers : keys).add(full);
+    if (isDirectory) this.#lookups.foundDirectories.add(full);
     this.#lookups.found ||= isDirectory;
     return { name, key, value: pair?.value, isDirectory };
   }
@@ -310,6 +311,7 @@ class RecordedLookups implements Dependencies {
   readonly records = new Set<string>();
   readonly trees = new Set<string>();
   readonly markers = new Set<string>();
+  readonly foundDirectories = new Set<string>();
   readonly relative = new Set<string>();
   found = false;
   newest = 0;
@@ -363,7 +365,7 @@ class RecordedLookups implements Dependencies {
   }
 }
 
-function isAtOrBelow(directories: ReadonlySet<string>, name: string): boolean {
+export function isAtOrBelow(directories: ReadonlySet<string>, name: string): boolean {
   if (directories.size === 0) return false;
   for (let end = name.length; end >= 0; end = end === 0 ? -1 : name.lastIndexOf('/', end - 1))
     if (directories.has(name.slice(0, end))) return true;

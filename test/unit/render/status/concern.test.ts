@@ -89,6 +89,102 @@ describe("a file that couldn't be rendered", () => {
   });
 });
 
+/** Joins the values of `/NAME/*`, and fails on the value `bad`. Then reads `/NAME-port`. */
+const LIST: Template = {
+  files: [],
+  render: ({ keys, dest }) => {
+    const name = dest.slice('/out'.length);
+    const values = keys.glob(`${name}/*`).map(({ value }) => value);
+    if (values.includes('bad')) throw new Error('bad value');
+    return { text: [...values, keys.get(`${name}-port`)?.value].join(), warnings: [] };
+  },
+};
+
+/** Two services without `keys`. With `earlier`, restarts that daemon. */
+async function services(keys: Record<string, string>, minEntries = 1, earlier?: Rig): Promise<Rig> {
+  await earlier?.renderer.shutdown();
+  const world = earlier ? { files: earlier.files, source: earlier.source } : { source: sourceOf(keys, 2) };
+  const rig = new Rig({ ...world, options: { storeFlags: [] } }).template('a', '').template('b', '');
+  rig.engine.compile = () => Promise.resolve(LIST);
+  return rig.start(resource('a', { minEntries: 1 }), resource('b', { minEntries }));
+}
+
+describe('a blocked or failed file with a complete render', () => {
+  it.each([1, 3])('fails no wait for another list if it has never had its %i entries', async (minEntries) => {
+    const rig = await services({}, minEntries);
+    const revision = await rig.put({ '/a/x': '1' });
+    expect(await rig.wait(revision, 1)).toMatchObject({ problems: [], notices: [{ dest: '/out/b' }] });
+    expect(await failures(rig, await rig.put({ '/b/x': 'bad' }), 1)).toEqual(['/out/b']);
+    expect(await failures(rig, await rig.put({ '/a/x': '2' }), 1)).toEqual([]);
+    expect(await failures(rig, await rig.put({ '/b-port': '2' }), 1)).toEqual(['/out/b']);
+  });
+
+  it.each([
+    [null, false],
+    [null, true],
+    ['bad', false],
+    ['bad', true],
+  ])(
+    'fails only the waits for what it has read after the value %s (restart: %s)',
+    async (value, restarts) => {
+      let rig = await services({ '/a/x': '1', '/b/x': '1' });
+      await rig.put({ '/b/x': value });
+      if (restarts) rig = await services({}, 1, rig);
+      const to = await rig.put({ '/a/x': '2' });
+      expect(await failures(rig, to, 1)).toEqual([]);
+      expect(await rig.renderer.forHooks.verdict(['/a/x'], { from: to, to })).toMatchObject({
+        is: 'applied',
+      });
+      expect(await failures(rig, await rig.put({ '/b-port': '2' }), 1)).toEqual(['/out/b']);
+    },
+  );
+
+  it("doesn't advise undoing a key that it hasn't read", async () => {
+    const rig = await services({ '/a/x': '1', '/b/x': '1' });
+    await rig.put({ '/b/x': null });
+    await rig.put({ '/a/x': '2' });
+    const advice = JSON.stringify(rig.renderer.status().resources[1]?.status);
+    expect(advice).toContain('/b/x');
+    expect(advice).not.toContain('/a/x');
+  });
+
+  it('fails the wait for a key that only the file on disk has read', async () => {
+    const rig = await switching({ checkCmd: 'check' });
+    rig.onRun = () => 1;
+    await rig.put({ '/mode': '/b', '/b': '3' });
+    expect(await failures(rig, await rig.put({ '/a': '2' }), 1)).toEqual(['/out/x']);
+  });
+
+  it('fails no wait for a key that only shows that a directory above its own exists', async () => {
+    const rig = new Rig({ source: sourceOf({ '/all/a': '1', '/tls/a': '1' }) }).template('x', '');
+    const render: Template['render'] = ({ keys }) => {
+      const found = [keys.entry('', 'tls'), keys.entry('', 'all'), keys.entry('/all', 'b')];
+      return { text: found[2]?.value ?? '', warnings: [] };
+    };
+    rig.engine.compile = () => Promise.resolve({ files: [], render });
+    await rig.start(resource('x', { refuseEmpty: true }));
+    expect(await failures(rig, await rig.put({ '/all/a': '2' }), 1)).toEqual([]);
+    expect(await failures(rig, await rig.put({ '/tls/a': null }), 1)).toEqual(['/out/x']);
+  });
+});
+
+it("an item that has never been rendered fails the waits for its own keys, but not for another item's", async () => {
+  const rig = await sites();
+  await rig.put({ '/sites/c/name': 'c' });
+  expect(await failures(rig, await rig.put({ '/sites/c/other': '1' }), 1)).toEqual(['/out/c']);
+  for (const value of ['2', null, '3'])
+    expect(await failures(rig, await rig.put({ '/sites/b/port': value }), 1)).toEqual([]);
+});
+
+it('a wait that accepts old files fails only for one that its service may not run with', async () => {
+  const rig = await started();
+  const revision = await rig.put({ '/a': null });
+  const options = { includesEarlier: true, acceptsOldFiles: true };
+  expect(await rig.wait(revision, 1, options)).toMatchObject({ problems: [], notices: [{ dest: '/out/x' }] });
+  rig.files.put('/out/x', 'by hand');
+  expect(await failures(rig, revision, 1, options)).toEqual(['/out/x']);
+});
+
 it('a wait covers the file of an item that comes or goes, even if its template reads no key', async () => {
   const rig = await sites('fixed');
   for (const value of ['1', null]) {

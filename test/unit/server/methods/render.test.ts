@@ -116,7 +116,15 @@ describe('in a cluster with users', () => {
     expect((await methods.status({}, as('root'))).resources).toHaveLength(4);
     expect(
       await methods.wait(
-        { revision: 1, timeoutMs: 1, keys: [], since: 0, reveal: false, includesEarlier: false },
+        {
+          revision: 1,
+          timeoutMs: 1,
+          keys: [],
+          since: 0,
+          reveal: false,
+          includesEarlier: false,
+          skipsHooks: false,
+        },
         as('web'),
       ),
     ).toMatchObject({
@@ -187,7 +195,15 @@ describe('in a cluster with users', () => {
       const gate = new MemberGate(by, new NodeClock(), 1_000);
       const { status, wait, why } = renderMethods(served, memberRenderAuthorizer(gate, by));
       const waited = await wait(
-        { revision: 1, timeoutMs: 1, keys: [], since: 0, reveal: false, includesEarlier: false },
+        {
+          revision: 1,
+          timeoutMs: 1,
+          keys: [],
+          since: 0,
+          reveal: false,
+          includesEarlier: false,
+          skipsHooks: false,
+        },
         caller,
       );
       expect(waited.problems).toMatchObject([{ reason: { code: reason.code, rolledBack: true } }]);
@@ -390,7 +406,15 @@ test('a daemon that logs in to its store shows its files only to root and its ow
     why({ dest: '/etc/db', resource: '', limit: 1, reveal: false, texts: false }, remote),
   ).rejects.toThrow(DENIED);
   const waited = await wait(
-    { revision: 1, timeoutMs: 1, keys: [], since: 0, reveal: false, includesEarlier: false },
+    {
+      revision: 1,
+      timeoutMs: 1,
+      keys: [],
+      since: 0,
+      reveal: false,
+      includesEarlier: false,
+      skipsHooks: false,
+    },
     remote,
   );
   expect(JSON.stringify(waited)).not.toMatch(/exit 1|secret|wrong/);

@@ -126,6 +126,7 @@ describe('a daemon that renders', () => {
       keys: [Buffer.from('/services/web/a')],
       since: 7,
       includesEarlier: false,
+      skipsHooks: false,
       reveal: true,
     });
     const { stdout: json } = await run('put', '--wait', '--timeout=2s', 'k', 'v', '-w', 'json');

@@ -69,11 +69,12 @@ describe('an existing file whose keys the store lacks', () => {
     expect(rig.status('x').state).toBe('blocked');
   });
 
-  it('fails a wait for a key that its template may read, and warns in any other', async () => {
+  it('fails a wait for a key that its template has read, and warns in any other', async () => {
     const rig = await wiped().start(resource('x', { subtrees: ['/s'] }));
     const blocked = expect.stringMatching(/^\/out\/x: blocked: none of the keys/);
     const near = await rig.put({ '/s/a/deeper': '1' });
-    expect(await rig.wait(near, 1)).toMatchObject({ errors: [blocked], warnings: [] });
+    expect(await rig.wait(near, 1)).toMatchObject({ errors: [], warnings: [blocked] });
+    expect(await rig.wait(near, 1, { keys: ['/s/a'] })).toMatchObject({ errors: [blocked], warnings: [] });
     const far = await rig.put({ '/t': '1' });
     expect(await rig.wait(far, 1)).toMatchObject({ errors: [], warnings: [blocked] });
   });

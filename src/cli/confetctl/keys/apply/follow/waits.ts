@@ -76,7 +76,10 @@ export class Waits {
     const waitFlags = { ...flags, ...strictness, wait: true, drain: addresses.join() };
     try {
       const wait = await chooseWait(task, waitFlags, origins, async () => []);
-      await wait(async (text) => this.#log.info(labeled(change, text.toString())), change);
+      await wait(async (text) => this.#log.info(labeled(change, text.toString())), {
+        ...change,
+        skipsHooks: flags.drain !== '',
+      });
       const drained = addresses.filter((address) => !this.#listed.has(address));
       if (drained.length > 0) this.#log.info(labeled(change, `drained ${abbreviateList(drained)}`));
     } catch (error) {

@@ -1,0 +1,53 @@
+// Summarizes the lookups of a render, so that a file's record can say which keys the version on disk has read.
+
+import { compileGlob } from '../../../lib/index.js';
+import type { ReadSet } from '../../model/index.js';
+import type { Dependencies } from '../../template/index.js';
+import type { Selector } from './key-index.js';
+
+/** More lookups are replaced by the directories that contain them, with at most `MAX_DEPTH` levels. */
+const MAX_LOOKUPS = 256;
+const MAX_DEPTH = 8;
+
+export function readSetOf(prefix: string, lookups: Dependencies): ReadSet {
+  const keys = [...lookups.keys];
+  // A directory that was only passed on the way to one of its entries doesn't count as read.
+  const tested = [...lookups.foundDirectories].filter((name) => !lookups.records.has(name));
+  const trees = [...new Set([...lookups.directories, ...lookups.trees, ...tested])];
+  const escaped = prefix.replace(/[\\*?[]/g, '\\$&');
+  const patterns = [...lookups.patterns].map((pattern) => escaped + pattern);
+  if (keys.length + trees.length + patterns.length <= MAX_LOOKUPS) return { keys, trees, patterns };
+  const searched = patterns.map((pattern) => pattern.replace(/\/?[^/]*[\\*?[].*/s, ''));
+  return { keys: [], trees: ancestorsOf([...keys, ...trees, ...searched], MAX_DEPTH), patterns: [] };
+}
+
+export function isInReadSet(set: ReadSet | undefined, name: string): boolean {
+  if (set === undefined) return false;
+  return (
+    set.trees.some((tree) => name.startsWith(tree) && (name[tree.length] ?? '/') === '/') ||
+    set.patterns.some((pattern) => compileGlob(pattern).matches(name)) ||
+    set.keys.includes(name)
+  );
+}
+
+/** Selects at least the keys of a read set. */
+export function selectorOfReadSet({ keys, trees, patterns }: ReadSet): Selector {
+  return {
+    keys: [...keys, ...trees],
+    prefixes: [
+      ...trees.map((tree) => `${tree}/`),
+      ...patterns.map((pattern) => compileGlob(pattern).literal),
+    ],
+  };
+}
+
+/** Cuts the names off at the greatest depth, up to `depth`, that leaves few enough of them. */
+function ancestorsOf(names: readonly string[], depth: number): readonly string[] {
+  const levels = new RegExp(`^(?:/[^/]*){0,${depth}}`);
+  const ancestors = new Set<string>();
+  for (const name of names) {
+    ancestors.add(levels.exec(name)?.[0] ?? '');
+    if (ancestors.size > MAX_LOOKUPS) return ancestorsOf(names, depth - 1);
+  }
+  return [...ancestors];
+}
