@@ -19,6 +19,17 @@ export function toBytes(text: ByteString): Buffer {
   return bytes;
 }
 
+/**
+ * Returns the bytes in memory of their own, for a caller that keeps them for long. A part of a buffer keeps all of that
+ * buffer in memory. That includes a small copy by `Buffer.from`, which is a part of Node's pool of up to 64 KiB.
+ */
+export function ownedBytes(bytes: Buffer): Buffer {
+  if (bytes.length === bytes.buffer.byteLength) return bytes;
+  const copy = Buffer.allocUnsafeSlow(bytes.length);
+  copy.set(bytes);
+  return copy;
+}
+
 /** Up to this length, a loop is faster than a call into Node's native code. */
 const SHORT_BYTES = 64;
 

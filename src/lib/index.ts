@@ -20,6 +20,7 @@ export {
   type Interval,
   intervalOf,
   type KeyRange,
+  ownedBytes,
   prefixEnd,
   toByteString,
   toBytes,

@@ -1,4 +1,4 @@
-import { assert } from '../../lib/index.js';
+import { assert, ownedBytes } from '../../lib/index.js';
 import { type Entry, EntryType } from '../../proto/generated/raft.js';
 import type { EntriesUnavailable } from './types.js';
 
@@ -9,6 +9,10 @@ import type { EntriesUnavailable } from './types.js';
 const MIN_SHRINK = 1024;
 /** Placeholder for removed slots, so that they don't keep data in memory. */
 const COMPACTED: Entry = { type: EntryType.NORMAL, term: 0, index: 0, data: Buffer.alloc(0) };
+
+const SLAB_BYTES = 64 * 1024;
+/** Larger entries get a buffer each, so that little of a slab stays unused. */
+const MAX_SLAB_ENTRY_BYTES = SLAB_BYTES / 16;
 
 /** Approximate memory per entry in addition to its data, in bytes. */
 export const ENTRY_OVERHEAD_BYTES = 128;
@@ -35,6 +39,9 @@ export class MemoryStorage {
   /** Entries before this position have been removed. */
   #start = 0;
   #bytes = 0;
+  /** Holds the data of the newest small entries. */
+  #slab = Buffer.alloc(0);
+  #slabUsed = 0;
 
   /** Starts after a snapshot's index, or with an empty log. */
   constructor(base: { readonly index: number; readonly term: number } = { index: 0, term: 0 }) {
@@ -80,7 +87,7 @@ export class MemoryStorage {
       this.#bytes -= memoryBytes(this.#entries[at] as Entry);
     this.#entries.length = keep;
     for (const entry of entries) {
-      this.#entries.push(entry);
+      this.#entries.push({ ...entry, data: this.#copy(entry.data) });
       this.#bytes += memoryBytes(entry);
     }
   }
@@ -110,6 +117,22 @@ export class MemoryStorage {
       bytes -= memoryBytes(this.#at(to) as Entry);
     }
     this.compact(to);
+  }
+
+  /**
+   * An entry's data arrives as a part of a larger buffer, which the log must not keep in memory. Consecutive entries share
+   * a slab: that is faster than an allocation for each, and wastes little, because they are removed in order.
+   */
+  #copy(data: Buffer): Buffer {
+    if (data.length > MAX_SLAB_ENTRY_BYTES) return ownedBytes(data);
+    if (this.#slabUsed + data.length > this.#slab.length) {
+      this.#slab = Buffer.allocUnsafeSlow(SLAB_BYTES);
+      this.#slabUsed = 0;
+    }
+    const start = this.#slabUsed;
+    this.#slab.set(data, start);
+    this.#slabUsed += data.length;
+    return this.#slab.subarray(start, this.#slabUsed);
   }
 
   /** Position in the array of an entry; the first one is `baseIndex + 1`. */

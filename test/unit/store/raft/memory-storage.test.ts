@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import type { Entry } from '../../../../src/proto/generated/raft.js';
 import { ENTRY_OVERHEAD_BYTES, MemoryStorage } from '../../../../src/store/raft/memory-storage.js';
 import { entries, entry } from './harness.js';
 
@@ -19,6 +20,20 @@ describe('MemoryStorage', () => {
     storage.append(entries(2, 2));
     expect(storage.entries(1, 9, 100)).toEqual(entries(1, 1, 2));
     expect(storage.bytes).toBe(6 + 2 * ENTRY_OVERHEAD_BYTES);
+  });
+
+  it.each([20, 3_000, 40_000])('keeps little more memory than it counts, for entries of %i bytes', (size) => {
+    const storage = new MemoryStorage();
+    for (let index = 1; index <= 300; index++) {
+      const data = Buffer.alloc(64 * 1024, index).subarray(0, size);
+      storage.append([{ ...entry(index, 1), data }]);
+    }
+    storage.compact(100);
+    const kept = storage.entries(101, 301, Number.POSITIVE_INFINITY) as Entry[];
+    expect(kept.filter(({ index, data }) => data.equals(Buffer.alloc(size, index)))).toHaveLength(200);
+    const allocations = [...new Set(kept.map(({ data }) => data.buffer))];
+    const allocated = allocations.reduce((sum, { byteLength }) => sum + byteLength, 0);
+    expect(allocated).toBeLessThan(1.1 * storage.bytes + 128 * 1024);
   });
 
   it('rejects a gap, and entries before its first index', () => {
