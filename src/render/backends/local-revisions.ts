@@ -28,8 +28,8 @@ export class LocalRevisions {
     // Sorted by key, so that a `Mirror` can bulk-load them into its B-tree.
     for (const [key, value] of [...keys].sort(([a], [b]) => (a < b ? -1 : 1))) {
       const before = this.#pairs.get(key);
-      const pair = before?.value === value ? before : { key, value, modRevision: revision };
-      pairs.set(key, pair);
+      const pair = before?.value === value ? before : this.#createPair(key, value);
+      pairs.set(pair.key, pair);
       if (pair !== before) changes.push({ type: 'put', pair });
     }
     for (const key of this.#pairs.keys()) {
@@ -47,6 +47,15 @@ export class LocalRevisions {
     const all = [...this.#pairs.values()];
     const pairs = subtrees === undefined ? all : all.filter(({ key }) => inSubtrees(subtrees, key));
     return { origin: this.#origin, revision: this.#revision, pairs };
+  }
+
+  /**
+   * A substring keeps its whole string in memory, so each changed key would keep another version of the file that it was
+   * parsed from. The keys of the first revision share one version, and aren't worth the time of a copy.
+   */
+  #createPair(key: string, value: string): Pair {
+    const pair = { key, value, modRevision: this.#revision + 1 };
+    return this.#revision === 0 ? pair : structuredClone(pair);
   }
 }
 

@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import { ownedBytes } from '../../lib/index.js';
 import { hasPreviousPlaceholder } from '../../lib/subprocess/index.js';
 import type { ComparisonRequest } from './compare.js';
 import { loadingOf } from './roles.js';
@@ -39,7 +40,7 @@ export class ReplacedVersions {
   add(file: FileChange): void {
     const isComplete = file.notInEffect === undefined || this.#byDest.has(file.dest);
     const versions = this.#of(file);
-    if (isComplete && versions.length <= MAX_VERSIONS) this.#byDest.set(file.dest, versions);
+    if (isComplete && versions.length <= MAX_VERSIONS) this.#byDest.set(file.dest, versions.map(ownedBytes));
     else this.#byDest.delete(file.dest);
   }
 

@@ -1,3 +1,4 @@
+import { ownedBytes } from '../../../lib/index.js';
 import { commonEnds } from './common-ends.js';
 
 /** The lines of a file that a change concerns, with some around them. */
@@ -45,7 +46,6 @@ export function excerptOf(
 
   let skipped = 0;
   for (let at = was.indexOf(NEWLINE); at !== -1 && at < start; at = was.indexOf(NEWLINE, at + 1)) skipped++;
-  // Copies, since a part of a buffer keeps all of it in memory.
-  const part = (text: Buffer | undefined) => text && Buffer.from(text.subarray(start, text.length - rest));
+  const part = (text: Buffer | undefined) => text && ownedBytes(text.subarray(start, text.length - rest));
   return { skipped, before: part(before), after: part(after), isSensitive, isForeign };
 }

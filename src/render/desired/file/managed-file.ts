@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { ownedBytes } from '../../../lib/index.js';
 import { commandText } from '../../../lib/subprocess/index.js';
 import { inSubtrees } from '../../backends/index.js';
 import type { Resource } from '../../confdir/index.js';
@@ -436,7 +437,7 @@ export class ManagedFile {
     this.guard.onUpToDate(revision);
     if (swappedAtMs === undefined) return;
     this.#written = outcome;
-    this.#appliedContent = this.resource.service && content;
+    this.#appliedContent = this.resource.service && content && ownedBytes(content);
   }
 }
 

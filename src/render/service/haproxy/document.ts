@@ -1,4 +1,4 @@
-import { SliceBudget, type Sliced } from '../../../lib/index.js';
+import { ownedBytes, SliceBudget, type Sliced } from '../../../lib/index.js';
 import { decode, type Line, tokenize } from './tokenizer.js';
 
 /** One configuration file. */
@@ -86,7 +86,7 @@ export function* parseDocument(content: Buffer, previous?: Document): Sliced<Doc
     }
     sections.push(createSection(content.toString('latin1', start, at), lines));
   }
-  return { content, sections };
+  return { content: ownedBytes(content), sections };
 }
 
 function isHeader(line: Line | undefined): boolean {

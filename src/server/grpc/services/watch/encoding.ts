@@ -1,3 +1,4 @@
+import { ownedBytes } from '../../../../lib/index.js';
 import { Event, Event_EventType as EventType } from '../../../../proto/generated/etcd_kv.js';
 import { WatchResponse } from '../../../../proto/generated/etcd_rpc.js';
 import { EMPTY, takeWriter, WireType } from '../../../../proto/index.js';
@@ -22,7 +23,7 @@ function encodeFields(fields: Partial<WatchResponse>): Buffer {
 
 /** Returns the same buffer each time for the ID 0, which most watchers have: see {@link EventCache.response}. */
 export function encodeWatchId(watchId: bigint): Buffer {
-  return watchId === 0n ? EMPTY : encodeFields({ watchId });
+  return watchId === 0n ? EMPTY : ownedBytes(encodeFields({ watchId }));
 }
 
 function encodeEvent(event: StoreEvent, withPrevious: boolean): Buffer {

@@ -46,3 +46,8 @@ test('is a part of whole lines, outside of which the texts are the same', () => 
     }),
   );
 });
+
+test('keeps no memory but its own bytes', () => {
+  const excerpt = excerptOf(Buffer.from('a\n'), Buffer.from('bc\n'));
+  expect([excerpt?.before?.buffer.byteLength, excerpt?.after?.buffer.byteLength]).toEqual([2, 3]);
+});

@@ -137,3 +137,8 @@ describe('watch responses that are assembled from encoded fields', () => {
     }
   });
 });
+
+it('encodes the ID of a watcher into memory of its own', () => {
+  const id = encodeWatchId(7n);
+  expect(id.buffer.byteLength).toBe(id.length);
+});
