@@ -112,6 +112,7 @@ export class HostsWait {
     const update = (entries: ReadonlyMap<string, Entry>): void => {
       const entry = entries.get(key);
       const value = entry && parse(entry);
+      if (value instanceof IgnoredRecord) this.#deps.log.warn({}, printableLine(value.message));
       set(value instanceof IgnoredRecord ? undefined : value);
     };
     void follow(

@@ -62,7 +62,7 @@ export function parseRecord<Schema extends v.GenericSchema<unknown, object>>(
 
 function parse(schema: v.GenericSchema<unknown, object>, { key, value, modRevision }: RecordEntry): object {
   const parsed = v.safeParse(schema, parseJson(value), { abortEarly: true });
-  if (!parsed.success) return new IgnoredRecord(key, 'it is malformed, or of a newer version of confetd');
+  if (!parsed.success) return new IgnoredRecord(key, 'it is malformed, or of another version of confetd');
   const { output } = parsed;
   if ('revision' in output && typeof output.revision === 'number' && output.revision >= modRevision)
     return new IgnoredRecord(key, `it names revision ${output.revision}, but was written at ${modRevision}`);

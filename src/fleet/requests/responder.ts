@@ -161,7 +161,7 @@ export class Responder {
     const kind = (Object.keys(SCHEMAS) as RequestKind[]).find((one) =>
       entry.key.startsWith(requestPrefix(one)),
     );
-    if (kind === undefined) return new IgnoredRecord(entry.key, 'it is of a newer version of confetd');
+    if (kind === undefined) return new IgnoredRecord(entry.key, 'it is of another version of confetd');
     if (entry.lease === 0n) return new IgnoredRecord(entry.key, NO_LEASE_REASON);
     const request = parseRecord(SCHEMAS[kind].request, entry);
     if (request instanceof IgnoredRecord) return request;

@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import { ConfetdError, Mutex, messageOf } from '../../lib/index.js';
 import type { Clock, Log } from '../../lib/io/index.js';
+import { isRecord, parseJson } from '../../lib/text/index.js';
 import type { StateDirectory } from '../disk/index.js';
 import type { GuardReason } from '../model/index.js';
 import { type Pause, paused } from './guards.js';
@@ -18,8 +19,6 @@ const ALL = '';
 
 const TimeSchema = v.pipe(v.number(), v.minValue(0), v.maxValue(LATEST_END_MS));
 const PauseSchema = v.object({ author: v.string(), at: TimeSchema, until: TimeSchema });
-/** A malformed entry is ignored. */
-const PausesSchema = v.fallback(v.record(v.string(), v.fallback(v.optional(PauseSchema), undefined)), {});
 
 export interface PausesDeps {
   readonly directory: StateDirectory;
@@ -39,16 +38,28 @@ export class Pauses {
     this.#deps = deps;
   }
 
-  /** Loads the pauses of earlier processes. If the file is damaged, there are none. */
+  /** Loads the pauses of earlier processes, and warns about whatever can't be read. */
   async load(): Promise<void> {
     const { directory, log } = this.#deps;
+    const path = directory.pathOf(STATE_FILE);
     try {
-      const parsed = v.parse(PausesSchema, JSON.parse((await directory.readText(STATE_FILE)) ?? '{}'));
-      for (const [dest, pause] of Object.entries(parsed))
-        if (pause !== undefined && this.#pauses.size < MAX_PAUSES) this.#pauses.set(dest, pause);
+      const saved = parseJson((await directory.readText(STATE_FILE)) ?? '{}');
+      if (!isRecord(saved)) throw new Error('it is damaged, or of another version of confetd');
+      for (const [dest, pause] of Object.entries(saved).slice(0, MAX_PAUSES)) {
+        const isValid = v.is(PauseSchema, pause);
+        // Dropping the pause would overwrite what the operator has edited by hand.
+        this.#pauses.set(dest, isValid ? pause : { author: '', at: 0, until: 0 });
+        if (!isValid)
+          log.warn(
+            { path },
+            `the pause of ${dest || 'all files'} in ${path} can't be read: it lasts until you resume it`,
+          );
+      }
     } catch (error) {
-      this.#pauses.clear();
-      log.warn({ error: messageOf(error) }, 'the list of paused files is damaged: none is paused');
+      log.warn(
+        { path },
+        `${path} can't be read, so nothing is paused: ${messageOf(error)}; repeat \`confetctl render pause\`, or remove the file`,
+      );
     }
   }
 

@@ -43,3 +43,16 @@ export function list<T>(
     () => [],
   );
 }
+
+/** The paths, such as `applied.revision`, of the saved values that these schemas have replaced or dropped as invalid. */
+export function invalidPaths(saved: unknown, parsed: unknown, path = ''): readonly string[] {
+  if (saved === parsed || saved === undefined) return [];
+  if (Array.isArray(saved) && Array.isArray(parsed)) {
+    const isKept = saved.every((item, at) => invalidPaths(item, parsed[at]).length === 0);
+    return isKept ? [] : [path];
+  }
+  if (!isRecord(saved) || !isRecord(parsed)) return [path];
+  return Object.keys(parsed)
+    .filter((name) => saved[name] !== parsed[name])
+    .flatMap((name) => invalidPaths(saved[name], parsed[name], path === '' ? name : `${path}.${name}`));
+}

@@ -4,7 +4,7 @@ import { compileGlob } from '../../lib/index.js';
 import type { Exit } from '../../lib/subprocess/index.js';
 import type { FileRecord, Loaded, Reason, Rejection, ShownWarning, WarningCount } from '../model/index.js';
 import type { ProcessId, ServiceStep } from '../service/index.js';
-import { flag, list, number, object, text, word } from './json.js';
+import { flag, invalidPaths, list, number, object, text, word } from './json.js';
 
 const exit: v.GenericSchema<unknown, Exit> = v.variant('type', [
   v.object({ type: v.literal('exited'), code: number }),
@@ -173,6 +173,11 @@ export const SAVED_FIELDS = Object.keys(RecordSchema.entries) as readonly (keyof
 
 export function parseRecord(json: Readonly<Record<string, unknown>>): FileRecord {
   return v.parse(RecordSchema, json);
+}
+
+/** The fields of `json` that {@link parseRecord} couldn't read. Most failures are dropped on purpose: see `reason`. */
+export function unreadableFields(json: unknown, record: FileRecord): readonly string[] {
+  return invalidPaths(json, record).filter((path) => path !== 'loaded.failure');
 }
 
 export const EMPTY_RECORD = parseRecord({});

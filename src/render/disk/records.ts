@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import { ConfetdError, Mutex, messageOf } from '../../lib/index.js';
 import type { Clock, Log } from '../../lib/io/index.js';
-import { isRecord, parseJson } from '../../lib/text/index.js';
+import { fieldsOf, isRecord, parseJson } from '../../lib/text/index.js';
 import { type FileRecord, OUTDATED } from '../model/index.js';
-import { EMPTY_RECORD, parseRecord, SAVED_FIELDS } from './record.js';
-import { nameOf, type StateDirectory } from './state-directory.js';
+import { EMPTY_RECORD, parseRecord, SAVED_FIELDS, unreadableFields } from './record.js';
+import { isNameOfId, nameOf, type StateDirectory } from './state-directory.js';
 
 const FORMAT = 3;
 const EXTENSION = '.json';
@@ -86,6 +86,12 @@ export class StoredRecord {
     if (isRecord(json) && version === FORMAT) {
       this.#value = parseRecord(json);
       this.#saved = this.#value;
+      const fields = unreadableFields(json, this.#value);
+      if (fields.length > 0)
+        this.#deps.log.warn(
+          { path, dest: this.dest },
+          `parts of the state of ${this.dest} are ignored, because they are damaged, or of another version of confetd: ${fields.join(', ')}`,
+        );
       return;
     }
     this.#deps.log.warn({ path, dest: this.dest }, 'render state is damaged: reloading once more');
@@ -151,40 +157,42 @@ export class Records {
   async ofItems(): Promise<readonly StoredRecord[]> {
     const { directory, clock } = this.#deps;
     const found: StoredRecord[] = [];
-    const names = await directory.list(EXTENSION);
+    const names = (await directory.list(EXTENSION)).filter(isNameOfId);
     for (let start = 0; start < names.length; start += SLICE) {
       if (start > 0) await clock.yield();
       // Files that are read together share the checks of their directory.
-      const texts = await Promise.all(
-        names.slice(start, start + SLICE).map((name) => this.#readOrWarn(name)),
+      const records = await Promise.all(
+        names.slice(start, start + SLICE).map((name) => this.#loadItem(name)),
       );
-      for (const json of texts.map((text) => parseJson(text ?? ''))) {
-        // No file is removed on the basis of a damaged record.
-        if (
-          !isRecord(json) ||
-          json.version !== FORMAT ||
-          !isRecord(json.item) ||
-          typeof json.dest !== 'string'
-        )
-          continue;
-        const record = this.of(json.dest);
-        record.restore(json);
-        found.push(record);
-      }
+      found.push(...records.filter((record) => record !== undefined));
     }
     return found;
   }
 
-  /** Reads a record, and only warns if that fails, so that one unreadable record doesn't keep the other items from being rendered. */
-  async #readOrWarn(name: string): Promise<string | undefined> {
+  /**
+   * Loads a record if it belongs to an item. Only warns if that fails, so that one unreadable record doesn't keep the other
+   * items from being rendered.
+   */
+  async #loadItem(name: string): Promise<StoredRecord | undefined> {
     const { directory, log } = this.#deps;
-    return directory.readText(name).catch((error: unknown) => {
+    try {
+      const text = await directory.readText(name);
+      if (text === undefined) return undefined;
+      const json = fieldsOf(parseJson(text));
+      if (json.version === FORMAT && json.item === undefined) return undefined;
+      // No file is removed on the basis of a damaged record.
+      if (json.version !== FORMAT || !isRecord(json.item) || typeof json.dest !== 'string')
+        throw new Error('it is damaged, or of another version of confetd');
+      const record = this.of(json.dest);
+      record.restore(json);
+      return record;
+    } catch (error) {
       const path = directory.pathOf(name);
       log.warn(
         { path },
-        `can't read ${path}: ${messageOf(error)}: if it belongs to a deleted item of a for_each, that item's file stays until confetd is restarted`,
+        `can't read ${path}: ${messageOf(error)}: if it belongs to a deleted item of a for_each, remove it and that item's file by hand`,
       );
       return undefined;
-    });
+    }
   }
 }

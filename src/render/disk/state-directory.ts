@@ -126,3 +126,8 @@ export class StateDirectory {
 export function nameOf(id: string, extension: string): string {
   return `${hash('sha256', id).slice(0, 32)}${extension}`;
 }
+
+/** Whether a file name comes from {@link nameOf}, unlike a fixed name such as `hooks.json`. */
+export function isNameOfId(name: string): boolean {
+  return /^[\da-f]{32}\./.test(name);
+}

@@ -3,6 +3,7 @@ import { ProcessLeases } from '../../../../src/fleet/registration/process-leases
 import { filesHandler } from '../../../../src/fleet/requests/files.js';
 import { Responder } from '../../../../src/fleet/requests/responder.js';
 import { silentLog, sleep } from '../../../../src/lib/io/index.js';
+import { RangeRequest } from '../../../../src/proto/generated/etcd_rpc.js';
 import type { HookFiles } from '../../../../src/render/hooks/index.js';
 import { HistorySource, Host, hook } from '../../render/hooks/rig.js';
 import { put } from '../../store/member/single-member.js';
@@ -47,7 +48,7 @@ async function fleet() {
   };
   const wait = async (host: Host, revision: number) =>
     (await clock.until(host.hooks.wait(revision, {}, new AbortController().signal)))[0]?.outcome;
-  return { source, clock, member, a, b, c, start, runsAfter, wait };
+  return { source, clock, member, api: store.api, a, b, c, start, runsAfter, wait };
 }
 
 const awaitedBy = (host: Host) =>
@@ -174,4 +175,20 @@ test('a cluster without reports isn’t taken for a single member, nor waited fo
   expect(host.attempts).toEqual([]);
   await source.clock.advance(5_000);
   expect(host.attempts).toEqual(['purge: /a/1']);
+});
+
+test('a record of the wait that can’t be read is reported', async () => {
+  const { source, clock, member, api, a, b, runsAfter } = await fleet();
+  b.verdict = REJECTED;
+  await source.put('/a/1');
+  await runsAfter(5_000);
+  const range = {
+    key: Buffer.from('/_confetd/hooks/awaited/'),
+    rangeEnd: Buffer.from('/_confetd/hooks/awaited0'),
+  };
+  const [awaited] = (await clock.until(api.range(RangeRequest.fromPartial(range)))).kvs;
+  const key = String(awaited?.key);
+  await clock.until(member.put(put(key, '{', awaited?.lease)));
+  await runsAfter(5_000);
+  expect(a.warnings).toEqual([expect.stringContaining(key)]);
 });

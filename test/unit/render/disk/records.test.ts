@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -6,7 +6,7 @@ import type { Log } from '../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { NodeRenderFiles } from '../../../../src/render/disk/node-files.js';
 import { Records } from '../../../../src/render/disk/records.js';
-import { StateDirectory } from '../../../../src/render/disk/state-directory.js';
+import { nameOf, StateDirectory } from '../../../../src/render/disk/state-directory.js';
 import { OUTDATED } from '../../../../src/render/model/loaded.js';
 
 const warnings: string[] = [];
@@ -61,5 +61,34 @@ describe('a state directory that is removed while confetd runs', () => {
     const records = await open(join(parent, 'data', 'render'));
     rmSync(join(parent, 'data'), { recursive: true });
     await expect(saveDue(records, '/a')).rejects.toThrow('ENOENT');
+  });
+});
+
+describe('a record that can’t be read', () => {
+  const write = (text: string) => writeFileSync(join(parent, nameOf('/a', '.json')), text);
+
+  it.each(['{"version":', '{"version":2}', '{"version":99}', '{"version":3,"dest":"/a","item":7}'])(
+    'is reported by the search for items: %s',
+    async (text) => {
+      write(text);
+      writeFileSync(join(parent, 'hooks.json'), '{}');
+      const records = await open(parent);
+      await saveDue(records, '/b');
+      expect(await records.ofItems()).toEqual([]);
+      expect(warnings).toEqual([expect.stringContaining(nameOf('/a', '.json'))]);
+    },
+  );
+
+  it('in part is reported with the fields that are lost', async () => {
+    const fields = { applied: { revision: 'x' }, rejection: {}, isCreated: true, populated: 'x' };
+    write(JSON.stringify({ version: 3, ...fields }));
+    expect((await loaded(await open(parent), '/a')).value.isCreated).toBe(true);
+    expect(warnings).toEqual([expect.stringContaining('applied.revision, rejection, populated')]);
+  });
+
+  it('isn’t assumed for a failure that ends with a restart', async () => {
+    write(JSON.stringify({ version: 3, loaded: { ...OUTDATED, failure: { code: 'CheckFailed' } } }));
+    await loaded(await open(parent), '/a');
+    expect(warnings).toEqual([]);
   });
 });

@@ -1,0 +1,30 @@
+import { expect, test } from 'vitest';
+import { logTo } from '../../../../src/lib/io/log.js';
+import { Pauses } from '../../../../src/render/desired/pauses.js';
+import type { StateDirectory } from '../../../../src/render/disk/state-directory.js';
+import { ManualClock } from '../../../support/clocks.js';
+
+async function load(text: string) {
+  const warnings: string[] = [];
+  const directory: Partial<StateDirectory> = {
+    readText: async () => text,
+    pathOf: (name) => `/state/${name}`,
+  };
+  const log = logTo((_level, _fields, message) => warnings.push(message), 'warn');
+  const pauses = new Pauses({ directory: directory as StateDirectory, clock: new ManualClock(), log });
+  await pauses.load();
+  return { pauses, warnings };
+}
+
+test('a pause whose details can’t be read lasts until it is resumed, with a warning', async () => {
+  const { pauses, warnings } = await load('{"/a":0,"/b":{"author":"eve","at":1,"until":0}}');
+  expect(pauses.reason('/a')).toMatchObject({ code: 'Paused', until: undefined });
+  expect(pauses.reason('/b')).toMatchObject({ author: 'eve' });
+  expect(warnings).toEqual([expect.stringContaining("the pause of /a in /state/pauses can't be read")]);
+});
+
+test.each(['', '{"/a":', 'null', '7', '["/a"]'])('a file of pauses with %j is reported', async (text) => {
+  const { pauses, warnings } = await load(text);
+  expect(pauses.has('')).toBe(false);
+  expect(warnings).toEqual([expect.stringContaining("/state/pauses can't be read")]);
+});
