@@ -68,7 +68,7 @@ export class Invocation {
     if (this.#endpointError !== undefined) throw this.#endpointError;
     // The environment may name certificates for the store that this account can't read.
     const tls = endpoints.every((endpoint) => endpoint.startsWith('unix://'))
-      ? {}
+      ? undefined
       : await loadTlsOptions(await withHostCertificate(this.globals, endpoints, this.deps), this.deps);
     // A command may have several clients, but prompts for the password only once.
     if (this.globals.user !== '') {
@@ -92,7 +92,7 @@ export class Invocation {
       ...(requestTimeoutMs === undefined
         ? { startTimeoutMs: dialTimeoutMs, requestTimeoutMs: commandTimeoutMs }
         : { requestTimeoutMs }),
-      tls: async () => tls,
+      ...(tls === undefined ? {} : { tls }),
       maxSendBytes: this.globals['max-request-bytes'] || undefined,
       maxReceiveBytes: this.globals['max-recv-bytes'] || undefined,
       ...(credentials === undefined ? {} : { credentials }),

@@ -1,7 +1,8 @@
 import { importTlsOptions, type TlsOptions } from '../../client/index.js';
 import { type FlagValues, flag } from '../../lib/flags/index.js';
 import { messageOf, systemCode } from '../../lib/index.js';
-import { retryFor } from '../../lib/io/index.js';
+import { logTo, retryFor } from '../../lib/io/index.js';
+import { importReloadableTls } from '../../lib/net/index.js';
 import { EXIT, ExitError } from '../exit-error.js';
 import { srvEndpoints } from '../srv-discovery.js';
 import type { CliDeps } from './deps.js';
@@ -113,11 +114,30 @@ export async function withHostCertificate(
 
 const TLS_FLAGS = { cacert: 'cacert', cert: 'cert', key: 'key' };
 
-/** Reads and checks the TLS files. `flags` are the names of their flags. */
+/**
+ * Reads and checks the TLS files. The returned function reads them again when they have changed, because a command such
+ * as `register` may run for longer than a certificate is valid. `flags` are the names of the files' flags.
+ */
 export async function loadTlsOptions(
   globals: TlsFlags,
   deps: CliDeps,
   flags = TLS_FLAGS,
+): Promise<() => Promise<TlsOptions>> {
+  const read = () => readTlsOptions(globals, deps, flags);
+  const paths = [globals.cert, globals.key, globals.cacert].filter((path) => path !== '');
+  if (paths.length === 0) {
+    const options = await read();
+    return async () => options;
+  }
+  const log = logTo((_level, _fields, message) => void deps.stderr(`warning: ${message}\n`), 'warn');
+  const { loadReloadableTls } = await importReloadableTls();
+  return await loadReloadableTls(paths, { clock: deps.clock, log, read });
+}
+
+async function readTlsOptions(
+  globals: TlsFlags,
+  deps: CliDeps,
+  flags: typeof TLS_FLAGS,
 ): Promise<TlsOptions> {
   const { cacert, cert, key } = globals;
   if ((cert === '') !== (key === ''))

@@ -32,7 +32,9 @@ export interface V2ClientOptions {
   readonly timeoutMs: number;
   /** Timeout for a request to all endpoints together. */
   readonly totalTimeoutMs: number;
-  readonly tls: TlsOptions | undefined;
+  readonly tls: () => Promise<TlsOptions>;
+  /** Whether endpoints without a scheme use TLS. */
+  readonly hasCertificates: boolean;
   /** Credentials for basic authentication, as `user:password`. */
   readonly credentials: string | undefined;
   /** Receives each request as a curl command. */
@@ -56,8 +58,7 @@ export class V2Client {
   constructor(options: V2ClientOptions) {
     this.#options = options;
     this.#transport = createTransport(options.tls);
-    const hasCertificates = options.tls?.ca !== undefined || options.tls?.cert !== undefined;
-    this.#endpoints = options.endpoints.map((text) => parseV2Endpoint(text.trim(), hasCertificates));
+    this.#endpoints = options.endpoints.map((text) => parseV2Endpoint(text.trim(), options.hasCertificates));
     this.#namedOrigins = this.#endpoints.map(({ url }) => url.origin);
   }
 

@@ -66,6 +66,7 @@ export class Invocation {
       timeoutMs: globals.timeout,
       totalTimeoutMs: globals['total-timeout'],
       tls: await loadTlsOptions({ cacert, cert, key }, deps, tlsFlags).catch(fail),
+      hasCertificates: cacert !== '' || cert !== '',
       credentials: await this.#credentials,
       trace: this.#trace,
     });

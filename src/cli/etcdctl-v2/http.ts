@@ -24,20 +24,22 @@ export interface SendOptions {
   /** From {@link createTransport}, with the same `tls`. */
   readonly transport: HttpTransport;
   readonly clock: Clock;
-  readonly tls: TlsOptions | undefined;
+  readonly tls: () => Promise<TlsOptions>;
   readonly timeouts: Timeouts;
   readonly signal?: AbortSignal | undefined;
 }
 
-export function createTransport(tls: TlsOptions | undefined): HttpTransport {
-  const { ca, cert, key, skipVerify = false } = tls ?? {};
+export function createTransport(tls: () => Promise<TlsOptions>): HttpTransport {
   return new HttpTransport({
-    tls: async () => ({
-      ...(ca && { ca }),
-      ...(cert && { cert }),
-      ...(key && { key }),
-      rejectUnauthorized: !skipVerify,
-    }),
+    tls: async () => {
+      const { ca, cert, key, skipVerify = false } = await tls();
+      return {
+        ...(ca && { ca }),
+        ...(cert && { cert }),
+        ...(key && { key }),
+        rejectUnauthorized: !skipVerify,
+      };
+    },
     idleTimeoutMs: IDLE_TIMEOUT_MS,
     maxResponseBytes: MAX_RESPONSE_BYTES,
   });
@@ -65,7 +67,7 @@ export async function sendHttp(url: URL, options: SendOptions): Promise<HttpResp
     }
     const address = { host: url.hostname.replace(/^\[|\]$/g, ''), port: Number(url.port || 443) };
     const diagnosis =
-      url.protocol === 'https:' ? await diagnoseTlsFailure(address, tls ?? {}, clock) : undefined;
+      url.protocol === 'https:' ? await diagnoseTlsFailure(address, await tls(), clock) : undefined;
     if (diagnosis === undefined) throw requestError(error, url);
     throw new RequestError(`${url.origin}: ${diagnosis}`, { unreachable: true });
   } finally {

@@ -1,8 +1,15 @@
 /** Clients for HTTP and DNS, and certificates: reading them, reloading them when they change, and issuing them. */
 
+export {
+  DAY_MS,
+  type DailyCheckDeps,
+  EXPIRES_SOON_MS,
+  repeatDaily,
+  warnAboutValidity,
+} from './certificate-expiry.js';
 export { nodeDns } from './dns.js';
 export { type ClientTlsOptions, HttpTimeoutError, HttpTransport, httpClient } from './http.js';
-export { importHttp } from './lazy.js';
+export { importHttp, importReloadableTls } from './lazy.js';
 export { alternativeNames, certificateIn, certificateWithKey, type PemFile } from './pem.js';
 export { loadReloadableTls } from './reloadable-tls.js';
 export { type RevocationList, readRevocationList } from './revocation-list.js';

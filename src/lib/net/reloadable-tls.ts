@@ -61,7 +61,10 @@ export async function loadReloadableTls<Tls extends { readonly cert?: Buffer }>(
 async function versionOf(paths: readonly string[]): Promise<string> {
   const versions = paths.map(async (path) => {
     try {
-      const { dev, ino, size, mtimeNs, ctimeNs } = await stat(path, { bigint: true });
+      const stats = await stat(path, { bigint: true });
+      // A pipe, as in `--key <(command)`, can be read only once.
+      if (stats.isFIFO()) return 'pipe';
+      const { dev, ino, size, mtimeNs, ctimeNs } = stats;
       return [dev, ino, size, mtimeNs, ctimeNs].join(':');
     } catch (error) {
       return systemCode(error) ?? messageOf(error);

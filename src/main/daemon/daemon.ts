@@ -2,6 +2,7 @@ import { closeSync, writeFileSync } from 'node:fs';
 import { isatty } from 'node:tty';
 import { type Config, sourceSpec } from '../../config/index.js';
 import type { RendererClient } from '../threads/renderer/client.js';
+import { monitorClientCertificates } from './client-certificates.js';
 import { createContext, type DaemonContext } from './context.js';
 import { StartupInterruptedError } from './lifecycle.js';
 import { createAccessPolicy, metricsUrls } from './listeners.js';
@@ -50,6 +51,7 @@ async function runUntilStopped(mode: DaemonMode, context: DaemonContext): Promis
     renderer = context.flags['no-render'] ? undefined : await createRenderer(server, context);
     if (context.flags['metrics-addr'] !== '' || metricsUrls(context.flags).length > 0)
       await (await import('./metrics.js')).serveMetrics(server, renderer, context);
+    void monitorClientCertificates(context);
     await waitUntilCaughtUp(server, context);
     await renderer?.markStart();
     // The ports are bound before the first file is written.

@@ -46,6 +46,7 @@ export class Lifecycle {
   fail: (error: Error) => void = () => {};
   readonly #log: Log;
   readonly #components: Closable[] = [];
+  readonly #closing = new AbortController();
   #reload: (() => void) | undefined;
   #replacedExitCode: number | undefined;
 
@@ -84,6 +85,11 @@ export class Lifecycle {
     return this.#replacedExitCode;
   }
 
+  /** Aborts when {@link closeAll} begins, for background tasks that have nothing to finish. */
+  get stopped(): AbortSignal {
+    return this.#closing.signal;
+  }
+
   /** Sets the listener for SIGHUP. */
   onReload(listener: () => void): void {
     this.#reload = listener;
@@ -116,6 +122,7 @@ export class Lifecycle {
    * Never rejects.
    */
   async closeAll(): Promise<void> {
+    this.#closing.abort();
     for (const component of this.#components.splice(0).reverse())
       await component.close().catch((error) => this.#log.error({}, `while stopping: ${messageOf(error)}`));
   }

@@ -78,8 +78,8 @@ export async function startMemberServer(
   await rejectReadOnly(directory);
   const lock = await lockDirectory(directory);
   const [peerTls, clientTls, tokens, rootPassword] = await Promise.all([
-    loadPeerTls(flags, directory, { clock, log }),
-    loadClientTls(flags, directory, { clock, log }),
+    loadPeerTls(flags, directory, { clock, log, stopped: lifecycle.stopped }),
+    loadClientTls(flags, directory, { clock, log, stopped: lifecycle.stopped }),
     createTokens(flags, { clock, random }),
     readRootPassword(flags['root-password-file']),
   ]).catch(async (error) => {

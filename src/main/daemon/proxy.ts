@@ -86,12 +86,13 @@ export async function startProxyServer(
   access: AccessPolicy,
   context: DaemonContext,
 ): Promise<DaemonServer> {
-  const { flags, clock, log } = context;
+  const { flags, clock, log, lifecycle } = context;
   const disk = new NodeDisk();
   await prepareDirectory(disk, directory);
   const lock = await lockDirectory(directory);
   try {
-    const peerTls = (await loadPeerTls(flags, directory, { clock, log }))?.connecting;
+    const peerTls = (await loadPeerTls(flags, directory, { clock, log, stopped: lifecycle.stopped }))
+      ?.connecting;
     const tls = await loadUpstreamTls(flags, peerTls, { clock, log });
     const savedPeers = new SavedPeers(disk, directory);
     const saved = await savedPeers.read();
@@ -157,10 +158,10 @@ async function createProxyServer(
   rendererFlags: DaemonFlags,
   directory: string,
   { adminGroup, browsers }: AccessPolicy,
-  { flags, clock, log, isInteractive, progress }: DaemonContext,
+  { flags, clock, log, isInteractive, progress, lifecycle }: DaemonContext,
 ): Promise<DaemonServer> {
   const random = new NodeRandom();
-  const listenerTls = await loadClientTls(flags, directory, { clock, log });
+  const listenerTls = await loadClientTls(flags, directory, { clock, log, stopped: lifecycle.stopped });
   const link = flags.demo && !flags['no-render'] ? createPageLink(localClientUrl(flags), random) : undefined;
   let ownClient: Promise<Client> | undefined;
   const listKeys: ListKeys = async ({ key, end }, limit) => {

@@ -20,11 +20,15 @@ import type { DaemonServer } from './server.js';
 export async function createRenderOnlyServer(
   conflicts: readonly string[],
   { adminGroup, browsers }: AccessPolicy,
-  { config, flags, clock, log }: DaemonContext,
+  { config, flags, clock, log, lifecycle }: DaemonContext,
 ): Promise<DaemonServer> {
   const directory = resolve(flags['state-dir'] || dataDirectory(flags));
   const tls = listensWithTls(flags)
-    ? await (await import('./tls.js')).loadClientTls(flags, directory, { clock, log })
+    ? await (await import('./tls.js')).loadClientTls(flags, directory, {
+        clock,
+        log,
+        stopped: lifecycle.stopped,
+      })
     : undefined;
   const exposure = createExposure(flags);
   let api: RenderApi | undefined;

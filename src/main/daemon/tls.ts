@@ -2,6 +2,7 @@
 
 import { type DaemonFlags, requiresPeerCertificate, tlsProtocol } from '../../config/index.js';
 import { parseUnixUrl } from '../../lib/index.js';
+import type { DailyCheckDeps } from '../../lib/net/index.js';
 import { nodeTlsOptions, openTls } from '../../render/backends/index.js';
 import {
   checkPeerIdentity,
@@ -22,7 +23,7 @@ import { listensWithTls } from './listeners.js';
 export async function loadClientTls(
   flags: DaemonFlags,
   directory: string,
-  deps: TlsDeps,
+  deps: DailyCheckDeps,
 ): Promise<(() => Promise<ListenerTls>) | undefined> {
   if (!listensWithTls(flags)) return undefined;
   const trustedCaFile = flags['trusted-ca-file'];
@@ -105,7 +106,7 @@ export interface PeerTlsProviders {
 export async function loadPeerTls(
   flags: DaemonFlags,
   directory: string,
-  deps: TlsDeps,
+  deps: DailyCheckDeps,
 ): Promise<PeerTlsProviders | undefined> {
   const selfSigned = flags['peer-auto-tls'] && flags['peer-cert-file'] === '';
   const keyPair = selfSigned

@@ -3,8 +3,14 @@ import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
 import type { Clock } from '../../lib/io/index.js';
-import { createCertificate, generatePrivateKey, privateKeyPem } from '../../lib/net/index.js';
-import { DAY_MS, EXPIRES_SOON_MS, type TlsFiles } from './tls-files.js';
+import {
+  createCertificate,
+  DAY_MS,
+  EXPIRES_SOON_MS,
+  generatePrivateKey,
+  privateKeyPem,
+} from '../../lib/net/index.js';
+import type { TlsFiles } from './tls-files.js';
 
 /**
  * Returns the files of a self-signed certificate for clients or peers, named as in etcd: clients that know this

@@ -1,13 +1,17 @@
-import { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { createSecureContext, type SecureContextOptions } from 'node:tls';
 import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
 import type { Clock, Log } from '../../lib/io/index.js';
-import { certificateIn, certificateWithKey, loadReloadableTls, type PemFile } from '../../lib/net/index.js';
+import {
+  certificateIn,
+  certificateWithKey,
+  type DailyCheckDeps,
+  loadReloadableTls,
+  type PemFile,
+  repeatDaily,
+  warnAboutValidity,
+} from '../../lib/net/index.js';
 import { parseRevocationList, type RevokedSerials } from './revocation.js';
-
-export const DAY_MS = 24 * 60 * 60 * 1000;
-export const EXPIRES_SOON_MS = 30 * DAY_MS;
 
 /** The TLS flags; an empty string means that a flag isn't set. */
 export interface TlsFiles {
@@ -105,7 +109,7 @@ export async function loadTls(
     ...(allowed === undefined ? {} : { allowed }),
     ...(protocol === undefined ? {} : { protocol }),
   };
-  warnAboutValidity(tls, files, prefix, deps);
+  warnAboutCertificates(tls, files, prefix, deps);
   return tls;
 }
 
@@ -147,42 +151,22 @@ function checkUsable(cert: PemFile, key: PemFile): void {
   }
 }
 
-/** Warns if a certificate isn't valid today, or won't be in a month. */
-function warnAboutValidity(
+function warnAboutCertificates(
   { cert, ca }: ListenerTls,
   { certFile, trustedCaFile = '', selfSigned = false }: TlsFiles,
   prefix: '' | 'peer-',
-  { clock, log }: TlsDeps,
+  deps: TlsDeps,
 ): void {
-  const now = clock.wallMs();
-  const warn = (
-    pem: Buffer,
-    file: string,
-    subject: string,
-    remedy = 'replace it; no restart is needed',
-  ): void => {
-    const { validFrom, validTo } = new X509Certificate(pem);
-    const remainingMs = Date.parse(validTo) - now;
-    if (remainingMs < 0) {
-      log.warn(
-        { file, validTo },
-        `${subject} has expired, so clients that verify it refuse to connect: ${remedy}`,
-      );
-    } else if (now < Date.parse(validFrom)) {
-      log.warn(
-        { file, validFrom },
-        `${subject} is not valid yet: clients that verify it will refuse to connect`,
-      );
-    } else if (remainingMs < EXPIRES_SOON_MS) {
-      const days = Math.ceil(remainingMs / DAY_MS);
-      log.warn({ file, validTo }, `${subject} expires in ${days} days: ${remedy}`);
-    }
-  };
-  if (selfSigned) {
-    const remedy = 'restart confetd, which then generates a new one';
-    warn(cert, certFile, `the certificate of --${prefix}auto-tls`, remedy);
-  } else warn(cert, certFile, `--${prefix}cert-file ${certFile}`);
-  if (ca !== undefined) warn(ca, trustedCaFile, `--${prefix}trusted-ca-file ${trustedCaFile}`);
+  const wording = selfSigned
+    ? {
+        name: `the certificate of --${prefix}auto-tls`,
+        remedy: 'restart confetd, which then generates a new one',
+      }
+    : { name: `--${prefix}cert-file ${certFile}` };
+  warnAboutValidity({ pem: cert, file: certFile, ...wording }, deps);
+  if (ca === undefined) return;
+  const name = `--${prefix}trusted-ca-file ${trustedCaFile}`;
+  warnAboutValidity({ pem: ca, file: trustedCaFile, name }, deps);
 }
 
 /**
@@ -192,7 +176,7 @@ function warnAboutValidity(
 export async function renewableTls(
   files: TlsFiles,
   prefix: '' | 'peer-',
-  deps: TlsDeps,
+  deps: DailyCheckDeps,
 ): Promise<(() => Promise<ListenerTls>) | undefined> {
   const { certFile, keyFile, trustedCaFile = '', crlFile = '' } = files;
   const paths = [certFile, keyFile, trustedCaFile, crlFile].filter((path) => path !== '');
@@ -201,13 +185,6 @@ export async function renewableTls(
   // Undefined only if no file is configured.
   const read = async () => (await loadTls(files, prefix, deps)) as ListenerTls;
   const latest = await loadReloadableTls(paths, { ...deps, read });
-  let checkedMs = deps.clock.wallMs();
-  return async () => {
-    const tls = await latest();
-    if (deps.clock.wallMs() - checkedMs > DAY_MS) {
-      checkedMs = deps.clock.wallMs();
-      warnAboutValidity(tls, files, prefix, deps);
-    }
-    return tls;
-  };
+  void repeatDaily(async () => warnAboutCertificates(await latest(), files, prefix, deps), deps);
+  return latest;
 }

@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import https from 'node:https';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
@@ -10,6 +10,7 @@ import {
   eventually,
   runConfetctl,
   scratch,
+  spawnConfetctl,
   spawnConfetd,
   waitForFile,
   writeFiles,
@@ -203,3 +204,43 @@ test('a daemon without a member reads from the member over TLS, with a certifica
   expect((await runConfetctl([...status, certificate])).stdout).toContain(`connected to ${url}`);
   expect(daemon.output).not.toContain('Deprecation');
 }, 70_000);
+
+test('a daemon warns about the certificate that it connects with', async () => {
+  const daemon = spawnConfetd([
+    ...['--backend', 'etcdv3', '--node', url, '--client-ca-keys', ca.certFile],
+    ...['--client-cert', expired.certFile, '--client-key', expired.keyFile],
+    ...['--confdir', join(rendering(), 'etc')],
+  ]);
+  await daemon.printed(`--client-cert ${expired.certFile} has expired, so`);
+  expect(await daemon.end('SIGTERM')).toMatchObject({ code: 0 });
+}, 70_000);
+
+test('running commands of confetctl reconnect with their renewed certificate', async () => {
+  const directory = scratch();
+  const own = { certFile: join(directory, 'client.crt'), keyFile: join(directory, 'client.key') };
+  const install = ({ certFile, keyFile }: Pair): void => {
+    copyFileSync(certFile, own.certFile);
+    copyFileSync(keyFile, own.keyFile);
+  };
+  const [plain, secure] = [`http://127.0.0.1:${await claimPort()}`, `https://127.0.0.1:${await claimPort()}`];
+  const flags = [
+    ...['--data-dir', join(directory, 'data'), '--no-render', ...ownFlags()],
+    ...['--listen-client-urls', `${plain},${secure}`, '--advertise-client-urls', secure],
+    ...['--listen-peer-urls', `http://127.0.0.1:${await claimPort()}`],
+  ];
+  const first = spawnConfetd(flags);
+  await first.printed('serving clients');
+  install(revoked);
+  const connection = ['--endpoints', secure, '--dial-timeout=30s', ...tlsFlags(own)];
+  const watch = spawnConfetctl([...connection, 'watch', '--rev=1', '/renewal']);
+  const register = spawnConfetctl([...connection, 'register', '/renewal', '10.0.0.1:80']);
+  await watch.printed('PUT');
+  install(client);
+  await first.end('SIGKILL');
+  // From now on, the first certificate is rejected.
+  writeFileSync(crl, REVOKES_4);
+  await spawnConfetd([...flags, '--client-crl-file', crl]).printed('serving clients');
+  await runConfetctl(['--endpoints', plain, '--dial-timeout=30s', 'del', '/renewal']);
+  await watch.printed(/DELETE.*PUT/s);
+  await Promise.all([watch.end('SIGKILL'), register.end('SIGKILL')]);
+}, 90_000);

@@ -7,6 +7,7 @@ import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { type ListenerTls, renewableTls } from '../../../../src/server/listener/tls-files.js';
 import { PeerApi } from '../../../../src/server/peer-api.js';
 import { GrpcNetwork } from '../../../../src/server/peers/grpc-network.js';
+import { ManualClock } from '../../../support/clocks.js';
 import { Certificates, type Pair } from '../certificates.js';
 
 const clock = new NodeClock();
@@ -36,19 +37,14 @@ function renew(): Promise<Pair> {
   return files.issue('member', authority, 'IP:127.0.0.1');
 }
 
-async function open(wallMs = () => clock.wallMs()): Promise<() => Promise<ListenerTls>> {
+async function open(
+  ownClock = new ManualClock(),
+  stop = new AbortController(),
+): Promise<() => Promise<ListenerTls>> {
   const found = await renewableTls(
     { ...pair, trustedCaFile: authority.certFile, clientCertAuth: true },
     'peer-',
-    {
-      clock: {
-        wallMs,
-        monotonicMs: () => clock.monotonicMs(),
-        schedule: (delayMs, task) => clock.schedule(delayMs, task),
-        yield: () => clock.yield(),
-      },
-      log,
-    },
+    { clock: ownClock, log, stopped: stop.signal },
   );
   if (found === undefined) throw new Error('no TLS');
   return found;
@@ -113,21 +109,25 @@ describe('renewed TLS files', () => {
     expect(lines).toHaveLength(1);
   });
 
-  it('are warned about once a day in their last month', async () => {
+  it('are warned about once a day in their last month, without any connection', async () => {
+    const [time, stop] = [new ManualClock(), new AbortController()];
     // The certificates are valid until 2049-12-31.
-    let now = Date.UTC(2049, 11, 20);
-    const latest = await open(() => now);
-    await latest();
+    time.wallOffsetMs = Date.UTC(2049, 11, 20) - time.wallMs();
+    await open(time, stop);
     expect(lines).toEqual([
       `--peer-cert-file ${pair.certFile} expires in 11 days: replace it; no restart is needed`,
       `--peer-trusted-ca-file ${authority.certFile} expires in 11 days: replace it; no restart is needed`,
     ]);
-    now += 25 * 3_600_000;
-    await latest();
-    await latest();
+    for (let hour = 0; hour < 47; hour++) {
+      time.advance(3_600_000);
+      await time.yield();
+    }
     expect(lines).toHaveLength(4);
-    now = Date.UTC(2050, 0, 1);
-    await latest();
-    expect(lines[4]).toMatch(/^--peer-cert-file .* has expired/);
+    // The wall clock is stepped.
+    time.wallOffsetMs += 11 * 24 * 3_600_000;
+    time.advance(60_000);
+    await expect.poll(() => lines[4]).toMatch(/^--peer-cert-file .* has expired/);
+    stop.abort();
+    expect(time.timers).toBe(0);
   });
 });

@@ -1,0 +1,35 @@
+import { readFile, stat } from 'node:fs/promises';
+import { messageOf } from '../../lib/index.js';
+import { repeatDaily, warnAboutValidity } from '../../lib/net/index.js';
+import type { DaemonContext } from './context.js';
+
+const FLAGS = ['client-cert', 'client-cert-file', 'peer-client-cert-file'] as const;
+
+/**
+ * Warns now, and then once a day, if a certificate with which this daemon connects to others has expired, or will soon.
+ * `renewableTls` does the same for the certificates of listeners. Never rejects.
+ */
+export async function monitorClientCertificates({
+  flags,
+  clock,
+  log,
+  lifecycle,
+}: DaemonContext): Promise<void> {
+  const given = FLAGS.filter((flag) => flags[flag] !== '');
+  if (given.length === 0) return;
+  const deps = { clock, log, stopped: lifecycle.stopped };
+  const check = async (): Promise<void> => {
+    for (const flag of given) {
+      const file = flags[flag];
+      const name = `--${flag} ${file}`;
+      try {
+        // A pipe can be read only once.
+        if ((await stat(file)).isFile()) warnAboutValidity({ pem: await readFile(file), file, name }, deps);
+      } catch (error) {
+        log.warn({ file }, `can't check when ${name} expires: ${messageOf(error)}`);
+      }
+    }
+  };
+  await check();
+  await repeatDaily(check, deps);
+}
