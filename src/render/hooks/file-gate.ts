@@ -196,7 +196,7 @@ export class FileGate {
 
   /** A gap or a merged event may stand for changes of any revision, so it has to be examined with the earlier ones. */
   get #isLaterIncomplete(): boolean {
-    return this.#later.gap !== undefined || this.#later.count > this.#later.events.length;
+    return this.#later.gap !== undefined || this.#later.isCoalesced;
   }
 
   /** Asks the files about all that is held. Returns a checkpoint for the examined changes if they may be released. */
