@@ -168,7 +168,7 @@ export function assemble(deps: RenderDeps, settings: AssemblySettings) {
     const index = new FileSet();
     const groups: ReloadGroupDeps = {
       ...{ clock, random, log, policy, listener, stopping, snapshot, covers, defersReload },
-      ...{ records, pauses, checker, activator, services, sensitivity, pemParser },
+      ...{ records, pauses, checker, activator, services, sensitivity, pemParser, resolver },
       disk: { files, accounts, clock },
       evaluation: { clock, evaluator, locks, writer, listener, index, policy },
       transactions: {

@@ -1,4 +1,5 @@
 import { codeOf, messageOf, positionOf, systemCode } from '../../lib/index.js';
+import type { Prerequisite } from '../service/index.js';
 import type { Reason } from './reasons/table.js';
 
 /** Why changes have failed. `retries.ts` says how each cause is retried. */
@@ -9,10 +10,12 @@ export interface Failure {
    * - `rejection`: the service has rejected them, which may have been disruptive.
    * - `command`: a check of a staged file has failed, or a `reload_cmd`. Either may have any reason.
    * - `unknown`: the verification hasn't ended, or it fails with the previous files too.
-   * - `environment`: they weren't examined, so each is retried by itself.
+   * - `environment`: they weren't examined, or they wait for a prerequisite, so each is retried by itself.
    * - `none`: they are tried again at once.
    */
   readonly cause: 'content' | 'rejection' | 'command' | 'unknown' | 'environment' | 'none';
+  /** What the files may lack. Unlike the reason, this isn't redacted, and must not be shown. */
+  readonly prerequisites?: readonly Prerequisite[];
 }
 
 /** Thrown by a step that knows why a file can't be updated. */

@@ -79,6 +79,7 @@ export {
   type Status,
 } from './status.js';
 export {
+  byChangeset,
   type ChangeFacts,
   destsOf,
   type Finding,

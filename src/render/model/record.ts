@@ -58,6 +58,8 @@ export interface Rejection {
   readonly reason: Extract<Reason, { code: 'ServiceRejected' | 'ServiceConflict' }>;
   /** False if the rejected file was a new one, so that the last good state is to have no file. */
   readonly hasGoodFile: boolean;
+  /** If the reason has `staysOut`, identifies the content of the changeset that does. */
+  readonly digest?: string | undefined;
 }
 
 /** A version of a file, and what it was rendered from. */

@@ -27,13 +27,14 @@ export interface Reload {
 
 /** Why new files have to be rolled back; undefined if they stay, although that may come with a warning. */
 export function failureOfChange({ reloader: service, result }: Reload): Failure | undefined {
-  const { status, reason: detail, output, notified, exit, mayHeal } = result;
+  const { status, reason: detail, output, notified, exit, mayHeal, hasFailedProbe } = result;
   if (status !== 'rejected') return undefined;
   if (exit !== undefined)
     return { reason: { code: 'ReloadFailed', exit, output, rolledBack: false }, cause: 'command' };
   const fields = { service, detail, output, rolledBack: false };
+  const flags = { ...(mayHeal && { mayHeal }), ...(hasFailedProbe && { hasFailedProbe }) };
   return notified
-    ? { reason: { code: 'ServiceRejected', ...fields, ...(mayHeal && { mayHeal }) }, cause: 'rejection' }
+    ? { reason: { code: 'ServiceRejected', ...fields, ...flags }, cause: 'rejection' }
     : { reason: { code: 'ServiceUnreachable', ...fields }, cause: 'environment' };
 }
 

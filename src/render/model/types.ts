@@ -88,3 +88,15 @@ export interface Moment {
 export function destsOf(files: readonly { readonly dest: string }[]): readonly string[] {
   return files.map(({ dest }) => dest);
 }
+
+export function byChangeset<Change extends ChangeFacts>(
+  changes: readonly Change[],
+): ReadonlyMap<string, readonly Change[]> {
+  const changesets = new Map<string, Change[]>();
+  for (const change of changes) {
+    const own = changesets.get(change.changeset) ?? [];
+    own.push(change);
+    changesets.set(change.changeset, own);
+  }
+  return changesets;
+}

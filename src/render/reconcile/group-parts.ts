@@ -10,6 +10,7 @@ import type { GroupWarnings } from './group-warnings.js';
 import type { Listener } from './listener.js';
 import type { Members } from './members.js';
 import type { Pacing } from './pacing.js';
+import type { Prerequisites } from './prerequisites.js';
 import type { GroupRollout } from './rollout/rollout.js';
 
 /** What the steps of `apply.ts` work with. Each step names the parts that it uses. */
@@ -21,6 +22,7 @@ export interface GroupParts {
   readonly rollout: GroupRollout;
   readonly pacing: Pacing;
   readonly warnings: GroupWarnings;
+  readonly prerequisites: Prerequisites;
   /** The parts that all groups share. */
   readonly checker: Checker;
   readonly activator: Activator;

@@ -15,6 +15,7 @@ import {
 import type { Pressure } from '../service/index.js';
 import type { Batch, BatchFailure } from './batch.js';
 import type { Change } from './change.js';
+import { staysOut } from './rules/failed-probes.js';
 import { type BatchKind, type BatchPlan, plan } from './rules/plan.js';
 import {
   countReload,
@@ -155,11 +156,23 @@ export class Pacing {
     const { reason, cause } = failure;
     const at = this.#now();
     const attempt = this.#attemptOf(batch);
+    // A batch that all changes have left has had its turn too, or files that stay out could starve the others.
+    if (changes.length === 0) this.#first = batch.next;
     if (cause === 'none') return defer(batch, reason, failure.resumeAtMs ?? at.nowMs);
     if (cause === 'environment') {
       this.forget(changes);
       const retryInMs = batch.hasSwapped ? REST_FACTOR * attempt.durationMs : 0;
       return changes.map(({ dest }) => ({ dest, type: 'failed', reason, retryInMs }));
+    }
+    if (staysOut(reason)) {
+      this.forget(changes);
+      return changes.map(({ dest }) => ({
+        dest,
+        type: 'failedInBatch',
+        reason,
+        batchSize: 1,
+        wasTried: true,
+      }));
     }
     const wasCombined = this.#retries.isCombinedDue;
     this.#retries = afterFailure(this.#retries, attempt, failure, at);

@@ -25,6 +25,7 @@ import {
   type Result,
 } from '../model/index.js';
 import type { Health, Services } from '../service/index.js';
+import type { Resolver } from '../template/index.js';
 import { apply, resume, type Stall } from './apply.js';
 import { Batch } from './batch.js';
 import type { Change } from './change.js';
@@ -40,6 +41,7 @@ import { KeyPairs } from './key-pairs.js';
 import { type Listener, setWarning } from './listener.js';
 import { changesetOf, Members } from './members.js';
 import { Pacing } from './pacing.js';
+import { Prerequisites } from './prerequisites.js';
 import type { GroupReport } from './reports.js';
 import { GroupRollout, type GroupRolloutDeps } from './rollout/rollout.js';
 import { RETRY_BACKOFF, type RetryBatch, retryAtMs } from './rules/retries.js';
@@ -71,6 +73,7 @@ export interface ReloadGroupDeps {
   readonly services: Services;
   readonly sensitivity: Sensitivity;
   readonly pemParser: PemParser;
+  readonly resolver: Resolver;
   /** What the group passes on to its evaluations, its transactions and its rollout. */
   readonly evaluation: EvaluateDeps;
   readonly transactions: TransactionDeps;
@@ -121,11 +124,12 @@ export class ReloadGroup {
 
   constructor(key: string, deps: ReloadGroupDeps) {
     const { clock, random, log, policy, listener, stopping, disk, pauses } = deps;
-    const { checker, activator, services, sensitivity, pemParser } = deps;
+    const { checker, activator, services, sensitivity, pemParser, resolver } = deps;
     const { members } = this;
     const records = new GroupRecords(members, { records: deps.records, clock, log });
     const service = new GroupService(key, members, { activator, pauses, policy });
     const pacing = new Pacing(clock, random);
+    const prerequisites = new Prerequisites(pacing, { clock, files: disk.files, resolver, stopping });
     const rollout = new GroupRollout(key, members, deps.rollouts);
     this.key = key;
     this.rollout = rollout;
@@ -137,7 +141,7 @@ export class ReloadGroup {
     this.#findings = new ServiceFindings(members, service, { disk, policy, listener, stopping });
     const warnings = new GroupWarnings({ members, records, service, checker, sensitivity, listener });
     this.#parts = {
-      ...{ members, records, service, rollout, pacing, warnings },
+      ...{ members, records, service, rollout, pacing, warnings, prerequisites },
       ...{ checker, activator, pauses, sensitivity, listener, disk, clock, policy, stopping },
     };
 
@@ -253,7 +257,8 @@ export class ReloadGroup {
       for (const other of grouped ?? [])
         if (other.reason?.code === 'GroupBlocked' && dests.has(other.reason.by)) this.queue.add(other);
     for (const file of files)
-      for (const index of [this.members, this.queue, this.#stalled, this.#pairs]) index.delete(file);
+      for (const index of [this.members, this.queue, this.#stalled, this.#pairs, this.#parts.prerequisites])
+        index.delete(file);
   }
 
   /** Makes a reconcile due. */

@@ -78,5 +78,5 @@ export function probeStillFails(
 
 export function probeFailed(result: ServiceResult, { text, output }: ProbeResult): ServiceResult {
   const reason = `the probe failed: ${text}`;
-  return { ...result, status: 'rejected', reason, output: result.output + output };
+  return { ...result, status: 'rejected', reason, output: result.output + output, hasFailedProbe: true };
 }

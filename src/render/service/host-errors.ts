@@ -38,6 +38,28 @@ export function reportsHostError(output: string): boolean {
   return errorLines(output).some((line) => HOST_ERROR.test(line));
 }
 
+/** A file, a directory or a host name that a configuration needs. */
+export type Prerequisite = { readonly path: string } | { readonly host: string };
+
+const MAX_PREREQUISITES = 8;
+const MAX_LINE_CHARACTERS = 2_000;
+const ABSOLUTE_PATH = /(?<=["'])\/[^"']+(?=["'])|(?<=^|[\s([])\/[^\s"'()[\],:;]+/g;
+/** As nginx and HAProxy report it. */
+const UNRESOLVED_HOST = /(?:host not found in [a-z ]*"|could not resolve address ')([\w.-]+)/;
+
+/** The paths and host names in a program's errors about missing ones. Some may exist, such as the file that has the error. */
+export function prerequisitesIn(output: string): readonly Prerequisite[] {
+  return errorLines(output)
+    .map((line) => line.slice(0, MAX_LINE_CHARACTERS))
+    .flatMap((line): Prerequisite[] => {
+      const host = UNRESOLVED_HOST.exec(line)?.[1];
+      if (host !== undefined) return [{ host }];
+      const paths = /No such file or directory/i.test(line) ? line.match(ABSOLUTE_PATH) : null;
+      return [...new Set(paths)].map((path) => ({ path }));
+    })
+    .slice(0, MAX_PREREQUISITES);
+}
+
 /**
  * Whether a system call of confetd has failed for lack of descriptors, memory or the like. That says nothing about the
  * service, so it must not pass for a missing process or file, or for a lasting lack of a proof.

@@ -24,7 +24,7 @@ export type { DrainObservation, DrainRequest, DrainState, Identification } from 
 export type { FileUses } from './driver.js';
 export { createDriver } from './drivers.js';
 export type { Host, ProcessInfo } from './host.js';
-export { reportsHostError } from './host-errors.js';
+export { type Prerequisite, prerequisitesIn, reportsHostError } from './host-errors.js';
 export { importLinuxHost } from './lazy.js';
 export { linuxHost } from './linux/host.js';
 export { linuxProcesses } from './linux/processes.js';

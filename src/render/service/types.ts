@@ -286,6 +286,8 @@ export interface ServiceResult {
    * another file, or nothing says why it didn't load them.
    */
   readonly mayHeal?: boolean;
+  /** With `rejected`: the service has got the files, and has then failed its probe. */
+  readonly hasFailedProbe?: boolean;
   /** What was done, in order. */
   readonly steps: readonly ServiceStep[];
   /**

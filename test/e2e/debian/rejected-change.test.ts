@@ -59,11 +59,11 @@ describe.skipIf(!canBootHosts()).each(SUITES)('a reboot of %s', (suite) => {
     // A service that had failed at the boot would have been started again by now, so only the journal shows that.
     expect(await host.sh('journalctl -b -u nginx -u haproxy')).not.toContain('Failed to start');
     expect((await host.run('confetctl render status')).code).toBe(1);
-    // Once the service runs, it rejects the file again.
+    // Once the service runs, it rejects the file again, unless that has failed the probe.
     await eventually(async () => {
       const { resources } = JSON.parse((await host.run('confetctl render status -w json')).stdout);
       const status = JSON.stringify(resources.find((file: { dest: string }) => file.dest === dest));
-      expect(status).toMatch(/(rejected|was unhealthy with) the new file.*It is tried again/);
+      expect(status).toMatch(/rejected the new file.*It is tried again|was unhealthy with.*stays out/);
       expect(await answers()).toBe(good);
     });
   }

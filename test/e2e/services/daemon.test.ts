@@ -84,7 +84,7 @@ probe = { http = "http://127.0.0.1:${port}/", timeout = "1s" }
     expect(nginx.running).toBe(true);
   });
 
-  test('offers the same content once more after a restart, and again if an operator requests it', async () => {
+  test('keeps the same content out after a restart, until an operator retries it', async () => {
     await daemon.stop();
     await daemon.restart();
     const status = await eventually(async () => {
@@ -94,13 +94,17 @@ probe = { http = "http://127.0.0.1:${port}/", timeout = "1s" }
       return file;
     });
     expect(status).toMatchObject({
-      swaps: 1,
+      swaps: 0,
       reason: {
         code: 'ServiceRejected',
         steps: expect.arrayContaining([
           expect.objectContaining({ command: `confetctl render retry ${directory}/nginx.conf` }),
         ]),
       },
+    });
+    expect(await put('/web/status', '500')).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining(`render retry ${directory}/nginx.conf`),
     });
     const retry = await daemon.confetctl('render', 'retry', join(directory, 'nginx.conf'));
     expect(retry).toMatchObject({ code: 0, stdout: expect.stringContaining('retrying: ') });

@@ -44,11 +44,17 @@ describe.skipIf(peer('nginx') === undefined)('a fragment that nginx -t rejects',
     await nginx.until(async () => expect(await nginx.page('', port)).toBe('hello'));
   }, 120_000);
 
-  test('is applied once its missing certificate appears', async () => {
+  test('stays out until its missing certificate appears', async () => {
     const nginx = await startFragments();
     const [port, pair] = await Promise.all([claimPort(), issueKeyPair()]);
     const { code, stderr } = await nginx.put('/a', NGINX.tlsSite(port, join(nginx.directory, 'site.crt')));
     expect([code, stderr]).toEqual([1, expect.stringContaining('No such file or directory')]);
+    const { swaps, retry_at: retryAt } = await nginx.status('a.site');
+    await nginx.until(async () => {
+      const next = new Date((await nginx.status('a.site')).retry_at).getTime();
+      expect(next).toBeGreaterThan(new Date(retryAt ?? Date.now()).getTime() + 500);
+    });
+    expect((await nginx.status('a.site')).swaps).toBe(swaps);
     writeFiles(nginx.directory, { 'site.crt': pair.crt, 'site.crt.key': pair.key });
     await nginx.until(async () => expect(await servedSerial(port)).toBe(pair.serial));
   }, 120_000);

@@ -49,6 +49,12 @@ interface AwaitsStart {
   readonly awaitsStart?: boolean;
 }
 
+interface ProbeFailure {
+  readonly hasFailedProbe?: boolean;
+  /** The content is known to be the cause, so only an operator retries it: see `reconcile/rules/failed-probes.ts`. */
+  readonly staysOut?: boolean;
+}
+
 /** The service doesn't run with the files that are in place. */
 const NOT_LOADED = {
   /** There are no other files to roll back to. */
@@ -171,17 +177,18 @@ export const FAILED = {
 
   /** `cause` is set if the service doesn't run with the previous file either. */
   ServiceRejected: entry<
-    ServiceResult & FailedInPlace & AwaitsStart & { cause?: Variants<typeof NOT_LOADED> | undefined }
+    ServiceResult &
+      FailedInPlace &
+      AwaitsStart &
+      ProbeFailure & { cause?: Variants<typeof NOT_LOADED> | undefined }
   >({
     summary: 'its service rejected the new file',
     message(result) {
-      const { service, rolledBack, awaitsStart, mayHeal, cause } = result;
-      const verb = result.detail.startsWith('the probe failed') ? 'was unhealthy with' : 'rejected';
+      const { service, rolledBack, awaitsStart, hasFailedProbe, cause } = result;
+      const verb = hasFailedProbe ? 'was unhealthy with' : 'rejected';
       const rejected = `${service} ${verb} the new file`;
       if (!rolledBack) return lines(`${rejected}: ${serviceText(result)}`, NOT_ROLLED_BACK);
-      const outlook = awaitsStart
-        ? stoppedText(service)
-        : `It is tried again ${mayHeal ? 'later' : 'after a change'}`;
+      const outlook = awaitsStart ? stoppedText(service) : retryText(result);
       if (cause === undefined)
         return lines(`${rejected}, so it was rolled back: ${serviceText(result)}`, outlook);
       const previous =
@@ -234,7 +241,15 @@ export const FAILED = {
 const NOT_ROLLED_BACK = "The file can't be rolled back: the log says why. This is tried again";
 
 /** A check or a service has rejected a content. Either the content is wrong, or the host lacks something for it. */
-function rejectionSteps({ awaitsStart }: object & AwaitsStart, situation: Situation): readonly Step[] {
+function rejectionSteps(
+  { awaitsStart, staysOut }: object & AwaitsStart & ProbeFailure,
+  situation: Situation,
+): readonly Step[] {
+  if (staysOut && !awaitsStart && !situation.isDaemon)
+    return [
+      ...undoSteps(situation),
+      { text: 'To retry it in a one-shot run, run confetd once without --state-dir' },
+    ];
   if (awaitsStart !== true) return [...correctionSteps(situation), retryAfterRepair(situation)];
   const purpose = 'To write the file from the current keys anyway';
   return [
@@ -269,6 +284,11 @@ function restartSteps({ service }: OfService, { dest }: Situation): readonly Ste
     { text: `Restart ${service}, or set allow_restart = true in the resource's service` },
     run('After setting allow_restart', 'render retry', dest),
   ];
+}
+
+function retryText({ staysOut, mayHeal }: FailedInPlace & ProbeFailure): string {
+  if (staysOut) return 'This content stays out until it changes, or until you retry it';
+  return `It is tried again ${mayHeal ? 'later' : 'after a change'}`;
 }
 
 function stoppedText(service: string): string {

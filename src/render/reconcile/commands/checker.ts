@@ -26,6 +26,8 @@ import {
 import {
   type CheckContext,
   type CommandFiles,
+  type Prerequisite,
+  prerequisitesIn,
   reportsHostError,
   runForFiles,
   type Services,
@@ -64,6 +66,8 @@ export interface FileInPlace<File = ManagedFile> {
 /** The reason why files have to be rolled back, and the command that has found it. */
 export interface VerifyFailure {
   readonly reason: Extract<Reason, { code: 'VerifyFailed' }>;
+  /** See `Failure`. */
+  readonly prerequisites: readonly Prerequisite[];
   readonly text: string;
   readonly command: VerifyCommand<ManagedFile>;
   /** The files that it was run for. */
@@ -187,6 +191,7 @@ export class Checker {
         rolledBack: false,
         ...(reportsHostError(output) && { mayHeal: true }),
       },
+      prerequisites: prerequisitesIn(output),
       text: commandText(command.command),
       command,
       files,

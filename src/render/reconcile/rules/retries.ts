@@ -7,6 +7,9 @@
  * 3. A batch that fails is followed by its halves, down to single changesets.
  * 4. Content that has been found to be at fault is tried again only if something else has changed, or if an operator
  *    asks for it. Other failures are repeated with a backoff, also if the content only lacks something on the host.
+ *
+ * A changeset leaves these rules once it has failed its probe alone (`failed-probes.ts`), or lacks something that confetd
+ * can look for (`../prerequisites.ts`).
  */
 import { type Backoff, backoffMs } from '../../../lib/index.js';
 import type { ChangeFacts, Failure, Moment, Reason } from '../../model/index.js';
@@ -14,6 +17,8 @@ import type { ChangeFacts, Failure, Moment, Reason } from '../../model/index.js'
 export const RETRY_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 60_000 };
 /** Some services exit or drop their connections each time that they reject a configuration. */
 export const REJECTION_BACKOFF: Backoff = { initialMs: 60_000, maxMs: 3_600_000 };
+/** For attempts that put files in place with which the service is known not to start. */
+const SLOW_BACKOFF: Backoff = { ...RETRY_BACKOFF, maxMs: REJECTION_BACKOFF.maxMs };
 /** After files have been in place in vain, the group stays free for new changes this many times as long. */
 export const REST_FACTOR = 10;
 /** After this many failures in a row, nearly everything is broken: bisecting slows down, or ends if it is disruptive. */
@@ -115,15 +120,17 @@ export function afterFailure(known: Retries, attempt: BatchAttempt, failure: Fai
 
   const jitter = { float: () => at.random };
   const restMs = cause === 'command' ? 0 : REST_FACTOR * attempt.durationMs;
-  const backoff =
-    cause === 'rejection' ? { ...RETRY_BACKOFF, maxMs: REJECTION_BACKOFF.maxMs } : RETRY_BACKOFF;
-  const repeatAtMs = at.nowMs + Math.max(restMs, backoffMs(failures, backoff, jitter));
+  const after = (backoff: Backoff): number =>
+    at.nowMs + Math.max(restMs, backoffMs(failures, backoff, jitter));
+  const isHarmful = cause === 'rejection' || (cause === 'content' && mayHeal(failure.reason));
+  const repeatAtMs = after(isHarmful ? SLOW_BACKOFF : RETRY_BACKOFF);
   const isSlow = failures >= MAX_FAST_FAILURES;
   const dueAtMs =
     cause === 'content'
       ? at.nowMs + Math.max(isSlow ? restMs : 0, backoffMs(0, RETRY_BACKOFF, jitter))
       : repeatAtMs;
-  const restsUntilMs = cause === 'rejection' ? at.nowMs + backoffMs(failures, REJECTION_BACKOFF) : repeatAtMs;
+  const restsUntilMs =
+    cause === 'rejection' ? at.nowMs + backoffMs(failures, REJECTION_BACKOFF) : after(RETRY_BACKOFF);
   const retries = {
     ...known,
     failed,
@@ -244,8 +251,7 @@ function withFailed(
 ): Retries['failed'] {
   const failed = new Map(known);
   const changesets = changesetsOf(changes);
-  const isAtFault =
-    (cause === 'content' || cause === 'rejection') && !('mayHeal' in reason && reason.mayHeal);
+  const isAtFault = (cause === 'content' || cause === 'rejection') && !mayHeal(reason);
   for (const [changeset, { dests, digest }] of changesets) {
     const before =
       batch !== undefined && known.get(changeset)?.digest === digest ? known.get(changeset) : undefined;
@@ -261,6 +267,10 @@ function withFailed(
     failed.set(changeset, before === undefined ? now : merged(before, now));
   }
   return failed;
+}
+
+function mayHeal(reason: Reason): boolean {
+  return 'mayHeal' in reason && reason.mayHeal === true;
 }
 
 /** A changeset that has failed again with the same content. */

@@ -9,7 +9,7 @@ import {
   type RecordUpdate,
   type Reload,
 } from '../../model/index.js';
-import type { ServiceSpec } from '../../service/index.js';
+import { prerequisitesIn, type ServiceSpec } from '../../service/index.js';
 import { type Batch, BatchError, type BatchFailure, STOPPING, TRY_AGAIN } from '../batch.js';
 import {
   type ActivationRequest,
@@ -20,6 +20,7 @@ import {
 } from '../commands/activator.js';
 import type { GroupParts } from '../group-parts.js';
 import type { Members } from '../members.js';
+import { judgeProbe } from '../rules/failed-probes.js';
 import { SLICE } from '../work-queue.js';
 import { atomicSetsOf, describeChange, type Prepared } from './prepare.js';
 import { keep } from './record.js';
@@ -41,7 +42,7 @@ export async function load(batch: Batch, group: LoadParts, prepared: Prepared | 
   // If the activation throws, nothing shows whether the service has read the files.
   batch.isNotified = true;
   const { reload, refusal } = await service.whileLoading(() => activateChanges(batch, group, prepared));
-  const { status, notified, reason: outcome } = reload.result;
+  const { status, notified, reason: outcome, output, mayHeal, hasFailedProbe } = reload.result;
   if (refusal !== undefined) {
     batch.isNotified = notified;
     throw new BatchError(refusal);
@@ -61,8 +62,11 @@ export async function load(batch: Batch, group: LoadParts, prepared: Prepared | 
     throw new BatchError(failure);
   }
   pacing.onReloaded(changes, reload);
+  if (failure === undefined) return;
   const command = reload.isService ? undefined : { command: reload.reloader, outcome };
-  if (failure !== undefined) keepOrRollBack(batch, group, { ...failure, command });
+  const reason = judgeProbe(failure.reason, changes, prepared?.baseline?.probe?.ok === true);
+  const prerequisites = mayHeal && !hasFailedProbe ? prerequisitesIn(output) : [];
+  keepOrRollBack(batch, group, { ...failure, reason, command, prerequisites });
 }
 
 /**

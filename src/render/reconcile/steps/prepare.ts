@@ -8,6 +8,7 @@ import type { Change } from '../change.js';
 import type { Reloader } from '../commands/activator.js';
 import type { GroupParts } from '../group-parts.js';
 import { atomicSets } from '../rules/atomic-sets.js';
+import { keptAfterFailedProbe } from '../rules/failed-probes.js';
 import { appliedContent, isLoadAssumed } from '../transaction.js';
 
 /** What the service has said about a batch. */
@@ -19,9 +20,19 @@ export interface Prepared extends Preparation {
   readonly baseGeneration?: string | undefined;
 }
 
+/** Takes the changes out of the batch that have failed for lack of a file or a host name that is still missing. */
+export async function checkPrerequisites(
+  batch: Batch,
+  { prerequisites, pacing }: Pick<GroupParts, 'prerequisites' | 'pacing'>,
+): Promise<void> {
+  pacing.forget(batch.finish(await prerequisites.check(batch.changes)));
+  if (batch.changes.length === 0) throw new BatchError(TRY_AGAIN);
+}
+
 /**
- * Asks the service what the changes take, and defers them if that is a reload for which it is too early. Changes that a
- * stopped service must not get leave the batch. Returns undefined if this reconcile reloads nothing.
+ * Asks the service what the changes take, and defers them if that is a reload for which it is too early. Changes that the
+ * service must not get, because of an earlier rejection, leave the batch.
+ * Returns undefined if this reconcile reloads nothing.
  */
 export async function prepare(
   batch: Batch,
@@ -34,7 +45,8 @@ export async function prepare(
   batch.uses = prepared.uses;
   throwIfStopping(stopping);
 
-  const kept = prepared.staysStopped === true ? keptWhileStopped(batch.changes) : [];
+  const kept =
+    prepared.staysStopped === true ? keptWhileStopped(batch.changes) : keptAfterFailedProbe(batch.changes);
   if (kept.length > 0) {
     pacing.forget(batch.finish(kept));
     if (batch.changes.length === 0) throw new BatchError(TRY_AGAIN);

@@ -6,6 +6,7 @@ import { destsOf, type RecordUpdate } from '../../model/index.js';
 import { type Batch, type BatchFailure, STOPPING } from '../batch.js';
 import { findUses, hasScriptRole } from '../file-uses.js';
 import type { GroupParts } from '../group-parts.js';
+import { probedDigest } from '../rules/failed-probes.js';
 
 /** The journal's entries that a failure rolls back. They include files that have left the batch since the journal was written. */
 export function entriesToRestore({ transaction }: Batch, { kept }: BatchFailure): readonly JournalEntry[] {
@@ -26,7 +27,7 @@ export async function rollBack(
   const entries = entriesToRestore(batch, failure);
   const files = entries.flatMap(({ dest }) => members.get(dest) ?? []);
   // A reboot during the rollback must find the rejection, or the stopped service would get the rejected files.
-  await records.writeAhead(rejectionsOf(entries, failure), transaction.entries);
+  await records.writeAhead(rejectionsOf(entries, batch, failure), transaction.entries);
   try {
     await transaction.rollBack(entries, (dest) => pauses.reason(dest) !== undefined);
   } finally {
@@ -68,15 +69,21 @@ export async function diagnose(
   return stopping.aborted ? STOPPING : { ...failure, reason, cause: havePassed ? 'content' : 'unknown' };
 }
 
-function rejectionsOf(entries: readonly JournalEntry[], { reason }: BatchFailure): readonly RecordUpdate[] {
+function rejectionsOf(
+  entries: readonly JournalEntry[],
+  { changes }: Batch,
+  { reason }: BatchFailure,
+): readonly RecordUpdate[] {
   if (reason.code !== 'ServiceRejected') return [];
-  const { code, service, detail, output } = reason;
+  const { mayHeal: _mayHeal, ...lasting } = reason;
+  const content = reason.staysOut && { digest: probedDigest(changes) };
   return entries.map(({ dest, previous }) => ({
     dest,
     type: 'Rejected',
     rejection: {
-      reason: { code, service, detail, output, rolledBack: true },
+      reason: { ...lasting, rolledBack: true },
       hasGoodFile: previous !== undefined,
+      ...content,
     },
   }));
 }

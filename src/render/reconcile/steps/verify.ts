@@ -39,9 +39,10 @@ export async function runVerifyCommands(
   records.write(updates);
   if (edit !== undefined) return { reason: edit, cause: 'unknown' };
   if (failure === undefined) return undefined;
-  const { reason, text: command } = failure;
+  const { reason, text: command, prerequisites } = failure;
   return {
     reason,
+    prerequisites,
     // A command that was killed or has timed out hasn't judged the files.
     cause: reason.exit.type === 'exited' ? 'content' : 'unknown',
     verification: failure,

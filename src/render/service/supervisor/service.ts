@@ -159,7 +159,8 @@ export class SupervisedService implements Service {
     const after = await program.state();
     if (after.is === 'exited') {
       const when = probed === undefined ? `within ${formatSeconds(healthyForMs)}` : 'during its probe';
-      return resultOf(steps, 'rejected', `${text}, and it ended ${when} (${after.reason}): see its output`);
+      const reason = `${text}, and it ended ${when} (${after.reason}): see its output`;
+      return { ...resultOf(steps, 'rejected', reason), hasFailedProbe: probed?.ok === false };
     }
     if (signal.aborted || after.is !== 'running') return resultOf(steps, 'unverified', STOPPING);
     const result =

@@ -60,6 +60,7 @@ export async function applyWithoutProc(task: Task): Promise<ServiceResult> {
     if (!ok && !signal.aborted)
       return {
         ...result('rejected', `the probe failed: ${text}`),
+        hasFailedProbe: true,
         ...(hasFailedBefore && { mayHeal: true }),
       };
   }

@@ -135,9 +135,10 @@ it.each([
 });
 
 it.each([
-  ['a verification', CONTENT, VERIFY_FAILED, [0, 1, 3, 7, 15, 31, 63, 123, 183]],
-  ['a reload', REJECTION, REJECTED, [0, 1, 3, 7, 15, 31, 63, 127]],
-])('%s that lacks something on the host is repeated', (_what, { cause }, reason, seconds) => {
+  ['a verification', CONTENT, VERIFY_FAILED],
+  ['a reload', REJECTION, REJECTED],
+])('%s that lacks something on the host is repeated', (_what, { cause }, reason) => {
+  const seconds = [0, 1, 3, 7, 15, 31, 63, 127];
   const failure = { cause, reason: { ...reason, mayHeal: true } };
   expect(new Search(isValid, failure).change('bad').run(200_000).seconds).toEqual(seconds);
 });

@@ -231,6 +231,7 @@ export class MemoryFiles implements RenderFiles {
   async version(path: string): Promise<string> {
     const real = this.links.get(path) ?? path;
     const inode = this.#names.get(real);
+    if (this.#directories.has(real)) return 'directory';
     return inode === undefined ? 'missing' : `${inode.number} ${this.text(real)}`;
   }
 

@@ -1,4 +1,6 @@
 import { basename } from 'node:path';
+import { probeFailed } from '../../../../../src/render/service/health.js';
+import type { ProbeResult } from '../../../../../src/render/service/probe.js';
 import type { Activation, Preparation, Service } from '../../../../../src/render/service/service.js';
 import { singleStep } from '../../../../../src/render/service/single-step.js';
 import type {
@@ -66,6 +68,8 @@ export class SimulatedService implements Service {
   endsWhenBad = false;
   refuses = (contents: Contents): boolean =>
     Object.values(contents).some((content) => content.replace(PEM_BLOCK, '').includes('bad'));
+  /** Undefined if it has no probe. */
+  passesProbe: ((contents: Contents) => boolean) | undefined;
   obstacleIn: (content: string) => string | undefined = () => undefined;
   /** Called while it reloads. */
   during: (signal: AbortSignal) => void | Promise<void> = () => {};
@@ -110,7 +114,14 @@ export class SimulatedService implements Service {
     const defersCheck = this.checks !== 'first';
     const staysStopped = this.status === 'is stopped';
     const { pressure } = this;
-    return { method, triesUpdate: method === 'runtime', pressure, conflicts, defersCheck, staysStopped };
+    const baseline = { polls: new Map(), probe: this.#probe() };
+    const triesUpdate = method === 'runtime';
+    return { method, triesUpdate, pressure, conflicts, defersCheck, staysStopped, baseline };
+  }
+
+  #probe(): ProbeResult | undefined {
+    const ok = this.running && this.passesProbe?.(this.running);
+    return ok === undefined ? undefined : { ok, text: `status ${ok ? 200 : 503}`, output: '' };
   }
 
   async begin(change: ServiceChange, signal: AbortSignal): Promise<Activation> {
@@ -139,6 +150,8 @@ export class SimulatedService implements Service {
     await this.#files?.step('applied', purpose);
     this.calls--;
     if (result.status !== 'active') return result;
+    const probed = this.#probe();
+    if (probed?.ok === false && purpose === 'change') return probeFailed(result, probed);
     const ignored = files.filter((file) => this.#isIgnored(file));
     return { ...result, notInEffect: new Map(ignored.map(({ dest }) => [dest, NEEDS_RESTART])) };
   }

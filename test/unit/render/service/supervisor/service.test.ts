@@ -108,7 +108,7 @@ describe('the supervised command as a service', () => {
     const { rig, loads } = await supervised({ probe });
     await rig.put({ '/x': 'ill' });
     expect(loads).toEqual(['restart ill 1', 'restart 1 1']);
-    expect(rig.status('x').lastError).toContain('the probe failed: a:1: refused');
+    expect(rig.status('x').lastError).toMatch(/the probe failed: a:1: refused.*stays out/s);
   });
 
   it('keeps the new file, with a warning, if its probe has failed before', async () => {

@@ -35,7 +35,10 @@ describe('without /proc', () => {
     const probe = { http: 'http://a/', tcp: undefined, command: undefined, timeoutMs: 1_000 };
     setSpec({ ...webSpec, probe });
     host.pages.set('http://a/', () => ({ status: web.loaded === 'first' ? 200 : 502 }));
-    expect(await apply('second')).toMatchObject({ reason: 'the probe failed: http://a/: status 502' });
+    expect(await apply('second')).toMatchObject({
+      reason: 'the probe failed: http://a/: status 502',
+      hasFailedProbe: true,
+    });
   });
 
   test.each([
