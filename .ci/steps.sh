@@ -26,7 +26,7 @@ tests() {
   local name=$1
   shift
   # For the command that repeats a failed file.
-  env | sed -nE '/^TEST_(NIGHTLY|SEED|E2E_PEER|EXAMPLES|EXECUTABLE|IMAGE|PLATFORMS|TIMING)=/p' | sort >"$REPORTS/$name.env"
+  env | sed -nE '/^TEST_(NIGHTLY|SEED|E2E_PEER|EXECUTABLE|TIMING)=/p' | sort >"$REPORTS/$name.env"
   step "$name" npx vitest run --outputFile.json="$REPORTS/$name.json" "$@"
 }
 
@@ -34,15 +34,6 @@ build() {
   step install npm ci
   step build npm run --silent build
 }
-
-# The nightly run divides the test files among its parts: each of these prints its share.
-system_tests() { find test/e2e test/compat -name '*.test.ts' | sort; }
-# Those with random inputs, apart from the unit tests and the simulator.
-seeded_tests() { system_tests | xargs grep -lE "\bSEED\b|'fast-check'"; }
-# Those that run confetd with each version in TEST_NODES.
-node_tests() { system_tests | xargs grep -l TEST_NODES; }
-# All others. The comparison with the branches of HAProxy has random inputs, and also runs here, with a fixed seed.
-trial_tests() { system_tests | grep -vxFf <(seeded_tests | grep -v ^test/compat/haproxy/ && node_tests); }
 
 # Debian's packages that the unit tests use.
 UNIT_PACKAGES=(acl attr haproxy nginx-light)
@@ -95,6 +86,7 @@ install_peers() {
   install_etcd
   test/support/peers/hashicorp.sh
   test/support/peers/nginx.sh
+  test/support/peers/haproxy.sh 3.2
 }
 
 # Prints the failures and, as the last line, the total of all reports. Exits with 1 if a step has failed.

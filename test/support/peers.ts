@@ -2,7 +2,6 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { accessSync, constants, existsSync, readdirSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { delimiter, join } from 'node:path';
-import { NIGHTLY } from './nightly.js';
 
 /** Programs that tests compare confetd with, and how to install each one. */
 const INSTALL = {
@@ -170,11 +169,6 @@ export function nginxModules(...names: readonly string[]): string | undefined {
 }
 
 type ClientName = 'etcd3gw' | 'grpcurl' | 'jetcd' | 'kube-apiserver' | 'kubectl';
-
-/** The directory of a client that only the nightly run tests; undefined in other runs, or with a printed reason. */
-export function nightlyClient(name: ClientName): string | undefined {
-  return NIGHTLY ? installedClient(name) : undefined;
-}
 
 /** The directory of a program of test/support/peers/clients.sh; undefined, with a printed reason, without it. */
 export function installedClient(name: ClientName): string | undefined {

@@ -7,14 +7,15 @@ export interface Program {
   readonly version: string;
 }
 
-/** The long-term branches, of which nightly runs download Debian's packages. */
-const BRANCHES = ['2.6', '3.0', '3.2', '3.4'];
+/** The long-term branches after that of Debian 12. Most changes without a reload need one of them. */
+const BRANCHES = NIGHTLY ? ['3.0', '3.2', '3.4'] : ['3.2'];
 
-/** The HAProxy that TEST_HAPROXY names. Otherwise the installed one, or in nightly runs one of each branch. */
+/** The HAProxy that TEST_HAPROXY names. Otherwise the installed one, and in CI also Debian's packages of newer branches. */
 export async function haproxyPrograms(): Promise<readonly Program[]> {
   const named = process.env.TEST_HAPROXY;
+  const branches = NIGHTLY || process.env.TEST_REQUIRE_PEERS === '1' ? BRANCHES : [];
   const paths =
-    named === undefined && NIGHTLY ? await Promise.all(BRANCHES.map(download)) : [named ?? peer('haproxy')];
+    named === undefined ? [peer('haproxy'), ...(await Promise.all(branches.map(download)))] : [named];
   return Promise.all(paths.filter((path) => path !== undefined).map(describeProgram));
 }
 

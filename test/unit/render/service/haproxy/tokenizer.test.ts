@@ -6,7 +6,7 @@ import { findListeners } from '../../../../../src/render/service/haproxy/listene
 import { tokenize } from '../../../../../src/render/service/haproxy/tokenizer.js';
 import { source } from './sources.js';
 
-// test/compat/haproxy/listeners.test.ts compares the results with a real HAProxy.
+// test/compat/haproxy/listeners.random.test.ts compares the results with a real HAProxy.
 const VARIABLES: Readonly<Record<string, string>> = { A: '1', LIST: 'x y' };
 
 test.each([

@@ -1,0 +1,99 @@
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { expectPrinted } from '../../e2e/examples/nginx-example.js';
+import { Child } from '../../support/child.js';
+import { eventually } from '../../support/daemon.js';
+import type { KubeApiserver } from '../../support/kube-apiserver.js';
+import { balancerFor, putSlice, startCluster } from './kubernetes-cluster.js';
+
+const endpoint = (address: string, conditions = {}) => ({ addresses: [address], conditions });
+
+describe('the Kubernetes example', { timeout: 300_000 }, () => {
+  let kube: KubeApiserver;
+  beforeAll(async () => {
+    kube = await startCluster();
+  }, 600_000);
+
+  test('HAProxy has the ready endpoints, and keeps them while the API server is down', async () => {
+    const { example, request, workers } = await balancerFor(kube);
+    await example.startDaemon();
+    await example.type('pods');
+    await example.type('account');
+    const follower = example.start('follow');
+    await eventually(() => example.read('haproxy.cfg'), { what: () => follower.output });
+    await example.type('haproxy');
+    await example.shows('only a');
+    const firstWorkers = workers();
+    await example.shows('b comes');
+
+    const responses = new Set<string>();
+    let sending = true;
+    const send = async (): Promise<void> => {
+      while (sending) responses.add(await request());
+    };
+    await Promise.all([send(), example.shows('a goes').finally(() => (sending = false))]);
+    expect([...responses].sort()).toEqual(['a\n', 'b\n']);
+    await expectPrinted(follower, example.block('changes'));
+
+    await kube.outage(async () => {
+      await follower.printed(/connection to the server .* was refused/);
+      expect(await request()).toBe('b\n');
+    });
+    await putSlice(kube, 'confetd-demo', 'web-6', { addressType: 'IPv6', endpoints: [endpoint('fd00::5')] });
+    await expect.poll(() => example.read('haproxy.cfg'), { timeout: 90_000 }).toContain(' [fd00::5]:80\n');
+    await example.run('kubectl delete -n confetd-demo endpointslice web-6');
+    await expect.poll(() => example.read('haproxy.cfg')).not.toContain('fd00');
+
+    await example.run('./demo-endpoint.sh 8002 false');
+    await follower.printed('min_entries');
+    expect(await request()).toBe('b\n');
+    await example.run('./demo-endpoint.sh 8001 true');
+    await example.shows('only a');
+    expect(workers()).toBe(firstWorkers);
+    await example.type('stop');
+  });
+
+  test('the script prints only whole lists of usable endpoints, and fails for a wrong name', async () => {
+    const { example } = await balancerFor(kube);
+    const slices = {
+      'api-conditions': {
+        ports: [
+          { name: 'metrics', port: 9100 },
+          { name: 'http', port: 80 },
+        ],
+        endpoints: [
+          endpoint('10.244.0.1'),
+          endpoint('10.244.0.2', { ready: true }),
+          endpoint('10.244.0.3', { ready: false }),
+          endpoint('10.244.0.4', { ready: true, terminating: true }),
+        ],
+      },
+      'api-duplicates': { endpoints: [endpoint('10.244.0.1'), endpoint('10.244.0.2', { ready: false })] },
+      'api-empty': { ports: null, endpoints: null },
+      'api-ipv6': { addressType: 'IPv6', endpoints: [endpoint('fd00::5')] },
+      'api-names': { addressType: 'FQDN', endpoints: [endpoint('api.example.com')] },
+      'api-unnamed': { ports: [{ port: 81 }], endpoints: [endpoint('10.244.0.6')] },
+      'other-service': { endpoints: [endpoint('10.244.0.7')] },
+    };
+    for (const [name, fields] of Object.entries(slices)) await putSlice(kube, 'default', name, fields);
+    const firstList = async (...args: string[]): Promise<unknown[]> => {
+      const script = new Child('./endpoints.sh', args, { cwd: example.directory, env: example.env });
+      onTestFinished(async () => void (await script.end('SIGTERM')));
+      return Object.values(JSON.parse(await script.printed(/^.*\n/)));
+    };
+    expect(await firstList('default', 'api', 'http')).toEqual([
+      '10.244.0.1:80',
+      '10.244.0.2:80',
+      '[fd00::5]:80',
+    ]);
+    expect(await firstList('default', 'api')).toEqual(['10.244.0.6:81']);
+    for (const [args, error] of Object.entries({
+      'apy http': 'no EndpointSlices',
+      'api htp': 'port named "htp"',
+    }))
+      expect(await example.run(`./endpoints.sh default ${args}`)).toMatchObject({
+        code: 1,
+        stdout: '',
+        stderr: expect.stringContaining(error),
+      });
+  });
+});

@@ -1,0 +1,10 @@
+import { join } from 'node:path';
+import { succeed } from '../../support/builds.js';
+import { scratch } from '../../support/daemon.js';
+
+/** Returns a new directory with what `COPY --from` adds to an image. */
+export async function portable(architecture: 'amd64' | 'arm64'): Promise<string> {
+  const root = join(scratch(), 'root');
+  await succeed('packaging/executable/portable', [`out/confetd-${architecture}`, root]);
+  return root;
+}
