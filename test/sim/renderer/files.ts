@@ -214,10 +214,14 @@ export class SimulatedFiles implements RenderFiles {
     diskFaults.lastAtMs = clock.monotonicMs();
     if (name === 'read' || name === 'stat') this.#process.unreadable.add(dirname(path));
     const file = this.#world.destinations.find(({ dest }) => dest === path);
-    if (file !== undefined && ['read', 'stat', 'resolve'].includes(name))
-      this.#world.checks.reloads.onUnreadable(file);
+    const isLook = file !== undefined && ['read', 'stat', 'resolve'].includes(name);
+    if (isLook) this.#world.checks.reloads.onUnreadable(file);
     this.#world.count('failed file operations');
-    if (code === 'ETIMEDOUT') await this.#process.delay(this.#dice.pick([0, HANG_TIMEOUT_MS]));
+    if (code === 'ETIMEDOUT') {
+      const hangMs = this.#dice.pick([0, HANG_TIMEOUT_MS]);
+      if (isLook && hangMs > 0) file.hungAtMs = clock.monotonicMs();
+      await this.#process.delay(hangMs);
+    }
     throw systemError(code, `${name} '${path}'`);
   }
 }

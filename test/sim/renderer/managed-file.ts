@@ -29,6 +29,8 @@ export class ManagedFile implements Destination {
   writtenAtMs = Number.NEGATIVE_INFINITY;
   /** When the last activation began that a service has accepted for it. */
   activatedAtMs = Number.NEGATIVE_INFINITY;
+  /** When confetd last began to look at it with a call that hangs. */
+  hungAtMs = Number.NEGATIVE_INFINITY;
   /** What its program runs with. */
   loaded: Text;
   /** What confetd may take for loaded instead, because of one of the limits in docs/guarantees.md. */
@@ -68,7 +70,7 @@ export class ManagedFile implements Destination {
   /** Whether its program runs with what is on the disk, or confetd can't know better. */
   get seemsLoaded(): boolean {
     if (this.loaded === this.text) return true;
-    if (this.believed.has(this.text)) this.#world.count('answers excused by a limit');
+    if (this.believed.has(this.text)) this.#world.countLimit("confetd can't see what is loaded");
     return this.believed.has(this.text);
   }
 

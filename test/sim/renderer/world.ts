@@ -6,7 +6,7 @@ import { VirtualClock } from '../clock.js';
 import { Trace, type TraceOptions } from '../trace.js';
 import { AnswerCheck } from './check/answer-check.js';
 import { FileCheck } from './check/file-check.js';
-import { INVARIANTS, type Invariant } from './check/invariants.js';
+import { INVARIANTS, type Invariant, type Limit } from './check/invariants.js';
 import { RateCheck } from './check/rate-check.js';
 import { RejectionCheck } from './check/rejection-check.js';
 import { ReloadCheck } from './check/reload-check.js';
@@ -45,6 +45,7 @@ export class World {
   readonly checked = Object.fromEntries(INVARIANTS.map((name) => [name, 0])) as Partial<
     Record<Invariant, number>
   >;
+  readonly limits: Partial<Record<Limit, number>> = {};
   readonly disk: Disk;
   readonly diskFaults = new DiskFaults();
   readonly keys = new Keys(this);
@@ -133,6 +134,11 @@ export class World {
 
   count(name: string): void {
     this.totals[name] = (this.totals[name] ?? 0) + 1;
+  }
+
+  /** Counts a case that would be a violation without a documented limit. */
+  countLimit(limit: Limit): void {
+    this.limits[limit] = (this.limits[limit] ?? 0) + 1;
   }
 
   /** Counts a check that applies, and records a violation unless the invariant holds. */

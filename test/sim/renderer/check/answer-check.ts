@@ -14,6 +14,8 @@ import type { World } from '../world.js';
 const WAIT_MS = 120_000;
 /** When a wait that is still open is compared with the status. */
 const OVERDUE_MS = [1_000, 10_000, 100_000];
+/** See "Mounts that hang" in life-of-a-file.md: how long a wait gives one of its own files to respond. */
+const MOUNT_TIMEOUT_MS = 1_000;
 /** The warnings that say that a service may not have the file. */
 const NOT_LOADED: readonly string[] = ['Unverified', 'NotRunning'];
 /**
@@ -138,7 +140,11 @@ export class AnswerCheck {
           ({ dest }) => !isUnrelated(world.file(dest)) || world.file(dest).isItem,
         );
         const isOpen = related.some(({ status }) => stateName(status) !== 'up_to_date');
-        world.check('an unrelated file delays no wait', isOpen, `revision ${revision} is still waited for`);
+        const sinceMs = askedAtMs + (delayMs - MOUNT_TIMEOUT_MS);
+        if (!isOpen && related.some(({ dest }) => world.file(dest).hungAtMs >= sinceMs))
+          world.countLimit('a wait gives a mount one second');
+        else
+          world.check('an unrelated file delays no wait', isOpen, `revision ${revision} is still waited for`);
       }),
     );
     const response = await process.call('wait', () => renderer.wait(revision, WAIT_MS));

@@ -59,4 +59,13 @@ export const HOOK_INVARIANTS = [
   "a hook's picture equals the keys",
 ] as const;
 
+/** The documented limits that excuse a violation. A run counts how often each does. */
+export type Limit =
+  /** "Mounts that hang" in life-of-a-file.md. */
+  | 'a wait gives a mount one second'
+  /** "Needless reloads" in life-of-a-file.md. */
+  | 'a doubt costs one reload'
+  /** "Up to date" in guarantees.md. */
+  | "confetd can't see what is loaded";
+
 export type Invariant = (typeof INVARIANTS)[number] | (typeof HOOK_INVARIANTS)[number];

@@ -106,7 +106,7 @@ export class ReloadCheck {
         (file) => this.#doubtful.has(file) && (named.length === 0 || named.includes(file.dest)),
       );
       if (!differs) for (const file of doubtful) this.#doubtful.delete(file);
-      if (!differs && doubtful.length > 0) world.count('reloads excused by a limit');
+      if (!differs && doubtful.length > 0) world.countLimit('a doubt costs one reload');
       else world.check('a reload has a cause', differs, `${program.name} already has all of its files`);
     }
     this.#checkGroup(program, files);

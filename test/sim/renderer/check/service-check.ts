@@ -32,6 +32,8 @@ export class ServiceCheck {
   readonly #safe = new Set<string>();
   /** The services that confetd has stopped for a restart, and that nobody has started since. */
   readonly #restarting = new Set<SimulatedService>();
+  /** The files whose last result has reported another process on their service's port. */
+  readonly #withSecondInstance = new Set<ManagedFile>();
 
   constructor(world: World) {
     this.#world = world;
@@ -186,8 +188,10 @@ export class ServiceCheck {
         const cause = notInEffect.get(file.dest)?.cause;
         file.isRestartRequired ||= cause === 'settings' || cause === 'comparison';
         if (status === 'active') file.activatedAtMs = beganAtMs;
+        const isNamed = named.includes(file.dest);
+        if (isNamed) this.#withSecondInstance[cause === 'holder' ? 'add' : 'delete'](file);
         // A result for other files leaves the earlier verdict in place. The checks of statuses and waits verify that.
-        const staysFailed = file.isRestartRequired && !named.includes(file.dest);
+        const staysFailed = !isNamed && (file.isRestartRequired || this.#withSecondInstance.has(file));
         const isClaimed = status === 'active' && cause === undefined && !staysFailed;
         world.check(
           'no second instance is overlooked',
