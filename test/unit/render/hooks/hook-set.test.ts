@@ -245,6 +245,19 @@ describe('a wait for a hook that was blocked', () => {
     },
   );
 
+  test.each([{ keys: ['/a/new'] }, {}])(
+    'fails if a held gap may stand for its change: %j',
+    async (change) => {
+      const { source, clock, host } = await setup(hook('a', ['/a']));
+      const revision = source.revision + 1;
+      source.notify((listener) =>
+        listener.snapshot({ origin: source.origin, revision: revision + 1, pairs: [] }),
+      );
+      const waited = host.hooks.wait(revision, change, new AbortController().signal);
+      expect(await clock.until(waited)).toMatchObject([{ outcome: 'failed' }]);
+    },
+  );
+
   test.each([false, true])(
     'includes the run for a released gap, with after_files = %s',
     async (afterFiles) => {

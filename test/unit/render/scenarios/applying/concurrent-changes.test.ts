@@ -422,3 +422,45 @@ it('a wait fails if a paused file misses the revision, although its item is dele
   await rig.advance(500);
   expect((await waited).errors).toEqual([expect.stringContaining('/out/a.conf')]);
 });
+
+describe('the file of a deleted item', () => {
+  const withSites = (declared: Resource): Promise<Rig> =>
+    new Rig({ source: sourceOf({ '/sites/a': '1', '/sites/b': '1' }) })
+      .template('site', '#ITEM')
+      .start(declared);
+
+  it('holds up no hook if it is left in place because of an edit', async () => {
+    const rig = await withSites(sites());
+    rig.files.put('/out/a.conf', 'by hand');
+    const to = await rig.put({ '/sites/a': null });
+    const verdict = await rig.renderer.forHooks.verdict(['/sites/a'], { from: to, to });
+    expect([rig.out('a.conf'), verdict.is]).toEqual(['by hand', 'applied']);
+  });
+
+  it("isn't restored after a power loss, when the item returns with a value that fails the check", async () => {
+    const declared = sites({ checkCmd: 'check', verifyCmd: 'verify' });
+    const rig = await withSites(declared);
+    // The copy of the file exists during the commands, and the kernel may write its name to the disk at any time.
+    rig.onRun = () => rig.files.syncDirectory('/state/previous').then(() => 0);
+    await rig.put({ '/sites/a': null });
+    await rig.renderer.shutdown();
+    rig.source.put({ '/sites/a': 'bad' });
+    const files = rig.files.reboot((directory) => directory !== '/state/previous');
+    const next = new Rig({ source: rig.source, files });
+    next.onRun = (command) => (command === 'check' ? 1 : 0);
+    await next.start(declared);
+    expect(files.paths('/out')).toEqual(['/out/b.conf']);
+  });
+
+  it('gets no check_cmd if it is retried after its removal', async () => {
+    const rig = await withSites(sites({ service: SPEC, reloadCmd: undefined, checkCmd: 'check' }));
+    // The file stays managed for as long as the service ignores its removal.
+    rig.service.status = 'needs a restart';
+    await rig.put({ '/sites/a': null });
+    rig.service.status = 'runs';
+    rig.onRun = () => 1;
+    rig.renderer.retry('/out/a.conf');
+    await rig.renderer.idle();
+    expect(Object.keys(rig.service.running ?? {})).toEqual(['b.conf']);
+  });
+});

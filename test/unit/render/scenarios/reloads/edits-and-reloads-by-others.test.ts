@@ -119,6 +119,22 @@ it('a service that somebody reloads between a swap and its rollback is reloaded 
   expect(rig.service.running).toEqual({ x: '1', y: '1' });
 });
 
+it('a due reload that follows a rollback also counts for a file whose edit the rollback has dropped', async () => {
+  const rig = await started({}, { verifyCmd: 'verify' });
+  rig.files.put('/out/x', 'by hand');
+  await rig.put({ '/b': '2' });
+  const earlier = rig.service.changes.length;
+  rig.onRun = () => (rig.out('x') === 'broken' ? 1 : 0);
+  rig.source.put({ '/a': 'broken' });
+  rig.renderer.retry('/out/y');
+  await rig.renderer.idle();
+  await rig.advance(60_000);
+  const reloaded = rig.service.changes
+    .slice(earlier)
+    .map(({ files }) => files.map(({ dest }) => dest).sort());
+  expect([reloaded, rig.service.running]).toEqual([[['/out/x', '/out/y']], { x: '1', y: '2' }]);
+});
+
 it.each([0, 1])('a verification that has read an edit counts for nothing: exit code %i', async (code) => {
   const rig = await started({}, { verifyCmd: 'verify' });
   rig.onRun = () => {

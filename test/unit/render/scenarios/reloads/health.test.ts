@@ -87,6 +87,23 @@ it('a service that does not answer delays the status by a second at most', async
   await expect(checked).resolves.toBeUndefined();
 });
 
+it("a mount that hangs during one health check doesn't hide a crash from the next", async () => {
+  const rig = await started();
+  rig.service.status = 'needs a restart';
+  await rig.put({ '/a': '2' });
+  // The health check reads a file that needs a restart, to see whether it still does.
+  await new Promise<void>((isReading) => {
+    rig.service.recheck = () => new Promise(() => isReading());
+    void rig.renderer.checkHealth();
+  });
+  rig.service.reportedHealth = { status: 'crashed', reason: 'it has exited' };
+  const checked = rig.renderer.checkHealth();
+  await rig.clock.yield();
+  rig.clock.advance(1_000);
+  await checked;
+  expect(rig.status('y').status).toMatchObject({ reason: { code: 'ServiceCrashed' } });
+});
+
 it.each([
   [3_000, { timedOut: false, problems: [{ reason: { code: 'ServiceCrashed' } }] }],
   [60_000, { timedOut: true }],
