@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { confetctl, program, type Run, RunningCommand } from '../../support/confetctl.js';
 import { type RealEtcd, startEtcd } from '../../support/etcd.js';
 import { peer, peers } from '../../support/peers.js';
@@ -183,6 +183,30 @@ describe.skipIf(!peers('etcd', 'etcdctl'))('confetctl against a real etcd', () =
       exitCode: 5,
       stderr: expect.stringContaining('compacted'),
     });
+  });
+
+  test('exec-watch survives a restart of etcd after a compaction during which its key was idle', async () => {
+    const own = await startEtcd('--experimental-watch-progress-notify-interval=100ms');
+    onTestFinished(() => own.stop());
+    const ownEnv = { ETCDCTL_ENDPOINTS: own.endpoint };
+    const ctl = (...argv: string[]): Promise<Run> => confetctl(argv, '', ownEnv);
+    const watch = new RunningCommand(
+      ['exec-watch', 'k', '--rev=1', '--', 'printenv', 'CONFETD_VALUE'],
+      ownEnv,
+    );
+    await ctl('put', '/k', 'before');
+    await watch.printed('before\n');
+    for (const value of ['3', '4', '5']) await ctl('put', 'other', value);
+    // This watch shows when etcd has told its idle watches the revision.
+    const idle = new RunningCommand(['watch', '/idle', '--progress-notify'], ownEnv);
+    await idle.printed('progress notify: 5\n'.repeat(4));
+    await ctl('compaction', '--physical', '5');
+    await own.kill();
+    await own.restart();
+    await ctl('put', '/k', 'after');
+    await Promise.race([watch.printed('after\n'), watch.result]);
+    watch.interrupt();
+    expect(await watch.result).toMatchObject({ exitCode: 0, stdout: 'before\nafter\n' });
   });
 
   test('exec-watch sees what set writes, and get and del say that they mean another key', async () => {

@@ -20,7 +20,7 @@ export const execWatch = command({
     'The command runs once for each change, in order, and finds the change in these variables, without quotes: ETCD_WATCH_ACTION, ETCD_WATCH_KEY, ETCD_WATCH_VALUE and ETCD_WATCH_MODIFIED_INDEX. The variables of a hook are set too. If the command fails, exec-watch says so and continues with the next change. As in etcdctl, a command that can’t be started ends the watch.\n\n' +
     'Unlike etcdctl, exec-watch waits for each run before it starts the next, and needs no v2 API. The action is always `set` or `delete`, never `create`, `update` or `expire`. Hidden keys count too, and deleting a directory runs the command for each of its keys. For etcdctl’s behavior and its connection flags, such as --peers, set ETCDCTL_API=2.\n\n' +
     'A key or value that has a NUL, isn’t UTF-8 or is longer than 64 KiB leaves its variable unset, with a warning. Watching `foo` also watches `/foo`, because `confetctl set foo` stores the key with a slash; the order holds within each spelling.\n\n' +
-    'After a lost connection, exec-watch continues where it was. If the store has compacted changes that the command has yet to get, it exits with 5. Unlike a hook, it may not notice that etcd was restored from a backup while the connection was lost, and it reads the records of --discovery-srv only at its start.',
+    'After a lost connection, exec-watch continues where it was. If the store has compacted that revision, changes may be missing, and it exits with 5. For an idle key, that revision can be 20 minutes old, so let the store keep a longer history. Unlike a hook, exec-watch may not notice that etcd was restored from a backup while the connection was lost, and it reads the records of --discovery-srv only at its start.',
   examples: [
     ['confetctl exec-watch /web/ --prefix -- ./sync.sh', 'run a script when a key below /web/ changes'],
   ],
@@ -49,7 +49,9 @@ export const execWatch = command({
         if (change !== undefined && (!recursive || isInDirectory(change.key, byteText(name))))
           await runCommand(exec, change, deps);
       };
-      return startWatch(client, { ...range, startRevision, prevKv: true }, { ...handlers, event }, mutex);
+      // Without progress notifications, the watch of an idle key would resume at a revision that is long compacted.
+      const options = { ...range, startRevision, prevKv: true, progressNotify: true };
+      return startWatch(client, options, { ...handlers, event }, mutex);
     };
     const given = follow(utf8(key), { warn: (line) => deps.stderr(line) });
     const otherKey = withLeadingSlash(utf8(key));
