@@ -24,6 +24,7 @@ import {
   Redactions,
   refusedContent,
   SavedConfiguration,
+  type Sensitivity,
   scan,
   Templates,
   type Trigger,
@@ -251,6 +252,10 @@ export class Renderer {
         );
       },
     };
+  }
+
+  get sensitivity(): Pick<Sensitivity, 'hasSensitiveKey'> {
+    return this.#parts.sensitivity;
   }
 
   /** Returns the IDs of the templates that can't be rendered in any version, with the reason. */

@@ -39,7 +39,7 @@ export function readHook(fields: Fields, number: number, context: FileContext): 
     minEntries: fields.integer('min_entries', 0, Number.MAX_SAFE_INTEGER),
     onUnchanged: fields.choice('on_unchanged', ['skip', 'run']) ?? 'skip',
     timeoutMs: fields.duration('timeout') ?? DEFAULT_TIMEOUT_MS,
-    sensitive: readSensitive(fields, context) ?? false,
+    sensitive: readSensitive(fields, context),
     once: fields.choice('once', ['host', 'cluster']) ?? 'host',
     batch: fields.boolean('batch') ?? false,
     afterFiles: fields.boolean('after_files') ?? false,

@@ -251,8 +251,8 @@ export interface Hook {
   /** Whether it runs only after the files that read a change have been applied. */
   readonly afterFiles: boolean;
   readonly wait: Wait | undefined;
-  /** Whether its output is kept out of the log. */
-  readonly sensitive: boolean;
+  /** Whether its output is kept out of the log. If undefined, that holds for the runs with a key of a sensitive file. */
+  readonly sensitive: boolean | undefined;
   /** Whether each host runs it for a change, or only one host of the cluster. */
   readonly once: 'host' | 'cluster';
 }

@@ -15,6 +15,8 @@ const MAX_OUTPUT_LENGTH = 2_000;
 export interface ExecutorDeps extends WebhookDeps {
   readonly run: RunCommand;
   readonly log: Log;
+  /** Whether a sensitive file may read one of the keys. */
+  readonly hasSensitiveKey: (keys: readonly string[]) => boolean;
 }
 
 /** Carries out the runs of one hook, be they commands or requests, and keeps the record of them. */
@@ -60,7 +62,9 @@ export class Executor {
     const output = result.output.trim().slice(-MAX_OUTPUT_LENGTH);
     const { revision, count, gap } = input;
     const redacted = `[redacted: see confetctl render why --reveal ${shellOperand(hook.name)}]`;
-    const shown = { ...result, output: sensitive && output !== '' ? redacted : output };
+    const isHidden =
+      output !== '' && (sensitive ?? this.#deps.hasSensitiveKey(input.events.map(({ key }) => key)));
+    const shown = { ...result, output: isHidden ? redacted : output };
     const run = { result: shown, at: this.#deps.clock.wallMs(), revision, count, gap };
     this.#last = { run, output };
     this.#totals.runs++;

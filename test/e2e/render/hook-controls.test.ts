@@ -22,6 +22,11 @@ describe('hooks have the controls of files', () => {
       ),
       'conf.d/each.toml': hook('/each', 'echo "got $CONFETD_VALUE"'),
       'conf.d/secret.toml': hook('/secret', 'echo "got $CONFETD_VALUE"', 'sensitive = true'),
+      'templates/db.tmpl': '{{getv "/db/password" "none"}}',
+      'conf.d/db.toml': `[template]\nsrc = "db.tmpl"\ndest = "db.out"\nkeys = ["/db/password"]\nmode = "0600"\n`,
+      'conf.d/db-hooks.toml':
+        hook('/db', 'echo "default $CONFETD_VALUE"') +
+        hook('/db', 'echo "public $CONFETD_VALUE"', 'sensitive = false'),
       'conf.d/slow.toml': hook(
         '/slow',
         'echo > begun; until test -e go; do sleep 0.1; done; echo done >> slow.log',
@@ -76,6 +81,14 @@ describe('hooks have the controls of files', () => {
     await eventually(async () => expect(daemon.process.output).toContain('forged'));
     for (const text of ['hunter3', 'y'.repeat(2_001), '\u001b', '\nforged'])
       expect(daemon.process.output).not.toContain(text);
+  });
+
+  test('a run for a key of a sensitive file is sensitive by default', async () => {
+    await ctl('put', '--wait', '/db/password', 'hunter4');
+    await ctl('put', '--wait', '/db/host', 'db1');
+    await daemon.process.printed(/default db1/);
+    expect(daemon.process.output).toContain('public hunter4');
+    expect(daemon.process.output).not.toContain('default hunter4');
   });
 
   test('a shutdown lets a run finish, which then isn’t repeated', async () => {

@@ -271,6 +271,8 @@ class RendererSession {
       acceptsSource: settings.options.acceptSource,
       files: this.renderer.forHooks,
       pauses: this.renderer.pauses,
+      hasSensitiveKey: (keys) =>
+        this.renderer.sensitivity.hasSensitiveKey(this.#configuration.resources, keys),
       readFile: async (path) => (await deps.files.read(path))?.content,
       stateFiles: new StateDirectory(deps.files, settings.stateDirectory, deps.log),
       coordinator: {

@@ -103,7 +103,8 @@ export const DESCRIPTIONS: Readonly<Record<string, string>> = {
     'Delays the run until the keys have stopped changing. Takes `min` and `max`, like the `wait` of a template.',
   'hook.timeout': 'The maximum time for one run of the command, or for one request.',
   'hook.once': 'With `"host"`, every host runs the hook. With `"cluster"`, one host runs it for all.',
-  'hook.sensitive': 'Hides the output of the command. The default is `true` if the keys come from Vault.',
+  'hook.sensitive':
+    'Hides the output of the command. By default, it is hidden if the keys come from Vault, or if the run is for one of the `keys` of a sensitive file.',
 
   'register.key': 'The key to keep in the store.',
   'register.prefix': 'A directory that is put in front of `key`.',

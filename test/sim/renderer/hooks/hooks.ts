@@ -70,6 +70,7 @@ export class Hooks {
       maxQueuedEvents: this.#dice.pick([1, 3, 10_000]),
       files: renderer.forHooks,
       pauses: renderer.pauses,
+      hasSensitiveKey: () => false,
       readFile: async (path) => (await deps.files.read(path))?.content,
       stateFiles: new StateDirectory(deps.files, STATE_DIRECTORY, deps.log),
       coordinator: NO_COORDINATOR,

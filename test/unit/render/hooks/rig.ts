@@ -216,6 +216,7 @@ export class Host {
       source,
       maxQueuedEvents: source.maxQueuedEvents,
       run,
+      hasSensitiveKey: () => false,
       send: (...args) => this.send(...args),
       readFile: async (path) => (disk.has(path) ? Buffer.from(disk.get(path) ?? '') : undefined),
       files: { verdict: (...args) => this.verdict(...args), hasReceived: (event) => this.hasReceived(event) },
