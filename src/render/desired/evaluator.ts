@@ -8,6 +8,7 @@ import {
   type Observed,
   readDestination,
   reasonToKeep,
+  tryReadDestination,
 } from '../disk/index.js';
 import { countKeys } from '../guards/index.js';
 import {
@@ -139,7 +140,7 @@ export class Evaluator {
       const reason = withItem(reasonOf(error), itemKeyOf(resource));
       const isKept = stateOf(reason) !== 'Failed' || file.guard.mayBeWrongStore(file.record.value, lookups());
       found.reason = reason;
-      found.isUsable ||= isKept && (await readDestination(dest, files)) !== undefined;
+      found.isUsable ||= isKept && (await tryReadDestination(dest, files)) !== undefined;
       found.updates.push({ dest, type: 'Evaluated', reason });
     }
     return found;

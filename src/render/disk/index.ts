@@ -25,6 +25,7 @@ export {
   readDestination,
   reasonToKeep,
   sha256,
+  tryReadDestination,
 } from './observe.js';
 export { type ReadonlyRecord, Records, StoredRecord } from './records.js';
 export { StateDirectory } from './state-directory.js';

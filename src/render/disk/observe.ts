@@ -49,13 +49,19 @@ export async function observe(
   return { path, file, version, wanted: wantedAttributes({ mode, uid, gid }, file), missingAccounts };
 }
 
-/** The file at a destination; undefined if there is none or it can't be read. */
+/** The file at a destination; undefined if there is none. Rejects if it can't be read. */
 export async function readDestination(dest: string, files: RenderFiles): Promise<FileNow | undefined> {
   try {
     return await files.read(await files.resolve(dest));
-  } catch {
-    return undefined;
+  } catch (error) {
+    if (systemCode(error) === 'ENOENT') return undefined;
+    throw error;
   }
+}
+
+/** Like {@link readDestination}, but also undefined if the file can't be read, which doesn't show that there is none. */
+export function tryReadDestination(dest: string, files: RenderFiles): Promise<FileNow | undefined> {
+  return readDestination(dest, files).catch(() => undefined);
 }
 
 async function realPath(resource: Resource, files: RenderFiles, isReadOnly: boolean): Promise<string> {

@@ -190,6 +190,8 @@ export type RecordUpdate = { readonly dest: string } & (
       readonly revision: number;
       readonly command: string;
       readonly staysInPlace: boolean;
+      /** The file's content wasn't known, so the result doesn't say whether the file is in effect. */
+      readonly isUnreadable?: boolean | undefined;
     }
   /** A reload has succeeded, and has read this file. */
   | {
@@ -335,8 +337,8 @@ function afterAttempt(loaded: Loaded | undefined, { reload, staysInPlace }: Relo
 }
 
 function resultsOf(
-  { service }: FileRecord,
-  { dest, reload, revision, command }: Reloaded,
+  { service, notInEffect: earlier }: FileRecord,
+  { dest, reload, revision, command, isUnreadable }: Reloaded,
 ): Partial<FileRecord> {
   const { reloader: name, isService, purpose, at, durationMs, result } = reload;
   const { status, reason, output, steps, exit, process = '' } = result;
@@ -347,7 +349,7 @@ function resultsOf(
       ? {}
       : { reload: { at, ok: status !== 'rejected', exit, detail, durationMs, command, revision } };
   if (!isService) return { ...ran, notInEffect: undefined };
-  const notInEffect = result.notInEffect?.get(dest);
+  const notInEffect = isUnreadable ? result.notInEffect && earlier : result.notInEffect?.get(dest);
   const answer: ServiceAnswer = {
     status: notInEffect ? 'restartRequired' : status,
     reason: notInEffect?.reason ?? reason,

@@ -1,6 +1,6 @@
 import { inRole, SCRIPT_ROLE } from '../confdir/index.js';
 import type { ManagedFile } from '../desired/index.js';
-import { readDestination } from '../disk/index.js';
+import { tryReadDestination } from '../disk/index.js';
 import type { FileChange, FileUses } from '../service/index.js';
 import type { GroupParts } from './group-parts.js';
 import { SLICE } from './work-queue.js';
@@ -15,7 +15,7 @@ export async function findUses(
   const files: FileChange[] = [];
   for (const [index, { dest, resource, destination }] of managed.entries()) {
     if (index % SLICE === SLICE - 1) await disk.clock.yield();
-    const content = (await readDestination(dest, disk.files))?.content;
+    const content = (await tryReadDestination(dest, disk.files))?.content;
     if (stopping.aborted) return undefined;
     // A file that is there but can't be read must not pass for a removed one.
     if (content !== undefined || destination.disk?.sha256 === '')

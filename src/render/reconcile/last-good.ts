@@ -2,7 +2,7 @@
 import { messageOf } from '../../lib/index.js';
 import { inRole, type Resource } from '../confdir/index.js';
 import type { ManagedFile, Pauses } from '../desired/index.js';
-import { type Records, type RenderFiles, readDestination } from '../disk/index.js';
+import { type Records, type RenderFiles, tryReadDestination } from '../disk/index.js';
 import { describeReason, type Policy, type Reason } from '../model/index.js';
 import type { Checker, FileInPlace } from './commands/checker.js';
 import type { Controller } from './controller.js';
@@ -49,7 +49,7 @@ async function problemOfGroup(group: ReloadGroup, deps: LastGoodDeps): Promise<s
       return `a change of ${dest} was interrupted`;
     await takeOver(file, deps);
     if (file.resource.absent) continue;
-    const content = (await readDestination(dest, deps.files))?.content;
+    const content = (await tryReadDestination(dest, deps.files))?.content;
     if (content === undefined) return missing(dest);
     await record.load();
     if (file.isUnmanaged && deps.pauses.reason(dest) === undefined)
@@ -82,7 +82,7 @@ async function problemOfItems(
   if (items.length === 0 && files.every(({ record }) => record.value.applied === undefined))
     return `no state directory shows which files the for_each of ${first.name} has`;
   for (const { dest } of items)
-    if ((await readDestination(dest, deps.files)) === undefined) return missing(dest);
+    if ((await tryReadDestination(dest, deps.files)) === undefined) return missing(dest);
   return undefined;
 }
 

@@ -2,7 +2,13 @@
 
 import type { Clock } from '../../../lib/io/index.js';
 import type { Resource } from '../../confdir/index.js';
-import { type Attributes, type FileNow, isPem, type RenderFiles, readDestination } from '../../disk/index.js';
+import {
+  type Attributes,
+  type FileNow,
+  isPem,
+  type RenderFiles,
+  tryReadDestination,
+} from '../../disk/index.js';
 import type { PairProblem } from '../../model/index.js';
 import type { KeyPair, Services } from '../../service/index.js';
 import type { Pem } from './pem.js';
@@ -58,7 +64,7 @@ export async function checkPairs(changed: readonly ProposedVersion[], deps: Pair
     for (const path of [certificate, key].filter((one) => one !== undefined)) {
       const version = byDest.get(path);
       if (!inPlace.has(path)) {
-        const file = await readDestination(path, files);
+        const file = await tryReadDestination(path, files);
         const isUnreadable = file === undefined && (await files.version(path).catch(() => '')) !== 'missing';
         inPlace.set(path, file);
         before.set(path, isUnreadable ? 'unknown' : await halfOf(path, file?.content));

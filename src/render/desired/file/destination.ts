@@ -46,7 +46,7 @@ export class Destination {
     };
   }
 
-  /** Must be called after confetd may have changed the file. */
+  /** Must be called after confetd may have changed the file, or has failed to read it. */
   invalidate(): void {
     this.#last = undefined;
     this.#newest = this.#begun;

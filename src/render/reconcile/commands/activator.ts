@@ -44,6 +44,8 @@ export interface LoadedFile extends FileChange {
   readonly sha256: string | undefined;
   /** Whether the file is rolled back if the reload fails. */
   readonly restoreOnFailure: boolean;
+  /** Whether `after` is undefined only because the file couldn't be read. The reload then proves nothing about the file. */
+  readonly isUnreadable?: boolean;
 }
 
 /** What {@link runActivation} does between the operations of a service. */
@@ -243,7 +245,14 @@ export class Activator {
     const records = managed.map(({ record }) => record.value);
     const change = {
       files: files.map(
-        ({ file, revision: _revision, sha256: _sha256, restoreOnFailure: _restore, ...fileChange }) => ({
+        ({
+          file,
+          revision: _revision,
+          sha256: _sha256,
+          restoreOnFailure: _restore,
+          isUnreadable: _isUnreadable,
+          ...fileChange
+        }) => ({
           ...fileChange,
           notInEffect: file.record.value.notInEffect,
         }),

@@ -1,5 +1,6 @@
 /** Has the service load files, and records what it has loaded: the changes of a batch, or files that are already in place. */
 import { isDeepStrictEqual } from 'node:util';
+import { inRole } from '../../confdir/index.js';
 import { type ManagedFile, refreshAll } from '../../desired/index.js';
 import { readDestination } from '../../disk/index.js';
 import {
@@ -24,7 +25,7 @@ import { judgeProbe } from '../rules/failed-probes.js';
 import { SLICE } from '../work-queue.js';
 import { atomicSetsOf, describeChange, type Prepared } from './prepare.js';
 import { keep } from './record.js';
-import { asInPlace, findEditedFiles, resourceInPlace, runVerifyCommands } from './verify.js';
+import { asInPlace, findEditedFiles, runVerifyCommands } from './verify.js';
 
 type LoadParts = Pick<
   GroupParts,
@@ -205,13 +206,14 @@ async function activate(
   if (reload.isInterrupted) return activated;
 
   const updates = files.map(
-    ({ file, dest, revision, restoreOnFailure }): RecordUpdate => ({
+    ({ file, dest, revision, restoreOnFailure, isUnreadable }): RecordUpdate => ({
       dest,
       type: 'Reloaded',
       reload,
       revision,
       command: titleOf(reloader, file.resource),
       staysInPlace: !restoreOnFailure,
+      isUnreadable,
     }),
   );
   if (!hasFailed) {
@@ -224,7 +226,8 @@ async function activate(
       const isNamed = index < files.length;
       if (!isNamed && (isRuntimeUpdate || destination.disk === undefined)) continue;
       const sha256 = isNamed ? files[index]?.sha256 : record.value.applied?.sha256;
-      const file = { sha256, before: hasLostBase ? undefined : before[index], after: destination.disk };
+      const isInDoubt = hasLostBase || files[index]?.isUnreadable === true;
+      const file = { sha256, before: isInDoubt ? undefined : before[index], after: destination.disk };
       updates.push({ dest, type: 'Loaded', file, generation, mayTouch: !isService });
     }
   }
@@ -243,19 +246,25 @@ async function describeInPlace(
   const { applied, notInEffect } = record.value;
   const change = batch.all.get(dest);
   const recordedRole = change === undefined ? notInEffect?.role : undefined;
+  // A `reload_cmd` doesn't get the contents. An unreadable file doesn't hold up the reload, since the service may be down.
+  const found = spec && (await readDestination(dest, disk.files).catch(() => 'unreadable' as const));
+  const isUnreadable = found === 'unreadable';
+  // The reload is repeated once a read succeeds. An earlier read must not count for that.
+  if (isUnreadable) file.destination.invalidate();
+  const after = isUnreadable ? undefined : found?.content;
   return {
     file,
     dest,
-    role: recordedRole ?? (await resourceInPlace(file, batch, disk.files)).role,
-    allowsRestart: resource.allowsRestart,
+    role: recordedRole ?? (change?.resource ?? inRole(resource, [after])).role,
+    allowsRestart: resource.allowsRestart && !isUnreadable,
     revision: applied?.revision ?? 0,
     sha256: applied?.sha256,
     restoreOnFailure: false,
     // After a rollback, the service has last loaded the rejected content.
     before: change?.swappedAtMs === undefined ? undefined : change.desired.content,
     isBeforeAssumed: !batch.hasReloaded,
-    // A `reload_cmd` doesn't get the contents.
-    after: spec && (await readDestination(dest, disk.files))?.content,
+    after,
+    isUnreadable,
   };
 }
 

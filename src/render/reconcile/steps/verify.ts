@@ -2,7 +2,7 @@
 import { describeExit } from '../../../lib/subprocess/index.js';
 import { inRole, type Resource } from '../../confdir/index.js';
 import { type ManagedFile, refreshAll, scan } from '../../desired/index.js';
-import { readDestination } from '../../disk/index.js';
+import { tryReadDestination } from '../../disk/index.js';
 import { isEdited, type Reason } from '../../model/index.js';
 import { type Batch, BatchError, type BatchFailure, TRY_AGAIN } from '../batch.js';
 import type { Change } from '../change.js';
@@ -88,7 +88,7 @@ export function asInPlace(
 }
 
 /** The resource of a file in the role that its content gives it. A file that was rolled back has the role of its change. */
-export async function resourceInPlace(
+async function resourceInPlace(
   { dest, resource }: ManagedFile,
   { all }: Batch,
   disk: GroupParts['disk']['files'],
@@ -96,7 +96,7 @@ export async function resourceInPlace(
   const change = all.get(dest);
   if (change !== undefined) return change.resource;
   const needsContent = resource.roles?.some(({ content }) => content !== undefined) === true;
-  return inRole(resource, [needsContent ? (await readDestination(dest, disk))?.content : undefined]);
+  return inRole(resource, [needsContent ? (await tryReadDestination(dest, disk))?.content : undefined]);
 }
 
 /** Looks at all files of the group that can be verified, and returns those that somebody else has changed. */

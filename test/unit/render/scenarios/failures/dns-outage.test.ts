@@ -7,7 +7,7 @@ import { outcomeOfChange } from '../../../../../src/proto/wait-outcome.js';
 import { GoTemplateEngine } from '../../../../../src/render/template/engines/gotemplate/engine.js';
 import { HandlebarsEngine } from '../../../../../src/render/template/engines/handlebars/engine.js';
 import { scratch } from '../../../../support/daemon.js';
-import { MemoryFiles } from '../support/memory-files.js';
+import { eachReadFailing, MemoryFiles } from '../support/memory-files.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 
 const TEMPLATES = {
@@ -91,6 +91,16 @@ describe.each(['tmpl', 'hbs'] as const)('a lookup without an answer in a .%s fil
     dns.set('app', ['10.0.0.1']);
     await rig.advance(3_000);
     expect(rig.out('x')).toBe('1: 10.0.0.1');
+  });
+
+  it('keeps an existing file that can’t be read for a moment', async () => {
+    for (const fail of eachReadFailing('/out/x')) {
+      const { rig, file } = setUp(extension);
+      rig.files.put('/out/x', 'old');
+      rig.files.fail = fail;
+      await rig.start(file('x'));
+      expect(rig.out('x')).toBe('old');
+    }
   });
 
   it('is not confused with a name that does not exist', async () => {

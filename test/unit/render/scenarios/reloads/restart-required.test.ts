@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { renderOnce } from '../../../../../src/render/once.js';
+import { eachReadFailing } from '../support/memory-files.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 import { pair, started, WEB } from '../support/service-pair.js';
 
@@ -83,4 +84,55 @@ it('each one-shot run fails until the service has been restarted', async () => {
   expect(rig.log.filter((line) => line.includes('not in effect'))).toHaveLength(4);
   rig.service.restart();
   expect(await isOk()).toBe(true);
+});
+
+it('it doesn’t pass for a removed file if it can’t be read just before a reload', async () => {
+  const rig = await withIgnoredChange();
+  const apply = rig.service.apply.bind(rig.service);
+  rig.service.apply = async (change, signal) => {
+    const result = await apply(change, signal);
+    // A removed file has no setting that takes a restart.
+    return change.files[0]?.after === undefined ? { ...result, notInEffect: new Map() } : result;
+  };
+  for (const fail of eachReadFailing('/out/x')) {
+    rig.files.fail = fail;
+    rig.renderer.retry('/out/x');
+    await rig.renderer.idle();
+    await rig.advance(60_000);
+    expect(rig.status('x')).toMatchObject(RESTART_REQUIRED);
+    expect(rig.service.changes.at(-1)?.files).toMatchObject([
+      { after: Buffer.from('2'), notInEffect: { cause: 'comparison' } },
+    ]);
+  }
+});
+
+it('an unreadable file doesn’t pass for a removed one when its change is resumed after a crash', async () => {
+  const first = await started();
+  let crashed = first.files;
+  first.service.during = () => {
+    crashed = first.files.reboot('all');
+  };
+  await first.put({ '/a': '2' });
+  for (const fail of eachReadFailing('/out/x')) {
+    const source = sourceOf({ '/a': '1', '/b': '1' });
+    source.put({ '/a': '2' });
+    const rig = new Rig({ files: crashed.reboot('all'), source });
+    rig.files.fail = fail;
+    await rig.start(...pair());
+    await rig.advance(60_000);
+    expect(rig.service.changes[0]?.files).toMatchObject([{ after: Buffer.from('2') }]);
+  }
+});
+
+it('a file that stays unreadable isn’t reloaded again and again', async () => {
+  const rig = await withIgnoredChange();
+  const { reloads } = rig.service;
+  let reads = 0;
+  // The first read is the render's. The upper bound lets a loop end.
+  rig.files.fail = (step, path) =>
+    step === 'read' && path === '/out/x' && ++reads > 1 && reads < 50 ? new Error('I/O error') : undefined;
+  rig.renderer.retry('/out/x');
+  await rig.renderer.idle();
+  await rig.advance(60_000);
+  expect([rig.service.reloads, rig.status('x').state]).toEqual([reloads + 1, 'failed']);
 });

@@ -258,3 +258,13 @@ function setOrDelete(names: Map<string, Inode>, path: string, inode: Inode | und
   if (inode === undefined) names.delete(path);
   else names.set(path, inode);
 }
+
+/** Yields values for `MemoryFiles.fail` that fail the first read of a file, then the second, until a round has no such read. */
+export function* eachReadFailing(file: string): Generator<MemoryFiles['fail']> {
+  let reads = 1;
+  for (let failing = 1; failing <= reads; failing++) {
+    reads = 0;
+    yield (step, path) =>
+      step === 'read' && path === file && ++reads === failing ? systemError('EIO', path) : undefined;
+  }
+}
