@@ -1,3 +1,4 @@
+import { ownedBytes } from '../../../lib/index.js';
 import type { FileChange, ServiceChange } from '../types.js';
 import type { ListedServer } from './types.js';
 
@@ -24,7 +25,12 @@ export class RecentChanges {
     // Certificates are left out, so that no private key stays in memory for this.
     const replaced = files
       .filter(({ before, role }) => before !== undefined && role !== 'certificate')
-      .map(({ dest, role, before }) => ({ dest, role, before, after: undefined }));
+      .map(({ dest, role, before }) => ({
+        dest,
+        role,
+        before: before && ownedBytes(before),
+        after: undefined,
+      }));
     const bytes = replaced.reduce((sum, { before }) => sum + (before?.length ?? 0), 0);
     const entries = this.#entries;
     entries.push({ revision, files: replaced, bytes, resolved });

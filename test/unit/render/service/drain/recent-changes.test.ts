@@ -19,8 +19,13 @@ test.each([
   [5 << 20, 97],
 ])('of 100 versions of %d bytes, the oldest that is kept is number %d', (bytes, oldest) => {
   const changes = new RecentChanges();
-  const memory = Buffer.alloc(bytes + 100);
   for (let revision = 1; revision <= 100; revision++)
-    add(changes, revision, memory.subarray(revision, revision + bytes));
-  expect((changes.before(1).files[0]?.before?.byteOffset ?? 0) - memory.byteOffset).toBe(oldest);
+    add(changes, revision, Buffer.alloc(bytes).fill(revision, 0, 1));
+  expect(changes.before(1).files[0]?.before?.[0]).toBe(oldest);
+});
+
+test('doesn’t keep the larger buffer that a file’s content is a part of', () => {
+  const changes = new RecentChanges();
+  add(changes, 1, Buffer.alloc(64 * 1024).subarray(0, 10));
+  expect(changes.before(1).files[0]?.before?.buffer.byteLength).toBe(10);
 });
