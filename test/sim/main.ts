@@ -1,3 +1,4 @@
+import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { PLANTED_BUGS } from './planted/all.js';
 import { findPlantedBugs, runMany } from './pool.js';
@@ -10,7 +11,7 @@ const USAGE = `usage: npm run sim -- [--seed N | --seeds COUNT [--from N]] [--pr
   --seeds COUNT run that many seeds, from --from (default 1) on
   --profile     use this fault profile for all seeds, instead of the one that each seed selects; 'renderer' simulates
                 the renderer instead of a cluster, and 'hooks' the renderer with hooks
-  --workers N   threads (default 2)
+  --workers N   threads (default: one for each core)
   --planted     plant each bug of planted/ in turn, and report which seed finds it
   --plant NAME  the same for one of them; can be repeated
   --hashes      print each seed's profile and the hash of its trace
@@ -48,7 +49,7 @@ function parseArguments(args: readonly string[]): Arguments | undefined {
     ...(values.seed ?? []).map(Number),
     ...Array.from({ length: count }, (_, index) => from + index),
   ];
-  const workers = Number(values.workers ?? 2);
+  const workers = Number(values.workers ?? availableParallelism());
   const names = PLANTED_BUGS.map(({ name }) => name);
   if (values.plant?.some((name) => !names.includes(name)) === true) return undefined;
   if (seeds.length === 0 || ![...seeds, workers].every((value) => Number.isSafeInteger(value) && value >= 0))

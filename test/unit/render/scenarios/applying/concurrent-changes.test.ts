@@ -124,6 +124,67 @@ it('a wait warns of a stopped service even if the revision needs no write', asyn
   expect(warnings).toEqual([expect.stringContaining('it was stopped')]);
 });
 
+it('a wait warns of a stopped service even if the file is being removed with its item by then', async () => {
+  const rig = new Rig({ source: sourceOf({ '/shared': '1', '/sites/a': '1', '/sites/b': '1' }) });
+  rig.service.status = 'is stopped';
+  await rig
+    .template('site', '$/shared')
+    .template('slow', '$/shared')
+    .start(
+      sites({ service: SPEC, reloadCmd: undefined }),
+      resource('slow', { wait: { minMs: 100, maxMs: 400 } }),
+    );
+  const waited = rig.wait(await rig.put({ '/shared': '2' }), 1_000);
+  const { opened, open } = gate();
+  const remove = rig.files.remove.bind(rig.files);
+  rig.files.remove = (path) => (path === '/out/a.conf' ? opened.then(() => remove(path)) : remove(path));
+  rig.source.put({ '/sites/a': null });
+  await runTasks(rig);
+  rig.clock.advance(500);
+  expect((await waited).warnings).toContainEqual(expect.stringMatching(/a\.conf.*it was stopped/));
+  open();
+});
+
+it('a wait ignores the failed removal of an item that has never read its key', async () => {
+  const rig = new Rig({ source: sourceOf({ '/main': '1', '/sites/a': '1', '/sites/b': '1' }) });
+  await rig.template('main', '$/main').template('site', '#NAME').start(resource('main'), sites());
+  rig.files.fail = (step, path) =>
+    step === 'remove' && path === '/out/a.conf' ? systemError('EIO', path) : undefined;
+  const deleted = await rig.put({ '/sites/a': null });
+  expect(await rig.wait(await rig.put({ '/main': '2' }), 1)).toMatchObject({ problems: [], timedOut: false });
+  expect((await rig.wait(deleted, 1)).problems).toMatchObject([{ dest: '/out/a.conf' }]);
+});
+
+it("a group that finishes its journal doesn't reload for an item that has moved to another group", async () => {
+  const keys = { '/shared': '1', '/sites/a': '1' };
+  const main = resource('main', { reloadCmd: 'reload' });
+  const first = new Rig({ source: sourceOf(keys) }).template('main', '$/shared').template('site', '$/shared');
+  await first.start(main, sites());
+  first.onRun = () => {
+    first.files.crashAt = 0;
+    return 0;
+  };
+  first.source.put({ '/shared': '2' });
+  await first.files.crashed;
+
+  const rig = new Rig({ source: sourceOf(keys, 3), files: first.files.reboot('all') });
+  const { opened, open } = gate();
+  const rename = rig.files.rename.bind(rig.files);
+  rig.files.rename = (from, to) =>
+    to === '/out/main' ? opened.then(() => rename(from, to)) : rename(from, to);
+  await rig.renderer.start();
+  // The items of a renamed for_each are unknown until the keys arrive, which they do in the middle of the rollback.
+  await rig.configure(main, sites({ name: 'renamed', service: SPEC, reloadCmd: undefined }));
+  await runTasks(rig);
+  rig.source.sendSnapshot();
+  await runTasks(rig);
+  open();
+  await rig.renderer.idle();
+  expect(rig.commands).toEqual(['reload']);
+  expect(JSON.stringify(rig.ran[0]?.options.env)).not.toContain('a.conf');
+  expect(rig.service.running).toMatchObject({ 'a.conf': '1' });
+});
+
 it('a wait reports the failure of a file that has only just begun to read its key', async () => {
   const rig = new Rig({ source: sourceOf({ '/second': '1' }) }).template('a', '$/first $/second');
   rig.onRun = () => 1;

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
 import type { RenderOptions } from '../../../../../src/render/model/options.js';
 import { renderOnce } from '../../../../../src/render/once.js';
+import { systemError } from '../support/memory-files.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 
 function once(
@@ -55,6 +56,26 @@ describe('a one-shot run', () => {
     await once(rig, [resource('x', commands), resource('y')], {}, '/state');
     expect(rig.commands).toContain(failing ?? 'reload');
     expect(rig.clock.timers).toBe(0);
+  });
+
+  it("doesn't reload a [[group]] whose interrupted change it can undo only in part", async () => {
+    const grouped = { groupName: 'g', verifyCmd: 'verify', reloadCmd: 'reload' };
+    const declared = [resource('x', grouped), resource('y', grouped)];
+    const first = new Rig({ source: sourceOf({ '/a': '1' }) }).template('x', '$/a').template('y', '$/a');
+    await once(first, declared);
+    first.source.put({ '/a': '2' });
+    first.onRun = () => {
+      first.files.crashAt = 0;
+      return 0;
+    };
+    void once(first, declared);
+    await first.files.crashed;
+
+    const rig = new Rig({ source: first.source, files: first.files.reboot('all') });
+    rig.files.fail = (step, path) =>
+      step === 'read' && path === '/out/y' ? systemError('EIO', path) : undefined;
+    expect((await once(rig, declared)).ok).toBe(false);
+    expect([rig.out('x'), rig.out('y'), rig.commands]).toEqual(['1', '2', []]);
   });
 
   it('does nothing the second time', async () => {

@@ -186,6 +186,19 @@ it('no runtime update follows if the service has loaded an edit during the check
   expect(rig.service.reloads).toBe(reloads + 1);
 });
 
+it('a runtime update counts only after a reload if somebody has reloaded the service during it', async () => {
+  const rig = await started();
+  rig.service.needsReload = async (files) => files.some(({ before }) => before === undefined);
+  rig.service.during = () => {
+    rig.service.during = () => {};
+    rig.service.restart();
+  };
+  const { reloads } = rig.service;
+  await rig.put({ '/a': '2' });
+  await rig.advance(60_000);
+  expect([rig.service.reloads, await stateOf(rig, 'x')]).toEqual([reloads + 1, 'up_to_date']);
+});
+
 it('a runtime update that was not planned counts only after a reload, as nothing has observed its base', async () => {
   const rig = await started();
   const answers = [true, false];

@@ -1,5 +1,6 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { V2Request } from '../../../../../src/proto/generated/member.js';
+import { Proposer } from '../../../../../src/store/member/consensus/proposer.js';
 import { World } from '../../../../sim/world.js';
 import { bytes, put, started, textAt } from '../single-member.js';
 
@@ -32,6 +33,14 @@ test('the time for which the leader is suspended does not count, and the time be
   expect(await values()).toEqual(UP);
   await clock.advance(2_000);
   expect(await values()).toEqual(GONE);
+});
+
+test("an expiry is valid only in its leader's term, since the next leader may renew the lease", async () => {
+  const propose = vi.spyOn(Proposer.prototype, 'proposeAsLeader');
+  onTestFinished(() => propose.mockRestore());
+  const { clock, ID } = await withLeases();
+  await clock.advance((TTL + 2) * 1_000);
+  expect(propose).toHaveBeenCalledWith({ $case: 'leaseRevoke', value: { ID } });
 });
 
 test('a renewal that is handled before the first timer after a suspension succeeds', async () => {
