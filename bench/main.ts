@@ -36,6 +36,8 @@ const PARTS: Readonly<Record<PartName, Scenario>> = {
   reloads: latency,
   'long-requests': longRequests,
   deployment,
+  // Imported late, so that the other parts don't load Vitest, which the example's helpers use.
+  kubernetes: async (bench) => (await import('./scenarios/kubernetes.js')).kubernetes(bench),
   render,
   scale,
   waits,

@@ -42,6 +42,10 @@ In the first two rows, confetd [drains each server](how-to/deploy.md): it waits 
 
 In the second table, one load balancer switches four times between two pairs of servers, under the same load. Each switch needs a reload. A long request to another server keeps the old worker process running, so HAProxy also keeps its idle connections to the old servers.`,
   },
+  kubernetes: {
+    title: 'Endpoints from Kubernetes',
+    about: `We run [the Kubernetes example](../examples/kubernetes/README.md) with 4,000 endpoints, of which one comes and goes. We measure from the request to Kubernetes until a client of HAProxy sees the change. In the rows marked “unchecked”, \`confetctl apply\` has the flag \`--check=false\`. The script that confetd is compared with rewrites the file, checks it and reloads HAProxy.`,
+  },
   render: {
     title: 'Rendering',
     about: `The first rows measure from writing a key until the file is replaced, for a file of 20 keys and one of 10,000. No check or reload runs. The one-shots write a file with 500 upstreams, from a Go template (\`.tmpl\`) or a Handlebars template (\`.hbs\`), which confd doesn’t support.

@@ -1,8 +1,8 @@
 import { randomInt } from 'node:crypto';
 import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
-import { onTestFinished } from 'vitest';
 import { Child } from '../../support/child.js';
+import { onFinished } from '../../support/cleanups.js';
 import { scratch, writeFiles } from '../../support/daemon.js';
 import { type CommandLine, inShell } from '../../support/programs.js';
 
@@ -34,7 +34,7 @@ export class Terminal {
     this.#shell.write(`exec 2>&1; set -m
       trap 'echo "<failed: $BASH_COMMAND>"' ERR
       trap 'for job in $(jobs -p); do kill -KILL -- -$job; done' EXIT\n`);
-    onTestFinished(async () => void (await this.#shell.end('SIGTERM')));
+    onFinished(async () => void (await this.#shell.end('SIGTERM')));
   }
 
   /** Resolves with what the commands have printed on both streams, and with those that failed. */

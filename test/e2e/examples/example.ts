@@ -1,7 +1,8 @@
 import { cpSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished } from 'vitest';
+import { expect } from 'vitest';
 import { Child, type Result, run } from '../../support/child.js';
+import { onFinished } from '../../support/cleanups.js';
 import { claimPort, Daemon, eventually, scratch } from '../../support/daemon.js';
 import { CONFETCTL, CONFETD } from '../../support/programs.js';
 import { expectShown } from '../../support/shown-output.js';
@@ -50,9 +51,14 @@ export class Example {
   }
 
   /** Runs `confetd --confdir .` on free ports. */
-  async startDaemon(): Promise<Daemon> {
-    const daemon = await Daemon.start({ cwd: this.directory, args: ['--confdir', '.'], env: this.env });
-    onTestFinished(async () => void (await daemon.stop()));
+  async startDaemon(program = CONFETD): Promise<Daemon> {
+    const daemon = await Daemon.start({
+      program,
+      cwd: this.directory,
+      args: ['--confdir', '.'],
+      env: this.env,
+    });
+    onFinished(async () => void (await daemon.stop()));
     this.env.ETCDCTL_ENDPOINTS = daemon.endpoint;
     return daemon;
   }
@@ -74,7 +80,7 @@ export class Example {
   /** Starts a block of one command that keeps running, as in a terminal of its own. */
   start(label: string, env: Strings = {}): Child {
     const child = new Child('/bin/bash', ['-c', `exec ${this.block(label)}`], this.#options(env));
-    onTestFinished(async () => void (await child.end('SIGTERM')));
+    onFinished(async () => void (await child.end('SIGTERM')));
     return child;
   }
 

@@ -2,13 +2,16 @@ import { execFileSync } from 'node:child_process';
 import { get } from 'node:http';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { expect, onTestFinished } from 'vitest';
+import { expect } from 'vitest';
 import { Store } from '../../compat/clients/store.js';
+import { exec } from '../../e2e/docs/terminal.js';
 import { Example } from '../../e2e/examples/example.js';
 import { Child } from '../../support/child.js';
+import { onFinished } from '../../support/cleanups.js';
 import { scratch, writeFiles } from '../../support/daemon.js';
 import { KubeApiserver } from '../../support/kube-apiserver.js';
 import { installedClient } from '../../support/peers.js';
+import { CONFETCTL } from '../../support/programs.js';
 
 /** Answers on port 80 with the address that was called, and relays a Unix socket to the port of HAProxy. */
 const PODS = `
@@ -42,7 +45,7 @@ export async function putSlice(
  * Copies the example. Kubernetes accepts no loopback address as an endpoint, so HAProxy and the servers run in a network
  * namespace of their own, which has all addresses of 10.244.0.0/16. Needs root.
  */
-export async function balancerFor(kube: KubeApiserver) {
+export async function balancerFor(kube: KubeApiserver, confetctl = CONFETCTL) {
   const haproxy = execFileSync('test/support/peers/haproxy.sh', ['3.2'], { encoding: 'utf8' }).trim();
   const socketPath = join(scratch(), 'relay');
   const setUp = 'ip link set lo up; ip address add 10.244.0.1/16 dev lo; exec "$0" "$@"';
@@ -50,6 +53,7 @@ export async function balancerFor(kube: KubeApiserver) {
   await pods.printed('listening');
   const inside = `nsenter --net --target ${pods.pid}`;
   const example = await Example.copy('kubernetes', [], {
+    confetctl: exec(confetctl),
     kubectl: `exec ${installedClient('kubectl')}/kubectl "$@"`,
     haproxy: `exec ${haproxy} "$@"`,
     node: `exec ${inside} ${process.execPath} "$@"`,
@@ -61,7 +65,7 @@ export async function balancerFor(kube: KubeApiserver) {
     'README.md': example.read('README.md').replace('/usr/sbin/haproxy', `${inside} haproxy`),
   });
   Object.assign(example.env, { KUBECONFIG: 'admin.json', KUBECACHEDIR: scratch() });
-  onTestFinished(async () => void (await example.run('kill $(cat haproxy.pid)')));
+  onFinished(async () => void (await example.run('kill $(cat haproxy.pid)')));
   return {
     example,
     haproxy,

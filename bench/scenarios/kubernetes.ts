@@ -1,0 +1,95 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect } from 'vitest';
+import { balancerFor, startCluster } from '../../test/nightly/examples/kubernetes-cluster.js';
+import {
+  type Balancer,
+  CHOICE,
+  createService,
+  NAMESPACE,
+  setEndpoint,
+  startExample,
+  TEMPLATE,
+  untilClientsGet,
+} from '../../test/nightly/examples/large-service.js';
+import { killChildren, run } from '../../test/support/child.js';
+import { onFinished, withCleanups } from '../../test/support/cleanups.js';
+import { removeScratch, writeFiles } from '../../test/support/daemon.js';
+import { selected } from '../distributions.js';
+import type { Bench } from '../runner.js';
+
+/**
+ * The reference gets its lists from the example's script. Returns a function that waits for the next list, rewrites the
+ * file, checks it and reloads HAProxy.
+ */
+async function startReference(balancer: Balancer, service: string): Promise<() => Promise<void>> {
+  const { example, haproxy } = balancer;
+  const cwd = example.directory;
+  const head = example.read(TEMPLATE).replace(/\{\{#each.*/s, CHOICE);
+  const script = spawn('./endpoints.sh', [NAMESPACE, service, 'http'], { cwd, env: example.env });
+  onFinished(() => void script.kill());
+  const lines = createInterface({ input: script.stdout });
+  const nextList = async (): Promise<string> => (await once(lines, 'line'))[0];
+  const writeAndCheck = async (list: string): Promise<void> => {
+    const servers = Object.entries<string>(JSON.parse(list)).map(
+      ([key, address]) => `    server ${key.split('/').at(-1)} ${address}\n`,
+    );
+    writeFiles(cwd, { 'haproxy.cfg': head + servers.join('') });
+    expect(await run(haproxy, ['-c', '-f', 'haproxy.cfg'], { cwd })).toMatchObject({ code: 0 });
+  };
+  await writeAndCheck(await nextList());
+  await example.run(example.block('haproxy').replace(/^confetctl .*/m, ''));
+  await untilClientsGet(balancer, true);
+  return async () => {
+    await writeAndCheck(await nextList());
+    process.kill(Number(example.read('haproxy.pid')), 'SIGUSR2');
+  };
+}
+
+async function measure({ report, rounds }: Bench): Promise<void> {
+  const kube = await startCluster();
+  const prepare = async (service: string) => {
+    await createService(kube, service);
+    return { service, balancer: await balancerFor(kube, selected.confetctl) };
+  };
+  const checked = await prepare('checked');
+  await startExample(checked.balancer, checked.service, '', selected.confetd);
+  const unchecked = await prepare('unchecked');
+  await startExample(unchecked.balancer, unchecked.service, '--check=false', selected.confetd);
+  const reference = await prepare('reference');
+  const applyNextList = await startReference(reference.balancer, reference.service);
+
+  const time = async ({ service, balancer }: typeof checked, present: boolean): Promise<number> => {
+    // Keeps what follows a change, such as a drain or the exit of a worker, out of the next measurement.
+    await sleep(700);
+    const started = performance.now();
+    await Promise.all([setEndpoint(kube, service, present), untilClientsGet(balancer, present)]);
+    return performance.now() - started;
+  };
+  for (let round = 1; round <= rounds; round++) {
+    report.round = round;
+    for (const present of [false, true]) {
+      const [scriptMs] = await Promise.all([time(reference, present), applyNextList()]);
+      for (const subject of [checked, unchecked]) {
+        const name = `an endpoint ${present ? 'comes' : 'goes'}, ${subject.service}`;
+        const figure = { name, unit: 'ms', better: 'lower' } as const;
+        report.add(figure, 'confetd', await time(subject, present));
+        report.add(figure, 'script', scriptMs);
+      }
+    }
+  }
+}
+
+/** Measures how long the example in examples/kubernetes takes to bring a change of one endpoint to the clients. */
+export async function kubernetes(bench: Bench): Promise<void> {
+  if (process.getuid?.() !== 0) {
+    process.stderr.write('kubernetes is skipped: its network namespaces need root\n');
+    return;
+  }
+  await withCleanups(() => {
+    onFinished(() => killChildren().then(removeScratch));
+    return measure(bench);
+  });
+}
