@@ -1,8 +1,9 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: services write variables like this
 // A recipe's check sees what the service sees under its own unit, and leaves nothing behind that harms it.
+
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { BootedHost, canBootHosts, FIRST_BOOT_TIMEOUT_MS, SUITES } from '../../support/booted-host.js';
-import { NIGHTLY } from '../../support/nightly.js';
+import { wholeFiles } from './whole-files.js';
 
 const HAPROXY = `defaults
   mode http
@@ -27,31 +28,10 @@ http { server { listen 80; return 200 ok; } }`;
 
 describe.skipIf(!canBootHosts()).each(SUITES)('checks on %s', (suite) => {
   let host: BootedHost;
-
-  /** The whole file is the value of a key. */
-  const declare = async (name: string, dest: string, service: string, text: string): Promise<void> => {
-    await host.write(`/etc/confetd/templates/${name}.tmpl`, `{{getv "/${name}"}}\n`);
-    const settings = `src = "${name}.tmpl"\ndest = "${dest}"\nkeys = ["/${name}"]\nservice = ${service}`;
-    await host.write(
-      `/etc/confetd/conf.d/${name}.toml`,
-      `[template]\n${settings}\nmin_reload_interval = "0s"\n`,
-    );
-    await host.sh(`confetctl put /${name} "$(cat)"`, text);
-    await host.sh(
-      `systemctl reload confetd; until confetctl render status | grep -qF ${dest}; do sleep 0.1; done`,
-    );
-    expect(await put(name, `${text}\n# declared`)).toBe('');
-  };
-  /** Returns the error, or '' if the file is in effect. */
-  const put = async (name: string, text: string): Promise<string> => {
-    const { code, stdout } = await host.run(`confetctl put --wait /${name} "$(cat)" 2>&1`, text);
-    return code === 0 && !/warning/i.test(stdout) ? '' : stdout;
-  };
-  const get = (port: number): Promise<string> => host.sh(`curl -sS http://127.0.0.1:${port}/`);
+  const { declare, put, get } = wholeFiles(() => host);
 
   beforeAll(async () => {
-    // Only the large tree has Caddy and Apache.
-    host = await BootedHost.boot({ suite, preinstalled: true, allDaemons: NIGHTLY });
+    host = await BootedHost.boot({ suite, preinstalled: true });
   }, FIRST_BOOT_TIMEOUT_MS);
   afterAll(() => host?.stop());
 
@@ -163,45 +143,6 @@ describe.skipIf(!canBootHosts()).each(SUITES)('checks on %s', (suite) => {
       await host.sh('systemctl start nginx');
       expect(await get(80)).toBe('ok');
       expect(await put('web', main)).toBe('');
-    });
-  });
-
-  describe.skipIf(!NIGHTLY)('Caddy and Apache', () => {
-    const setVariable = async (unit: string, assignment: string): Promise<void> => {
-      await host.write(
-        `/etc/systemd/system/${unit}.service.d/variable.conf`,
-        `[Service]\nEnvironment=${assignment}\n`,
-      );
-      await host.sh(`systemctl daemon-reload; systemctl restart ${unit}`);
-    };
-
-    it('Caddy has its variables, and its check leaves nothing that belongs to root', async () => {
-      await host.write('/etc/caddy/Caddyfile', ':8300\n');
-      await setVariable('caddy', 'GREETING=hello');
-      const text =
-        '{\nauto_https disable_redirects\nskip_install_trust\n}\n:8300 {\nrespond {$GREETING}\nlog {\noutput file /var/log/caddy/app.log\n}\n}\nlocalhost:8301 {\ntls internal\n}';
-      await declare('caddy', '/etc/caddy/Caddyfile', '"caddy"', text);
-      expect(await get(8300)).toBe('hello');
-      expect(
-        await host.sh(
-          'find /var/log/caddy /var/lib/caddy -user root; find / /root -maxdepth 1 -name caddy -o -name .local',
-        ),
-      ).toBe('');
-      await host.sh('systemctl stop caddy');
-      expect(await put('caddy', `${text}\n:8104 {\n}`)).toContain('port 8104 is in use by haproxy');
-      await put('caddy', text);
-      await host.sh('systemctl start caddy');
-      expect(await put('caddy', `${text}\n# started`)).toBe('');
-    });
-
-    it('Apache has the variables of its unit and of envvars, and gets no address that the host lacks', async () => {
-      await host.write('/etc/apache2/ports.conf', 'Listen 8400\n');
-      await host.sh('echo "export SECOND=8402" >>/etc/apache2/envvars');
-      await setVariable('apache2', 'FIRST=8401');
-      const text = 'Listen ${FIRST}\nListen ${SECOND}';
-      await declare('apache', '/etc/apache2/ports.conf', '"apache2"', text);
-      await Promise.all([get(8401), get(8402)]);
-      expect(await put('apache', `${text}\nListen 10.9.9.9:8403`)).toContain('has the address 10.9.9.9');
     });
   });
 });

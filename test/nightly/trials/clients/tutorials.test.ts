@@ -1,0 +1,27 @@
+import { execFileSync } from 'node:child_process';
+import { describe } from 'vitest';
+import { sessions, testSessions } from '../../../compat/tutorials/session-tests.js';
+import { canEnterMachine } from '../../../support/new-machine.js';
+
+/** The tutorials need an etcdctl that still supports API 2. */
+const STOCK_ETCDCTL = '/usr/bin/etcdctl';
+
+function supportsApi2(program: string): boolean {
+  try {
+    const env = { ...process.env, ETCDCTL_API: '2' };
+    return execFileSync(program, ['--version'], { env, encoding: 'utf8' }).includes('API version: 2');
+  } catch {
+    return false;
+  }
+}
+
+describe.runIf(canEnterMachine() && supportsApi2(STOCK_ETCDCTL))(
+  'the tutorials’ commands with stock etcdctl',
+  () => {
+    // Sessions that don't call etcdctl would only be repeated.
+    const selected = sessions.filter(({ before, items }) =>
+      [...before, ...items.flatMap(({ commands }) => commands)].some(({ text }) => text.includes('etcdctl')),
+    );
+    testSessions(selected, STOCK_ETCDCTL);
+  },
+);
