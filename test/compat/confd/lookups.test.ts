@@ -72,8 +72,6 @@ const CASES: Cases = {
   'lookupIP "FD00:0:0::01"': '[fd00::1]',
   'lookupIP "1:0:2:3:4:5:6:7"': '[1:0:2:3:4:5:6:7]',
   'lookupIPV4 "::ffff:10.2.3.4"': '[10.2.3.4]',
-  'lookupIP "fe80::1%lo"': '[]',
-  'lookupIP "010.2.3.4"': '[10.2.3.4]',
   'lookupIP "10.2.3.4."': '[]',
   'lookupIP "127.1"': '[]',
   'lookupIP "0x7f000001"': '[]',
@@ -103,6 +101,11 @@ const CASES: Cases = {
   'lookupSRV "" "" ""': '',
   'lookupSRV "http" "tcp" ""': '',
   'lookupSRV "a b" "tcp" "one.test"': '',
+};
+/** What the release of confd prints, which was built with Go 1.10. A build with Go 1.26 parses these addresses differently. */
+const RELEASE_CASES: Cases = {
+  'lookupIP "fe80::1%lo"': '[]',
+  'lookupIP "010.2.3.4"': '[10.2.3.4]',
 };
 const CONFIGURATIONS: readonly [string, Partial<typeof ETC>, Cases][] = [
   ['a search list', {}, CASES],
@@ -166,10 +169,11 @@ describe.skipIf(!CAN_ISOLATE || DNSMASQ === undefined)('lookups', { timeout: 120
   }
 
   describe.each([
-    ['confetd', [...CONFETD, '--strict']],
-    ...(CONFD === undefined ? [] : [['confd', [CONFD]] as const]),
-  ] as const)('of %s', (_, program) => {
-    test.each(CONFIGURATIONS)('with %s', async (_name, etc, cases) => {
+    ['confetd', [...CONFETD, '--strict'], [['unusual addresses', {}, RELEASE_CASES]]],
+    // The release has only Go's own resolver. A build with cgo would leave some lookups to the C library.
+    ...(CONFD === undefined ? [] : [['confd', ['env', 'GODEBUG=netdns=go', CONFD], []] as const]),
+  ] as const)('of %s', (_, program, more) => {
+    test.each([...CONFIGURATIONS, ...more])('with %s', async (_name, etc, cases) => {
       await host.setEtc(etc);
       await nameServer('--local=/#/', '--local=//', ...ZONE);
       const calls = Object.keys(cases);

@@ -63,6 +63,17 @@ const reversesOtherList = (tmpl: string): boolean =>
 const refusesJsonList = (result: RenderResult | undefined): boolean =>
   result?.err?.endsWith('expected []string; got []interface {}') === true;
 
+/** confd's conversions refuse a value that is already parsed: see docs/reference/compatibility/confd.md. */
+const PARSED_ARGUMENTS = [
+  [/\b(?:atoi|parseBool) /, /expected string; (?:found -?\d\S*|got (?:int|float64))$/],
+  [/\bparseBool /, /expected string; (?:found (?:true|false)|got bool)$/],
+  [/\bjson (?!["`])/, /expected string; got map\[/],
+  [/\bjsonArray (?!["`])/, /expected string; got (?:\[\]|memkv\.KVPairs)/],
+] as const;
+
+const refusesParsedValue = (tmpl: string, result: RenderResult | undefined): boolean =>
+  PARSED_ARGUMENTS.some(([call, error]) => call.test(tmpl) && error.test(result?.err ?? ''));
+
 const program = confd();
 
 test.skipIf(program === undefined)(
@@ -77,7 +88,7 @@ test.skipIf(program === undefined)(
       const { out, err } = await renderTemplate(tmpl, { keys, env }, '/confdir/templates/x.tmpl');
       const confetd = out === null ? comparable(err ?? '') : bytesOf(out).toString('latin1');
       const confdResult = theirs[at];
-      if (refusesJsonList(confdResult)) continue;
+      if (refusesJsonList(confdResult) || refusesParsedValue(tmpl, confdResult)) continue;
       // In confd, `%#v` distinguishes a nil list or map from an empty one. No real template depends on that.
       const expected = (confdResult?.out ?? confdResult?.err)?.replace(
         /(?<=(?:\[\]|map\[string\])[\w.]+(?: \{\})?)\(nil\)/g,
