@@ -4,6 +4,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { confdir, confetd, daemonIn, KEYS_LOST, rendered } from '../../support/confd-directory.js';
 import { type DevServer, startConsul } from '../../support/hashicorp.js';
 import { hashicorp } from '../../support/peers.js';
+import { reasonPattern } from '../../support/reasons.js';
 
 const program = hashicorp('consul');
 
@@ -72,7 +73,7 @@ describe.skipIf(program === undefined)('a real Consul', { timeout: 60_000 }, () 
       await daemon.renders('a=1 \n');
       await consul.call('DELETE', 'kv/?recurse');
       await daemon.renders('\n');
-      await daemon.printed('put them into the consul backend');
+      await daemon.printed(reasonPattern({ code: 'KeysDeleted', keys: [], backend: 'consul' }));
     },
   );
 

@@ -11,6 +11,7 @@ import {
   spawnConfetd,
   writeFiles,
 } from '../../support/daemon.js';
+import { checkFailed } from '../../support/reasons.js';
 
 describe('the validation flags of confd’s active fork', () => {
   test('--check-config reports the errors in each file, including a missing directory', async () => {
@@ -198,7 +199,7 @@ describe('the daemon of confd’s active fork', () => {
     const directory = confdir('check_cmd = "sleep 60"\n', { 'keys.yaml': 'app: {a: 1}\n' });
     const args = [...file(directory), '--onetime', '--check-cmd-timeout=200ms'];
     const { code, stderr } = await runConfetd(args, { cwd: directory });
-    expect([code, stderr]).toEqual([1, expect.stringMatching(/Config check failed: .*200 ?ms/)]);
+    expect([code, stderr]).toEqual([1, expect.stringMatching(new RegExp(`${checkFailed()}.*200 ?ms`))]);
   });
 
   test('a flag without effect causes one warning, and is rejected with --strict', async () => {

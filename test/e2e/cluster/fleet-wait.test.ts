@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Child } from '../../support/child.js';
 import { eventually, scratch, spawnConfetd, writeFiles } from '../../support/daemon.js';
+import { checkFailed } from '../../support/reasons.js';
 import { eachStore, type Store } from '../../support/stores.js';
 
 const TEST_TIMEOUT_MS = 120_000;
@@ -87,12 +88,17 @@ describe.each(eachStore())('a wait for the fleet on $name', { timeout: TEST_TIME
       exitCode: 1,
       stdout: expect.stringMatching(/^OK\na +failed: \S+new.conf\nb +failed: \S+new.conf\n$/),
       stderr: expect.stringMatching(
-        /^[^\n]*new.conf.*\sa,\s+b\n +Config check failed: exit 1: bad\n.*2 of 2 hosts haven't/s,
+        new RegExp(
+          `^[^\\n]*new.conf.*\\sa,\\s+b\\n +${checkFailed('exit 1')}: bad\\n.*2 of 2 hosts haven't`,
+          's',
+        ),
       ),
     });
     expect(await put('/web', '3', '--strict')).toMatchObject({
       exitCode: 0,
-      stderr: expect.stringMatching(/^\S+new.conf.*warning\s+on\s+a,\s+b\n +Config check failed/s),
+      stderr: expect.stringMatching(
+        new RegExp(`^\\S+new.conf.*warning\\s+on\\s+a,\\s+b\\n +${checkFailed()}`, 's'),
+      ),
     });
     expect(await ctl('fleet', 'wait')).toMatchObject({ exitCode: 1 });
     expect(await ctl('del', '--wait', '--prefix', '/sites/new')).toMatchObject({ exitCode: 0 });

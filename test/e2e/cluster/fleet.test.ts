@@ -2,6 +2,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
 import { confetctl } from '../../support/confetctl.js';
 import { eventually, scratch, writeFiles } from '../../support/daemon.js';
+import { checkFailed } from '../../support/reasons.js';
 
 const directories = new Map<string, string>();
 let cluster: Cluster;
@@ -60,7 +61,7 @@ test(
     });
     const why = (await ctl('fleet', 'why')).stdout;
     expect(why).toMatch(/^\S+\/web\.conf failed on m3\n/);
-    expect(why).toContain('    Config check failed: exit 1: odd is unknown\n');
+    expect(why).toContain(`    ${checkFailed('exit 1: odd is unknown')}\n`);
     expect(why).toMatch(/confetctl rollback \/web --revision .*confetctl render retry \S+ --hosts m3 /s);
   },
   CLUSTER_TEST_TIMEOUT_MS,

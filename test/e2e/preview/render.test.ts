@@ -2,6 +2,7 @@ import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { scratch, writeFiles } from '../../support/daemon.js';
+import { reasonPattern } from '../../support/reasons.js';
 import { confdir, render } from './confdir.js';
 
 describe('confetd render --mock', () => {
@@ -73,7 +74,8 @@ describe('confetd render --mock', () => {
     });
     const text = await render(directory, '--mock', 'keys.yaml', 'guarded.toml');
     expect([text.code, text.stdout]).toEqual([1, 'port=80\n']);
-    expect(text.stderr).toMatch(/guarded\.out: blocked: min_entries is 5, but found 1 under \/app/);
+    const tooFew = reasonPattern({ code: 'TooFewKeys', minimum: 5, count: 1, keys: ['/app'] });
+    expect(text.stderr).toMatch(new RegExp(`guarded\\.out: blocked: ${tooFew.source}`));
     const diff = await render(directory, '--mock', 'keys.yaml', '--diff', 'guarded.toml');
     expect([diff.code, diff.stdout]).toEqual([1, '']);
   });

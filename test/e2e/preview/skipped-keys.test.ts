@@ -2,6 +2,9 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+import { reasonPattern } from '../../support/reasons.js';
+
+const tooFew = (...keys: string[]) => reasonPattern({ code: 'TooFewKeys', minimum: 1, count: 0, keys });
 
 test.each([
   ['render --mock keys.json', 0],
@@ -39,7 +42,7 @@ test.each([
     { cwd },
   );
   expect(readFileSync(join(cwd, 'a.conf'), 'utf8')).toBe(content);
-  expect((stdout + stderr).includes('min_entries is 1, but found 0')).toBe(content === 'old');
+  expect(tooFew('/app/ports').test(stdout + stderr)).toBe(content === 'old');
 });
 
 const GO = '{{getv "/port"}}:{{if exists "/off"}}503{{else}}{{range gets "/s/*"}}{{.Value}}{{end}}{{end}}';
@@ -64,5 +67,5 @@ test.each([
     cwd,
   });
   expect(readFileSync(join(cwd, 'a.conf'), 'utf8')).toBe(content);
-  expect(stderr.includes('min_entries is 1, but found 0')).toBe(content === 'old');
+  expect(tooFew().test(stderr)).toBe(content === 'old');
 });

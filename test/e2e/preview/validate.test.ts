@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { Result } from '../../support/child.js';
 import { eventually, runConfetd, scratch, spawnConfetd } from '../../support/daemon.js';
+import { checkFailed } from '../../support/reasons.js';
 import { confdir } from './confdir.js';
 
 describe('confetd validate', () => {
@@ -130,7 +131,7 @@ describe('confetd validate', () => {
           status: 'failed',
           check: {
             ok: false,
-            outcome: expect.stringMatching(`^Config check failed: exit 1\\W+${directory}/other/app.hbs.out$`),
+            outcome: expect.stringMatching(`^${checkFailed('exit 1')}\\W+${directory}/other/app.hbs.out$`),
           },
           errors: [{ file: `${directory}/conf.d/other.toml`, line: 1 }],
         },

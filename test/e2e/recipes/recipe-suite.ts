@@ -4,11 +4,14 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Child, type Result } from '../../support/child.js';
 import { claimPort, Daemon, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
+import { ANY, reasonPattern } from '../../support/reasons.js';
 import { expectFasterThan } from '../../support/timing.js';
 import { occupyPort } from './occupy-port.js';
 import { longestOutage } from './outage.js';
 import { daemonPids, killDaemon, mainPid, signal } from './processes.js';
 import type { BadChange, ConfigParameters, RealService, Setup } from './real-service.js';
+
+const NOT_RUNNING = reasonPattern({ code: 'NotRunning', service: ANY, detail: ANY });
 
 /** How soon a service must respond again after it has rejected a change. */
 const MAX_OUTAGE_MS = 5_000;
@@ -47,7 +50,7 @@ export function describeRecipe(service: RealService): void {
       writeResource();
       confetd = await Daemon.start({ cwd: home, args: ['--confdir', home] });
       // The service isn't running yet, so confetd leaves it alone.
-      expect((await put(nextConfig())).stderr).toMatch(/^warning: .* It reads the file when it starts\n$/);
+      expect((await put(nextConfig())).stderr).toMatch(new RegExp(`^warning: ${NOT_RUNNING.source}\n$`));
       await run();
     });
     afterAll(async () => {

@@ -2,6 +2,9 @@ import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { Daemon, eventually, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
+import { reasonPattern } from '../../support/reasons.js';
+
+const NO_KEYS = reasonPattern({ code: 'KeysMissing', kind: 'emptyStore', keys: [] });
 
 const SERVER = 'server 10.0.0.1:80;\n';
 
@@ -47,12 +50,12 @@ test('a host that lost its data directory blocks its files, reports that everywh
   const near = await daemon.confetctl('put', '--wait', '/s/a/note', 'x');
   expect(near).toMatchObject({
     code: 1,
-    stderr: expect.stringContaining('s.conf: blocked: none of the keys'),
+    stderr: expect.stringMatching(`s\\.conf: blocked: ${NO_KEYS.source}`),
   });
   const far = await daemon.confetctl('put', '--wait', '/other', 'x');
   expect(far).toMatchObject({
     code: 0,
-    stderr: expect.stringMatching(/^warning: .*s\.conf: blocked: none of/),
+    stderr: expect.stringMatching(`^warning: .*s\\.conf: blocked: ${NO_KEYS.source}`),
   });
   expect(file()).toBe(SERVER);
 
@@ -64,14 +67,16 @@ test('a host that lost its data directory blocks its files, reports that everywh
   );
   await daemon.confetctl('del', '--prefix', '/s');
   await eventually(() => expect(file()).toBe('\n'));
-  await eventually(() => expect(daemon.process.output).toContain('none of the keys that the template of'));
+  await eventually(() =>
+    expect(daemon.process.output).toMatch(reasonPattern({ code: 'KeysDeleted', keys: [] })),
+  );
   await daemon.stop();
 });
 
 test('render accept --all and --accept-source release the blocked files', async () => {
   const { directory, file } = await wipedHost();
   const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
-  await eventually(() => expect(daemon.process.output).toContain('none of the keys'));
+  await eventually(() => expect(daemon.process.output).toMatch(NO_KEYS));
   expect((await daemon.confetctl('render', 'accept', '--all')).stdout).toMatch(
     new RegExp(`accepted:\\s+${directory}/s.conf\n`),
   );

@@ -1,9 +1,13 @@
 // The table in docs/reference/exit-codes.md, with real processes.
+
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { RunningCommand } from '../../support/confetctl.js';
 import { Daemon, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+import { ANY, reasonPattern } from '../../support/reasons.js';
+
+const NOT_RUNNING = reasonPattern({ code: 'NotRunning', service: ANY, detail: ANY });
 
 const resource = (name: string, more = ''): string =>
   `[template]\nsrc = "${name}.tmpl"\ndest = "${name}.out"\nkeys = ["/${name}"]\n${more}\n`;
@@ -133,7 +137,7 @@ describe('a daemon', () => {
   });
 
   test('a stopped service is named, and fails --strict', async () => {
-    const stopped = expect.stringContaining('It reads the file when it starts');
+    const stopped = expect.stringMatching(NOT_RUNNING);
     expect(await run('put --wait /app/v 1')).toMatchObject({ code: 0, stderr: stopped });
     expect(await run('put --wait --strict /app/v 2')).toMatchObject({ code: 1, stderr: stopped });
     expect(readFileSync(join(directory, 'app.out'), 'utf8')).toBe('2\n');
@@ -150,13 +154,13 @@ describe('a daemon', () => {
     });
     expect(await run('put --wait --strict /lone/v 2')).toMatchObject({
       code: 1,
-      stderr: expect.stringContaining('check skipped'),
+      stderr: expect.stringMatching(reasonPattern({ code: 'CheckSkipped', program: ANY })),
     });
   });
 });
 
 test.each([
-  ['--onetime --backend file --file keys.json', { app: { v: 1 } }, 0, 'It reads the file when it starts'],
+  ['--onetime --backend file --file keys.json', { app: { v: 1 } }, 0, NOT_RUNNING],
   ['validate --mock keys.json', { web: { mod: 1 } }, 0, 'no file or hook reads "/web/mod"'],
   ['validate --mock keys.json', { web: { servers: { a: 'http' } } }, 1, 'skipped "/web/servers/a"'],
 ])('confetd %s with %j exits with %i, and fails with --strict', async (command, keys, code, message) => {
@@ -167,9 +171,6 @@ test.each([
     [['--strict'], 1],
   ] as const) {
     const result = await runConfetd([...command.split(' '), '--confdir', '.', ...flags], { cwd });
-    expect([result.code, result.stdout + result.stderr]).toEqual([
-      expected,
-      expect.stringContaining(message),
-    ]);
+    expect([result.code, result.stdout + result.stderr]).toEqual([expected, expect.stringMatching(message)]);
   }
 });

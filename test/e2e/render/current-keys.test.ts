@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { run } from '../../support/child.js';
 import { eventually, runConfetctl } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
+import { reasonText } from '../../support/reasons.js';
 import { ctl, setUp } from './etcd-host.js';
 
 describe.skipIf(!peer('etcd') || !peer('etcdutl'))('with a real etcd', { timeout: 90_000 }, () => {
@@ -42,7 +43,9 @@ describe.skipIf(!peer('etcd') || !peer('etcdutl'))('with a real etcd', { timeout
         daemon = start(args);
       }
       await Promise.all([shows('a.log', ':replaced'), shows('b.log', ':replaced')]);
-      await eventually(() => expect(daemon.output).toContain('lost data since the file was rendered'));
+      await eventually(() =>
+        expect(daemon.output).toContain(reasonText({ code: 'SourceChanged', kind: 'lostRevision' })),
+      );
       expect(readFileSync(`${cwd}/v`, 'utf8')).toBe('new');
       await runConfetctl(['render', 'accept', '--all']);
       await shows('v', 'old');

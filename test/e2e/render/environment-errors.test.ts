@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+import { checkFailed } from '../../support/reasons.js';
 
 /** Returns the errors of a one-shot that fails. */
 async function errorsOf(template: string, settings: string, backends = ['env']): Promise<string> {
@@ -57,6 +58,6 @@ test('the advice for a missing key begins with its variable', async () => {
 
 test('a one-shot reports a repeated check once, and ends by saying that the command is not run', async () => {
   const errors = await errorsOf('a', 'check_cmd = "false {{.src}}"');
-  expect(errors.match(/Config check failed/g)).toHaveLength(1);
+  expect(errors.match(new RegExp(checkFailed(), 'g'))).toHaveLength(1);
   expect(errors).toMatch(/confetd: true was not started, because of the errors above\n$/);
 });

@@ -2,6 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { Daemon, eventually, runConfetd, scratch, writeFiles } from '../../support/daemon.js';
+import { checkFailed } from '../../support/reasons.js';
 
 const RECIPE = `check_cmd = "grep -q '^good' {{src}}"
 proof = { exit = true }
@@ -28,7 +29,7 @@ test('a host’s own recipe takes effect at once, and its last valid version sur
   let number = 2;
   await eventually(async () => {
     const { stderr } = await daemon.confetctl('put', '--wait', '/app', `bad ${number++}`);
-    expect(stderr).toContain('Config check failed');
+    expect(stderr).toContain(checkFailed());
   });
   const kept = readFileSync(out, 'utf8');
 
@@ -40,7 +41,7 @@ test('a host’s own recipe takes effect at once, and its last valid version sur
   await daemon.stop();
   await daemon.restart();
   const result = await daemon.confetctl('put', '--wait', '/app', 'bad');
-  expect(result.stderr).toContain('Config check failed');
+  expect(result.stderr).toContain(checkFailed());
   expect(result.stderr).toContain(error);
   expect(readFileSync(out, 'utf8')).toBe(kept);
   await daemon.confetctl('put', '--wait', '/app', 'good');

@@ -10,6 +10,7 @@ import {
   spawnConfetd,
   writeFiles,
 } from '../../support/daemon.js';
+import { checkFailed } from '../../support/reasons.js';
 
 /** Creates two resources: one for /wait/a, whose check waits for the file `go`, and one for /wait/b. */
 function createConfdir(): string {
@@ -65,7 +66,7 @@ test('render wait covers the latest and earlier revisions, failures and timeouts
   await daemon.confetctl('put', '--wait', '/wait/b', '2');
   const failed = await daemon.confetctl('render', 'wait');
   expect(failed.code).toBe(1);
-  expect(failed.stderr).toContain(`${dest}: Config check failed: exit 1`);
+  expect(failed.stderr).toContain(`${dest}: ${checkFailed('exit 1')}`);
   expect(failed.stderr).toContain('1 file could not be brought to revision 6');
   expect((await daemon.confetctl('render', 'wait', '7', '--timeout', '50ms')).stderr).toContain(
     'the renderer has the keys of revision 6',

@@ -10,6 +10,7 @@ import {
   waitForFile,
   writeFiles,
 } from '../../support/daemon.js';
+import { checkFailed } from '../../support/reasons.js';
 
 function createConfdir(): string {
   const directory = scratch();
@@ -71,7 +72,7 @@ describe('confetctl render why', () => {
     await daemon.confetctl('put', '--wait', '/prod/web/port', '99');
     const failed = (await daemon.confetctl('render', 'why', dest)).stdout;
     expect(failed).toContain(
-      `${dest}: failed; it has revision 5, the keys are at 6\n  because     Config check failed: exit 1`,
+      `${dest}: failed; it has revision 5, the keys are at 6\n  because     ${checkFailed('exit 1')}`,
     );
     expect(failed).toMatch(
       /^ {2}put {9}\/prod\/web\/port {2}revision 6, by anonymous .*\n {2}then {8}failed at revision 6, .*\n {2}lines {7}1 added, 1 removed\n {2}check {7}grep .* exit 1, .*\nbefore that, at revision 5:\n {2}verify /m,

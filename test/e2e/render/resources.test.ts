@@ -14,6 +14,7 @@ import { describe, expect, test } from 'vitest';
 import { type Result, run } from '../../support/child.js';
 import { Daemon, eventually, runConfetd, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
 import { CONFETD } from '../../support/programs.js';
+import { ANY, reasonPattern } from '../../support/reasons.js';
 
 const isRoot = process.getuid?.() === 0;
 
@@ -269,7 +270,9 @@ dest = "${directory}/b.out"
     expect(both()).toBe('1\n1\n');
     await daemon.confetctl('del', '/b');
     const blocked = await daemon.confetctl('put', '--wait', '/a', '2');
-    expect(blocked.stderr).toContain('its group waits for');
+    expect(blocked.stderr).toMatch(
+      reasonPattern({ code: 'GroupBlocked', by: ANY, cause: { code: 'TemplateFailed', detail: ANY } }),
+    );
     expect(both()).toBe('1\n1\n');
     const accepted = await daemon.confetctl('put', '--wait', '/b', '2');
     expect(accepted.code).toBe(0);

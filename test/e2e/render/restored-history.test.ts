@@ -2,6 +2,7 @@ import { readFileSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { Daemon, eventually, runConfetctl, scratch, writeFiles } from '../../support/daemon.js';
+import { reasonText } from '../../support/reasons.js';
 
 /** The defaults of `snapshot restore`. */
 const advertise = { client: 'http://localhost:2379', peer: 'http://localhost:2380' };
@@ -35,7 +36,7 @@ test('files are blocked after a restore, even if the store’s revision soon exc
   await writer.stop();
 
   await daemon.restart();
-  const reason = 'the store was restored from a snapshot since the file was rendered from its revision 3';
+  const reason = reasonText({ code: 'SourceChanged', kind: 'restored', revision: 3 });
   await eventually(() => expect(daemon.process.output).toContain(reason));
   expect(file()).toBe('new\n');
   await daemon.confetctl('render', 'accept', '--all');

@@ -3,6 +3,7 @@ import { dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { Daemon, runConfetctl, runConfetd, scratch, waitForFile, writeFiles } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
+import { reasonText } from '../../support/reasons.js';
 
 /** The PATH of an ordinary user of Debian, which lacks /usr/sbin. */
 const env = { PATH: `${dirname(process.execPath)}:/usr/local/bin:/usr/bin:/bin` };
@@ -53,7 +54,7 @@ describe.skipIf(peer('nginx') === undefined)('with nginx outside of PATH', () =>
 });
 
 test.each([
-  ['--demo', 'note', 'check skipped: no-such-program is not installed'],
+  ['--demo', 'note', reasonText({ code: 'CheckSkipped', program: 'no-such-program' })],
   ['--sync-only', 'warning', 'check skipped: --sync-only runs no commands'],
 ])(
   'with %s, put --wait and the status show a skipped check, also after a restart',

@@ -2,11 +2,13 @@ import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { chmodSync, chownSync, existsSync, readdirSync, readFileSync, statSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { certificateText } from '../../../src/render/model/reasons/certificates.js';
 import { run } from '../../support/child.js';
 import { Daemon, eventually, runConfetd, scratch, withArguments, writeFiles } from '../../support/daemon.js';
 import { CAN_ISOLATE } from '../../support/isolated-host.js';
 import { peer } from '../../support/peers.js';
 import { CONFETCTL, CONFETD, inShell } from '../../support/programs.js';
+import { checkFailed } from '../../support/reasons.js';
 
 const AS_USER = ['--reuid=61001', '--regid=61001', '--clear-groups'];
 const HAS_USER_NAMESPACES =
@@ -260,7 +262,10 @@ describe.skipIf(!CAN_ISOLATE || peer('nginx') === undefined)('checks of proposed
     });
     const output = await validate({ isRoot: true, hasNamespaces: false }, cwd, {});
     expect(output).toMatch(
-      /plain: Config check failed: .*a\s+65534\s+65534\n.*secret is unchecked: it is sensitive/s,
+      new RegExp(
+        `plain: ${checkFailed()}.*a\\s+65534\\s+65534\\n.*secret is unchecked: it is sensitive`,
+        's',
+      ),
     );
   });
 
@@ -358,7 +363,7 @@ describe.skipIf(!CAN_ISOLATE || peer('nginx') === undefined)('checks of proposed
     const passed = { check: { result: 'PASSED' } };
     expect(await (await check(pair)).json()).toMatchObject({ host: 'web1', files: [passed, passed] });
     const mismatch = await (await check({ ...pair, key: keyPair().key })).text();
-    expect(mismatch).toMatch(/"FAILED".*don't belong together/);
+    expect(mismatch).toMatch(new RegExp(`"FAILED".*${certificateText({ kind: 'mismatch' })}`));
     // Only nginx finds this, and its output may quote the file.
     const garbage = await (await check({ ...pair, key: 'not a key' })).text();
     expect(garbage).toMatch(/"FAILED".*redacted/);

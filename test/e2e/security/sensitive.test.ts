@@ -16,11 +16,13 @@ import {
 } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
 import { CONFETCTL, CONFETD, inShell } from '../../support/programs.js';
+import { checkFailed, exited, reasonText, reloadFailed } from '../../support/reasons.js';
 import { hasTerminals, onTerminal, pidOf } from '../../support/terminal.js';
 import { replayServer } from '../../unit/render/backends/replay-server.js';
 import { asUser } from '../recipes/as-user.js';
 
 /** Occurs in every secret of these tests, and nowhere else. */
+const HOOK_FAILED = reasonText({ code: 'HookFailed', detail: '', output: '' });
 const MARKER = 'hunter2';
 
 const combinedOutput = ({ stdout, stderr }: Result): string => stdout + stderr;
@@ -190,10 +192,11 @@ command = "cat; exit 3"
     const failed = await put('/secret/line', `${MARKER}-directive on;`);
     expect(failed.code).toBe(1);
     expect(combinedOutput(failed)).toContain(`nginx.conf:5: unknown directive "${MARKER}-directive"`);
-    await reported('Config check failed');
+    await reported(checkFailed());
     const found = await expectNoLeak();
-    const redacted =
-      /Config check failed: exit 1: nginx\.conf:5: \[redacted \w+: see confetctl render why --reveal \S+nginx\.conf]/;
+    const redacted = new RegExp(
+      `${checkFailed('exit 1')}: nginx\\.conf:5: \\[redacted \\w+: see confetctl render why --reveal \\S+nginx\\.conf]`,
+    );
     for (const name of ['log', 'status', 'get --prefix /_confetd/']) expect(found[name]).toMatch(redacted);
     expect(await why(file, '--reveal')).toContain(`5 | ${MARKER}-directive on;`);
   });
@@ -216,7 +219,7 @@ command = "cat; exit 3"
       `${MARKER}-proxied on;`,
     ];
     const failed = combinedOutput(await runConfetctl(through));
-    expect(failed).toContain('Config check failed: exit 1: nginx.conf:5: [redacted');
+    expect(failed).toContain(checkFailed('exit 1: nginx.conf:5: [redacted'));
     expect(failed).not.toContain(MARKER);
   });
 
@@ -238,7 +241,7 @@ command = "cat; exit 3"
       '/secret/line',
       `${MARKER}-nobody on;`,
     );
-    expect(failed).toContain('Config check failed: exit 1: nginx.conf:5: [redacted');
+    expect(failed).toContain(checkFailed('exit 1: nginx.conf:5: [redacted'));
     expect(failed).not.toContain(MARKER);
     expect(await asNobody('render', 'why', '--reveal', file)).toContain('--reveal is for root');
   });
@@ -257,7 +260,9 @@ command = "cat; exit 3"
     const failed = await put('/public/line', '# quote');
     expect(combinedOutput(failed)).toContain(`${MARKER}-of-host`);
     const { status } = await expectNoLeak();
-    expect(status).toContain('verify failed, the file was rolled back: exit 1: [redacted');
+    expect(status).toContain(
+      reasonText({ code: 'VerifyFailed', ...exited(1, '[redacted'), rolledBack: true }),
+    );
     await put('/public/line', '');
   });
 
@@ -281,11 +286,11 @@ command = "cat; exit 3"
     expect(combinedOutput(await put('/app/password', `"${MARKER}-unloaded"`))).toContain(
       `${MARKER}-unloaded`,
     );
-    expect((await expectNoLeak()).log).toContain('reload failed: exit 7: [redacted');
+    expect((await expectNoLeak()).log).toContain(reloadFailed(7, '[redacted'));
     // The file is written, and only the hook fails.
     const good = await put('/app/password', `"${MARKER}-good"`);
     expect(good).toMatchObject({ code: 1, stdout: expect.stringContaining('app.json') });
-    expect(good.stderr).toContain('hook failed: exit 3: [redacted');
+    expect(good.stderr).toContain(reasonText({ code: 'HookFailed', ...exited(3, '[redacted') }));
     expect(good.stderr).not.toMatch(new RegExp(`app\\.json|${MARKER}`));
     writeFileSync(app, `${MARKER}-by-hand\n`);
     await eventually(async () =>
@@ -293,7 +298,7 @@ command = "cat; exit 3"
     );
     // The diff comes with the next poll, since a request for the status starts no reconcile.
     await eventually(async () => expect(await why(app, '--reveal')).toContain(`-${MARKER}-by-hand`));
-    expect((await expectNoLeak()).log).toContain('hook failed');
+    expect((await expectNoLeak()).log).toContain(HOOK_FAILED);
   }, 60_000);
 
   test('with authentication, a user who may read only the file’s keys sees no secret of its host', async () => {
@@ -342,7 +347,7 @@ describe('which files are sensitive', () => {
     const result = await runConfetd(['env', '--onetime', '--confdir', directory], {
       env: { PASSWORD: MARKER },
     });
-    expect(combinedOutput(result)).toContain('Config check failed: exit 1');
+    expect(combinedOutput(result)).toContain(checkFailed('exit 1'));
     return !combinedOutput(result).includes(MARKER);
   }
 
@@ -394,7 +399,7 @@ describe('which files are sensitive', () => {
     await daemon.printed(/a\.tmpl:1:\d+: executing .*\[redacted/);
     await daemon.printed(/b\.hbs:1:\d+: .*\/kv\/db\/password.*key does not exist: ….*\[redacted/);
     vault.play(secret(`${MARKER}-2`));
-    await daemon.printed(/hook failed/);
+    await daemon.printed(HOOK_FAILED);
     expect(daemon.output).not.toContain(MARKER);
   });
 });
@@ -443,7 +448,7 @@ describe('a sensitive file on the command line', () => {
       cwd,
     });
     expect(combinedOutput(result)).toContain(
-      'reload failed: exit 1: [redacted: repeat this command with --reveal]',
+      reloadFailed(1, '[redacted: repeat this command with --reveal]'),
     );
     expect(combinedOutput(result)).not.toContain(MARKER);
   });

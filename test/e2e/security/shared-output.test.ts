@@ -1,5 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { Daemon, scratch, writeFiles } from '../../support/daemon.js';
+import { checkFailed } from '../../support/reasons.js';
 
 test('no method shows a user the output of a command that also reads a file of others', async () => {
   const cwd = scratch();
@@ -35,5 +36,5 @@ test('no method shows a user the output of a command that also reads a file of o
   expect(await as('ann:a', 'put --check /a/value bad2')).not.toContain('hunter2');
   expect(await as('root:r', 'render status')).toContain('hunter2');
   // Nothing in conf.d says that this command reads another file.
-  expect(await as('ann:a', 'put --wait /alone/value bad')).toContain('Config check failed');
+  expect(await as('ann:a', 'put --wait /alone/value bad')).toContain(checkFailed());
 });

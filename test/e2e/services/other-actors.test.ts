@@ -13,6 +13,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { eventually } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
+import { ANY, reasonPattern } from '../../support/reasons.js';
 import { serviceOf, site, startSites } from './nginx-sites.js';
 
 const reportsDrift = (directory: string) => ({ a: `${serviceOf(directory)}\non_drift = "report"` });
@@ -149,8 +150,8 @@ describe.skipIf(peer('nginx') === undefined)('with an nginx that others work on 
     renameSync(`${sites.dest('a')}.new`, sites.dest('a'));
     const path = await eventually(async () => {
       const { stdout } = await sites.daemon.confetctl('render', 'status');
-      expect(stdout).toContain('the edit is kept as');
-      return /the edit is kept as\s+(\S+)/.exec(stdout)?.[1] ?? '';
+      expect(stdout).toMatch(reasonPattern({ code: 'EditOverwritten', path: ANY }));
+      return /\S+\.edit\.\d+/.exec(stdout)?.[0] ?? '';
     });
     expect([sites.read('a'), readFileSync(path, 'utf8')]).toEqual([site('a', '1'), edited]);
     await eventually(() => expect(sites.daemon.process.output).toContain(path));

@@ -3,6 +3,10 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Child } from '../../support/child.js';
 import { Daemon, eventually, scratch, writeFiles } from '../../support/daemon.js';
+import { reasonText } from '../../support/reasons.js';
+
+const notInEffect = (detail: string): string =>
+  reasonText({ code: 'RestartRequired', service: 'app', detail });
 
 /** A service that adds the lines of its file to its state at each reload, and forgets them only when it is restarted. */
 const SERVICE = `cd "$(dirname "$0")"
@@ -64,10 +68,10 @@ test('a change that the service doesn’t take is not in effect until it is rest
   expect(await put('alice\nbob')).toMatchObject({ code: 0, stderr: '' });
   expect(await put('bob')).toMatchObject({
     code: 1,
-    stderr: expect.stringContaining('not in effect: app: alice'),
+    stderr: expect.stringContaining(notInEffect('alice')),
   });
   expect(readFileSync(path('app.conf'), 'utf8')).toBe('bob\n');
-  await eventually(() => expect(daemon.process.output).toContain('not in effect: app: alice'));
+  await eventually(() => expect(daemon.process.output).toContain(notInEffect('alice')));
 
   await daemon.stop();
   await daemon.restart();
@@ -87,12 +91,12 @@ test('so is a rollback that it doesn’t take', async () => {
   const { code, stderr } = await put('bob\nbad');
   expect([code, stderr]).toEqual([
     1,
-    expect.stringContaining('rolled back, but that is not in effect: app: bad'),
+    expect.stringContaining(`rolled back, but that is ${notInEffect('bad')}`),
   ]);
   // The keys match the file again, but the service still doesn't.
   expect(await put('bob')).toMatchObject({
     code: 1,
-    stderr: expect.stringContaining('not in effect: app: bad'),
+    stderr: expect.stringContaining(notInEffect('bad')),
   });
   const metrics = await (await fetch(`${daemon.url}/metrics`)).text();
   expect(metrics).toMatch(/^confetd_render_resource_restart_required\{.*\} 1$/m);

@@ -3,6 +3,7 @@ import { Cluster } from '../../support/cluster.js';
 import { confetctl } from '../../support/confetctl.js';
 import { claimPort, eventually, scratch, writeFiles } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
+import { ANY, reasonPattern } from '../../support/reasons.js';
 import { NGINX, resourceFiles } from './proxies.js';
 
 /** Starts an nginx whose probe always fails, because it asks for the wrong path. */
@@ -57,7 +58,9 @@ describe.skipIf(peer('nginx') === undefined)('a rollout whose probe already fail
     await until(async () => {
       expect((await ctl('m1', 'rollout', 'status')).stdout).toMatch(/HALTED.*\n +m1: /);
       for (const name of ['m2', 'm3'])
-        expect((await ctl(name, 'render', 'status')).stdout).toContain('the rollout was halted');
+        expect((await ctl(name, 'render', 'status')).stdout).toMatch(
+          reasonPattern({ code: 'RolloutHalted', rollout: ANY, host: ANY, detail: '' }),
+        );
     });
     expect(await Promise.all(hosts.map(({ page }) => page()))).toEqual(['new', 'old', 'old']);
     const { resources } = JSON.parse((await ctl('m1', 'render', 'status', '-w', 'json')).stdout);

@@ -2,6 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CLUSTER_TEST_TIMEOUT_MS, Cluster } from '../../support/cluster.js';
 import { confetctl } from '../../support/confetctl.js';
 import { scratch, writeFiles } from '../../support/daemon.js';
+import { checkFailed } from '../../support/reasons.js';
 import { CHROMIUM, expectAccessible, openPage, POLL_OPTIONS, useBrowser } from './browser.js';
 
 useBrowser();
@@ -41,7 +42,7 @@ describe.skipIf(CHROMIUM === undefined)('a cluster', () => {
       await first.page.getByRole('heading', { name: '1 file failed on m3' }).waitFor();
       const problem = await first.page.getByRole('article').textContent();
       expect(problem).toContain('after a change of /web');
-      expect(problem).toContain('Config check failed: exit 1: odd is unknown');
+      expect(problem).toContain(checkFailed('exit 1: odd is unknown'));
       // Each host has the file in another directory. Their revisions differ although none lags, so none is shown.
       expect(await first.page.locator('.grid th[scope=col]').allInnerTexts()).toEqual(['Host', 'web.conf']);
       await expectAccessible(first.page, 'three-hosts');

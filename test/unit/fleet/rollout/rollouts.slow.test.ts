@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { blankRecord, ROLLOUTS_PREFIX } from '../../../../src/fleet/rollout/record.js';
 import { watchedSubtrees } from '../../../../src/render/confdir/index.js';
+import { ANY, reasonPattern } from '../../../support/reasons.js';
 import { resource } from '../../render/scenarios/support/rig.js';
 import { HEALTHY_FOR_MS, renderingFleet, WEB } from './rendering-fleet.js';
 
@@ -307,7 +308,16 @@ describe('a host whose service is stopped', () => {
     await fleet.change({ '/more': '2' });
     expect(fleet.files()).toEqual(['1', '1', '1']);
     const { rig } = fleet.host('a');
-    expect(rig.status('x').lastError).toContain('The file stays as it is until web runs');
+    expect(rig.status('x').lastError).toMatch(
+      reasonPattern({
+        code: 'ServiceRejected',
+        service: 'web',
+        detail: ANY,
+        output: ANY,
+        rolledBack: true,
+        awaitsStart: true,
+      }),
+    );
     rig.renderer.retry('/out/x');
     await fleet.clock.advance(HEALTHY_FOR_MS);
     expect(fleet.files()).toEqual(['1', '1', '1']);

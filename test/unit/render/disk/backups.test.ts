@@ -7,6 +7,7 @@ import { silentLog } from '../../../../src/lib/io/log.js';
 import { NodeClock } from '../../../../src/lib/node/clock.js';
 import { Backups } from '../../../../src/render/disk/backups.js';
 import { NodeRenderFiles } from '../../../../src/render/disk/node-files.js';
+import { reasonText } from '../../../support/reasons.js';
 import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
 
 const files = new NodeRenderFiles(new NodeClock(), silentLog);
@@ -78,5 +79,7 @@ it('a repair without a state directory says where the edit is', async () => {
   rig.files.put('/out/x', 'by hand');
   await rig.renderer.resync();
   expect([rig.out('x'), rig.files.text('/tmp/edits/out/x.edit.1')]).toEqual(['1', 'by hand']);
-  expect(rig.status('x').warning).toContain('the edit is kept as /tmp/edits/out/x.edit.1');
+  expect(rig.status('x').warning).toContain(
+    reasonText({ code: 'EditOverwritten', path: '/tmp/edits/out/x.edit.1' }, '/out/x'),
+  );
 });

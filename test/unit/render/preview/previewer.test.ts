@@ -5,6 +5,7 @@ import { describeReason } from '../../../../src/render/model/index.js';
 import { compareRevisions, compareWithDisk } from '../../../../src/render/preview/compare.js';
 import { Previewer, type PreviewFile } from '../../../../src/render/preview/previewer.js';
 import { readOnly } from '../../../../src/render/preview/read-only-files.js';
+import { reasonText } from '../../../support/reasons.js';
 import { MemoryFiles } from '../scenarios/support/memory-files.js';
 import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
 
@@ -96,8 +97,8 @@ describe('a preview', () => {
       resource('missing'),
     ]);
     expect(texts(files)).toEqual([
-      ['/out/few', '1', expect.stringMatching(/^min_entries is 3, but found 2/), ''],
-      ['/out/empty', ' ', expect.stringMatching(/^the text is empty \(refuse_empty\)/), ''],
+      ['/out/few', '1', reasonText({ code: 'TooFewKeys', minimum: 3, count: 2, keys: [] }, '/out/few'), ''],
+      ['/out/empty', ' ', reasonText({ code: 'EmptyOutput' }, '/out/empty'), ''],
       ['/out/form', '1 }', '', expect.stringMatching(/is not json \(output_format\)/)],
       ['/out/missing', undefined, '', '/c/templates/missing.hbs:1:1: key does not exist: /none'],
     ]);

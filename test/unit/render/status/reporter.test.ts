@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { checkFailed, reloadFailed } from '../../../support/reasons.js';
 import { Rig, resource, sourceOf } from '../scenarios/support/rig.js';
 
 const changedAt = Date.UTC(2026, 11, 23, 3, 12, 7);
@@ -59,7 +60,9 @@ test('a change that fails its check is logged with its keys, a retry only if it 
         revision: Number(value),
         because: 'put /a',
         retryInMs: expect.toSatisfy(Number.isInteger),
-        message: expect.stringMatching(/^Config check failed: exit 1\nCorrect .*\n.*render retry \/out\/x$/),
+        message: expect.stringMatching(
+          new RegExp(`^${checkFailed('exit 1')}\\nCorrect .*\\n.*render retry /out/x$`),
+        ),
       },
     ]);
   }
@@ -87,7 +90,7 @@ test('a failed reload is logged once for each change, and its success once', asy
     command: 'reload',
     dests: ['/out/x'],
     ms: 0,
-    message: expect.stringMatching(/^reload failed: exit 1: no such unit\n.*render retry \/out\/x$/),
+    message: expect.stringMatching(`^${reloadFailed(1, 'no such unit')}\n.*render retry /out/x$`),
   };
   const updated = { level: 'info', message: 'Target config /out/x has been updated' };
   expect(rig.lines.splice(0)).toMatchObject([updated, failed, updated, failed]);

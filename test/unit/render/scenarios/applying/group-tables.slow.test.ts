@@ -31,7 +31,11 @@ describe('a group', () => {
     expect(both(rig)).toEqual(['1', '1']);
     expect(rig.status('x').lastError).toContain('key does not exist: /a');
     expect(rig.status('y')).toMatchObject({ state: 'blocked' });
-    expect(rig.status('y').lastError).toMatch(/^its group waits for \/out\/x: .*key does not exist/);
+    expect(rig.status('y').status?.reason).toMatchObject({
+      code: 'GroupBlocked',
+      by: '/out/x',
+      message: expect.stringContaining('key does not exist'),
+    });
     expect(rig.files.paths('/out')).toEqual(['/out/x', '/out/y']);
     await rig.put({ '/b': '3' });
     expect(both(rig)).toEqual(['1', '1']);

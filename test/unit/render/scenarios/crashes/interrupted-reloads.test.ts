@@ -1,7 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
+import { reasonText } from '../../../../support/reasons.js';
 import type { MemoryFiles } from '../support/memory-files.js';
 import { type ManualSource, Rig, resource, sourceOf } from '../support/rig.js';
+
+const REPEATED = reasonText({ code: 'ReloadInterrupted', isRepeated: true });
 
 const RESTARTS = { reloadCmd: 'restart confetd' };
 
@@ -42,13 +45,13 @@ describe('a reload that the end of confetd interrupts', () => {
       expect(last?.status('x')).toMatchObject({
         state: 'failed',
         pending: 'reload at the next change',
-        lastError: expect.stringContaining('does the command restart confetd?'),
+        lastError: expect.stringContaining(REPEATED),
       });
-      expect(last?.log.join()).toContain('does the command restart confetd?');
+      expect(last?.log.join()).toContain(REPEATED);
       // The key is written again, with the same value: the file is as wanted, but not in use.
       const again = await last?.put({ '/a': '1' });
       const { errors } = (await last?.wait(again ?? 0, 1)) ?? {};
-      expect(errors?.join()).toContain('does the command restart confetd?');
+      expect(errors?.join()).toContain(REPEATED);
       await last?.put({ '/a': '2' });
       expect(last?.commands).toEqual(['restart confetd']);
     },

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
+import { ANY, reasonPattern } from '../../../../support/reasons.js';
 import { systemError } from '../support/memory-files.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 import { both, pair, started, WEB } from '../support/service-pair.js';
@@ -135,7 +136,12 @@ describe('a rollback that cannot be written', () => {
   it('blocks the other files of its group, says why, and releases them when it is done', async () => {
     const rig = await stalled();
     const { errors } = await rig.wait(await rig.put({ '/b': '2' }), 1);
-    expect(errors).toEqual([expect.stringMatching(/^\/out\/y: blocked: its group waits for \/out\/x/)]);
+    const blocked = reasonPattern({
+      code: 'GroupBlocked',
+      by: '/out/x',
+      cause: { code: 'TemplateFailed', detail: ANY },
+    });
+    expect(errors).toEqual([expect.stringMatching(`^/out/y: blocked: ${blocked.source}`)]);
     rig.files.fail = () => undefined;
     await rig.advance(60_000);
     expect(rig.service.running).toEqual({ x: '1', y: '2' });

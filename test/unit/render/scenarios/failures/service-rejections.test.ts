@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { ANY, reasonPattern } from '../../../../support/reasons.js';
 import { systemError } from '../support/memory-files.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 import { both, pair, started, WEB } from '../support/service-pair.js';
@@ -233,7 +234,9 @@ describe('a rejected file that can’t be replaced because the disk is full', ()
     expect(rig.service.running).toEqual({ x: '1', y: '1' });
     expect(rig.service.applied.slice(2)).toEqual(['rollback x=1 y=1']);
     expect(rig.status('x')).toMatchObject({ state: 'failed', pending: '' });
-    expect(rig.status('x').lastError).toContain('it was rolled back');
+    expect(rig.status('x').lastError).toMatch(
+      reasonPattern({ code: 'ServiceRejected', service: 'web', detail: ANY, output: ANY, rolledBack: true }),
+    );
   });
 });
 

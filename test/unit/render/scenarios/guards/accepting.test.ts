@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { reasonText } from '../../../../support/reasons.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 import { wiped } from '../support/wiped.js';
 
@@ -66,7 +67,9 @@ describe('accepting the source', () => {
     rig.source.sendSnapshot();
     await rig.renderer.idle();
     expect(rig.out('y')).toBe('3');
-    expect(rig.status('y').lastError).toContain('the keys of another cluster, c2, and this one is c3');
+    expect(rig.status('y').lastError).toContain(
+      reasonText({ code: 'SourceChanged', kind: 'otherCluster', before: 'c2', now: 'c3' }),
+    );
   });
 
   it('is suggested for each file', async () => {

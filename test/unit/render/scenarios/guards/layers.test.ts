@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { LayeredSource } from '../../../../../src/render/backends/layered/source.js';
+import { reasonPattern } from '../../../../support/reasons.js';
 import type { MemoryFiles } from '../support/memory-files.js';
 import { type ManualSource, Rig, resource, sourceOf } from '../support/rig.js';
 
@@ -25,16 +26,18 @@ function layered(keys: { defaults?: Keys; store?: Keys; secrets?: Keys }, files?
 
 describe('a layer that loses its keys blocks the file, although others have keys in the same place', () => {
   it.each([
-    ['defaults', 'the file backend'],
-    ['secrets', 'the vault backend'],
-  ] as const)('%s', async (name, named) => {
+    ['defaults', 'file'],
+    ['secrets', 'vault'],
+  ] as const)('%s', async (name, backend) => {
     const layers = layered({ defaults: { '/a/1': 'd' }, store: { '/a/2': 's' }, secrets: { '/a/3': 'v' } });
     const rig = await layers.start('*/a/*');
     layers[name].keys.clear();
     layers[name].sendSnapshot();
     await rig.renderer.idle();
     expect(rig.out('x')).toBe('d,s,v');
-    expect(rig.status('x').lastError).toContain(`${named} may have lost its data`);
+    expect(rig.status('x').lastError).toMatch(
+      reasonPattern({ code: 'KeysMissing', kind: 'vanished', keys: ['/a'], backend }),
+    );
   });
 
   it('also after a restart, but not if its keys were only overridden', async () => {

@@ -97,7 +97,7 @@ describe('an existing file whose keys the store lacks', () => {
     const rig = wiped().template('y', 'fixed');
     await rig.start(resource('x', { groupName: 'web' }), resource('y', { groupName: 'web' }));
     expect(rig.out('y')).toBeUndefined();
-    expect(rig.status('y').lastError).toContain(`its group waits for /out/x`);
+    expect(rig.status('y').status?.reason).toMatchObject({ code: 'GroupBlocked', by: '/out/x' });
     expect(rig.status('y').commands).toContain(RELEASE);
     expect(rig.events.filter(({ type }) => type === 'complete')).toEqual([]);
     await rig.put({ '/s/a': '1' });

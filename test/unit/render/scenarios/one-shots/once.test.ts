@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Resource } from '../../../../../src/render/confdir/types.js';
 import type { RenderOptions } from '../../../../../src/render/model/options.js';
 import { renderOnce } from '../../../../../src/render/once.js';
+import { reloadFailed } from '../../../../support/reasons.js';
 import { systemError } from '../support/memory-files.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 
@@ -38,7 +39,7 @@ describe('a one-shot run', () => {
     expect(result.files.map(({ dest, state, error }) => [dest, state, error])).toEqual([
       ['/out/y', 'Failed', '/c/templates/y.hbs:1:1: key does not exist: /gone'],
       ['/out/z', 'Failed', '/c/templates/z.hbs:1:1: broken'],
-      ['/out/w', 'Failed', 'reload failed: exit 2'],
+      ['/out/w', 'Failed', reloadFailed(2)],
       ['/out/x', 'UpToDate', ''],
     ]);
     expect(rig.out('x')).toBe('1');
@@ -185,7 +186,7 @@ describe('the order of a one-shot run', () => {
     const rig = new Rig({ source: sourceOf({ '/a': '1' }) }).template('up', '$/a').template('main', '$/a');
     rig.onRun = (command) => (command === 'reload' ? 1 : 0);
     const { files } = await once(rig, [up, main]);
-    expect(files.map(({ error }) => error)).toEqual(['reload failed: exit 1', 'reload failed: exit 1']);
+    expect(files.map(({ error }) => error)).toEqual([reloadFailed(1), reloadFailed(1)]);
     expect(rig.commands).toEqual(['check', 'reload']);
   });
 });

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { defaultWait } from '../../../../../src/render/confdir/reloading.js';
 import { Prng } from '../../../../../src/store/raft/prng.js';
+import { reloadFailed } from '../../../../support/reasons.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 
 const reload = { reloadCmd: 'reload' };
@@ -193,7 +194,7 @@ describe('min_reload_interval', () => {
       [2, 3].map((revision) => ({
         revision,
         files: ['/out/a'],
-        errors: ['/out/a: reload failed: exit 1'],
+        errors: [`/out/a: ${reloadFailed(1)}`],
         timedOut: false,
       })),
     );

@@ -7,6 +7,7 @@ import type {
   SlotDecision,
   SlotRequest,
 } from '../../../../../src/render/reconcile/rollout/rollout-slots.js';
+import { reasonText } from '../../../../support/reasons.js';
 import { type ManualSource, Rig, resource, sourceOf } from '../support/rig.js';
 import { SPEC } from '../support/simulated-service.js';
 
@@ -78,7 +79,9 @@ it('a change that is not in effect halts the rollout', async () => {
   const rig = await started(slots);
   rig.service.status = 'needs a restart';
   await rig.put({ '/a': '2' });
-  expect(slots.ended).toEqual([expect.stringContaining('/out/x: not in effect: web')]);
+  expect(slots.ended).toEqual([
+    expect.stringContaining(`/out/x: ${reasonText({ code: 'RestartRequired', service: 'web', detail: '' })}`),
+  ]);
 });
 
 it('a file that was blocked says that it waits for a slot, and no longer when it has it', async () => {

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { reloadFailed } from '../../../../support/reasons.js';
 import { Rig, resource, sourceOf } from '../support/rig.js';
 
 describe('answers', () => {
@@ -54,7 +55,7 @@ describe('answers', () => {
     expect(await waiting).toMatchObject({
       files: [{ dest: '/out/x', revision: 2 }],
       errors: expect.arrayContaining([
-        '/out/x: reload failed: exit 3',
+        `/out/x: ${reloadFailed(3)}`,
         '/out/y: /c/templates/y.hbs:1:1: key does not exist: /b',
       ]),
     });

@@ -1,0 +1,29 @@
+// The messages of reasons and warnings, for tests that see only text. Only one test spells out each wording.
+import { describeReason, type Reason, type Warning } from '../../src/render/model/reasons/table.js';
+
+/** As a text field of a reason, or a part of one, matches anything within a line: see {@link reasonPattern}. */
+export const ANY = '<any>';
+
+export function reasonText(reason: Reason | Warning, dest = ANY): string {
+  return describeReason(reason, dest);
+}
+
+/** Matches the message, also where confetctl has wrapped it. */
+export function reasonPattern(reason: Reason | Warning, dest = ANY): RegExp {
+  const escaped = reasonText(reason, dest).replace(/[\\^$.*+?()[\]{}|]/g, '\\$&');
+  return new RegExp(escaped.replace(/\s+/g, '\\s+').replaceAll(ANY, '.*'));
+}
+
+/** The fields of a reason that describe a failed command. */
+export function exited(code: number, output = '') {
+  return { exit: { type: 'exited', code }, output } as const;
+}
+
+/** The message of a failed check, which ends with `result`, such as `exit 1`. */
+export function checkFailed(result = ''): string {
+  return reasonText({ code: 'CheckFailed', ...exited(1, result), isLocated: true });
+}
+
+export function reloadFailed(code: number, output = ''): string {
+  return reasonText({ code: 'ReloadFailed', ...exited(code, output), rolledBack: false });
+}
