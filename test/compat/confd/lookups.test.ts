@@ -217,17 +217,22 @@ describe.skipIf(!CAN_ISOLATE || DNSMASQ === undefined)('lookups', { timeout: 120
 
   test('a supervised command starts with the file that is kept', async () => {
     const { confdir, text } = project('{{lookupIP "app.test"}}');
-    writeFiles(confdir, { out: 'servers' });
     const command = [
       'sh',
       '-c',
       'echo "running with $(cat "$0")"; exec sleep infinity',
       join(confdir, 'out'),
     ];
-    const daemon = host.spawn(0, [...CONFETD, '--backend', 'env', '--confdir', confdir, '--', ...command]);
-    await daemon.printed('running with servers');
-    expect(text()).toBe('servers');
-    await daemon.end('SIGTERM');
+    const runUntilStarted = async (): Promise<void> => {
+      const daemon = host.spawn(0, [...CONFETD, '--backend', 'env', '--confdir', confdir, '--', ...command]);
+      await daemon.printed('running with [10.0.0.1]');
+      await daemon.end('SIGTERM');
+    };
+    const server = await nameServer('--local=/#/', '--host-record=app.test,10.0.0.1');
+    await runUntilStarted();
+    await server.end('SIGTERM');
+    await runUntilStarted();
+    expect(text()).toBe('[10.0.0.1]');
   });
 
   test('a daemon keeps the servers during an outage, fails --strict, and recovers by itself', async () => {

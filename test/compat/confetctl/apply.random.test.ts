@@ -230,7 +230,7 @@ describe.skipIf(!peers('etcd'))('export and apply against a real etcd', () => {
   test.each([
     ['app:\n  a: 1\n  a: 2\n', ':3:3: "a" is already in line 2'],
     ['app: 1\napp/a: 2\n', ': the key "/app" has both a value and children'],
-    ['# nothing\n', ' is empty'],
+    ['# nothing\n', ' has no values'],
     ['other: 1\n', ': the key "/other" is not under --prefix /app'],
     ['_confetd: {a: 1}\n', ': the key "/_confetd/a" is reserved'],
   ])('the file %j is refused', async (text, message) => {

@@ -76,7 +76,7 @@ describe.skipIf(!canBootHosts()).each(SUITES)('the package on one host of %s', (
     await host.sh('systemctl restart confetd; confetctl put --wait --strict /shop/port 8081');
     expect(await host.sh('curl -so /dev/null -w "%{http_code}" http://127.0.0.1:8081')).toBe('502');
     expect(await host.sh('cat /root/keys.log')).toContain('/shop/port\n');
-    await host.sh('rm /etc/confetd/conf.d/{shop,log}.toml; systemctl restart confetd');
+    await host.sh('rm keys.log /etc/confetd/conf.d/{shop,log}.toml; systemctl restart confetd');
   });
 
   test('a put reaches nginx', async () => {

@@ -293,6 +293,7 @@ describe('defaults', () => {
       ['hook.on_unchanged', '`"skip"`'],
       ['hook.timeout', '`"60s"`'],
       ['hook.once', '`"host"`'],
+      ['hook.batch', '`false`'],
       ['hook.after_files', '`false`'],
       ['register.prefix', '`""`'],
       ['register.ttl', '`"10s"`'],

@@ -36,9 +36,9 @@ const page = async (): Promise<string> =>
   (await fetch(`http://127.0.0.1:${port}/`, { headers: { connection: 'close' } })).text();
 const good = (text: string): string => `return 200 "${text}";`;
 
-/** A CONFDIR for one fragment of nginx. Its verification doesn't end while the file `hold` exists. */
+/** A CONFDIR for one fragment of nginx. The verification of a change doesn't end while the file `hold` exists. */
 function confdir(name: string, sites = 'sites'): void {
-  const verify = `while [ -e ${at('hold')} ]; do touch ${at('held')}; sleep 0.05; done; ${peer('nginx')} -t -q -p ${directory} -c ${at('nginx.conf')}`;
+  const verify = `while [ -e ${at('hold')} ] && ! grep -q first ${at('sites/a.conf')}; do touch ${at('held')}; sleep 0.05; done; ${peer('nginx')} -t -q -p ${directory} -c ${at('nginx.conf')}`;
   writeFiles(at(name), {
     'templates/a.tmpl': '{{getv "/a/file"}}',
     'conf.d/a.toml': `[template]\nsrc = "a.tmpl"\ndest = "${at(sites)}/a.conf"\nkeys = ["/a"]\nverify_cmd = "${verify}"\nservice = ${NGINX.service(directory)}\n`,
