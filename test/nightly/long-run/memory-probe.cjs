@@ -16,7 +16,7 @@ async function measure(connect) {
   const session = new Session();
   connect(session);
   await session.post('HeapProfiler.collectGarbage');
-  const { result } = await session.post('Runtime.evaluate', { expression: `(${usedBytes})()` });
+  const { result } = await session.post('Runtime.evaluate', { expression: `(${usedBytes.toString()})()` });
   session.disconnect();
   return result.value;
 }
