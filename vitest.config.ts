@@ -11,6 +11,7 @@ process.env.CONFETD_BCRYPT_COST = '4';
 
 // A test's path says when it runs: see "Tests" in docs/CONTRIBUTING.md.
 const SLOW_UNIT = 'test/unit/**/*.slow.test.ts';
+const ALONE = 'test/{e2e,compat}/**/*.alone.*test.ts';
 
 /** The settings of tests that start real processes. */
 const WITH_PROCESSES = {
@@ -44,7 +45,8 @@ export default defineConfig({
     projects: [
       { name: 'unit', include: ['test/unit/**/*.test.ts'], exclude: [SLOW_UNIT] },
       { name: 'slow-unit', include: [SLOW_UNIT] },
-      { name: 'system', include: ['test/{e2e,compat}/**/*.test.ts'], ...WITH_PROCESSES },
+      { name: 'system', include: ['test/{e2e,compat}/**/*.test.ts'], exclude: [ALONE], ...WITH_PROCESSES },
+      { name: 'alone', include: [ALONE], maxWorkers: 1, sequence: { groupOrder: 1 }, ...WITH_PROCESSES },
       { name: 'sim', include: ['test/sim/**/*.test.ts'] },
       { name: 'nightly', include: ['test/nightly/**/*.test.ts'], ...WITH_PROCESSES },
     ].map((test) => ({ extends: true, test })),
