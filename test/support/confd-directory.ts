@@ -2,12 +2,6 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { runConfetd, scratch, spawnConfetd, waitForFile, writeFiles } from './daemon.js';
-import { ANY, reasonPattern } from './reasons.js';
-
-const VANISHED = reasonPattern(
-  { code: 'KeysMissing', kind: 'vanished', keys: [ANY], backend: ANY },
-  `${ANY}app.out`,
-);
 
 /** Creates a typical confd configuration directory, with one resource that renders the keys under /app. */
 export function confdir(resource = '', extra: Readonly<Record<string, string>> = {}): string {
@@ -46,4 +40,4 @@ export function daemonIn(
 }
 
 /** The log message for a file that is blocked because its source may have lost the keys. */
-export const KEYS_LOST = new RegExp(`${VANISHED.source}.*(render accept|--accept-source)`);
+export const KEYS_LOST = /weren't seen being deleted.*app\.out is kept .*(render accept|--accept-source)/;

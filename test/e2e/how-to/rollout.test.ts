@@ -23,7 +23,7 @@ function onAnyHost(status: string): string {
   return status
     .replace(/\s+/g, ' ')
     .replace(/\b[ab](: \S+| alone)/g, 'HOST')
-    .replace(/(?<=the probe failed).*(?=It is tried)/, ' ');
+    .replace(/(?<=the probe failed).*(?=This content)/, ' ');
 }
 
 /** Starts a host with the page's resource and an nginx of its own, which is unhealthy if the backend is `wrong`. */

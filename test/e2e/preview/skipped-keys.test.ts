@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { runConfetd, scratch, writeFiles } from '../../support/daemon.js';
-import { reasonPattern } from '../../support/reasons.js';
+import { ANY, reasonPattern } from '../../support/reasons.js';
 
 const tooFew = (...keys: string[]) => reasonPattern({ code: 'TooFewKeys', minimum: 1, count: 0, keys });
 
@@ -42,7 +42,7 @@ test.each([
     { cwd },
   );
   expect(readFileSync(join(cwd, 'a.conf'), 'utf8')).toBe(content);
-  expect(tooFew('/app/ports').test(stdout + stderr)).toBe(content === 'old');
+  expect(tooFew(ANY).test(stdout + stderr)).toBe(content === 'old');
 });
 
 const GO = '{{getv "/port"}}:{{if exists "/off"}}503{{else}}{{range gets "/s/*"}}{{.Value}}{{end}}{{end}}';

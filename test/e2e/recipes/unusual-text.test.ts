@@ -1,3 +1,4 @@
+// Runs the recipes' commands on valid files with text that a shell or its tools might interpret.
 import { spawnSync } from 'node:child_process';
 import { generateKeyPairSync } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
@@ -6,7 +7,6 @@ import { describe, expect, test } from 'vitest';
 import { substituteDest, substitutePrevious } from '../../../src/lib/subprocess/index.js';
 import { type FilledRecipe, fillRecipe } from '../../../src/render/confdir/recipes/fill.js';
 import { shippedRecipes } from '../../../src/render/confdir/recipes/recipes.js';
-import { certificateText } from '../../../src/render/model/reasons/certificates.js';
 import { verifyCommands } from '../../../src/render/reconcile/index.js';
 import { scratch, writeFiles } from '../../support/daemon.js';
 import { peer } from '../../support/peers.js';
@@ -66,7 +66,7 @@ describe.skipIf(peer('apache2') === undefined)('apache2 gets only the certificat
     };
     expect(verify(WRONG_KEY)).toEqual({
       status: 1,
-      output: expect.stringContaining(certificateText({ kind: 'mismatch' })),
+      output: expect.stringContaining("don't belong together"),
     });
     expect(verify(PAIR.key)).toMatchObject({ status: 0 });
   });

@@ -9,13 +9,15 @@ const NO_KEYS = reasonPattern({ code: 'KeysMissing', kind: 'emptyStore', keys: [
 const SERVER = 'server 10.0.0.1:80;\n';
 
 /** Creates a host that has a file from an earlier daemon, but has lost its data directory. */
-async function wipedHost(): Promise<{ readonly directory: string; readonly file: () => string }> {
+async function wipedHost(
+  ...args: readonly string[]
+): Promise<{ readonly directory: string; readonly file: () => string }> {
   const directory = scratch();
   writeFiles(directory, {
     'templates/s.tmpl': '{{range gets "/s/*"}}server {{.Value}};{{end}}\n',
     'conf.d/s.toml': `[template]\nsrc = "s.tmpl"\ndest = "${directory}/s.conf"\nkeys = ["/s"]\n`,
   });
-  const before = await Daemon.start({ cwd: directory, args: ['--confdir', directory] });
+  const before = await Daemon.start({ cwd: directory, args: ['--confdir', directory, ...args] });
   expect((await before.confetctl('put', '--wait', '/s/a', '10.0.0.1:80')).code).toBe(0);
   await before.stop();
   rmSync(before.dataDir, { recursive: true });
@@ -25,10 +27,10 @@ async function wipedHost(): Promise<{ readonly directory: string; readonly file:
 }
 
 test('a host that lost its data directory blocks its files, reports that everywhere, and resumes with the first key', async () => {
-  const { directory, file } = await wipedHost();
+  const { directory, file } = await wipedHost('--', 'sleep', '600');
   const command = ['--', 'sh', '-c', `echo started > ${directory}/started; exec sleep 600`];
   const daemon = await Daemon.start({ cwd: directory, args: ['--confdir', directory, ...command] });
-  // A supervised command starts with the existing file.
+  // A supervised command starts with the file of its last run.
   await waitForFile(join(directory, 'started'), (text) => text !== '');
   expect(file()).toBe(SERVER);
   const { stdout: status } = await daemon.confetctl('render', 'status', '-w', 'json');
@@ -47,7 +49,7 @@ test('a host that lost its data directory blocks its files, reports that everywh
     expect.stringContaining('\tblocked\tKeysMissing'),
   ]);
 
-  const near = await daemon.confetctl('put', '--wait', '/s/a/note', 'x');
+  const near = await daemon.confetctl('del', '--wait', '/s/a');
   expect(near).toMatchObject({
     code: 1,
     stderr: expect.stringMatching(`s\\.conf: blocked: ${NO_KEYS.source}`),
