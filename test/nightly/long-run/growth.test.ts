@@ -10,7 +10,7 @@ const ROUNDS = 30;
 /** The rounds in which modules are loaded and caches fill. */
 const WARM_UP_ROUNDS = 10;
 /** A bound for a run that hangs. The amount of work is fixed, so a busy machine only takes longer. */
-const TIMEOUT_MS = 45 * 60_000;
+const TIMEOUT_MS = 15 * 60_000;
 
 /** Per round. Memory can't stay quite level, because two bounded histories still fill after the warm-up. */
 const MAX_GROWTH: Usage = {
@@ -36,9 +36,18 @@ const MAX_GROWTH: Usage = {
  * The median growth in the rounds after the warm-up. A leak shows in most rounds, since all do the same work. A temporary
  * file, or the series of an error that occurs for the first time, shows in only one.
  */
-function growth(values: readonly number[]): number {
+function medianGrowth(values: readonly number[]): number {
   const steps = values.map((value, round) => value - (values[round - 1] ?? 0)).slice(WARM_UP_ROUNDS);
   return steps.toSorted((a, b) => a - b)[(steps.length - 1) >> 1] ?? Number.NaN;
+}
+
+/**
+ * The growth per round of the lowest value, from the first half of the rounds after the warm-up to the second. The store
+ * frees some memory only about once a minute, so its memory rises in most rounds even without a leak.
+ */
+function growthOfMinimum(values: readonly number[]): number {
+  const half = (ROUNDS - WARM_UP_ROUNDS) / 2;
+  return (Math.min(...values.slice(-half)) - Math.min(...values.slice(WARM_UP_ROUNDS, -half))) / half;
 }
 
 it.skipIf(!peers('nginx', 'haproxy'))(
@@ -67,6 +76,7 @@ it.skipIf(!peers('nginx', 'haproxy'))(
 
     const leader = await cluster.leader();
     for (const quantity of Object.keys(MAX_GROWTH) as (keyof Usage)[]) {
+      const growth = quantity === 'storeMemoryKib' ? growthOfMinimum : medianGrowth;
       for (const [member, history] of histories) {
         const values = history.map((usage) => usage[quantity]);
         const label = `${quantity} of ${member.name} (${member === leader ? 'leader' : 'follower'})`;
