@@ -74,7 +74,7 @@ export async function planChange(
   // The driver's analysis covers only the recipe's main way of reloading. A role with another way rules out a runtime
   // update, and a reload before the check.
   const isPlain = mayUpdate && loads.every((load) => loadKey(load.spec) === loadKey(spec));
-  // These two also start a service whose crash can't be told from a stop.
+  // A retry by hand and a rollback also start a service whose crash can't be told from a stop.
   const recovers = change.isRequested === true || (isRollback && service.wasStopped !== true);
   const action = decide({
     lookup,
