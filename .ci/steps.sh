@@ -47,12 +47,16 @@ PACKAGES=(
   libnginx-mod-http-js libnginx-mod-http-lua
 )
 
-# install_packages PACKAGE…: installs those that are missing, and makes a test fail if its program is missing.
-install_packages() {
+require_root() {
   if [ "$(id -u)" -ne 0 ]; then
     echo "$0 needs root: it installs packages, and tests with other accounts. Without root, run: npm run test:all" >&2
     exit 2
   fi
+}
+
+# install_packages PACKAGE…: installs those that are missing, and makes a test fail if its program is missing.
+install_packages() {
+  require_root
   export TEST_REQUIRE_PEERS=1
   local missing=() package
   for package in "$@"; do
