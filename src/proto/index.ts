@@ -8,14 +8,6 @@
 
 export { alarmName, FROZEN_ALARM } from './alarms.js';
 export {
-  type Caveat,
-  caveatOf,
-  FINDINGS,
-  type Finding,
-  isFailure,
-  type Strictness,
-} from './contract.js';
-export {
   type EtcdReader,
   MAX_SEARCHED_REVISIONS,
   type SearchedChanges,
@@ -39,7 +31,6 @@ export {
   stepText,
 } from './next-steps.js';
 export { createdAt, deleteOp, modifiedAt, putOp, rangeOp } from './operations.js';
-export { findingOfProposal } from './proposal.js';
 export {
   describeTrigger,
   isProblem,
@@ -51,11 +42,4 @@ export {
   warningLabel,
 } from './render-status.js';
 export { varintBytes, writeVarint } from './varint.js';
-export {
-  failsRevision,
-  isWarning,
-  outcomeOfChange,
-  outcomeOfRevision,
-  type WaitOutcome,
-} from './wait-outcome.js';
 export { BinaryReader, type BinaryWriter, EMPTY, takeWriter, WireType } from './wire.js';

@@ -1,5 +1,5 @@
 import { dirname } from 'node:path';
-import { isFailure } from '../proto/index.js';
+import { isFailure } from '../success/index.js';
 import { combinedSubtrees, Mirror, type Source } from './backends/index.js';
 import { type Resource, reservedDirectories } from './confdir/index.js';
 import { type ManagedFile, Templates } from './desired/index.js';

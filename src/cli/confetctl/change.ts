@@ -3,8 +3,9 @@
 import { byteText, goQuote } from '../../lib/text/index.js';
 import type { KeyValue } from '../../proto/generated/etcd_kv.js';
 import type { RenderWaitRequest } from '../../proto/generated/render.js';
-import { FINDINGS, type Finding, isFailure, MAX_WAIT_KEYS, type Strictness } from '../../proto/index.js';
+import { MAX_WAIT_KEYS } from '../../proto/index.js';
 import { cleanKey } from '../../render/backends/index.js';
+import { FINDINGS, type Finding, isFailure, type Strictness } from '../../success/index.js';
 import { failure } from '../exit-error.js';
 import { abbreviateList } from '../progress.js';
 import type { Report } from './report.js';

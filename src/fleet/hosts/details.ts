@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import { withoutVolatile } from '../../lib/text/index.js';
-import { caveatOf, STATES, type State, stateName } from '../../proto/index.js';
+import { STATES, type State, stateName } from '../../proto/index.js';
+import { caveatOf } from '../../success/index.js';
 import { RevisionSchema, TimeSchema } from '../records/parse.js';
 import { limitJsonLength, listOf, StringsSchema, truncateMiddle, widenSubtrees } from './bounds.js';
 import { type ReportedReason, ReportedReasonSchema, reportedReason } from './reason.js';

@@ -4,16 +4,10 @@ import type {
   RenderStatusResponse,
   RenderWaitResponse,
 } from '../../proto/generated/render.js';
-import {
-  isWarning,
-  outcomeOfChange,
-  outcomeOfRevision,
-  STATES,
-  stateName,
-  type WaitOutcome,
-} from '../../proto/index.js';
+import { STATES, stateName } from '../../proto/index.js';
 import { cleanKey } from '../../render/backends/index.js';
 import type { WaitOptions } from '../../render/index.js';
+import { isWarning, outcomeOfChange, outcomeOfRevision, type WaitOutcome } from '../../success/index.js';
 import { reportedReason } from '../hosts/reason.js';
 import { type AnswerMessage, type FleetAnswer, type FleetRequest, toKeyBitmap } from './records.js';
 import type { Handlers } from './responder.js';

@@ -1,6 +1,7 @@
 import * as v from 'valibot';
 import { parseServerAddress } from '../../lib/index.js';
-import { FINDINGS, MAX_WAIT_KEYS } from '../../proto/index.js';
+import { MAX_WAIT_KEYS } from '../../proto/index.js';
+import { FINDINGS } from '../../success/index.js';
 import { ReportedReasonSchema } from '../hosts/reason.js';
 import type { Entry } from '../records/api.js';
 import { AuthorSchema, RevisionSchema } from '../records/parse.js';

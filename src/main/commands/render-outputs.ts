@@ -1,10 +1,10 @@
 import { silentLog } from '../../lib/io/index.js';
 import { writeStderr } from '../../lib/log/index.js';
-import { isFailure } from '../../proto/index.js';
 import type { Snapshot } from '../../render/backends/index.js';
 import { isPrinted } from '../../render/confdir/index.js';
 import { type RenderDeps, renderOnce, terminal } from '../../render/index.js';
 import { problemOf, type RenderCommandOutput } from '../../render/preview/index.js';
+import { isFailure } from '../../success/index.js';
 
 /**
  * Writes the OUT of each `--template IN:OUT` as a one-shot run would, but only if all templates have rendered. Returns

@@ -82,7 +82,7 @@ export {
   byChangeset,
   type ChangeFacts,
   destsOf,
-  type Finding,
+  type EvaluatedFile,
   type Moment,
   type ReloadSettings,
   type Result,

@@ -59,7 +59,7 @@ export type Result = { readonly dest: string } & (
 );
 
 /** What rendering a file and comparing it with its destination has found. */
-export type Finding<Change extends ChangeFacts = ChangeFacts> =
+export type EvaluatedFile<Change extends ChangeFacts = ChangeFacts> =
   | Change
   | ((Unchecked | Result) & Pick<ChangeFacts, 'changeset'>);
 

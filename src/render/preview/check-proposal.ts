@@ -5,7 +5,7 @@ import {
   type RenderPreviewResponse,
   FileCheck_Result as Result,
 } from '../../proto/generated/render.js';
-import { findingOfProposal } from '../../proto/index.js';
+import { findingOfProposal } from '../../success/index.js';
 import {
   cleanKey,
   combinedSubtrees,

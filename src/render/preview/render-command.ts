@@ -4,7 +4,7 @@ import { compareRevisions, compareWithDisk, type Difference, explainProblem } fr
 // The work and the output of `confetd render`. Its flags are in main/commands/render.ts.
 
 import { writeStderr, writeStdout } from '../../lib/log/index.js';
-import { isFailure } from '../../proto/index.js';
+import { isFailure } from '../../success/index.js';
 import { combinedSubtrees, type Snapshot, type Source } from '../backends/index.js';
 import { isFatal, isPrinted, type Problem, type Resource } from '../confdir/index.js';
 import { documentProblems, fileDocument } from './document.js';

@@ -5,7 +5,7 @@ import { dirname, isAbsolute, join } from 'node:path';
 import { ConfetdError, messageOf } from '../../lib/index.js';
 import { writeStdout } from '../../lib/log/index.js';
 import { goQuote, plural, truncatedList } from '../../lib/text/index.js';
-import { type Finding, isFailure } from '../../proto/index.js';
+import { type Finding, isFailure } from '../../success/index.js';
 import { cleanKey, type Snapshot, type Source } from '../backends/index.js';
 import {
   fileProblem,

@@ -12,7 +12,7 @@ import {
   retryDelayOf,
 } from '../desired/index.js';
 import type { FileWriter, Locks } from '../disk/index.js';
-import { type Finding, type Policy, type RecordUpdate, stateOf } from '../model/index.js';
+import { type EvaluatedFile, type Policy, type RecordUpdate, stateOf } from '../model/index.js';
 import { type Change, newChange } from './change.js';
 import { type Listener, setWarning } from './listener.js';
 import { changesetOf, type Members } from './members.js';
@@ -32,7 +32,7 @@ export interface Evaluated {
   /** The keys that all files were rendered from. */
   readonly keys: Mirror;
   /** In the order of the files. */
-  readonly findings: readonly Finding<Change>[];
+  readonly files: readonly EvaluatedFile<Change>[];
   readonly updates: RecordUpdate[];
   /** The files that differ, whether or not they may be replaced now. */
   readonly changes: Map<ManagedFile, Change>;
@@ -63,7 +63,7 @@ export async function evaluateAll(
 ): Promise<Evaluated> {
   const all: Evaluated = {
     keys: snapshot.keys,
-    findings: [],
+    files: [],
     updates: [],
     changes: new Map(),
     observed: new Set(),
@@ -72,7 +72,11 @@ export async function evaluateAll(
   const forEaches = new Set([...taken.keys()].flatMap(({ resource }) => resource.item?.of ?? []));
   const established = new Set([...forEaches].filter((name) => members.hasApplied(name)));
 
-  const findingOf = (file: ManagedFile, dirty: Dirty, evaluation: Readonly<Evaluation>): Finding<Change> => {
+  const classify = (
+    file: ManagedFile,
+    dirty: Dirty,
+    evaluation: Readonly<Evaluation>,
+  ): EvaluatedFile<Change> => {
     const { dest, resource, record } = file;
     const { reason, desired, observed, differences, isUsable } = evaluation;
     const common = { dest, changeset: changesetOf(resource) };
@@ -123,7 +127,7 @@ export async function evaluateAll(
     return { ...common, type: 'unchanged' };
   };
 
-  const evaluate = async (file: ManagedFile, dirty: Dirty): Promise<Finding<Change>> => {
+  const evaluate = async (file: ManagedFile, dirty: Dirty): Promise<EvaluatedFile<Change>> => {
     const evaluation = await evaluator.evaluate(file, {
       snapshot,
       hasKeyChange: dirty.cause !== undefined,
@@ -131,22 +135,22 @@ export async function evaluateAll(
     });
     all.updates.push(...evaluation.updates);
     if (evaluation.observed !== undefined) all.observed.add(file);
-    const finding = findingOf(file, dirty, evaluation);
-    file.onEvaluated(evaluation.reason, evaluation.rendered, finding.type !== 'unchanged');
+    const evaluatedFile = classify(file, dirty, evaluation);
+    file.onEvaluated(evaluation.reason, evaluation.rendered, evaluatedFile.type !== 'unchanged');
     index.endEvaluation(file);
     for (const [topic, warning] of evaluation.warnings) setWarning(file, topic, warning, listener);
     if (evaluation.isDrift) file.drift.onEdit(evaluation.observed?.file);
     listener.onEvaluated(file, evaluation);
-    return finding;
+    return evaluatedFile;
   };
 
   for (const file of taken.keys()) index.beginEvaluation(file);
-  const findings: Promise<Finding<Change>>[] = [];
+  const evaluating: Promise<EvaluatedFile<Change>>[] = [];
   for (const [file, dirty] of taken) {
-    if (findings.length % SLICE === 0 && findings.length > 0) await clock.yield();
-    findings.push(evaluate(file, dirty));
+    if (evaluating.length % SLICE === 0 && evaluating.length > 0) await clock.yield();
+    evaluating.push(evaluate(file, dirty));
   }
-  const found = await Promise.all(findings);
+  const found = await Promise.all(evaluating);
   // A file that has failed may not have been restored, and a [[group]] is never reloaded in parts.
   const failed = new Set(
     found.flatMap(({ type, changeset, dest }) => (type === 'failed' && changeset !== dest ? changeset : [])),
@@ -156,5 +160,5 @@ export async function evaluateAll(
       file.takeover = 'done';
       all.updates.push({ dest: file.dest, type: 'Outdated', item: file.resource.item });
     }
-  return { ...all, findings: found };
+  return { ...all, files: found };
 }

@@ -9,7 +9,7 @@ import {
   type Sensitivity,
 } from '../desired/index.js';
 import type { RenderFiles } from '../disk/index.js';
-import type { Finding, Reason, Result } from '../model/index.js';
+import type { EvaluatedFile, Reason, Result } from '../model/index.js';
 import type { Services } from '../service/index.js';
 import type { Change } from './change.js';
 import type { Members } from './members.js';
@@ -59,37 +59,44 @@ export class KeyPairs {
    * Returns undefined if the changes have no certificate or key. Otherwise it fails those that would leave a pair
    * unusable, and makes one changeset of the halves that change together, so that no retry separates them.
    */
-  check(findings: readonly Finding<Change>[]): Promise<readonly Finding<Change>[]> | undefined {
-    const blocked = new Set(findings.flatMap((finding) => ('reason' in finding ? finding.changeset : [])));
-    const changed = findings
-      .flatMap((finding) => (finding.type === 'change' && !blocked.has(finding.changeset) ? finding : []))
+  check(
+    evaluatedFiles: readonly EvaluatedFile<Change>[],
+  ): Promise<readonly EvaluatedFile<Change>[]> | undefined {
+    const blocked = new Set(
+      evaluatedFiles.flatMap((evaluated) => ('reason' in evaluated ? evaluated.changeset : [])),
+    );
+    const changed = evaluatedFiles
+      .flatMap((evaluated) =>
+        evaluated.type === 'change' && !blocked.has(evaluated.changeset) ? evaluated : [],
+      )
       .map(({ resource, desired, observed }) => ({
         resource,
         content: desired.content,
         attributes: observed.wanted,
       }));
-    return mayHavePairs(changed) ? this.#check(findings, changed) : undefined;
+    return mayHavePairs(changed) ? this.#check(evaluatedFiles, changed) : undefined;
   }
 
   async #check(
-    findings: readonly Finding<Change>[],
+    evaluatedFiles: readonly EvaluatedFile<Change>[],
     changed: Parameters<typeof checkPairs>[0],
-  ): Promise<readonly Finding<Change>[]> {
+  ): Promise<readonly EvaluatedFile<Change>[]> {
     const { pemParser, sensitivity } = this.#deps;
     const parse = (path: string, content: Buffer) =>
       (this.#members.get(path)?.certificates ?? pemParser).parse(content);
     const { problems, together } = await checkPairs(changed, { ...this.#deps, parse });
-    const changesetOf = mergeChangesets(findings, together);
-    return findings.map((finding): Finding<Change> => {
-      const { dest } = finding;
+    const changesetOf = mergeChangesets(evaluatedFiles, together);
+    return evaluatedFiles.map((evaluated): EvaluatedFile<Change> => {
+      const { dest } = evaluated;
       const [file, problem, changeset] = [
         this.#members.get(dest),
         problems.get(dest),
-        changesetOf(finding.changeset),
+        changesetOf(evaluated.changeset),
       ];
-      if (file !== undefined) file.sharedChangeset = changeset === finding.changeset ? undefined : changeset;
-      finding.changeset = changeset;
-      if (file === undefined || problem === undefined) return finding;
+      if (file !== undefined)
+        file.sharedChangeset = changeset === evaluated.changeset ? undefined : changeset;
+      evaluated.changeset = changeset;
+      if (file === undefined || problem === undefined) return evaluated;
       // Any other path is a quotation of the service's configuration.
       const isQuoted = problem.other !== undefined && this.#members.get(problem.other) === undefined;
       const other = isQuoted ? sensitivity.outputRedactor([file.resource])(problem.other) : problem.other;
@@ -101,10 +108,10 @@ export class KeyPairs {
 
 /** Returns the new name of each changeset, once those of each of these pairs of destinations are one. */
 function mergeChangesets(
-  findings: readonly Finding<Change>[],
+  evaluatedFiles: readonly EvaluatedFile<Change>[],
   together: readonly (readonly [string, string])[],
 ): (changeset: string) => string {
-  const byDest = new Map(findings.map(({ dest, changeset }) => [dest, changeset]));
+  const byDest = new Map(evaluatedFiles.map(({ dest, changeset }) => [dest, changeset]));
   const merged = new Map<string, string>();
   const nameOf = (changeset: string): string => {
     let name = changeset;

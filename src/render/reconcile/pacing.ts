@@ -3,8 +3,8 @@ import type { Clock, Random } from '../../lib/io/index.js';
 import {
   APPLYING,
   type ChangeFacts,
+  type EvaluatedFile,
   type Failure,
-  type Finding,
   failureOfChange,
   type Moment,
   type Reload,
@@ -87,7 +87,7 @@ export class Pacing {
 
   /** Chooses the changes that are applied now. `due` is the retry whose files were evaluated. */
   plan(
-    files: readonly Finding<Change>[],
+    files: readonly EvaluatedFile<Change>[],
     due: RetryBatch | undefined,
     settings: ReloadSettings,
   ): BatchPlan<Change> {

@@ -16,7 +16,7 @@ import {
   APPLYING,
   awaitsStart,
   destsOf,
-  type Finding,
+  type EvaluatedFile,
   type Policy,
   type Reason,
   type RecordUpdate,
@@ -37,6 +37,7 @@ import type { GroupParts } from './group-parts.js';
 import { GroupRecords } from './group-records.js';
 import { GroupService } from './group-service.js';
 import { GroupWarnings } from './group-warnings.js';
+import { InclusionTracker } from './inclusion-tracker.js';
 import { KeyPairs } from './key-pairs.js';
 import { type Listener, setWarning } from './listener.js';
 import { changesetOf, Members } from './members.js';
@@ -45,7 +46,6 @@ import { Prerequisites } from './prerequisites.js';
 import type { GroupReport } from './reports.js';
 import { GroupRollout, type GroupRolloutDeps } from './rollout/rollout.js';
 import { RETRY_BACKOFF, type RetryBatch, retryAtMs } from './rules/retries.js';
-import { ServiceFindings } from './service-findings.js';
 import { entriesToRestore } from './steps/roll-back.js';
 import { findBrokenEdits } from './steps/verify.js';
 import { Transaction, type TransactionDeps } from './transaction.js';
@@ -109,7 +109,7 @@ export class ReloadGroup {
   readonly #service: GroupService;
   readonly #pacing: Pacing;
   readonly #pairs: KeyPairs;
-  readonly #findings: ServiceFindings;
+  readonly #inclusion: InclusionTracker;
   readonly #parts: GroupParts;
   readonly #mutex = new Mutex();
   #state: State = { is: 'idle', wakeAtMs: undefined };
@@ -138,7 +138,7 @@ export class ReloadGroup {
     this.#service = service;
     this.#pacing = pacing;
     this.#pairs = new KeyPairs(members, { clock, files: disk.files, services, pemParser, sensitivity });
-    this.#findings = new ServiceFindings(members, service, { disk, policy, listener, stopping });
+    this.#inclusion = new InclusionTracker(members, service, { disk, policy, listener, stopping });
     const warnings = new GroupWarnings({ members, records, service, checker, sensitivity, listener });
     this.#parts = {
       ...{ members, records, service, rollout, pacing, warnings, prerequisites },
@@ -343,9 +343,9 @@ export class ReloadGroup {
   /** Finds out again whether the service includes these files, or by default all, if it has a new generation. Starts no check. */
   async recheckInclusion(files?: readonly ManagedFile[]): Promise<void> {
     const state = this.#state;
-    const inclusion = this.isIdle ? await this.#findings.readInclusion(files) : undefined;
+    const inclusion = this.isIdle ? await this.#inclusion.readInclusion(files) : undefined;
     // A reconcile that has begun meanwhile may have replaced the files that were read.
-    if (inclusion !== undefined && state === this.#state) this.#findings.setInclusion(inclusion);
+    if (inclusion !== undefined && state === this.#state) this.#inclusion.setInclusion(inclusion);
   }
 
   /**
@@ -397,7 +397,8 @@ export class ReloadGroup {
       reportOf(file, result, taken.get(file), batch, evaluated, clock.monotonicMs()),
     );
     await this.#parts.warnings.onReconciled(batch, files);
-    if (await this.#findings.onReconciled(batch, files, this.queue.isScanning)) await this.recheckInclusion();
+    if (await this.#inclusion.onReconciled(batch, files, this.queue.isScanning))
+      await this.recheckInclusion();
     return {
       files,
       revision: this.queue.isScanning ? undefined : evaluated?.keys.revision,
@@ -429,7 +430,7 @@ export class ReloadGroup {
 
     const isRetry = [...taken.values()].some(({ request }) => request === 'retry');
     if (isRetry || !this.#service.hasDueReload) this.#pacing.endBackoff();
-    const plan = this.#pacing.plan(evaluated.findings, due, settings);
+    const plan = this.#pacing.plan(evaluated.files, due, settings);
     const batch = new Batch(transaction, settings, plan, evaluated.keys);
     this.#state = { is: 'busy', batch };
     this.#end(batch, await apply(batch, this.#parts), 0);
@@ -510,14 +511,14 @@ export class ReloadGroup {
     // A file that is blocked because the source is behind is evaluated again if the source has moved on meanwhile.
     if (currentKeys() !== snapshot) for (const file of taken.keys()) if (file.awaitsRevision) queue.add(file);
     // A scanned file that differs waits for the end of the scan, so that all such files share one reload.
-    const found = evaluated.findings.filter(({ dest, type }) => {
+    const found = evaluated.files.filter(({ dest, type }) => {
       const file = members.get(dest);
       const waits = file !== undefined && scanned.has(file) && (type === 'change' || type === 'unchecked');
       if (waits) queue.onDiffers(file);
       return !waits;
     });
     const checking = policy.runsCommands ? this.#pairs.check(found) : undefined;
-    const findings = checking === undefined ? found : await checking;
+    const evaluatedFiles = checking === undefined ? found : await checking;
 
     // An earlier generation is safe for a file that hasn't been touched, and saves asking the service.
     const observed = [...evaluated.observed].filter(({ resource }) => reloaderOf(resource) !== undefined);
@@ -531,10 +532,10 @@ export class ReloadGroup {
       ...observationsOf([...touched], this.generation),
       ...this.#missed(observed),
       ...evaluated.updates,
-      ...(await this.#endedRejections(findings)),
+      ...(await this.#endedRejections(evaluatedFiles)),
     ]);
     await this.#recordStart();
-    return { ...evaluated, findings };
+    return { ...evaluated, files: evaluatedFiles };
   }
 
   /** Makes the reload of those files due that the service's processes have missed. */
@@ -548,8 +549,8 @@ export class ReloadGroup {
    * A rejection ends when its change has been undone in the keys. That doesn't count while the service is stopped: at a
    * boot, this member may only have yet to catch up with the bad key.
    */
-  async #endedRejections(findings: readonly Finding<Change>[]): Promise<readonly RecordUpdate[]> {
-    const undone = findings.filter(
+  async #endedRejections(evaluatedFiles: readonly EvaluatedFile<Change>[]): Promise<readonly RecordUpdate[]> {
+    const undone = evaluatedFiles.filter(
       ({ dest, type }) => (type === 'unchanged' || type === 'unchecked') && this.members.get(dest)?.rejection,
     );
     if (undone.length === 0) return [];

@@ -17,7 +17,7 @@ import {
   type Status,
   Status_State,
 } from '../../proto/generated/render.js';
-import { caveatOf, failsRevision } from '../../proto/index.js';
+import { caveatOf, failsRevision } from '../../success/index.js';
 import { maySee, type Origin, type Viewer, WHOLE_HOST } from '../authorization/visibility.js';
 import type { Explanation, FileOrigins } from './render-control.js';
 

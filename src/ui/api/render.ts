@@ -12,7 +12,8 @@ import {
   type Status,
   Status_State,
 } from '../../proto/generated/render.js';
-import { findingOfProposal, isFailure, type State, stateName } from '../../proto/index.js';
+import { type State, stateName } from '../../proto/index.js';
+import { findingOfProposal, isFailure } from '../../success/index.js';
 import { toBase64 } from '../model/bytes.js';
 import { call, type GatewayJson, GRPC_CODE, RpcError, toEnum, toNumber } from './gateway.js';
 import type { KeyWrite } from './kv.js';

@@ -1,6 +1,6 @@
 import { byteText, goQuote } from '../../../lib/text/index.js';
 import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
-import { isFailure, type Strictness } from '../../../proto/index.js';
+import { isFailure, type Strictness } from '../../../success/index.js';
 import { failure } from '../../exit-error.js';
 import { abbreviateList } from '../../progress.js';
 import type { Change, ReadPrevious, WaitForChange } from '../change.js';

@@ -1,7 +1,7 @@
 import { type FleetRequest, patternFor, type Replies } from '../../../fleet/index.js';
 import { formatDuration, messageOf } from '../../../lib/index.js';
 import { plural, printableLine } from '../../../lib/text/index.js';
-import { isFailure } from '../../../proto/index.js';
+import { isFailure } from '../../../success/index.js';
 import { failure } from '../../exit-error.js';
 import { abbreviateList } from '../../progress.js';
 import type { Invocation } from '../command.js';

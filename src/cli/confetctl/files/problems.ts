@@ -3,7 +3,8 @@
 import { type Cause, groupByCause, type Occurrence } from '../../../fleet/index.js';
 import { type GoJson, truncatedList } from '../../../lib/text/index.js';
 import { type RenderProblem, type Status, Status_State } from '../../../proto/generated/render.js';
-import { isWarning, stateName, warningLabel } from '../../../proto/index.js';
+import { stateName, warningLabel } from '../../../proto/index.js';
+import { isWarning } from '../../../success/index.js';
 import type { Invocation } from '../command.js';
 import { stepLines, storeConnection } from '../suggestions.js';
 import { reasonJson } from './json.js';

@@ -12,7 +12,8 @@ import {
   ServiceStatus_Result,
   type Status,
 } from '../../../proto/generated/render.js';
-import { caveatOf, isProblem, type State, type Step, stateName, warningLabel } from '../../../proto/index.js';
+import { isProblem, type State, type Step, stateName, warningLabel } from '../../../proto/index.js';
+import { caveatOf } from '../../../success/index.js';
 import { INDENT, type Indicators, labeled, wrap } from '../../output/layout.js';
 import { formatAge, formatTimestamp } from '../../output/time.js';
 import { maxDisplayWidth, padToWidth } from '../../width.js';

@@ -1,7 +1,7 @@
 import { formatDuration, messageOf } from '../../../lib/index.js';
 import type { GoJsonObject } from '../../../lib/text/index.js';
 import type { RenderWaitResponse } from '../../../proto/generated/render.js';
-import { outcomeOfChange, type Strictness } from '../../../proto/index.js';
+import { outcomeOfChange, type Strictness } from '../../../success/index.js';
 import { failure } from '../../exit-error.js';
 import { formatMilliseconds } from '../../output/time.js';
 import { type Change, describeUnread, enforceContract } from '../change.js';

@@ -6,7 +6,8 @@ import type {
   RenderStatusResponse,
   RenderWaitResponse,
 } from '../../../proto/generated/render.js';
-import { type Finding, outcomeOfRevision, stateName } from '../../../proto/index.js';
+import { stateName } from '../../../proto/index.js';
+import { type Finding, outcomeOfRevision } from '../../../success/index.js';
 import { failure } from '../../exit-error.js';
 import { textOrJson } from '../../output/printer.js';
 import { abbreviateList } from '../../progress.js';

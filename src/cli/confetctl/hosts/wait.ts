@@ -12,8 +12,9 @@ import {
 } from '../../../fleet/index.js';
 import { messageOf } from '../../../lib/index.js';
 import { byteText, printable } from '../../../lib/text/index.js';
-import type { Finding, State, Strictness } from '../../../proto/index.js';
+import type { State } from '../../../proto/index.js';
 import { cleanKey } from '../../../render/backends/index.js';
+import type { Finding, Strictness } from '../../../success/index.js';
 import { failure } from '../../exit-error.js';
 import { abbreviateList } from '../../progress.js';
 import { type Change, describeUnread, enforceContract, waitRequestOf } from '../change.js';

@@ -1,7 +1,8 @@
 import type { Client } from '../../../client/index.js';
 import { flag } from '../../../lib/flags/index.js';
 import type { KeyValue } from '../../../proto/generated/etcd_kv.js';
-import { deleteOp, modifiedAt, putOp, type Strictness } from '../../../proto/index.js';
+import { deleteOp, modifiedAt, putOp } from '../../../proto/index.js';
+import type { Strictness } from '../../../success/index.js';
 import { failure } from '../../exit-error.js';
 import { badArguments, command, type Invocation } from '../command.js';
 import { type Report, withReport } from '../report.js';

@@ -1,6 +1,6 @@
 import { type FlagSet, type FlagValues, flag, type Origin } from '../../../lib/flags/index.js';
 import { messageOf } from '../../../lib/index.js';
-import type { Strictness } from '../../../proto/index.js';
+import type { Strictness } from '../../../success/index.js';
 import { ExitError, exitCodeOf } from '../../exit-error.js';
 import type { RangeSelector } from '../arguments.js';
 import type { Change, ReadPrevious, WaitForChange } from '../change.js';

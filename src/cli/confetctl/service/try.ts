@@ -52,15 +52,15 @@ export const serviceTry = command({
     const { deps, globals } = invocation;
     const line = serviceLine(serviceNameArgument(invocation), set);
     const recipe = parseServiceLine(line, await loadRecipes(confdir, invocation), deps.env);
-    const findings = await runChecks(recipe, await deps.serviceHost());
+    const checks = await runChecks(recipe, await deps.serviceHost());
     const indicators = showsUnicode(deps) ? { ok: '✓', failed: '✗' } : { ok: 'ok     ', failed: 'FAILED ' };
-    const lines = findings.map(
+    const lines = checks.map(
       ({ about, ok, text }) =>
         `${ok ? indicators.ok : indicators.failed} ${about.padEnd(LABEL_WIDTH)}  ${text}\n`,
     );
     const json = {
-      ok: findings.every(({ ok }) => ok),
-      findings: findings.map((finding) => ({ ...finding })),
+      ok: checks.every(({ ok }) => ok),
+      findings: checks.map((check) => ({ ...check })),
       line,
     };
     const simple = `${lines.join('')}\nFor a resource in conf.d:\n${line}\n`;
@@ -95,7 +95,7 @@ function parseServiceLine(line: string, recipes: Recipes, env: CliDeps['env']): 
   return fillService(declaration);
 }
 
-interface Finding {
+interface RecipeCheck {
   readonly about: 'installed' | 'running' | 'configuration' | 'proof' | 'comparison' | 'probe';
   readonly ok: boolean;
   readonly text: string;
@@ -103,13 +103,13 @@ interface Finding {
 
 const LABEL_WIDTH = 'configuration'.length;
 
-async function runChecks(recipe: FilledRecipe, host: Host): Promise<readonly Finding[]> {
+async function runChecks(recipe: FilledRecipe, host: Host): Promise<readonly RecipeCheck[]> {
   const configured = { ...recipe.spec, reloadTimeoutMs: COMMAND_TIMEOUT_MS };
   const spec = await createDriver(configured, host, new StartInspector(host)).locate(configured, undefined);
   const { signal } = new AbortController();
   const lookup = await findMainProcess(spec, host, undefined, signal);
   const main = { ...spec, ...loadingOf(spec, { role: 'main' }) };
-  const findings: Finding[] = [
+  const checks: RecipeCheck[] = [
     { about: 'installed', ...(await checkInstalled(recipe, host)) },
     { about: 'running', ...checkRunning(lookup) },
     { about: 'configuration', ...(await checkConfiguration(recipe, spec, host, signal)) },
@@ -117,13 +117,13 @@ async function runChecks(recipe: FilledRecipe, host: Host): Promise<readonly Fin
   ];
   if (main.compareCmd !== undefined && main.config !== undefined && lookup.state === 'running') {
     const service = { spec: main, host, inspector: new StartInspector(host), main: lookup.main };
-    findings.push({ about: 'comparison', ...(await compare(main.compareCmd, main.config, service, signal)) });
+    checks.push({ about: 'comparison', ...(await compare(main.compareCmd, main.config, service, signal)) });
   }
-  if (spec.probe !== undefined) findings.push({ about: 'probe', ...(await probe(spec.probe, host, signal)) });
-  return findings.map(({ about, ok, text }) => ({ about, ok, text: oneLine(text) }));
+  if (spec.probe !== undefined) checks.push({ about: 'probe', ...(await probe(spec.probe, host, signal)) });
+  return checks.map(({ about, ok, text }) => ({ about, ok, text: oneLine(text) }));
 }
 
-type CheckResult = Pick<Finding, 'ok' | 'text'>;
+type CheckResult = Pick<RecipeCheck, 'ok' | 'text'>;
 
 function checkRunning(lookup: ProcessLookup): CheckResult {
   switch (lookup.state) {

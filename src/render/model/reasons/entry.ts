@@ -2,7 +2,8 @@
 
 import { describeExit, type Exit } from '../../../lib/subprocess/index.js';
 import { printableLine, truncatedList } from '../../../lib/text/index.js';
-import type { Caveat, Step, StepCommand } from '../../../proto/index.js';
+import type { Step, StepCommand } from '../../../proto/index.js';
+import type { Caveat } from '../../../success/index.js';
 
 export type StateName = 'UpToDate' | 'Pending' | 'Blocked' | 'Paused' | 'Failed';
 
@@ -38,7 +39,7 @@ export interface Entry<Fields> {
   readonly summary: string;
   /** What the message may quote, which decides who sees it: see `Reason.Quotes` in render.proto. By default, anything. */
   readonly quotes?: 'nothing' | 'names' | 'ownFile';
-  /** How a warning counts for a command whose change concerns the file: see `proto/contract.ts`. */
+  /** How a warning counts for a command whose change concerns the file: see `success/findings.ts`. */
   readonly caveat?: Caveat;
   /** What has happened; by default, the summary. No code may depend on the wording, and commands belong in `steps`. */
   message?(fields: Fields, dest: string): string;

@@ -1,6 +1,6 @@
 /** The planner: decides which of the files that differ are applied together now, and what becomes of the others. */
 
-import type { ChangeFacts, Finding, Moment, Reason, Result, Unchecked } from '../../model/index.js';
+import type { ChangeFacts, EvaluatedFile, Moment, Reason, Result, Unchecked } from '../../model/index.js';
 import {
   changesetsOf,
   type FailedChangeset,
@@ -31,7 +31,7 @@ export interface BatchPlan<Change extends ChangeFacts = ChangeFacts> {
 
 export interface PlanInput<Change extends ChangeFacts = ChangeFacts> {
   /** With each file, all files of its changeset that aren't up to date. */
-  readonly files: readonly Finding<Change>[];
+  readonly files: readonly EvaluatedFile<Change>[];
   readonly retries: Retries;
   /** The batch whose files were evaluated because its retry is due. */
   readonly due: RetryBatch | undefined;
@@ -43,7 +43,7 @@ export function plan<Change extends ChangeFacts>(
   { files, retries: known, due, first }: PlanInput<Change>,
   at: Moment,
 ): BatchPlan<Change> {
-  const all: readonly Finding[] = files;
+  const all: readonly EvaluatedFile[] = files;
   const done = all.filter((file) => file.type !== 'change' && file.type !== 'unchecked');
   const { changes, blocked } = withoutBlocked(
     files.filter((file): file is Change => file.type === 'change'),

@@ -1,6 +1,7 @@
 import type { Client } from '../../../../client/index.js';
 import type { PutRequest } from '../../../../proto/generated/etcd_rpc.js';
-import { modifiedAt, putOp, type Strictness } from '../../../../proto/index.js';
+import { modifiedAt, putOp } from '../../../../proto/index.js';
+import type { Strictness } from '../../../../success/index.js';
 import { failure } from '../../../exit-error.js';
 import type { Invocation } from '../../command.js';
 import type { Report } from '../../report.js';

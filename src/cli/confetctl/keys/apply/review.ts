@@ -3,7 +3,7 @@
 import { type HostWithResources, mayReadElsewhere } from '../../../../fleet/index.js';
 import { codeOf, messageOf } from '../../../../lib/index.js';
 import { humanBytes } from '../../../../lib/text/index.js';
-import { type Finding, findingOfProposal, type Strictness } from '../../../../proto/index.js';
+import { type Finding, findingOfProposal, type Strictness } from '../../../../success/index.js';
 import { failure } from '../../../exit-error.js';
 import { formatElapsed } from '../../../progress.js';
 import { enforceContract } from '../../change.js';

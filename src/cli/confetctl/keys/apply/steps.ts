@@ -1,7 +1,7 @@
 // The steps that apply one list of keys, whether it is a file or comes from a source that is followed.
 
 import { plural } from '../../../../lib/text/index.js';
-import type { Strictness } from '../../../../proto/index.js';
+import type { Strictness } from '../../../../success/index.js';
 import { progressBar } from '../../../progress.js';
 import type { Change } from '../../change.js';
 import type { Invocation } from '../../command.js';

@@ -7,7 +7,7 @@ import { listDirectory, MAX_FILES, readTemplateFile } from '../files.js';
 import { type SourceLocation, templateError } from './locations.js';
 import { Handlebars, parseHandlebars } from './parse.js';
 import { HandlebarsRun, type Program, SITE_HELPER } from './run.js';
-import { Findings, type PartialReference, Sites } from './sites.js';
+import { type PartialReference, Sites, TemplateAnalysis } from './sites.js';
 import { addChecks } from './statements.js';
 
 /** Maximum number of files and directories that are searched for the partials that a computed name can mean. */
@@ -39,7 +39,7 @@ class Compilation {
   readonly #disk: TemplateDisk;
   readonly #directory: string;
   readonly #functions: ReadonlyMap<string, TemplateFunction>;
-  readonly #findings = new Findings();
+  readonly #analysis = new TemplateAnalysis();
   readonly #partials = new Map<string, Program>();
   readonly #files = new Set<string>();
 
@@ -50,7 +50,7 @@ class Compilation {
   }
 
   async template(path: string, isPartial: boolean): Promise<Template> {
-    const { sites, references, inlinePartials, keyPaths } = this.#findings;
+    const { sites, references, inlinePartials, keyPaths } = this.#analysis;
     const start = { file: path, line: 1, column: 1, text: '' };
     const main = await this.#file(path, start, isPartial);
     const missing: { reference: PartialReference; error: unknown }[] = [];
@@ -70,7 +70,7 @@ class Compilation {
     }
     const namedFiles = [...this.#files];
     const namedPaths = [...keyPaths];
-    const { dynamicPartial } = this.#findings;
+    const { dynamicPartial } = this.#analysis;
     if (dynamicPartial !== undefined) await this.#addDirectory(dynamicPartial);
     const compiled = { start, main, partials: this.#partials, sites };
     return {
@@ -111,7 +111,7 @@ class Compilation {
       });
     }
     // A file may name another one with its extension.
-    for (const { name } of this.#findings.references) {
+    for (const { name } of this.#analysis.references) {
       const program = this.#partials.get(name.replace(/\.hbs$/, ''));
       if (program !== undefined) this.#partials.set(name, program);
     }
@@ -123,7 +123,7 @@ class Compilation {
       templateError(location, `${path} ${reason}`, cause),
     );
     this.#files.add(path);
-    const sites = new Sites(path, this.#findings);
+    const sites = new Sites(path, this.#analysis);
     const program = addChecks(parseHandlebars(source, path), sites, this.#functions, isPartial);
     return Handlebars.compile(program, {
       noEscape: true,

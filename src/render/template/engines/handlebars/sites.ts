@@ -23,7 +23,7 @@ export interface PartialReference {
 }
 
 /** What is collected from all files of a template. */
-export class Findings {
+export class TemplateAnalysis {
   readonly sites: Site[] = [];
   readonly references: PartialReference[] = [];
   readonly inlinePartials = new Set<string>();
@@ -35,16 +35,16 @@ export class Findings {
 /** Registers the sites of one file, and creates the nodes that call them. */
 export class Sites {
   readonly file: string;
-  readonly findings: Findings;
+  readonly analysis: TemplateAnalysis;
 
-  constructor(file: string, findings: Findings) {
+  constructor(file: string, analysis: TemplateAnalysis) {
     this.file = file;
-    this.findings = findings;
+    this.analysis = analysis;
   }
 
   /** Returns the name and the arguments for a mustache, a block or a subexpression. */
   call({ node, text, params, hash, evaluate }: Call<ReturnType<Site['evaluate']>>): hbs.AST.SubExpression {
-    const id = this.findings.sites.push({ location: locate(this.file, node, text), evaluate }) - 1;
+    const id = this.analysis.sites.push({ location: locate(this.file, node, text), evaluate }) - 1;
     const idNode = { type: 'NumberLiteral', value: id, original: id };
     const path = pathNode([SITE_HELPER], SITE_HELPER);
     // Handlebars would create a copy of `loc` for every call, which costs more than the call itself.
@@ -58,7 +58,7 @@ export class Sites {
   }
 
   addPartial(node: hbs.AST.Node, name: string, hasFallback: boolean): void {
-    this.findings.references.push({ name, location: locate(this.file, node, name), hasFallback });
+    this.analysis.references.push({ name, location: locate(this.file, node, name), hasFallback });
   }
 
   addInclude(name: hbs.AST.Expression): void {
@@ -68,7 +68,7 @@ export class Sites {
   }
 
   addKey(name: hbs.AST.PathExpression, key: string): void {
-    this.findings.keyPaths.push({ ...locate(this.file, name, name.original), key });
+    this.analysis.keyPaths.push({ ...locate(this.file, name, name.original), key });
   }
 
   fail(node: hbs.AST.Node, message: string): never {

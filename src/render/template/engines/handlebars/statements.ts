@@ -219,7 +219,7 @@ class Statements {
       if (original !== '@partial-block') this.#sites.addPartial(name, original, program !== undefined);
       return pathNode([original], original);
     }
-    this.#sites.findings.dynamicPartial ??= locate(this.#sites.file, name);
+    this.#sites.analysis.dynamicPartial ??= locate(this.#sites.file, name);
     const value = this.#expressions.argument(name, frame, 'value');
     const evaluate: Evaluate = (run, args, options) => textOf(value.evaluate(run, args, options), value.text);
     return this.#sites.call({ ...value, evaluate });
@@ -230,7 +230,7 @@ class Statements {
     const isInline = asPath(node.path).original === 'inline' && node.program !== undefined && !node.hash;
     if (!isInline || name?.type !== 'StringLiteral' || others.length > 0)
       this.#sites.fail(node, 'the only decorator is {{#*inline "name"}}…{{/inline}}');
-    this.#sites.findings.inlinePartials.add((name as hbs.AST.StringLiteral).value);
+    this.#sites.analysis.inlinePartials.add((name as hbs.AST.StringLiteral).value);
     // Handlebars would look up the wrong block parameters here, so their names mean fields, as in a file.
     return { program: this.program(node.program, { ...inOtherContext(frame), params: new Map() }) };
   }

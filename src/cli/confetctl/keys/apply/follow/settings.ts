@@ -1,5 +1,5 @@
 import type { Origin } from '../../../../../lib/flags/index.js';
-import type { Strictness } from '../../../../../proto/index.js';
+import type { Strictness } from '../../../../../success/index.js';
 import { badArguments, type Invocation } from '../../../command.js';
 import { APPLY_FLAGS, type ApplyFlags } from '../flags.js';
 

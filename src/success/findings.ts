@@ -1,5 +1,4 @@
-// Decides what counts as success for `--wait`, `--check`, `apply`, `validate`, one-shots and the web page. They only
-// collect findings. docs/reference/exit-codes.md has the same table for users.
+// Decides which findings fail a command. docs/reference/exit-codes.md has the same table for users.
 
 /** What a command may find out about its change, other than that it was applied; the most severe first. */
 export const FINDINGS = [

@@ -25,11 +25,11 @@ export interface Inclusion {
 }
 
 /**
- * Keeps findings about the files of a service, none of which is saved: whether its check reads them at all, and whether
+ * Tracks two facts about the files of a service, neither of which is saved: whether its check reads them at all, and whether
  * another certificate shadows them. Both are examined again when the service has a new generation, because somebody else
  * may have changed its configuration. No method rejects.
  */
-export class ServiceFindings {
+export class InclusionTracker {
   readonly #members: Members;
   readonly #service: GroupService;
   readonly #deps: Deps;

@@ -1,14 +1,14 @@
-// Reads the response to a wait in terms of contract.ts, for confetctl and for a host that answers the fleet.
+// Derives the findings from the response to a wait, for confetctl and for a host that answers the fleet.
 
-import { caveatOf, type Finding } from './contract.js';
 import {
   RenderProblem,
   type RenderStatusResponse,
   type RenderWaitResponse,
   type ResourceStatus,
   Status_State,
-} from './generated/render.js';
-import { isProblem, stateName } from './render-status.js';
+} from '../proto/generated/render.js';
+import { isProblem, stateName } from '../proto/index.js';
+import { caveatOf, type Finding } from './findings.js';
 
 /** What a wait on one host has found, and the messages that explain it. Whether a key is unread isn't among it. */
 export interface WaitOutcome {

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { type Finding, isFailure } from '../../../src/proto/contract.js';
+import { type Finding, isFailure } from '../../../src/success/findings.js';
 
 const PAGE = readFileSync(new URL('../../../docs/reference/exit-codes.md', import.meta.url), 'utf8');
 

@@ -1,7 +1,7 @@
-// Apart from `contract.ts`, because a one-shot run doesn't load the generated code.
+// Apart from `findings.ts`, because a one-shot run doesn't load the generated code.
 
-import type { Finding } from './contract.js';
-import { type FileCheck, FileCheck_Result, PreviewedFile_Effect } from './generated/render.js';
+import { type FileCheck, FileCheck_Result, PreviewedFile_Effect } from '../proto/generated/render.js';
+import type { Finding } from './findings.js';
 
 /** The fields of a `PreviewedFile` that decide its findings. */
 export interface ProposedFileResult {
