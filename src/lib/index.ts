@@ -9,6 +9,16 @@
  * - subprocess/ runs commands, flags/ parses command lines, and text/ formats and escapes text.
  */
 
+export {
+  canonicalHost,
+  canonicalIpv6,
+  formatServerAddress,
+  isLoopback,
+  parseServerAddress,
+  type ServerAddress,
+  withBrackets,
+  withoutBrackets,
+} from './address.js';
 export { AssertionError, assert, unreachable } from './assert.js';
 export { type Backoff, backoffMs } from './backoff.js';
 export {
@@ -62,7 +72,6 @@ export {
   USER_HEADER,
   withoutReserved,
 } from './keyspace.js';
-export { isLoopback } from './loopback.js';
 export {
   givenEnvironment,
   helperVariables,
@@ -78,12 +87,6 @@ export {
   readPackageFile,
 } from './package.js';
 export { compileGlob, doubleStarMistake, type Glob } from './path-match.js';
-export {
-  canonicalHost,
-  formatServerAddress,
-  parseServerAddress,
-  type ServerAddress,
-} from './server-address.js';
 export { runInSlices, runToCompletion, SliceBudget, type Sliced } from './sliced.js';
 export {
   clusterOf,

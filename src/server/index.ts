@@ -20,7 +20,7 @@ export { readPage } from './http/page-files.js';
 export type { ServeStream } from './http2/stream.js';
 export { importLocalApi, importRenderApi } from './lazy.js';
 export { Exposure } from './listener/exposure.js';
-export { type ConfiguredAddress, hostPort, parseListenUrl } from './listener/listen-url.js';
+export { type ConfiguredAddress, parseListenUrl } from './listener/listen-url.js';
 export { selfSignedCertificate } from './listener/self-signed.js';
 export { type ListenerTls, renewableTls, type TlsDeps, type TlsProtocol } from './listener/tls-files.js';
 export { probeAddress, waitForAddresses } from './listener/wait-for-addresses.js';

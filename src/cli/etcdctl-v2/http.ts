@@ -1,5 +1,5 @@
 import { diagnoseTlsFailure, type TlsOptions } from '../../client/index.js';
-import { messageOf, systemCode } from '../../lib/index.js';
+import { messageOf, systemCode, withBrackets, withoutBrackets } from '../../lib/index.js';
 import type { Clock, HttpResponse } from '../../lib/io/index.js';
 import { HttpTimeoutError, HttpTransport } from '../../lib/net/index.js';
 import { RequestError } from './errors.js';
@@ -65,7 +65,7 @@ export async function sendHttp(url: URL, options: SendOptions): Promise<HttpResp
         ? new RequestError(`dial tcp ${url.host}: i/o timeout`, { unreachable: true })
         : new RequestError(`client: endpoint ${url.origin} exceeded header timeout`);
     }
-    const address = { host: url.hostname.replace(/^\[|\]$/g, ''), port: Number(url.port || 443) };
+    const address = { host: withoutBrackets(url.hostname), port: Number(url.port || 443) };
     const diagnosis =
       url.protocol === 'https:' ? await diagnoseTlsFailure(address, await tls(), clock) : undefined;
     if (diagnosis === undefined) throw requestError(error, url);
@@ -91,8 +91,7 @@ function requestError(error: unknown, url: URL): RequestError {
   const reason = GO_ERRNO_MESSAGES[code ?? ''];
   const unreachable = code !== undefined;
   if (reason !== undefined && error instanceof Error && 'address' in error && 'port' in error) {
-    const address = String(error.address);
-    const host = address.includes(':') ? `[${address}]` : address;
+    const host = withBrackets(String(error.address));
     return new RequestError(`dial tcp ${host}:${String(error.port)}: connect: ${reason}`, { unreachable });
   }
   if (code === 'ENOTFOUND')

@@ -3,6 +3,7 @@ import http, { type ClientRequest, type IncomingMessage } from 'node:http';
 import https, { type RequestOptions } from 'node:https';
 import type { Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
+import { withoutBrackets } from '../address.js';
 import type { HttpRequest, HttpResponse, SendHttp } from '../io/http.js';
 import { serverName } from './server-name.js';
 
@@ -130,7 +131,7 @@ export class HttpTransport {
       return createRequest(proxy, { ...options, headers: forwarded, path: url.href, agent: false });
     }
     const socket = await openTunnel(proxy, url, signal);
-    const host = url.hostname.replace(/^\[|\]$/g, '');
+    const host = withoutBrackets(url.hostname);
     const createConnection = () => connectTls({ servername: serverName(host), ...tls, socket, host });
     // Any agent, even `false`, would ignore createConnection and connect directly.
     return createRequest(url, { ...options, createConnection, defaultPort: 443 });

@@ -9,17 +9,11 @@ import {
   withMemberAsEtcd,
 } from '../../config/index.js';
 import { lockDirectory, NodeDisk } from '../../lib/fs/index.js';
-import { ConfetdError, toBytes } from '../../lib/index.js';
+import { ConfetdError, formatServerAddress, toBytes } from '../../lib/index.js';
 import { httpClient } from '../../lib/net/index.js';
 import { NodeRandom } from '../../lib/node/index.js';
 import { nodeTlsOptions, openClusterClient, openTls, storeOf } from '../../render/backends/index.js';
-import {
-  apiVersions,
-  hostPort,
-  parseListenUrl,
-  readPage,
-  registerCertificateMetrics,
-} from '../../server/index.js';
+import { apiVersions, parseListenUrl, readPage, registerCertificateMetrics } from '../../server/index.js';
 import {
   ClusterProxy,
   isHttpUrl,
@@ -242,7 +236,7 @@ export function flagsForRenderer(flags: DaemonFlags): DaemonFlags {
   // Use the bound address: `localhost` may resolve to another one, where any account could listen.
   const url = localClientUrl(flags);
   const { host, port, path, tls: isSecure } = parseListenUrl(url);
-  const address = hostPort({ host: LOOPBACK_BY_WILDCARD.get(host) ?? host, port });
+  const address = formatServerAddress({ host: LOOPBACK_BY_WILDCARD.get(host) ?? host, port });
   const { certFile = '', keyFile = '' } = clientCertificate(flags) ?? {};
   // As in etcd, the certificate isn't verified: it needn't be valid for the loopback address.
   const tls = {

@@ -1,7 +1,7 @@
 // Converts the TLS flags to the certificates of listeners and of outgoing connections.
 
 import { type DaemonFlags, requiresPeerCertificate, tlsProtocol } from '../../config/index.js';
-import { parseUnixUrl } from '../../lib/index.js';
+import { parseUnixUrl, withoutBrackets } from '../../lib/index.js';
 import type { DailyCheckDeps } from '../../lib/net/index.js';
 import { nodeTlsOptions, openTls } from '../../render/backends/index.js';
 import {
@@ -57,7 +57,7 @@ function clientHosts(flags: DaemonFlags): readonly string[] {
   const listening = flags['listen-client-urls'].map((url) => parseListenUrl(url).host);
   const advertised = flags['advertise-client-urls']
     .filter((url) => URL.canParse(url))
-    .map((url) => parseUnixUrl(url)?.host ?? new URL(url).hostname.replace(/^\[|\]$/g, ''));
+    .map((url) => parseUnixUrl(url)?.host ?? withoutBrackets(new URL(url).hostname));
   return [...listening, ...advertised, 'localhost', '127.0.0.1'];
 }
 

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { diagnoseTlsFailure, type UserCredentials } from '../../client/index.js';
-import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
+import { ConfetdError, messageOf, systemCode, withoutBrackets } from '../../lib/index.js';
 import type { Clock, HttpResponse } from '../../lib/io/index.js';
 import { HttpTransport } from '../../lib/net/index.js';
 import { parseJson } from '../../lib/text/index.js';
@@ -143,7 +143,7 @@ export class HttpNodes {
   /** Describes the problem with a certificate, if that is why a request has failed. */
   async #diagnoseTls({ protocol, hostname, port }: URL, error: unknown): Promise<string | undefined> {
     if (protocol !== 'https:' || systemCode(error) === 'ETIMEDOUT') return undefined;
-    const address = { host: hostname.replace(/^\[|\]$/g, ''), port: Number(port || 443) };
+    const address = { host: withoutBrackets(hostname), port: Number(port || 443) };
     const tls = (await this.#options.tls?.()) ?? { names: { cert: '--client-cert', ca: '--client-ca-keys' } };
     return await diagnoseTlsFailure(address, tls, this.#options.clock, 'http/1.1');
   }

@@ -1,5 +1,5 @@
 import { promises as dns, type SrvRecord } from 'node:dns';
-import { ConfetdError, messageOf } from '../../lib/index.js';
+import { ConfetdError, formatServerAddress, messageOf } from '../../lib/index.js';
 import { type Clock, withTimeout } from '../../lib/io/index.js';
 
 const MIN_LOOKUP_INTERVAL_MS = 2_000;
@@ -31,7 +31,7 @@ export async function srvNodes(
   });
   const nodes = records
     .toSorted((a, b) => a.priority - b.priority || b.weight - a.weight)
-    .map(({ name, port }) => `${urlHost(name)}:${port}`)
+    .map(({ name, port }) => formatServerAddress({ host: name.replace(/\.$/, ''), port }))
     // The target `.` means that there is no such service.
     .filter((node) => /^[\w.:[\]-]+$/.test(node) && URL.canParse(`http://${node}`));
   if (nodes.length === 0)
@@ -57,9 +57,4 @@ export function nodeFinder(
     if (clock.monotonicMs() >= nextLookupMs) await withTimeout(clock, MAX_LOOKUP_WAIT_MS, lookUp());
     return nodes;
   };
-}
-
-function urlHost(name: string): string {
-  const host = name.replace(/\.$/, '');
-  return host.includes(':') ? `[${host}]` : host;
 }

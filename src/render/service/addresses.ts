@@ -1,4 +1,5 @@
 import { isIP, isIPv6 } from 'node:net';
+import { withoutBrackets } from '../../lib/index.js';
 import type { Listener } from './host.js';
 import { findMatches, findMatchesInEach } from './regex-search.js';
 import { loadingOf } from './roles.js';
@@ -87,7 +88,7 @@ function parseAddresses(lists: readonly string[]): readonly Address[] {
     .flatMap((item) => {
       const [, hostPart = '', first, last = first] =
         /^(?:(.*)[:@])?(\d+)(?:-(\d+))?$/.exec(item.trim()) ?? [];
-      const address = hostPart.replace(/^(?:ipv|tcp)[46]?@/, '').replace(/^\[(.*)\]$/, '$1');
+      const address = withoutBrackets(hostPart.replace(/^(?:ipv|tcp)[46]?@/, ''));
       const host = ['', '*', '0.0.0.0'].includes(address) ? undefined : address;
       const ports: Address[] = [];
       for (

@@ -3,6 +3,7 @@
  * other rules, it hides that only one of its two queries was answered, and it blocks a thread during an outage.
  */
 import { isIPv4, isIPv6 } from 'node:net';
+import { canonicalHost } from '../../lib/index.js';
 import type { AddressLookup } from './lookups.js';
 import type { SrvRecord } from './values.js';
 
@@ -83,15 +84,10 @@ async function queryAddresses(
 
 /** Returns an address as Go prints it; undefined if the text isn't an address. */
 function parseAddress(text: string): string | undefined {
-  if (!isIPv6(text)) {
-    // The Go of confd 0.16.0 reads numbers with leading zeros as decimal.
-    const plain = text.replace(/\b0+(?=\d)/g, '');
-    return isIPv4(plain) ? plain : undefined;
-  }
-  const address = new URL(`http://[${text.replace(/%.*/, '')}]`).hostname.slice(1, -1);
-  const mapped = /^::ffff:(\w+):(\w+)$/.exec(address)?.slice(1);
-  const groups = mapped?.map((group) => Number.parseInt(group, 16));
-  return groups?.flatMap((group) => [group >> 8, group & 0xff]).join('.') ?? address;
+  if (isIPv6(text)) return canonicalHost(text);
+  // The Go of confd 0.16.0 reads numbers with leading zeros as decimal.
+  const plain = text.replace(/\b0+(?=\d)/g, '');
+  return isIPv4(plain) ? plain : undefined;
 }
 
 /** The words of each line, without comments. */

@@ -1,5 +1,5 @@
-import { isLoopback, isTlsUrl } from '../../lib/index.js';
-import { type BoundAddress, hostPort } from './listen-url.js';
+import { formatServerAddress, isLoopback, isTlsUrl } from '../../lib/index.js';
+import type { BoundAddress } from './listen-url.js';
 
 /** For each service, what anyone who can connect without authentication is able to do. */
 const RISKS = {
@@ -49,7 +49,7 @@ export class Exposure {
   /** Records a port. `url` is the configured URL, and `bound` is the address that it was bound to. */
   add(service: Service, url: string, bound: BoundAddress): void {
     if (bound.path !== undefined || isLoopback(bound.host)) return;
-    this.#ports.push({ service, address: hostPort(bound), encrypted: isTlsUrl(url) });
+    this.#ports.push({ service, address: formatServerAddress(bound), encrypted: isTlsUrl(url) });
   }
 
   /** Returns a warning, with a remedy, for each group of unprotected ports; none with --insecure-listen. */

@@ -1,4 +1,4 @@
-import { ConfetdError, parseUnixUrl } from '../../lib/index.js';
+import { ConfetdError, parseUnixUrl, withoutBrackets } from '../../lib/index.js';
 
 export interface BoundAddress {
   /** As Node's `listen` expects it: no brackets around IPv6. */
@@ -37,17 +37,12 @@ export function parseListenUrl(text: string): ListenAddress {
     );
   }
   // Resolvers may return ::1 first, but clients connect to 127.0.0.1 by default.
-  const host = hostname === 'localhost' ? '127.0.0.1' : hostname.replace(/^\[|\]$/g, '');
+  const host = hostname === 'localhost' ? '127.0.0.1' : withoutBrackets(hostname);
   return { host, port, tls: scheme === 'https' };
 }
 
 export function isLocalhostUrl(url: string): boolean {
   return /^https?:\/\/localhost(?:[:/]|$)/.test(url);
-}
-
-/** `host:port`, with brackets where the host is IPv6. */
-export function hostPort({ host, port }: { host: string; port: number }): string {
-  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
 /**

@@ -3,7 +3,7 @@ import type { AddressInfo, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { TLSSocket, type Server as TlsServer } from 'node:tls';
 import { isDeepStrictEqual } from 'node:util';
-import { assert, ConfetdError, codeOf, messageOf, systemCode } from '../../lib/index.js';
+import { assert, ConfetdError, codeOf, formatServerAddress, messageOf, systemCode } from '../../lib/index.js';
 import type { Clock, Log } from '../../lib/io/index.js';
 import type { HttpHandler } from '../http/messages.js';
 import type { InterceptStream } from '../http2/server.js';
@@ -11,7 +11,6 @@ import { httpOverHttp2 } from './http-over-http2.js';
 import { lingerIfIncomplete, serializePipelined } from './http1.js';
 import {
   type BoundAddress,
-  hostPort,
   isLocalhostUrl,
   type ListenAddress,
   parseListenUrl,
@@ -344,7 +343,7 @@ async function bind(server: http.Server, address: BoundAddress, suggestion: stri
 }
 
 function listenError(error: Error, address: BoundAddress, suggestion: string): ConfetdError {
-  const at = hostPort(address);
+  const at = formatServerAddress(address);
   const cause = { cause: error };
   const code = systemCode(error);
   if (address.path !== undefined) {

@@ -1,7 +1,7 @@
 import { createServer } from 'node:net';
-import { ConfetdError, systemCode } from '../../lib/index.js';
+import { ConfetdError, formatServerAddress, systemCode } from '../../lib/index.js';
 import { type Clock, type Log, sleep } from '../../lib/io/index.js';
-import { type ConfiguredAddress, hostPort, unavailableAddressReason } from './listen-url.js';
+import { type ConfiguredAddress, unavailableAddressReason } from './listen-url.js';
 
 const POLL_MS = 500;
 /** The wait is bounded, so that a wrong address shows as a failure. systemd then restarts the daemon. */
@@ -28,7 +28,7 @@ export async function waitForAddresses(
   for (const configured of addresses) {
     // A Unix socket, all interfaces, or the default: these need no network.
     if (configured.path !== undefined || ['', '0.0.0.0', '127.0.0.1'].includes(configured.host)) continue;
-    const address = hostPort(configured);
+    const address = formatServerAddress(configured);
     for (let attempt = 0; !signal.aborted; attempt++) {
       const reason = unavailableAddressReason(await probe(configured.host));
       if (reason === undefined) {

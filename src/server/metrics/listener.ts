@@ -1,11 +1,11 @@
-import { ConfetdError, messageOf, systemCode } from '../../lib/index.js';
+import { ConfetdError, formatServerAddress, messageOf, systemCode } from '../../lib/index.js';
 import { type Clock, type Log, withTimeout } from '../../lib/io/index.js';
 import type { RenderStatusResponse } from '../../proto/generated/render.js';
 import type { MemberService } from '../../store/index.js';
 import { PATH_FORMATTERS, type PathFormatters, pathRoutes } from '../http/path-routes.js';
 import { json, text } from '../http/response.js';
 import { httpRouter, type Route } from '../http/router.js';
-import { hostPort, type ListenAddress, unavailableAddressReason } from '../listener/listen-url.js';
+import { type ListenAddress, unavailableAddressReason } from '../listener/listen-url.js';
 import { Listener } from '../listener/listener.js';
 import type { ListenerTls } from '../listener/tls-files.js';
 import { checkPaths, memberHealth } from '../methods/health.js';
@@ -98,10 +98,10 @@ export async function openMetricsListener(
   });
   const bound = await listener.listenOn(wanted, '').catch((error: Error) => {
     throw wanted.path === undefined
-      ? listenError(`${flag} ${hostPort(wanted)}`, error.cause ?? error)
+      ? listenError(`${flag} ${formatServerAddress(wanted)}`, error.cause ?? error)
       : error;
   });
-  const address = bound.path ?? hostPort(bound);
+  const address = bound.path ?? formatServerAddress(bound);
   log.info({ address }, `Starting metrics server on ${address}`);
   return { address, close: () => listener.destroy() };
 }

@@ -6,7 +6,7 @@ import { existsSync } from 'node:fs';
 import { readdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { join, resolve } from 'node:path';
-import { ConfetdError, messageOf, systemCode } from '../../../lib/index.js';
+import { ConfetdError, canonicalIpv6, messageOf, systemCode } from '../../../lib/index.js';
 import { generatePrivateKey, privateKeyPem } from '../../../lib/net/index.js';
 import {
   CertificateAuthority,
@@ -221,7 +221,7 @@ function parseAltName(name: string): string {
 
 /** Converts a name to lower case, and an IPv6 address to its canonical form (RFC 5952). */
 function normalizeAddress(address: string): string {
-  return isIP(address) === 6 ? new URL(`http://[${address}]`).hostname.slice(1, -1) : address.toLowerCase();
+  return isIP(address) === 6 ? canonicalIpv6(address) : address.toLowerCase();
 }
 
 /** Builds the `env` file for confetctl and etcdctl. `directory` must be quoted for the shell. */

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { isLoopback } from '../../../lib/index.js';
+import { isLoopback, withBrackets } from '../../../lib/index.js';
 import type { CertificateProfile } from './authority.js';
 
 /** A host with its names and addresses, of which the first is advertised. */
@@ -24,11 +24,11 @@ export function hostProfiles({
 }
 
 export function clientUrl(host: CertificateHost): string {
-  return `https://${urlHost(host.addresses[0])}:2379`;
+  return `https://${withBrackets(host.addresses[0] ?? '')}:2379`;
 }
 
 export function peerUrl(host: CertificateHost): string {
-  return `https://${urlHost(host.addresses[0])}:2380`;
+  return `https://${withBrackets(host.addresses[0] ?? '')}:2380`;
 }
 
 /** Builds a host's confetd.yml, which is also a valid configuration file for etcd. */
@@ -39,7 +39,7 @@ export function hostConfig(
 ): string {
   // A name may resolve to an address that isn't on this host, such as that of a load balancer.
   const address = host.addresses.find((candidate) => isIP(candidate) !== 0) ?? '0.0.0.0';
-  const bound = urlHost(address);
+  const bound = withBrackets(address);
   // Programs on the host need no certificate. Hosts with loopback addresses share a machine, so they would compete for this port.
   const local = address === '0.0.0.0' || isLoopback(address) ? '' : ',http://localhost:2379';
   return `name: ${JSON.stringify(host.name)}
@@ -64,8 +64,4 @@ peer-transport-security:
   # Clients have certificates of the same CA, but must not act as members.
   allowed-cn: [${PEER_COMMON_NAME}]
 `;
-}
-
-function urlHost(address = ''): string {
-  return isIP(address) === 6 ? `[${address}]` : address;
 }

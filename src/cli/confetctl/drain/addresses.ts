@@ -73,8 +73,7 @@ function inJson(json: unknown): readonly ServerAddress[] {
   const port = Number(fields.get('port'));
   const candidates = ADDRESS_FIELDS.map((name) => fields.get(name)).flatMap((text) => {
     if (typeof text !== 'string') return [];
-    const host = text.includes(':') && !text.startsWith('[') ? `[${text}]` : text;
-    return parseWord(text) ?? parseServerAddress(`${host}:${port}`) ?? [];
+    return parseWord(text) ?? parseServerAddress(formatServerAddress({ host: text, port })) ?? [];
   });
   return candidates.slice(0, 1);
 }

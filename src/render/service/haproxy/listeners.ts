@@ -1,4 +1,5 @@
-import { isIPv6, SocketAddress } from 'node:net';
+import { isIPv6 } from 'node:net';
+import { canonicalIpv6, withoutBrackets } from '../../../lib/index.js';
 import { findDirectives, inheritance, type Section, type Source, type Statement } from './document.js';
 import { argumentOf, decode, type Line, tokenize, type Variables } from './tokenizer.js';
 
@@ -102,9 +103,9 @@ function parseRange(
   const [, hostPart = '', first, last = first] =
     /^([^@]*):(\d+)(?:-(\d+))?$/.exec(text.slice(prefix.length)) ?? [];
   if (!(Number(first) >= 1 && Number(last) <= MAX_PORT)) return undefined;
-  const address = hostPart.replace(/^\[(.*)\]$/, '$1');
+  const address = withoutBrackets(hostPart);
   const wildcard = family === '6' ? '::' : undefined;
-  const host = isIPv6(address) ? new SocketAddress({ address, family: 'ipv6' }).address : address;
+  const host = isIPv6(address) ? canonicalIpv6(address) : address;
   return {
     host: ['', '*', '0.0.0.0'].includes(host) ? wildcard : host,
     protocol: isDatagram || type === 'udp' || type === 'quic' ? 'udp' : 'tcp',

@@ -1,4 +1,5 @@
 import { isIP, SocketAddress } from 'node:net';
+import { formatServerAddress } from '../../../lib/index.js';
 import { SERVER_KEYWORDS } from './allowlist.js';
 import { memoize } from './document.js';
 import type { Line } from './tokenizer.js';
@@ -65,6 +66,7 @@ export function endpointOf({ words }: Line): Endpoint | undefined {
   const family = isIP(address);
   if (family === 0 || Number(port) > MAX_PORT || address.includes('%')) return undefined;
   return {
+    // The spelling in HAProxy's responses, which has `::ffff:10.0.0.1` where `canonicalIpv6` has `::ffff:a00:1`.
     address: family === 4 ? address : new SocketAddress({ address, family: 'ipv6' }).address,
     port: Number(port),
   };
@@ -105,5 +107,5 @@ export function limitsOf({
 }
 
 export function formatEndpoint({ address, port }: Endpoint): string {
-  return address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`;
+  return formatServerAddress({ host: address, port });
 }

@@ -3,6 +3,7 @@ import { readSync } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 import { endianness } from 'node:os';
 import { setImmediate } from 'node:timers/promises';
+import { canonicalIpv6 } from '../../../lib/index.js';
 
 const CHUNK_BYTES = 4_096;
 /**
@@ -41,6 +42,5 @@ export function parseAddress(hex: string): string {
 export function formatAddress(bytes: Buffer): string {
   if (bytes.length === 4) return bytes.join('.');
   const groups = Array.from({ length: 8 }, (_, index) => bytes.readUInt16BE(index * 2).toString(16));
-  // URL normalizes an IPv6 address to its shortest form.
-  return new URL(`http://[${groups.join(':')}]`).hostname.slice(1, -1);
+  return canonicalIpv6(groups.join(':'));
 }

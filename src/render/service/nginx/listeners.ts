@@ -1,4 +1,5 @@
 import { isIPv6 } from 'node:net';
+import { canonicalIpv6 } from '../../../lib/index.js';
 import { type Configuration, childrenOf, modulesOf, type Statement } from './configuration.js';
 
 const HTTP_PORT = 80;
@@ -86,6 +87,7 @@ function parseListen([address = '', ...parameters]: readonly string[]) {
   const [, ipv6, name = '', ports = String(HTTP_PORT)] =
     ADDRESS.exec(PORTS.test(address) ? `*:${address}` : address) ?? [];
   const [first = 0, last = first] = ports.split('-').map(Number);
+  if (ipv6 !== undefined && (!isIPv6(ipv6) || ipv6.includes('%'))) return undefined;
   const host = ipv6 === undefined ? name.replace(/^\*$/, '0.0.0.0') : canonicalIpv6(ipv6);
   if (host === '' || host === 'unix' || first < 1 || last < first || last > MAX_PORT) return undefined;
   const options = new Map<string, string>();
@@ -93,10 +95,4 @@ function parseListen([address = '', ...parameters]: readonly string[]) {
     if (SOCKET_OPTIONS.has(option)) options.set(option, value);
   const protocol = parameters.includes('udp') || parameters.includes('quic') ? 'udp' : 'tcp';
   return { host, first, last, protocol, options } as const;
-}
-
-function canonicalIpv6(address: string): string {
-  return isIPv6(address) && !address.includes('%')
-    ? new URL(`http://[${address}]`).hostname.slice(1, -1)
-    : '';
 }

@@ -1,3 +1,4 @@
+import { withBrackets } from '../../../lib/index.js';
 import { parseUrl } from '../encoding/url.js';
 import { define, FunctionError } from '../function.js';
 import { phrase, plain } from '../phrase.js';
@@ -33,7 +34,7 @@ export const addressFunctions = [
     const portText = typeof port === 'string' ? port : toInteger(port);
     if (portText === undefined)
       throw new FunctionError(phrase`the port must be text or a whole number, and is ${describeValue(port)}`);
-    return host.includes(':') && !host.startsWith('[') ? `[${host}]:${portText}` : `${host}:${portText}`;
+    return `${withBrackets(host)}:${portText}`;
   }),
 ];
 

@@ -1,4 +1,4 @@
-import { ConfetdError, messageOf } from '../../../lib/index.js';
+import { ConfetdError, messageOf, withoutBrackets } from '../../../lib/index.js';
 import type { Dns, SrvTarget } from '../../../lib/io/index.js';
 
 export interface SrvDiscoveryOptions {
@@ -111,6 +111,6 @@ async function findOwnTarget(
 /** Returns one URL for each IP address of the URL's host. */
 async function resolveUrl(text: string, dns: Dns): Promise<readonly string[]> {
   const { protocol, hostname, port } = new URL(text);
-  const addresses = await dns.addresses(hostname.replace(/^\[|\]$/g, ''));
+  const addresses = await dns.addresses(withoutBrackets(hostname));
   return addresses.map((address) => `${protocol}//${address}:${port}`);
 }

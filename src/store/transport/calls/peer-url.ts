@@ -1,4 +1,4 @@
-import { ConfetdError, parseUnixUrl } from '../../../lib/index.js';
+import { ConfetdError, parseUnixUrl, withoutBrackets } from '../../../lib/index.js';
 
 /** The address in a peer URL. */
 export interface PeerAddress {
@@ -32,6 +32,6 @@ export function parsePeerUrl(url: string): PeerAddress {
       `${url.slice(0, MAX_URL_LENGTH)} is not a peer URL: expected http://HOST:PORT or https://HOST:PORT, such as http://10.0.0.1:2380`,
     );
   }
-  const host = hostname.replace(/^\[|\]$/g, '');
+  const host = withoutBrackets(hostname);
   return { host, port, tls: scheme === 'https', authority: `${hostname}:${port}` };
 }

@@ -1,6 +1,6 @@
 import { basename, dirname } from 'node:path';
+import { formatServerAddress } from '../../../../src/lib/address.js';
 import type { HttpResponse } from '../../../../src/lib/io/http.js';
-import { formatServerAddress } from '../../../../src/lib/server-address.js';
 import type { CommandResult, CommandSpec } from '../../../../src/lib/subprocess/types.js';
 import type {
   Connection,

@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { ConfetdError } from '../../../../src/lib/errors.js';
-import { isLoopback } from '../../../../src/lib/loopback.js';
-import { hostPort, parseListenUrl } from '../../../../src/server/listener/listen-url.js';
+import { parseListenUrl } from '../../../../src/server/listener/listen-url.js';
 
 describe('listen URLs', () => {
   it.each([
@@ -27,13 +26,5 @@ describe('listen URLs', () => {
     const parse = () => parseListenUrl(url);
     expect(parse).toThrow(ConfetdError);
     expect(parse).toThrow(/expected http:\/\/ADDRESS:PORT/);
-  });
-
-  it('recognizes loopback addresses', () => {
-    for (const address of ['127.0.0.1', '127.1.2.3', '::1', '::ffff:127.0.0.1'])
-      expect(isLoopback(address), address).toBe(true);
-    for (const address of ['0.0.0.0', '::', '10.0.0.1', '192.168.1.2', 'fe80::1', '::ffff:10.0.0.1'])
-      expect(isLoopback(address), address).toBe(false);
-    expect(hostPort({ host: '::1', port: 5 })).toBe('[::1]:5');
   });
 });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { formatServerAddress } from '../../../../../src/lib/server-address.js';
+import { formatServerAddress } from '../../../../../src/lib/address.js';
 import { identify } from '../../../../../src/render/service/drain/identify.js';
 import { Resolver } from '../../../../../src/render/service/drain/targets.js';
 import type { ListedServer } from '../../../../../src/render/service/drain/types.js';
